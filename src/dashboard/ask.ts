@@ -1,7 +1,7 @@
 /** The page's way to the node: asks a question, or gives an order, over HTTP. Keeps the token for as long as its tab is open. */
 import type { DashboardRequest } from "../node/operators/dashboard-data.ts";
 
-/** The commands of the command line that the page uses (node/operators/control-commands.ts). */
+/** The commands of the command line that the page uses (node/operators/command-table.ts). */
 export type Command =
   | {
       readonly command: "inspect";

@@ -9,7 +9,7 @@ import { findLog, recover } from "../driver/node-log.ts";
 import type { Peering } from "../kernel/contract/kernel-options.ts";
 import { Kernel } from "../kernel/kernel.ts";
 import { defaultSnapshotPolicy } from "../log/writing/snapshot-policy.ts";
-import { deadLetterReports, type DeadLetterReport } from "../node/operators/dead-letters.ts";
+import { deadLetterReport, type DeadLetterReport } from "../node/operators/dead-letters.ts";
 import { LazyHttp } from "../node/running/lazy-http.ts";
 import type { SubmittedRequest } from "../node/http/http-edge.ts";
 import type { AppDefinition } from "../service/app.ts";
@@ -265,7 +265,9 @@ export class PartUnderTest {
 
   get #letters(): readonly DeadLetterReport[] {
     const { kernel } = this.machine;
-    return kernel === undefined ? [] : deadLetterReports(kernel.view, { command: "dead ls" }, Infinity).letters;
+    if (kernel === undefined) return [];
+    const { state } = kernel.view;
+    return [...state.dead.keys()].sort((a, b) => a - b).map((id) => deadLetterReport(id, state));
   }
 
   /** From now on the test knows of them. */

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { effect } from "#maceken/index.js";
 import { runOf } from "#maceken/kernel/contract/crash-note.js";
-import { effectReports } from "#maceken/observe/state/effects.js";
+import { effectReport } from "#maceken/observe/state/effects.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { simulate } from "#maceken/sim/sim.js";
 import type { InternalOptions } from "#maceken/sim/simulate.js";
@@ -122,7 +122,8 @@ for (const [how, method, outcomes] of [
     const shown: (string | undefined)[] = [];
     test.world.crashBefore = (node, each) => {
       if (each.kind !== "outside" || !isDeadly) return undefined;
-      shown.push(effectReports(node.kernel!, 0, 10).effects[0]?.error);
+      const [effect] = node.kernel!.state.effects.values();
+      shown.push(effectReport({ effect: effect! }, node.kernel!).error);
       node.crashNote.write(runOf(each));
       return "all";
     };

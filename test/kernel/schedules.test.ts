@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nodeOf, ref, serviceOf } from "#maceken/index.js";
-import { timerReports } from "#maceken/observe/state/timers.js";
+import { soonestTimers } from "#maceken/observe/state/timers.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 import { appOf, Clock, script, Scripted } from "../lib/services.ts";
 import { nextTime } from "#maceken/turn/state/timetable.js";
@@ -61,7 +61,7 @@ test("a schedule that looks like one for AWS is noted", () => {
 test("a delay may be as long as a program likes, and operators can still see its timer", () => {
   const { node } = clockAt("2026-01-01T00:00Z");
   node.call("clock.schedule", [Number.MAX_VALUE]);
-  const [timer] = timerReports(node.kernel.state, 0, 1).timers;
+  const [timer] = soonestTimers(node.kernel.state, 1).first;
   assert.match(timer!.dueAt, /^\+275760-/);
 });
 

@@ -2,7 +2,6 @@
  * Describes a command of `maceken` as data. The same arguments and options determine how the command line is read
  * (parse.ts) and how it is explained (help.ts), so that the two cannot differ. Types only.
  */
-import type { NodeInParts } from "./each-part.ts";
 
 export interface ArgumentSpec {
   readonly name: string;
@@ -48,8 +47,6 @@ export interface CommandSpec {
   readonly example: string;
   /** Returns the exit code; throws MaceKenError. */
   run(input: CommandInput): Promise<number>;
-  /** Runs in place of `run` if DIR is a node in parts. With --log, nothing has been copied from the database yet. */
-  runParts?(input: CommandInput, node: NodeInParts): Promise<number>;
 }
 
 export interface CommandInput {

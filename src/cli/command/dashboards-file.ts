@@ -11,7 +11,7 @@ import { dashboardAddress, mostNodes, type NodeDashboard } from "../../node/oper
 /** Its name beside the data directories of `maceken dev`. */
 export const devDashboardsName = "dashboards.txt";
 
-const mostBytes = 1024 * 1024;
+const maxBytes = 1024 * 1024;
 const remedy =
   "Write a file with a line `NAME ADDRESS TOKEN` for each node, such as `orders 10.0.0.5:9090 TOKEN`, and name it with --nodes. ADDRESS is that of --admin; leave TOKEN out if the node has none.";
 
@@ -19,14 +19,14 @@ const remedy =
 export async function readDashboards(path: string): Promise<NodeDashboard[]> {
   const pieces: Buffer[] = [];
   try {
-    for await (const piece of createReadStream(path, { end: mostBytes })) pieces.push(piece as Buffer);
+    for await (const piece of createReadStream(path, { end: maxBytes })) pieces.push(piece as Buffer);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     throw new MaceKenError("MK_FILE_NOT_FOUND", `the list of nodes cannot be read from ${path} (${code})`, { remedy });
   }
   const wrong = (what: string): MaceKenError => new MaceKenError("MK_USAGE", `${path}${what}`, { remedy });
   const bytes = Buffer.concat(pieces);
-  if (bytes.length > mostBytes) throw wrong(" is larger than 1 MiB");
+  if (bytes.length > maxBytes) throw wrong(" is larger than 1 MiB");
   const found = new Map<string, NodeDashboard>();
   for (const [i, line] of decoded(bytes)
     .split(/\r*\n|\r/)

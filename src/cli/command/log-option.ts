@@ -7,7 +7,7 @@ import type { CommandInput, CommandSpec, OptionSpec } from "./command.ts";
 import type { NodeLogs } from "./each-part.ts";
 import type { LogPlace } from "../../node/stopped-node.ts";
 
-/** By directory: the logs in databases of which it has only a copy. */
+/** For each directory that holds only a copy of a log, the place of the original in its database. */
 export const copiedLogs = new Map<string, Extract<LogPlace, { readonly url: string }>>();
 
 export const logOption: OptionSpec = {
@@ -19,23 +19,7 @@ export const logOption: OptionSpec = {
 /** A command that declares --log itself gets the name of one log as DIR. Every other command calls `withNode`. */
 export function withLogOption(command: CommandSpec): CommandSpec {
   if (!command.arguments.some(({ name }) => name === "DIR")) return command;
-  const { runParts } = command;
-  if (command.options["log"] === undefined)
-    return {
-      ...command,
-      options: { ...command.options, log: logOption },
-      run: (input) =>
-        runParts === undefined
-          ? command.run(input)
-          : withNode(
-              input,
-              ({ whole, parts }) =>
-                whole === undefined
-                  ? command.run({ ...input, arguments: { ...input.arguments, DIR: parts[0]!.place } })
-                  : runParts(input, whole),
-              command.name === "status",
-            ),
-    };
+  if (command.options["log"] === undefined) return { ...command, options: { ...command.options, log: logOption } };
   return {
     ...command,
     async run(input) {

@@ -87,7 +87,7 @@ function takeOption(
   // parseArgs takes a following option for the value of this one: `--name --http`.
   if (value === undefined || value === "" || value.startsWith("--"))
     throw usage(spec, `${rawName} needs a value: ${rawName} ${option.value ?? "VALUE"}`);
-  demandChoice(spec, rawName, value, option.choices);
+  assertChoice(spec, rawName, value, option.choices);
   const list = (given[name] ??= []);
   if (list.length > 0 && option.multiple !== true) throw usage(spec, `${rawName} was given twice`);
   list.push(value);
@@ -108,7 +108,7 @@ function takePositionals(
       most = Infinity;
       return;
     }
-    if (value !== undefined) demandChoice(spec, argument.name, value, argument.choices);
+    if (value !== undefined) assertChoice(spec, argument.name, value, argument.choices);
     taken[argument.name] = value;
   });
   const extra = positionals[most];
@@ -116,7 +116,7 @@ function takePositionals(
   return taken;
 }
 
-function demandChoice(spec: CommandSpec, what: string, value: string, choices: OptionSpec["choices"]): void {
+function assertChoice(spec: CommandSpec, what: string, value: string, choices: OptionSpec["choices"]): void {
   if (choices === undefined || choices.includes(value)) return;
   throw usage(spec, `${what} must be ${choicesInWords(choices)}, not ${JSON.stringify(value)}`);
 }

@@ -9,7 +9,7 @@ export interface ReadyNode {
   readonly key: string | null;
   readonly turn: number;
   readonly address: { readonly [port in "listen" | "http" | "admin"]?: HostPort | undefined };
-  /** Of a node in parts: the process of each; null if another machine has the part. */
+  /** For a node in parts, the process of each part; null if another machine has the part. */
   readonly pids?: readonly (number | null)[] | undefined;
 }
 

@@ -5,7 +5,8 @@
 import { resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { callControl, untilReached } from "../../node/operators/control-socket.ts";
-import { answerFromState, type ControlRequest } from "../../node/operators/control-commands.ts";
+import type { ControlRequest } from "../../node/operators/command-table.ts";
+import { answerFromState } from "../../node/operators/control-commands.ts";
 import { lockOwner, nameOfOwner } from "../../log/disk/directory-lock-node.ts";
 import type { LockOwner } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
@@ -42,10 +43,10 @@ export async function ask<T>(
   // The directory's objects are tracked like a running node's.
   const { installRuntime } = await import("../../async/install.ts");
   installRuntime();
-  // It may belong to a node that is still starting.
+  // The directory may belong to a node that is still starting.
   const { kernel, unknownClasses } = await whileRunning(path, () => readDirectory(resolve(path)));
   return {
-    answer: answerFromState(kernel.view, request) as T,
+    answer: (await answerFromState(kernel.view, request)) as T,
     running: false,
     unknownClasses,
     ...(holder === undefined ? {} : { holder }),
@@ -57,12 +58,12 @@ export type Order = <T>(request: ControlRequest) => Promise<T>;
 
 export interface Done<T> {
   readonly result: T;
-  /** False when everything was done in the directory: what it makes ready runs when the node starts. */
+  /** False when everything was done in the directory: the work that this made ready runs when the node starts. */
   readonly running: boolean;
 }
 
-/** For `--json`: `running` is only there if the node is not. */
-export function whether(running: boolean): { readonly running?: false } {
+/** The output of `--json` has the field `running` only if the node is not running. */
+export function runningField(running: boolean): { readonly running?: false } {
   return running ? {} : { running };
 }
 
@@ -161,7 +162,7 @@ async function reach(
   request: ControlRequest,
   timeoutMs?: number,
 ): Promise<{ readonly answer: unknown; readonly holder: LockOwner | undefined }> {
-  // One without a process ID is in another container, where nobody here will reach it.
+  // An owner without a process ID is in another container, which cannot be reached from here.
   const { answer, owner } = await untilReached(
     directory,
     () => callControl(directory, request, timeoutMs),
@@ -181,10 +182,10 @@ function hasEnded(error: unknown): boolean {
 /** Adds to the error that the request was already sent, so that the node may have carried it out. */
 export function asUnknown(error: unknown, { command }: ControlRequest): unknown {
   if (!(error instanceof MaceKenError) || error.code !== "MK_NODE_SILENT") return error;
-  const look = `\`maceken ${command.split(" ")[0]!} ls DIR\``;
+  const listCommand = `\`maceken ${command.split(" ")[0]!} ls DIR\``;
   const remedy = hasEnded(error)
-    ? `Start the node again and check the result (${look}) before you repeat it.`
-    : `${error.remedy} Check the result (${look}) before you repeat it.`;
+    ? `Start the node again and check the result (${listCommand}) before you repeat it.`
+    : `${error.remedy} Check the result (${listCommand}) before you repeat it.`;
   return new MaceKenError("MK_NODE_SILENT", `${error.message}; it is not known whether \`${command}\` was done`, {
     details: error.details,
     remedy,

@@ -1,13 +1,25 @@
 /**
- * The node that a command is about, in one piece or in parts: asks each part, joins their lists, and finds the part that an ID
+ * The node that a command is about, in one piece or in parts: asks each part, merges their answers by the command's row in the table, and finds the part that an ID
  * such as `3/17` means. A part that fails does not end the command: it is named on stderr, and the exit code says that the result is incomplete.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { visibleText } from "../../base/visible-text.ts";
-import type { ControlRequest } from "../../node/operators/control-commands.ts";
+import { askParts } from "../../node/parts/ask-parts.ts";
+import type { AnyRow } from "../../node/operators/command-row.ts";
+import {
+  type CommandAnswer,
+  type CommandArgs,
+  type CommandName,
+  commandTable,
+  type ControlRequest,
+  type ReadCommand,
+  type WriteCommand,
+} from "../../node/operators/command-table.ts";
+import type { EntryId } from "../../node/operators/listing.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { inPart, type NodeInParts } from "../command/each-part.ts";
+import { inPart, type NodeInParts, type NodeLogs, type PartLog } from "../command/each-part.ts";
 import { exitCode } from "../command/exit-codes.ts";
+import { withNode } from "../command/log-option.ts";
 import { errorAsJson } from "../command/output.ts";
 import { usage, wholeNumber } from "../command/parse.ts";
 import { ask, type NodeAnswer, type Done, operate, type Order } from "./ask.ts";
@@ -27,14 +39,31 @@ export interface Numbered {
   readonly part?: number;
 }
 
-export type InPart<T> = T & { readonly part?: number };
-
 export function idText({ id, part }: Numbered): string | number {
   return part === undefined ? id : `${part}/${id}`;
 }
 
 /** A control socket takes 16 connections, and each copy of a log needs one to the database. */
-const askedAtOnce = 8;
+const maxConcurrentParts = 8;
+
+export interface ReadOptions {
+  /** The parts to ask. Default: all. */
+  readonly parts?: readonly AskedPart[];
+  /** The app's module, which is loaded if a log has to be read. */
+  readonly app?: string | undefined;
+  /** Sends one request to a part, for a command that has its own timeouts. */
+  readonly send?: (part: AskedPart, request: ControlRequest) => Promise<NodeAnswer<unknown>>;
+}
+
+export interface PartResult<T> extends NodeAnswer<T> {
+  readonly index: number | undefined;
+}
+
+/** `answer` is the merged answer, and `running` says whether all parts that have answered are running. */
+export interface MergedResult<T> extends Omit<NodeAnswer<T>, "holder"> {
+  /** The answers before they were merged. A part that has failed is not among them. */
+  readonly parts: readonly PartResult<T>[];
+}
 
 export class AskedNode {
   readonly parts: readonly AskedPart[];
@@ -48,51 +77,91 @@ export class AskedNode {
     this.whole = whole;
   }
 
-  /** The results of the parts that have one, in their order. Throws if none has, and for a mistake of the operator. */
-  async each<T>(action: (part: AskedPart) => Promise<T>, parts = this.parts, atOnce = askedAtOnce): Promise<T[]> {
-    const results: T[][] = parts.map(() => []);
-    const waiting = parts.entries();
-    const work = async (): Promise<void> => {
-      for (const [i, part] of waiting)
-        try {
-          // It would only be waited for again.
-          if (this.failures.has(part.index ?? -1)) continue;
-          results[i]!.push(await action(part));
-        } catch (error) {
-          if (part.index === undefined || !(error instanceof MaceKenError)) throw error;
-          // After a change in another part, the command has to report that change too.
-          if (error.code === "MK_USAGE" && (atOnce > 1 || results.flat().length === 0)) throw inPart(part.index, error);
-          this.failures.set(part.index, inPart(part.index, error));
-        }
+  /** Runs a command that only reads. Of a listing, it reads all pages. `args` may differ from part to part. */
+  async read<N extends ReadCommand>(
+    command: N,
+    args: CommandArgs<N> | ((part: AskedPart) => CommandArgs<N>),
+    { parts = this.parts, app, send = (part, request) => part.ask(request, app) }: ReadOptions = {},
+  ): Promise<MergedResult<CommandAnswer<N>>> {
+    const argsFor = (part: AskedPart): CommandArgs<N> => (typeof args === "function" ? args(part) : args);
+    const results = await this.each(async (part): Promise<PartResult<CommandAnswer<N>>> => {
+      let last: NodeAnswer<unknown> | undefined;
+      const answer = await readAllPages(command, argsFor(part), async (request) => {
+        last = await send(part, request);
+        return last.answer;
+      });
+      return { ...last!, answer, index: part.index };
+    }, parts);
+    return {
+      answer: await this.#merge(command, argsFor(parts[0]!), results),
+      running: results.every(({ running }) => running),
+      unknownClasses: [...new Set(results.flatMap(({ unknownClasses }) => unknownClasses))],
+      parts: results,
     };
-    await Promise.all(Array.from({ length: atOnce }, work));
-    if (parts.length > 0 && results.every(({ length }) => length === 0)) throw this.failures.get(parts[0]!.index!)!;
-    return results.flat();
   }
 
-  /** Changes one part after the other. `running`: whether all of them run. */
+  /**
+   * Runs a command that writes, and merges the parts' answers. `action` sends one part its requests, and returns their
+   * combined answer.
+   */
+  async write<N extends WriteCommand>(
+    command: N,
+    action: (order: Order, part: AskedPart) => Promise<CommandAnswer<N>>,
+    parts = this.parts,
+  ): Promise<Done<CommandAnswer<N>>> {
+    const { result, running } = await this.operate(
+      async (order, part) => ({ index: part.index, answer: await action(order, part) }),
+      parts,
+    );
+    return { result: await this.#merge(command, {}, result), running };
+  }
+
+  /** Changes one part after the other. `running` says whether all of these parts are running. */
   async operate<T>(action: (order: Order, part: AskedPart) => Promise<T>, parts = this.parts): Promise<Done<T[]>> {
     const all = await this.each((part) => part.operate((order) => action(order, part)), parts, 1);
     return { result: all.map(({ result }) => result), running: all.every(({ running }) => running) };
   }
 
-  /** All entries of a list that is read in pages, part by part. */
-  async list<T extends Numbered>(
-    page: (part: AskedPart, after: number) => Promise<readonly [entries: readonly T[], more: boolean]>,
+  async #merge<T>(
+    command: CommandName,
+    args: unknown,
+    results: readonly Pick<PartResult<T>, "index" | "answer">[],
+  ): Promise<T> {
+    const row: AnyRow<never> = commandTable[command];
+    if (this.whole === undefined || row.merge === undefined) return results[0]!.answer;
+    const answers = results.map(({ index, answer }) => ({ part: index!, answer }));
+    return (await row.merge(answers, args, { name: this.whole.name, count: this.parts.length })) as T;
+  }
+
+  /** Returns the results of the parts that have one, in their order. Throws if none has, and for a mistake of the operator. */
+  async each<T>(
+    action: (part: AskedPart) => Promise<T>,
     parts = this.parts,
-  ): Promise<InPart<T>[]> {
-    const lists = await this.each(async (part) => {
-      const entries = await allPages((after) => page(part, after));
-      return part.index === undefined ? entries : entries.map((entry) => ({ ...entry, part: part.index! }));
-    }, parts);
-    return lists.flat();
+    concurrency = maxConcurrentParts,
+  ): Promise<T[]> {
+    // A part that has failed before would only be waited for again.
+    const asked = parts.filter(({ index }) => index === undefined || !this.failures.has(index));
+    const isFatal = ({ code }: MaceKenError, hasAnswers: boolean): boolean => {
+      // Once an earlier part has been changed, the command has to go on and report that change.
+      const hasChanged = concurrency === 1 && hasAnswers;
+      return this.whole === undefined || (code === "MK_USAGE" && !hasChanged);
+    };
+    const askPart = (part: AskedPart): Promise<T> =>
+      action(part).catch((error: unknown) => Promise.reject(inPart(part.index, error)));
+    const results: T[] = [];
+    for (const [i, result] of (await askParts(asked, askPart, { concurrency, isFatal })).entries()) {
+      if (result instanceof MaceKenError) this.failures.set(asked[i]!.index!, result);
+      else results.push(result);
+    }
+    if (parts.length > 0 && results.length === 0) throw this.failures.get(parts[0]!.index!)!;
+    return results;
   }
 
   /** Reads the IDs of a command line. Errors: MK_USAGE, also for a number without its part. */
-  ids(command: CommandSpec, texts: readonly string[], least: number): ChosenIds {
+  ids(command: CommandSpec, texts: readonly string[], min: number): ChosenIds {
     const { whole, parts } = this;
     const all = texts.map((text): Numbered => {
-      if (whole === undefined) return { id: wholeNumber(command, "ID", text, { least }) };
+      if (whole === undefined) return { id: wholeNumber(command, "ID", text, { least: min }) };
       const [, part, id] = /^(\d+)\/(\d+)$/.exec(text) ?? [];
       if (part === undefined)
         throw usage(
@@ -101,7 +170,7 @@ export class AskedNode {
         );
       return {
         part: wholeNumber(command, "the part of an ID", part, { least: 0, most: parts.length - 1 }),
-        id: wholeNumber(command, "ID", id!, { least }),
+        id: wholeNumber(command, "ID", id!, { least: min }),
       };
     });
     const of = ({ index }: AskedPart): number[] => all.filter(({ part }) => part === index).map(({ id }) => id);
@@ -114,8 +183,8 @@ export class AskedNode {
   }
 
   /** Call it before a change in several parts, so that a wrong ID changes none of them. `what`: the word for an entry. */
-  demandListed(ids: ChosenIds, listed: readonly Numbered[], what: string): void {
-    this.demandAll();
+  assertListed(ids: ChosenIds, listed: readonly Numbered[], what: string): void {
+    for (const error of this.failures.values()) throw error;
     const known = new Set(listed.map(idText));
     const wrong = ids.all.find((id) => !known.has(idText(id)));
     if (wrong !== undefined)
@@ -127,11 +196,6 @@ export class AskedNode {
   /** Leaves out the IDs of parts that have failed. */
   inAnswered(ids: readonly Numbered[]): Numbered[] {
     return ids.filter(({ part }) => part === undefined || !this.failures.has(part));
-  }
-
-  /** For a result that is wrong without one of the parts. */
-  demandAll(): void {
-    for (const error of this.failures.values()) throw error;
   }
 
   /** Prints why parts are missing, and returns the exit code. */
@@ -152,48 +216,53 @@ export class AskedNode {
 
 export interface ChosenIds {
   readonly all: readonly Numbered[];
-  /** Those that the IDs name; all if there are no IDs. */
+  /** The parts that the IDs name; all parts if there are no IDs. */
   readonly parts: readonly AskedPart[];
   of(part: AskedPart): number[];
   /** True for every entry if there are no IDs. */
   has(entry: Numbered): boolean;
 }
 
-export async function allPages<T extends Numbered>(
-  page: (after: number) => Promise<readonly [entries: readonly T[], more: boolean]>,
-): Promise<T[]> {
-  const pages: (readonly T[])[] = [];
-  for (let after = 0; ; ) {
-    const [entries, more] = await page(after);
+/** Sends one request, or for a listing as many as it has pages. The answer then has the entries of all pages. */
+export async function readAllPages<N extends ReadCommand>(
+  command: N,
+  args: CommandArgs<N>,
+  send: (request: ControlRequest) => Promise<unknown>,
+): Promise<CommandAnswer<N>> {
+  const { listField } = commandTable[command];
+  const request = { command, ...(args as object) } as ControlRequest;
+  if (listField === undefined) return (await send(request)) as CommandAnswer<N>;
+  const pages: (readonly { readonly id: EntryId }[])[] = [];
+  let after: EntryId | undefined;
+  for (;;) {
+    const page = (await send({ ...request, after } as ControlRequest)) as Readonly<Record<string, unknown>>;
+    const entries = page[listField] as (typeof pages)[number];
     pages.push(entries);
-    if (!more) return pages.flat();
+    if (page["more"] !== true) return { ...page, [listField]: pages.flat() } as CommandAnswer<N>;
     after = entries.at(-1)?.id ?? after;
   }
 }
 
-function partAt(directory: string, index?: number): AskedPart {
+function partAt({ index, place }: PartLog): AskedPart {
   return {
     index,
-    ask: (request, app, timeoutMs) => ask(directory, request, app, timeoutMs),
-    operate: (action) => operate(directory, action),
+    ask: (request, app, timeoutMs) => ask(place, request, app, timeoutMs),
+    operate: (action) => operate(place, action),
   };
 }
 
-/** The two ways to run a command that treats nodes with and without parts alike. */
+/** Makes a command's `run` from a function that gets the node which DIR and --log name. `orStandby`: see `readCopy`. */
 export function onNode(
   action: (input: CommandInput, node: AskedNode) => Promise<void>,
-): Required<Pick<CommandSpec, "run" | "runParts">> {
-  const run = async (input: CommandInput, node: AskedNode): Promise<number> => {
+  { orStandby = false }: { readonly orStandby?: boolean } = {},
+): CommandSpec["run"] {
+  const run = async (input: CommandInput, { parts, log, whole }: NodeLogs): Promise<number> => {
+    const names = parts.map(({ place }) => place);
+    const asked =
+      log === undefined ? parts.map(partAt) : await (await import("./database-parts.ts")).partsWithLog(log, names);
+    const node = new AskedNode(asked, whole);
     await action(input, node);
     return node.end(input.flags["json"] === true);
   };
-  return {
-    run: (input) => run(input, new AskedNode([partAt(input.arguments["DIR"]!)])),
-    async runParts(input, whole) {
-      const { log, places } = whole;
-      const parts =
-        log === undefined ? places.map(partAt) : await (await import("./database-parts.ts")).partsWithLog(log, places);
-      return run(input, new AskedNode(parts, whole));
-    },
-  };
+  return (input) => withNode(input, (logs) => run(input, logs), orStandby);
 }

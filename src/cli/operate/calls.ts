@@ -1,13 +1,10 @@
 /** `maceken calls`: lists or cancels calls that are suspended in async functions. `ls` also shows deferred calls. */
 import { MaceKenError } from "../../base/error.ts";
-import { type DeferredReport, type DeferredReports, deferredText } from "../../observe/state/deferred.ts";
-import {
-  suspendedCallText,
-  type SuspendedCallReport,
-  type SuspendedCallReports,
-} from "../../observe/state/suspended.ts";
-import { whether } from "./ask.ts";
-import { type AskedNode, type ChosenIds, idText, type InPart, onNode } from "./asked-node.ts";
+import type { InPart } from "../../node/operators/listing.ts";
+import { type DeferredReport, deferredText } from "../../observe/state/deferred.ts";
+import { suspendedCallText, type SuspendedCallReport } from "../../observe/state/suspended.ts";
+import { type Order, runningField } from "./ask.ts";
+import { type AskedNode, type AskedPart, type ChosenIds, idText, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
@@ -37,7 +34,7 @@ export const command: CommandSpec = {
     json: { type: "boolean", help: "print JSON" },
   },
   example: "maceken calls cancel ./bank-data 17",
-  ...onNode(run),
+  run: onNode(run),
 };
 
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
@@ -47,13 +44,14 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
     if (input.flags["deferred"] === true)
       throw usage(command, "a deferred call has not begun, and cannot be cancelled");
     if (ids.all.length === 0) throw usage(command, "calls cancel needs the ID of a call");
-    if (ids.parts.length > 1) node.demandListed(ids, await suspendedCalls(node, ids, undefined), "suspended call");
-    const { running } = await node.operate(async (order, part) => {
+    if (ids.parts.length > 1) node.assertListed(ids, await suspendedCalls(node, ids, undefined), "suspended call");
+    const cancel = async (order: Order, part: AskedPart): Promise<void> => {
       for (const id of ids.of(part)) await order({ command: "frames cancel", id });
-    }, ids.parts);
+    };
+    const { running } = await node.operate(cancel, ids.parts);
     const done = node.inAnswered(ids.all);
     const parts = node.whole === undefined ? {} : { parts: done.map(({ part }) => part) };
-    if (isJson) await printJson({ cancelled: done.map(({ id }) => id), ...parts, ...whether(running) });
+    if (isJson) await printJson({ cancelled: done.map(({ id }) => id), ...parts, ...runningField(running) });
     else await print(`cancelled ${done.map(idText).join(", ")}${running ? "" : "; they end when the node starts"}\n`);
     return;
   }
@@ -79,18 +77,12 @@ async function suspendedCalls(
   ids: ChosenIds,
   app: string | undefined,
 ): Promise<InPart<SuspendedCallReport>[]> {
-  const calls = await node.list(async (part, after) => {
-    const { answer } = await part.ask<SuspendedCallReports>({ command: "frames ls", after }, app);
-    return [answer.calls, answer.more];
-  }, ids.parts);
-  return calls.filter(ids.has);
+  const { answer } = await node.read("frames ls", {}, { app, parts: ids.parts });
+  return answer.calls.filter(ids.has);
 }
 
-function deferredCalls(node: AskedNode, app: string | undefined): Promise<DeferredReport[]> {
-  return node.list(async (part, after) => {
-    const { answer } = await part.ask<DeferredReports>({ command: "deferred ls", after }, app);
-    return [answer.deferred, answer.more];
-  });
+async function deferredCalls(node: AskedNode, app: string | undefined): Promise<readonly DeferredReport[]> {
+  return (await node.read("deferred ls", {}, { app })).answer.deferred;
 }
 
 /** A node of an earlier version does not know the command. */

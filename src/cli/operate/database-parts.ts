@@ -1,16 +1,16 @@
 /**
- * Reaches the parts of a node whose logs are in a database. One that runs on this machine is asked itself, and passes commands on to
- * those on other machines. A part that cannot be reached in either way is treated like a node that does not run.
+ * Reaches the parts of a node whose logs are in a database. A part that runs on this machine is asked directly, and forwards commands to
+ * the parts on other machines. A part that cannot be reached in either way is treated like a node that does not run.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { ownersOfLogs } from "../../database/read-copy.ts";
-import type { ControlRequest } from "../../node/operators/control-commands.ts";
+import type { ControlRequest } from "../../node/operators/command-table.ts";
 import { callControl } from "../../node/operators/control-socket.ts";
 import { withDirectory } from "../command/log-option.ts";
 import { ask, asUnknown, type NodeAnswer, type Done, operate, type Order } from "./ask.ts";
 import type { AskedPart } from "./asked-node.ts";
 
-/** `names`: of the parts' logs. Errors: those of reading the database. */
+/** `names` are those of the parts' logs. Errors: those of reading the database. */
 export async function partsWithLog(log: string, names: readonly string[]): Promise<AskedPart[]> {
   const owners = await ownersOfLogs(log, names);
   const local = [...owners.values()].flatMap(({ directory }) => directory ?? []);
@@ -18,8 +18,8 @@ export async function partsWithLog(log: string, names: readonly string[]): Promi
   return names.map((name, index): AskedPart => {
     const owner = owners.get(name);
     const isElsewhere = owner !== undefined && !owner.hasStopped && owner.directory === undefined;
-    /** Undefined if the request was not sent. */
-    const passOn = async (request: ControlRequest): Promise<unknown> => {
+    /** Returns undefined if the request was not sent. */
+    const forward = async (request: ControlRequest): Promise<unknown> => {
       const through = isElsewhere ? await (relay ??= firstToAnswer(local)) : undefined;
       if (through === undefined) return undefined;
       return callControl(through, { command: "of part", part: index, request }).catch((error: unknown) => {
@@ -29,17 +29,17 @@ export async function partsWithLog(log: string, names: readonly string[]): Promi
     return {
       index,
       async ask<T>(request: ControlRequest, app?: string, timeoutMs?: number): Promise<NodeAnswer<T>> {
-        const answer = await passOn(request).catch((error: unknown) => {
+        const answer = await forward(request).catch((error: unknown) => {
           if (!hasCode(error, "MK_NODE_SILENT")) throw error;
         });
         if (answer !== undefined) return { answer: answer as T, running: true, unknownClasses: [] };
         return withDirectory(name, log, (directory) => ask<T>(directory, request, app, timeoutMs));
       },
       async operate<T>(action: (order: Order) => Promise<T>): Promise<Done<T>> {
-        if ((await passOn({ command: "status" })) === undefined)
+        if ((await forward({ command: "status" })) === undefined)
           return withDirectory(name, log, (directory) => operate(directory, action));
         const order = async (request: ControlRequest): Promise<unknown> => {
-          const answer = await passOn(request).catch((error: unknown) => {
+          const answer = await forward(request).catch((error: unknown) => {
             throw asUnknown(error, request);
           });
           if (answer !== undefined) return answer;
@@ -53,7 +53,7 @@ export async function partsWithLog(log: string, names: readonly string[]): Promi
   });
 }
 
-/** One of them may be suspended, or busy with a long turn. */
+/** All local parts are asked, because any one of them may be suspended, or busy with a long turn. */
 function firstToAnswer(directories: readonly string[]): Promise<string | undefined> {
   const tries = directories.map(async (directory) =>
     (await callControl(directory, { command: "status" })) === undefined ? Promise.reject() : directory,

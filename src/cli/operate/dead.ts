@@ -3,17 +3,13 @@
  * messages that may not have reached a peer that was lost.
  */
 import { visibleLine } from "../../base/visible-text.ts";
-import type {
-  DeadAnswer,
-  DeadLetterReport,
-  DeadLetterReports,
-  DeadRequest,
-} from "../../node/operators/dead-letters.ts";
+import type { ControlRequest } from "../../node/operators/command-table.ts";
+import type { DeadAnswer, DeadLetterReport, LetterChoice } from "../../node/operators/dead-letters.ts";
+import type { InPart } from "../../node/operators/listing.ts";
 import { letterText } from "../../observe/words/phrase.ts";
 import { printView } from "../../observe/words/print-view.ts";
-import { merged } from "../../observe/state/merged.ts";
-import { type Order, whether } from "./ask.ts";
-import { type AskedNode, type ChosenIds, idText, type InPart, type Numbered, onNode } from "./asked-node.ts";
+import { type Order, runningField } from "./ask.ts";
+import { type AskedNode, type AskedPart, type ChosenIds, idText, type Numbered, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson, table } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
@@ -50,7 +46,7 @@ export const command: CommandSpec = {
     json: { type: "boolean", help: "print JSON" },
   },
   example: "maceken dead retry ./bank-data 17",
-  ...onNode(run),
+  run: onNode(run),
 };
 
 /** The size of a request to a node is limited, and a command line may contain more IDs than fit. */
@@ -61,26 +57,26 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const ids = node.ids(command, input.lists["ID"]!, 0);
   const peer = input.values["peer"];
   const isAll = input.flags["all"] === true;
-  const said = [ids.all.length > 0, peer !== undefined, isAll].filter(Boolean).length;
-  if (said > 1) throw usage(command, "IDs, --peer and --all exclude each other");
-  if (said === 0 && action !== "ls")
+  const given = [ids.all.length > 0, peer !== undefined, isAll].filter(Boolean).length;
+  if (given > 1) throw usage(command, "IDs, --peer and --all exclude each other");
+  if (given === 0 && action !== "ls")
     throw usage(command, `dead ${action} needs the ID of a letter, --peer NAME or --all`);
   if (action === "ls") await list(node, ids, peer, input.flags["json"] === true);
   else {
-    const request = {
-      command: `dead ${action}`,
-      ...(peer === undefined ? {} : { peer }),
-      ...(isAll ? { all: true } : {}),
-    } as const;
+    const request = { command: `dead ${action}`, peer, all: isAll ? true : undefined } as const;
     if (ids.all.length > 0 && ids.parts.length > 1) {
       const letters = await lettersOf(node, ids, undefined);
       const fit = letters.filter(({ canRetry }) => action === "drop" || canRetry !== false);
-      node.demandListed(ids, fit, action === "drop" ? "dead letter" : "dead letter that can run again with the ID");
+      node.assertListed(ids, fit, action === "drop" ? "dead letter" : "dead letter that can run again with the ID");
     }
-    const { result, running } = await node.operate((order, part) => operateOn(order, request, ids.of(part)), ids.parts);
-    const { done, told, cannotRun } = merged(result);
+    const { result, running } = await node.write(
+      request.command,
+      (order, part) => operateOn(order, request, ids.of(part)),
+      ids.parts,
+    );
+    const { done, told = 0, cannotRun } = result;
     if (input.flags["json"] === true)
-      await printJson({ action, done, ...(action === "retry" ? { told } : {}), cannotRun, ...whether(running) });
+      await printJson({ action, done, ...(action === "retry" ? { told } : {}), cannotRun, ...runningField(running) });
     else {
       const remain = `${count(cannotRun)} cannot run again and remain: \`dead drop\` deletes them`;
       const parts = [doneText(action, done, node.inAnswered(ids.all), peer), ...(cannotRun === 0 ? [] : [remain])];
@@ -93,16 +89,14 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   }
 }
 
-function lettersOf(node: AskedNode, ids: ChosenIds, peer: string | undefined): Promise<InPart<DeadLetterReport>[]> {
-  return node.list(async (part, after) => {
-    const { answer } = await part.ask<DeadLetterReports>({
-      command: "dead ls",
-      after,
-      ...(ids.all.length === 0 ? {} : { ids: ids.of(part), whole: true }),
-      ...(peer === undefined ? {} : { peer }),
-    });
-    return [answer.letters, answer.more];
-  }, ids.parts);
+async function lettersOf(
+  node: AskedNode,
+  ids: ChosenIds,
+  peer: string | undefined,
+): Promise<InPart<DeadLetterReport>[]> {
+  const choose = (part: AskedPart) => (ids.all.length === 0 ? { peer } : { ids: ids.of(part), whole: true });
+  const { answer } = await node.read("dead ls", choose, { parts: ids.parts });
+  return [...answer.letters];
 }
 
 async function list(node: AskedNode, ids: ChosenIds, peer: string | undefined, json: boolean): Promise<void> {
@@ -119,7 +113,7 @@ async function list(node: AskedNode, ids: ChosenIds, peer: string | undefined, j
     );
 }
 
-/** What the other columns take, with the beginning of the error. */
+/** The width of the other columns, including the beginning of the error. */
 const otherColumns = 80;
 
 /** `columns`: the width of the terminal; undefined if the list goes elsewhere, for instance to `grep`. */
@@ -134,27 +128,25 @@ export function listText(letters: readonly InPart<DeadLetterReport>[], columns =
   );
 }
 
+/** Sends one part as many requests as its letters need, and adds up the answers. */
 async function operateOn(
   order: Order,
-  request: DeadRequest,
+  request: ControlRequest<"dead retry" | "dead drop">,
   ids: readonly number[],
-): Promise<Required<Pick<DeadAnswer, "done" | "told" | "cannotRun">>> {
-  let done = 0;
-  let told = 0;
-  let cannotRun = 0;
-  const send = async (part: Partial<DeadRequest>): Promise<DeadAnswer> => {
-    const answer = await order<DeadAnswer>({ ...request, ...part });
-    done += answer.done;
-    told += answer.told ?? 0;
-    cannotRun = answer.cannotRun;
-    return answer;
+): Promise<DeadAnswer> {
+  let sum: DeadAnswer = { done: 0, told: 0, cannotRun: 0, more: false, upTo: 0 };
+  const send = async (batch: LetterChoice): Promise<void> => {
+    const answer = await order<DeadAnswer>({ ...request, ...batch });
+    // Each answer counts all the letters that cannot run, so `cannotRun` is not added.
+    sum = { ...answer, done: sum.done + answer.done, told: (sum.told ?? 0) + (answer.told ?? 0) };
   };
+  if (ids.length === 0) await send({});
   for (let i = 0; i < ids.length; i += idsAtOnce) await send({ ids: ids.slice(i, i + idsAtOnce) });
-  if (ids.length === 0) for (let answer = await send({}); answer.more; ) answer = await send({ upTo: answer.upTo });
-  return { done, told, cannotRun };
+  while (sum.more) await send({ upTo: sum.upTo });
+  return sum;
 }
 
-/** What an operator should know who runs letters again. */
+/** Warns that callers which got an error will not learn of the retry. */
 function warning(told: number, done: number): string {
   const whose = done === 1 ? "its caller has" : told === done ? "their callers have" : `the callers of ${told} have`;
   return `warning: ${whose} got an error already, may have asked again, and will not learn of this\n`;

@@ -1,10 +1,11 @@
 /** `maceken effects`: lists effects that have not succeeded, tries them again or gives them up. */
 import type { EffectAnswer, PauseAnswer } from "../../node/operators/effect-commands.ts";
-import type { EffectReport, EffectReports } from "../../observe/state/effects.ts";
+import type { InPart } from "../../node/operators/listing.ts";
+import type { EffectReport } from "../../observe/state/effects.ts";
 import { visibleLine } from "../../base/visible-text.ts";
 import { merged } from "../../observe/state/merged.ts";
-import { whether } from "./ask.ts";
-import { allPages, type AskedNode, idText, type InPart, onNode } from "./asked-node.ts";
+import { type Order, runningField } from "./ask.ts";
+import { type AskedNode, type AskedPart, idText, onNode, type PartResult, readAllPages } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson, table } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
@@ -39,7 +40,7 @@ export const command: CommandSpec = {
     json: { type: "boolean", help: "print JSON" },
   },
   example: "maceken effects retry ./shop-data --effect sendMail",
-  ...onNode(run),
+  run: onNode(run),
 };
 
 /** The size of a request to a node is limited. */
@@ -51,57 +52,51 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const ids = node.ids(command, input.lists["ID"]!, 0);
   const hasIds = ids.all.length > 0;
   const name = input.values["effect"];
-  const said = [hasIds, name !== undefined, input.flags["all"] === true].filter(Boolean).length;
-  if (said > 1) throw usage(command, "IDs, --effect and --all exclude each other");
-  if (said === 0 && action !== "ls")
+  const given = [hasIds, name !== undefined, input.flags["all"] === true].filter(Boolean).length;
+  if (given > 1) throw usage(command, "IDs, --effect and --all exclude each other");
+  if (given === 0 && action !== "ls")
     throw usage(command, `effects ${action} needs the ID of an effect, --effect NAME or --all`);
   const isJson = input.flags["json"] === true;
   const isNamed = (effect: string): boolean => name === undefined || effect === name;
-  /** By name: the parts in which it is paused. */
-  const paused = new Map<string, Set<number | undefined>>();
-  const list = async (): Promise<InPart<EffectReport>[]> => {
-    const all = await node.list(async (part, after) => {
-      const { answer } = await part.ask<EffectReports>({ command: "effects ls", after });
-      for (const each of answer.paused ?? []) paused.set(each, (paused.get(each) ?? new Set<never>()).add(part.index));
-      return [answer.effects, answer.more];
-    }, ids.parts);
-    return all.filter((each) => isNamed(each.effect) && ids.has(each));
+  const list = async () => {
+    const { answer, parts } = await node.read("effects ls", {}, { parts: ids.parts });
+    return { shown: answer.effects.filter((each) => isNamed(each.effect) && ids.has(each)), parts };
   };
   if (action === "ls") {
-    const shown = await list();
+    const { shown, parts } = await list();
     if (isJson) return printJson(shown);
-    const named = [...paused]
-      .filter(([each]) => isNamed(each))
-      .map(([each, parts]) => visibleLine(each) + onlyIn([...parts], ids.parts.length - node.failures.size));
-    const note = named.length === 0 ? "" : `paused until \`effects resume\`: ${named.join(", ")}\n`;
+    const note = pausedText(parts, isNamed);
     return print(`${shown.length === 0 ? "no effects\n" : listText(shown)}${hasIds ? callsText(shown) : ""}${note}`);
   }
-  if (hasIds && ids.parts.length > 1) node.demandListed(ids, await list(), "effect");
-  const { result, running } = await node.operate(async (order, part) => {
-    const listed = hasIds
-      ? []
-      : await allPages(async (after) => {
-          const { effects, more } = await order<EffectReports>({ command: "effects ls", after });
-          return [effects, more];
-        });
+  if (hasIds && ids.parts.length > 1) node.assertListed(ids, (await list()).shown, "effect");
+  const operateOn = async (order: Order, part: AskedPart): Promise<EffectAnswer> => {
+    const listed = hasIds ? [] : (await readAllPages("effects ls", {}, order)).effects;
     const meant = listed.filter(({ effect }) => isNamed(effect)).filter(isMeant(action));
     const chosen = hasIds ? ids.of(part) : meant.map(({ id }) => id);
-    const answers: EffectAnswer[] = [];
+    const answers: EffectAnswer[] = [{ done: 0, underWay: 0, cannotRun: 0 }];
     for (let i = 0; i < chosen.length; i += idsAtOnce) {
-      const some = { command: `effects ${action}`, ids: chosen.slice(i, i + idsAtOnce) } as const;
-      answers.push(await order<EffectAnswer>(hasIds ? some : { ...some, all: true }));
+      const batch = { command: `effects ${action}`, ids: chosen.slice(i, i + idsAtOnce) } as const;
+      answers.push(await order<EffectAnswer>(hasIds ? batch : { ...batch, all: true }));
     }
-    return answers;
-  }, ids.parts);
-  const sum = merged([{ done: 0, underWay: 0, cannotRun: 0 }, ...result.flat()]);
-  if (isJson) await printJson({ action, ...sum, ...whether(running) });
+    return merged(answers);
+  };
+  const { result: sum, running } = await node.write(`effects ${action}`, operateOn, ids.parts);
+  if (isJson) await printJson({ action, ...sum, ...runningField(running) });
   else await print(doneText(action, sum, running));
 }
 
-/** Empty if these are all parts that have answered. */
-function onlyIn(parts: readonly (number | undefined)[], answered: number): string {
-  if (parts.length === answered) return "";
-  return ` (only in ${parts.length === 1 ? "part" : "parts"} ${parts.toSorted((a, b) => a! - b!).join(", ")})`;
+/** Names the paused effects, and their parts unless they are paused in all parts that have answered. */
+function pausedText(
+  parts: readonly PartResult<{ readonly paused?: readonly string[] }>[],
+  isNamed: (effect: string) => boolean,
+): string {
+  const names = [...new Set(parts.flatMap(({ answer }) => answer.paused ?? []))].filter(isNamed);
+  const texts = names.map((name) => {
+    const indexes = parts.filter(({ answer }) => answer.paused?.includes(name)).map(({ index }) => index);
+    if (indexes.length === parts.length) return visibleLine(name);
+    return `${visibleLine(name)} (only in ${indexes.length === 1 ? "part" : "parts"} ${indexes.join(", ")})`;
+  });
+  return texts.length === 0 ? "" : `paused until \`effects resume\`: ${texts.join(", ")}\n`;
 }
 
 async function pause(node: AskedNode, action: "pause" | "resume", input: CommandInput): Promise<void> {
@@ -111,11 +106,10 @@ async function pause(node: AskedNode, action: "pause" | "resume", input: Command
   if ([given.length > 0, option !== undefined, isAll].filter(Boolean).length !== 1 || (isAll && action === "pause"))
     throw usage(command, `effects ${action} needs the name of an effect${action === "resume" ? ", or --all" : ""}`);
   const names = option === undefined ? given : [option];
-  const { result, running } = await node.operate((order) =>
-    order<PauseAnswer>({ command: `effects ${action}`, names }),
-  );
-  const { changed } = merged(result);
-  if (input.flags["json"] === true) await printJson({ action, changed, ...whether(running) });
+  const request = { command: `effects ${action}`, names } as const;
+  const { result, running } = await node.write(request.command, (order) => order<PauseAnswer>(request));
+  const { changed } = result;
+  if (input.flags["json"] === true) await printJson({ action, changed, ...runningField(running) });
   else await print(pauseText(action, names, changed));
 }
 
@@ -149,7 +143,7 @@ function listText(effects: readonly InPart<EffectReport>[]): string {
   );
 }
 
-/** Where the effects have failed. The list has no room for it. */
+/** The stacks of the failed effects, for which the table has no room. */
 function callsText(effects: readonly InPart<EffectReport>[]): string {
   return effects
     .filter(({ stack }) => stack !== undefined)

@@ -15,7 +15,7 @@ import type { SuspendedCallReport } from "../../observe/state/suspended.ts";
 import type { TimerReport } from "../../observe/state/timers.ts";
 import { matchingWord } from "../../observe/words/word-match.ts";
 
-const mostPages = 20;
+const maxPages = 20;
 
 /** Errors: NotSearched. */
 export async function findInOlder(line: DashboardLine, word: string): Promise<NodeFindings> {
@@ -51,7 +51,7 @@ export async function findInOlder(line: DashboardLine, word: string): Promise<No
     hitOf: (entry: T) => Hit,
   ): Promise<void> =>
     part(field, async () => {
-      for (let page = 0, after = 0; page < mostPages; page++) {
+      for (let page = 0, after = 0; page < maxPages; page++) {
         const answer = await ask<Readonly<Record<string, unknown>>>({ command, after });
         const entries = answer[field] as readonly T[];
         for (const entry of entries) if (textsOf(entry).some(matches)) hits.add(hitOf(entry));
@@ -80,7 +80,7 @@ export async function findInOlder(line: DashboardLine, word: string): Promise<No
     list<EffectReport>("effects ls", "effects", ({ what, service }) => [what, service], effectHit),
     list<DeadLetterReport>("dead ls", "letters", ({ what, args, error }) => [what, args, error], letterHit),
     part("peers", async () => {
-      for (let page = 0; page < mostPages && peers.length < mostNodes; page++) {
+      for (let page = 0; page < maxPages && peers.length < mostNodes; page++) {
         const found = await ask<PeersFound>({ command: "peers find", skip: peers.length });
         peers.push(...found.peers.map((peer) => peer.name));
         if (peers.length >= found.count) return;

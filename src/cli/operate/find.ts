@@ -79,12 +79,12 @@ async function run(input: CommandInput): Promise<number> {
   return isComplete ? exitCode.ok : exitCode.incomplete;
 }
 
-const mostNames = 20;
+const maxNames = 20;
 
 /** A node may have thousands of peers. */
 function together(results: readonly NodeResult[]): NodeResult[] {
-  const names = results.slice(0, mostNames).map(({ node }) => node);
-  const rest = results.length > mostNames ? ` and ${results.length - mostNames} more` : "";
+  const names = results.slice(0, maxNames).map(({ node }) => node);
+  const rest = results.length > maxNames ? ` and ${results.length - maxNames} more` : "";
   return results.slice(0, 1).map((first) => ({ ...first, node: names.join(", ") + rest }));
 }
 

@@ -1,4 +1,7 @@
 /** `maceken inspect`: prints the state of a node's services, whether the node is running or not. Changes nothing. */
+import { MaceKenError } from "../../base/error.ts";
+import { partOfName } from "../../base/part.ts";
+import type { CommandArgs } from "../../node/operators/command-table.ts";
 import type { Inspection } from "../../observe/state/inspect.ts";
 import { printPending } from "../../observe/state/pending.ts";
 import { printService, printView } from "../../observe/words/print-view.ts";
@@ -6,6 +9,7 @@ import { deepest } from "../../observe/words/view.ts";
 import type { NodeAnswer } from "./ask.ts";
 import { type AskedNode, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { inPart } from "../command/each-part.ts";
 import { print, printJson } from "../command/output.ts";
 
 export const command: CommandSpec = {
@@ -35,21 +39,59 @@ export const command: CommandSpec = {
     json: { type: "boolean", help: 'print JSON: plain values as they are, everything else as {"$": kind, …}' },
   },
   example: "maceken inspect ./bank-data 'bank.accounts[\"a\"]'",
-  ...onNode(run),
+  run: onNode(run),
 };
 
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const path = input.arguments["PATH"] ?? "";
   const { depth, limit: items } = input.numbers;
-  const bounds = { ...(depth === undefined ? {} : { depth }), ...(items === undefined ? {} : { items }) };
-  const request = { command: "inspect", path, ...bounds } as const;
+  const args = { path, depth, items };
   const { app } = input.values;
-  const { answer, running, unknownClasses }: NodeAnswer<Inspection> =
-    node.whole === undefined
-      ? await node.parts[0]!.ask(request, app)
-      : await (await import("./inspect-parts.ts")).inspectParts(node, request, app);
+  const { answer, running, unknownClasses } =
+    path !== "" && node.parts.length > 1
+      ? await askPartOfService(node, args, app)
+      : await node.read("inspect", args, { app });
   if (input.flags["json"] === true) await printJson({ ...answer, running, unknownClasses });
   else await print(textOf(answer));
+}
+
+/**
+ * Asks only the part that has the service of the path. The name of a service may contain dots, and the longest name that
+ * fits is meant. A keyed service is in the part of its key, and a named one in part 0.
+ */
+async function askPartOfService(
+  { parts }: AskedNode,
+  args: CommandArgs<"inspect">,
+  app: string | undefined,
+): Promise<NodeAnswer<Inspection & { readonly part: number }>> {
+  const request = { command: "inspect", ...args } as const;
+  const words = request.path.split("[")[0]!.split(".");
+  const names = words.map((_, i) => words.slice(0, words.length - i).join("."));
+  const found = new Map<number, NodeAnswer<Inspection> | MaceKenError>();
+  for (const name of names)
+    for (const part of [partOfName(name, parts.length), 0]) {
+      const result = found.get(part) ?? (await parts[part]!.ask<Inspection>(request, app).catch(ifUnknown(part)));
+      found.set(part, result);
+      if (!(result instanceof MaceKenError)) {
+        if (result.answer.service === name) return { ...result, answer: { ...result.answer, part } };
+      } else if (detailsOf(result).service === name) throw result;
+    }
+  const near = [...found.values()].map((error) => detailsOf(error as MaceKenError).near).find(Boolean) ?? null;
+  const hint = near === null ? "" : `; did you mean ${near}?`;
+  throw new MaceKenError("MK_PATH_UNKNOWN", `there is no service ${JSON.stringify(words[0])}${hint}`, {
+    details: { near },
+  });
+}
+
+function ifUnknown(part: number): (error: unknown) => MaceKenError {
+  return (error) => {
+    if (error instanceof MaceKenError && error.code === "MK_PATH_UNKNOWN") return error;
+    throw inPart(part, error);
+  };
+}
+
+function detailsOf({ details }: MaceKenError): { readonly service?: string; readonly near?: string | null } {
+  return details ?? {};
 }
 
 function textOf({ path, view, measured, pending }: Inspection): string {

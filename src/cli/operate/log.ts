@@ -12,8 +12,8 @@ import { Phrase } from "../../observe/words/phrase.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import type { TurnInWords } from "../../observe/log/turn-words.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { inPart, type NodeInParts, onlyForOnePart } from "../command/each-part.ts";
-import { withDirectory } from "../command/log-option.ts";
+import { inPart, type NodeLogs, onlyForOnePart } from "../command/each-part.ts";
+import { withDirectory, withNode } from "../command/log-option.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { loadApp } from "../command/load-app.ts";
 import { print } from "../command/output.ts";
@@ -48,78 +48,87 @@ export const command: CommandSpec = {
     json: { type: "boolean", help: "print one line of JSON for each turn or group" },
   },
   example: "maceken log ./bank-data --service bank --last 20",
-  run,
-  runParts,
+  run: (input) => withNode(input, (node) => run(input, node)),
 };
 
 /** A log may be long, so lines are printed while it is read, this many at a time. */
 const linesAtOnce = 500;
 
-async function run(input: CommandInput): Promise<number> {
-  const { directory, manifest } = demandDirectory(new NodeDisk(), input.arguments["DIR"]!);
-  const json = input.flags["json"] === true;
-  if (input.flags["groups"] === true) {
-    await printAll(groupLines(groupsOf(new NodeDisk(), directory, manifest.salt), json));
-    return exitCode.ok;
-  }
-  if (input.values["app"] !== undefined) await loadApp(input.values["app"]);
-  const { read, first, lastTurn } = await openLog(directory, input);
-  const service = input.values["service"];
-  if (!json && read.snapshotTurn >= Math.max(1, first)) await print(replacedText(read));
-  if (!(await printTurns(turnsAbout(read, service), manifest.name, json))) {
-    if (service !== undefined && !read.services().includes(service))
-      throw noSuchService(manifest.name, service, read.services());
-    if (!json) await print(`${nothingText(Math.max(first, read.snapshotTurn + 1), lastTurn, service)}\n`);
-  }
-  return exitCode.ok;
+interface OpenLog {
+  readonly index: number | undefined;
+  readonly name: string;
+  readonly read: TurnsRead;
+  /** The first turn that was asked for. */
+  readonly first: number;
+  readonly lastTurn: number;
 }
 
-async function runParts(input: CommandInput, node: NodeInParts): Promise<number> {
-  if (input.flags["groups"] === true) throw onlyForOnePart(node, "--groups");
-  if (input.numbers["from"] !== undefined) throw onlyForOnePart(node, "--from");
-  if (input.values["app"] !== undefined) await loadApp(input.values["app"]);
-  const { name, log, places } = node;
+async function run(input: CommandInput, { parts, log, whole }: NodeLogs): Promise<number> {
+  const { service, app } = input.values;
   const json = input.flags["json"] === true;
-  const { service } = input.values;
-  const { last } = input.numbers;
-  // Only the app knows whether the name is that of a key.
-  const parts = service === undefined ? [...places.keys()] : [...new Set([0, partOfName(service, places.length)])];
-  const reads: TurnsRead[] = [];
-  /** The copies of all logs have to exist at once. */
+  const isGroups = input.flags["groups"] === true;
+  if (whole !== undefined) {
+    if (isGroups) throw onlyForOnePart(whole, "--groups");
+    if (input.numbers["from"] !== undefined) throw onlyForOnePart(whole, "--from");
+  } else {
+    const { directory, manifest } = demandDirectory(new NodeDisk(), parts[0]!.place);
+    if (isGroups) {
+      await printAll(groupLines(groupsOf(new NodeDisk(), directory, manifest.salt), json));
+      return exitCode.ok;
+    }
+  }
+  if (app !== undefined) await loadApp(app);
+  // Only the app knows whether a service is named, and so in part 0, or keyed.
+  const wanted =
+    service === undefined ? parts : parts.filter((_, i) => i === 0 || i === partOfName(service, parts.length));
+  const logs: OpenLog[] = [];
+  /** The copies of all logs have to exist at once, so each is opened within the previous one. */
   const openNext = (): Promise<void> => {
-    const part = parts[reads.length];
-    if (part === undefined) return printMerged();
-    return withDirectory(places[part]!, log, async (directory) => {
-      const { read, first } = await openLog(directory, input).catch((error) => Promise.reject(inPart(part, error)));
-      if (!json && read.snapshotTurn >= Math.max(1, first)) await print(`part ${part}: ${replacedText(read)}`);
-      reads.push(read);
+    const part = wanted[logs.length];
+    if (part === undefined) return printLogs(logs, whole?.name, input);
+    const { index, place } = part;
+    return withDirectory(place, log, async (directory) => {
+      const opened = await openLog(directory, input).catch((error) => Promise.reject(inPart(index, error)));
+      if (!json && opened.read.snapshotTurn >= Math.max(1, opened.first))
+        await print(`${index === undefined ? "" : `part ${index}: `}${replacedText(opened.read)}`);
+      logs.push({ index, ...opened });
       return openNext();
     });
-  };
-  const printMerged = async (): Promise<void> => {
-    const turns = byTime(reads.map((read, i) => turnsAbout(read, service, parts[i])));
-    if (await printTurns(last === undefined ? turns : [...turns].slice(-last), name, json)) return;
-    if (service !== undefined && !reads.some((read) => read.services().includes(service)))
-      throw new MaceKenError("MK_SERVICE_UNKNOWN", `${name} has no service ${JSON.stringify(service)}`, {
-        remedy: "`maceken inspect DIR` lists its services.",
-      });
-    if (!json) await print(`no such turns${service === undefined ? "" : ` concern ${service}`}\n`);
   };
   await openNext();
   return exitCode.ok;
 }
 
-async function openLog(
-  path: string,
-  { numbers: { from = 1, last } }: CommandInput,
-): Promise<{ readonly read: TurnsRead; readonly first: number; readonly lastTurn: number }> {
+/** `wholeName` is the name of a node in parts, and undefined for a single log. */
+async function printLogs(logs: readonly OpenLog[], wholeName: string | undefined, input: CommandInput): Promise<void> {
+  const { service } = input.values;
+  const { last } = input.numbers;
+  const json = input.flags["json"] === true;
+  const { name, read, first, lastTurn } = logs[0]!;
+  const turns = byTime(logs.map(({ read, index }) => turnsAbout(read, service, index)));
+  // Each log has been cut to its own last turns already.
+  const shown = last === undefined || logs.length === 1 ? turns : [...turns].slice(-last);
+  if (await printTurns(shown, wholeName ?? name, json)) return;
+  if (service !== undefined && !logs.some(({ read }) => read.services().includes(service))) {
+    if (wholeName === undefined) throw noSuchService(name, service, read.services());
+    throw new MaceKenError("MK_SERVICE_UNKNOWN", `${wholeName} has no service ${JSON.stringify(service)}`, {
+      remedy: "`maceken inspect DIR` lists its services.",
+    });
+  }
+  if (json) return;
+  if (wholeName === undefined)
+    await print(`${nothingText(Math.max(first, read.snapshotTurn + 1), lastTurn, service)}\n`);
+  else await print(`no such turns${service === undefined ? "" : ` concern ${service}`}\n`);
+}
+
+async function openLog(path: string, { numbers: { from = 1, last } }: CommandInput): Promise<Omit<OpenLog, "index">> {
   const disk = new NodeDisk();
   const { directory, manifest } = demandDirectory(disk, path);
   const { turnsInWords } = await import("../../observe/log/read-turns.ts");
   const { lastTurn, problem } = verifyLog(disk, directory, manifest.salt, manifest.born);
   if (problem !== null) throw problem;
   const first = last === undefined ? from : Math.max(from, lastTurn - last + 1);
-  return { read: turnsInWords(disk, directory, manifest, first), first, lastTurn };
+  return { name: manifest.name, read: turnsInWords(disk, directory, manifest, first), first, lastTurn };
 }
 
 function replacedText({ snapshotTurn }: TurnsRead): string {
@@ -157,12 +166,12 @@ type ChangeLine = (change: Change, width: number) => string;
 
 function* turnsAbout({ turns }: TurnsRead, service: string | undefined, part?: number): Generator<ShownTurn> {
   for (const whole of turns) {
-    const turn = service === undefined ? whole : partFor(whole, service);
+    const turn = service === undefined ? whole : narrowedTo(whole, service);
     if (turn !== undefined) yield part === undefined ? turn : { part, ...turn };
   }
 }
 
-/** Each log keeps its own order. */
+/** Merges the logs by the times of their turns. Each log keeps its own order. */
 function* byTime(logs: readonly Generator<ShownTurn>[]): Iterable<ShownTurn> {
   const next = logs.map((log) => log.next().value as ShownTurn | undefined);
   for (;;) {
@@ -174,7 +183,7 @@ function* byTime(logs: readonly Generator<ShownTurn>[]): Iterable<ShownTurn> {
   }
 }
 
-/** Returns whether there were any. */
+/** Returns whether there were any turns. */
 async function printTurns(turns: Iterable<ShownTurn>, node: string, json: boolean): Promise<boolean> {
   const { changeLine } = await import("../../observe/state/patch-words.ts");
   let isAny = false;
@@ -203,8 +212,8 @@ function* turnText(
 /** Longer lines are cut. --json prints everything, and `inspect` shows the current state. */
 const textWidth = 114;
 
-/** The part of a turn that concerns one service; undefined if nothing does. */
-function partFor(turn: TurnInWords, service: string): TurnInWords | undefined {
+/** The turn with only the changes that concern one service; undefined if nothing in it does. */
+function narrowedTo(turn: TurnInWords, service: string): TurnInWords | undefined {
   const changes = turn.changes.filter(
     ({ path }) => path === service || path.startsWith(`${service}.`) || path.startsWith(`${service}[`),
   );

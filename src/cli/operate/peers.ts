@@ -1,10 +1,9 @@
 /** `maceken peers`: lists the peers with which a node has channels, or forgets one for good. */
 import { MaceKenError } from "../../base/error.ts";
 import { indexOfPart } from "../../base/part.ts";
-import { merged } from "../../observe/state/merged.ts";
-import { isInTrouble } from "../../observe/state/own-parts.ts";
+import type { PeerRow } from "../../node/operators/merge-answers.ts";
 import type { PeerReport } from "../../observe/state/peers.ts";
-import { whether } from "./ask.ts";
+import { runningField } from "./ask.ts";
 import { type AskedNode, type AskedPart, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson, table } from "../command/output.ts";
@@ -27,7 +26,7 @@ export const command: CommandSpec = {
   ],
   options: { json: { type: "boolean", help: "print JSON" } },
   example: "maceken peers forget ./bank-data shipper",
-  ...onNode(run),
+  run: onNode(run),
 };
 
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
@@ -35,7 +34,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const name = input.arguments["NAME"];
   if (input.arguments["ACTION"] === "ls") {
     if (name !== undefined) throw usage(command, `unexpected argument ${JSON.stringify(name)}`);
-    const answer = await peersOf(node);
+    const { answer } = await node.read("peers ls", {});
     if (json) await printJson(answer);
     else if (answer.length === 0) await print("no peers\n");
     else
@@ -50,12 +49,9 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   if (name === undefined) throw usage(command, "peers forget needs the name of a peer");
   const parts = isPart(node, name) ? await partsThatRefuse(node, name) : node.parts.slice(0, 1);
   const { running } = await node.operate((order) => order({ command: "peers forget", peer: name }), parts);
-  if (json) await printJson({ name, done: "forget", ...whether(running) });
+  if (json) await printJson({ name, done: "forget", ...runningField(running) });
   else await print(`${name} is forgotten${running ? "" : "; calls that wait for it fail when the node starts"}\n`);
 }
-
-/** `parts`: of a row for one of the node's own parts, those that have this trouble with it. */
-type PeerRow = PeerReport & { readonly parts?: readonly number[] };
 
 function isPart({ whole }: AskedNode, peer: string): boolean {
   return (
@@ -63,25 +59,10 @@ function isPart({ whole }: AskedNode, peer: string): boolean {
   );
 }
 
-async function peersOf(node: AskedNode): Promise<PeerRow[]> {
-  const others: PeerRow[] = [];
-  const own = new Map<string, PeerRow[]>();
-  const all = await node.each(async ({ ask, index }) => ({
-    index,
-    ...(await ask<PeerReport[]>({ command: "peers ls" })),
-  }));
-  for (const { index, answer } of all)
-    for (const peer of answer) {
-      const key = `${peer.name} ${peer.state}`;
-      if (!isPart(node, peer.name)) others.push(peer);
-      else if (isInTrouble(peer.state)) own.set(key, [...(own.get(key) ?? []), { ...peer, parts: [index!] }]);
-    }
-  return [...others, ...Array.from(own.values(), (rows) => merged(rows))];
-}
-
 /** A part has keys that no other has, so it is only forgotten if it has come back with other data. */
 async function partsThatRefuse(node: AskedNode, name: string): Promise<AskedPart[]> {
-  const refused = (await peersOf(node)).find((peer) => peer.name === name && peer.state === "refused");
+  const { answer } = await node.read("peers ls", {});
+  const refused = answer.find((peer) => peer.name === name && peer.state === "refused");
   if (refused !== undefined) return refused.parts!.map((index) => node.parts[index]!);
   throw new MaceKenError("MK_USAGE", `${name} is a part of this node, and no running part refuses it`, {
     remedy:

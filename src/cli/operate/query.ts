@@ -11,8 +11,8 @@ import { csvLine, itemsOf, plainOf, rowsOf } from "./query-rows.ts";
 import { viewOf } from "../../observe/words/view.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { inPart, type NodeInParts, onlyForOnePart } from "../command/each-part.ts";
-import { withDirectory } from "../command/log-option.ts";
+import { inPart, type NodeLogs, onlyForOnePart } from "../command/each-part.ts";
+import { withDirectory, withNode } from "../command/log-option.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { loadApp } from "../command/load-app.ts";
 import { parseMoment, type TurnOrTime } from "../command/moment-option.ts";
@@ -53,13 +53,12 @@ export const command: CommandSpec = {
     json: { type: "boolean", help: "print JSON: dates, bigints and refs as texts" },
   },
   example: "maceken query ./bank-data 'bank.accounts.values().filter(({ balance }) => balance < 0)'",
-  run: (input) => run(input, (at) => servicesIn(input.arguments["DIR"]!, at)),
-  runParts: (input, node) => run(input, (at) => servicesOfParts(node, at)),
+  run: (input) => withNode(input, (node) => run(input, node)),
 };
 
 const tableRows = 100;
 const cellWidth = 60;
-/** So that the text of a million items is never in memory as a whole. */
+/** Output is printed in batches, so that the text of a million items is never in memory as a whole. */
 const printedAtOnce = 1_000;
 
 type Services = Map<string, object>;
@@ -72,33 +71,30 @@ async function servicesIn(directory: string, at: TurnOrTime | undefined): Promis
 }
 
 /** Fails if a part cannot be read, because a count or a sum would be wrong without it. */
-async function servicesOfParts(node: NodeInParts, at: TurnOrTime | undefined): Promise<Services> {
-  if (at !== undefined && "turn" in at) {
-    const { message, remedy } = onlyForOnePart(node, "--at TURN");
+async function servicesOf({ parts, log, whole }: NodeLogs, at: TurnOrTime | undefined): Promise<Services> {
+  if (whole !== undefined && at !== undefined && "turn" in at) {
+    const { message, remedy } = onlyForOnePart(whole, "--at TURN");
     throw new MaceKenError("MK_USAGE", message, {
       remedy: `${remedy} For the whole node, give --at a time, as \`maceken log\` shows it.`,
     });
   }
   const all: Services = new Map();
-  for (const [index, place] of node.places.entries()) {
-    const services = await withDirectory(place, node.log, (directory) => servicesIn(directory, at)).catch(
-      (error: unknown) => Promise.reject(inPart(index, error)),
+  for (const { index, place } of parts) {
+    const services = await withDirectory(place, log, (directory) => servicesIn(directory, at)).catch((error: unknown) =>
+      Promise.reject(inPart(index, error)),
     );
     for (const [name, service] of services) all.set(name, service);
   }
   return all;
 }
 
-async function run(
-  { arguments: given, values, numbers, flags }: CommandInput,
-  read: (at: TurnOrTime | undefined) => Promise<Services>,
-): Promise<number> {
+async function run({ arguments: given, values, numbers, flags }: CommandInput, node: NodeLogs): Promise<number> {
   if (flags["csv"] === true && flags["json"] === true) throw usage(command, "use either --csv or --json");
   const at = parseMoment(command, values["at"]);
   if (values["app"] !== undefined) await loadApp(values["app"]);
   installRuntime();
   stopTracking();
-  const result = evaluate(given["EXPRESSION"]!, await read(at));
+  const result = evaluate(given["EXPRESSION"]!, await servicesOf(node, at));
   const found = itemsOf(result);
   if (found === undefined) {
     if (flags["csv"] === true) await print(csvLine([result]));

@@ -4,7 +4,16 @@ import { showHostPort } from "../../transport/addresses.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { nameOfOwner } from "../../log/disk/directory-lock-node.ts";
 import { causeWords, type MissingPart } from "../../observe/state/missing-parts.ts";
-import { type AskedNode, onNode } from "./asked-node.ts";
+import type { NodeStatus } from "../../node/operators/node-status.ts";
+import { type AskedNode, onNode, type PartResult } from "./asked-node.ts";
+import {
+  attentionSummary,
+  describeParts,
+  type PartsStatus,
+  partsText,
+  retryUntilReported,
+  runningText,
+} from "./parts-report.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson } from "../command/output.ts";
 
@@ -20,24 +29,28 @@ export const command: CommandSpec = {
   arguments: [{ name: "DIR", help: "the data directory" }],
   options: { json: { type: "boolean", help: "print JSON" } },
   example: "maceken status ./bank-data",
-  ...onNode(run),
+  run: onNode(run, { orStandby: true }),
 };
 
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const isJson = input.flags["json"] === true;
-  if (node.whole !== undefined) {
-    const { attentionSummary, partsText, runningText, statusOfParts } = await import("./status-parts.ts");
-    const status = await statusOfParts(node, node.whole);
-    const { totals, ...rest } = status;
-    if (isJson) return printJson({ running: status.parts.every(({ running }) => running), ...totals, ...rest });
-    // The table has these for each part.
-    const { pid: _, uptimeMs: __, ...figures } = totals;
-    const isAnyRunning = status.parts.some(({ running }) => running);
-    const needsAttention = attentionSummary(status);
-    const shown = needsAttention === undefined ? figures : { needsAttention, ...figures };
-    return print(figuresText(runningText(status), shown, isAnyRunning) + partsText(status));
-  }
-  const { answer, running, holder } = await node.parts[0]!.ask<object>({ command: "status" });
+  const status = await node.read("status", {}, node.parts.length > 1 ? { send: retryUntilReported() } : {});
+  if (node.whole === undefined) await printOnePiece(status.parts[0]!, isJson);
+  else await printParts(await describeParts(node, node.whole, status), isJson);
+}
+
+function printParts(status: PartsStatus, isJson: boolean): Promise<void> {
+  const { totals, ...rest } = status;
+  if (isJson) return printJson({ running: status.parts.every(({ running }) => running), ...totals, ...rest });
+  // The process ID and the uptime belong to single parts.
+  const { pid: _, uptimeMs: __, ...figures } = totals;
+  const isAnyRunning = status.parts.some(({ running }) => running);
+  const needsAttention = attentionSummary(status);
+  const shown = needsAttention === undefined ? figures : { needsAttention, ...figures };
+  return print(figuresText(runningText(status), shown, isAnyRunning) + partsText(status));
+}
+
+function printOnePiece({ answer, running, holder }: PartResult<NodeStatus>, isJson: boolean): Promise<void> {
   if (isJson) return printJson({ running, ...(holder === undefined ? {} : { holder }), ...answer });
   const state = running
     ? "yes"

@@ -1,5 +1,5 @@
 /** `maceken timers`: lists the durable timers of a node. */
-import { rhythmOf, type TimerReports } from "../../observe/state/timers.ts";
+import { rhythmOf } from "../../observe/state/timers.ts";
 import { type AskedNode, idText, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson, table } from "../command/output.ts";
@@ -15,15 +15,12 @@ export const command: CommandSpec = {
   ],
   options: { json: { type: "boolean", help: "print JSON" } },
   example: "maceken timers ls ./bank-data",
-  ...onNode(run),
+  run: onNode(run),
 };
 
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
-  const timers = await node.list(async (part, after) => {
-    const { answer } = await part.ask<TimerReports>({ command: "timers ls", after });
-    return [answer.timers, answer.more];
-  });
-  timers.sort((a, b) => (a.dueAt < b.dueAt ? -1 : a.dueAt > b.dueAt ? 1 : a.id - b.id));
+  const { answer } = await node.read("timers ls", {});
+  const timers = answer.timers.toSorted((a, b) => (a.dueAt < b.dueAt ? -1 : a.dueAt > b.dueAt ? 1 : a.id - b.id));
   if (input.flags["json"] === true) await printJson(timers);
   else if (timers.length === 0) await print("no timers\n");
   else

@@ -31,17 +31,17 @@ export interface Watched {
   readonly directory: string | undefined;
 }
 
-/** So many of a kind are named one by one. */
-const mostOfKind = 3;
+/** The number of troubles of one kind that are named one by one. */
+const maxOfKind = 3;
 const slowForMs = 10 * 60_000;
-/** An answer that takes longer is worth a look. */
+/** A call that has waited this long for an answer is reported as stuck. */
 const stuckAfterMs = 30_000;
-const mostCalls = 20_000;
-const mostArchiveLagMs = 60_000;
-/** So many turns may wait for the disk. */
-const mostBehind = 1_000;
+const maxCalls = 20_000;
+const maxArchiveLagMs = 60_000;
+/** The disk is reported as slow when more turns than this wait for it. */
+const maxUnsyncedTurns = 1_000;
 /** With less free space, the log soon finds no room for its next segments. */
-const leastFreeBytes = 100 * 2 ** 20;
+const minFreeBytes = 100 * 2 ** 20;
 
 export async function attentionOf(watched: Watched, nowMs: number): Promise<Attention[]> {
   const { kernel, effects, refuses, watch, directory } = watched;
@@ -57,7 +57,7 @@ export async function attentionOf(watched: Watched, nowMs: number): Promise<Atte
   if (directory !== undefined)
     found.push(...shortDisk(freeBytesOf(directory), watched.figures().log?.snapshotBytes ?? 0, directory));
   const behind = kernel.executed - kernel.durable;
-  if (behind > mostBehind)
+  if (behind > maxUnsyncedTurns)
     found.push({
       level: "bad",
       what: "The disk is slow",
@@ -83,8 +83,12 @@ export async function attentionOf(watched: Watched, nowMs: number): Promise<Atte
 }
 
 async function deadLetters({ state }: KernelView): Promise<Attention[]> {
-  let [failed, final] = [0, 0];
-  await inSlices(state.dead.values(), (letter) => void (canRetry(state, letter) ? failed++ : final++));
+  let failed = 0;
+  let final = 0;
+  await inSlices(state.dead.values(), (letter) => {
+    if (canRetry(state, letter)) failed++;
+    else final++;
+  });
   const some = (count: number, more: string, why: string, remedy: string): Attention[] =>
     count === 0
       ? []
@@ -118,14 +122,14 @@ function freeBytesOf(directory: string): number {
     const { bavail, bsize } = statfsSync(directory);
     return bavail * bsize;
   } catch {
-    // Not every file system tells.
+    // Not every file system reports its free space.
     return Infinity;
   }
 }
 
 /** A log has segments in reserve, so requests may be accepted for minutes after the disk has become full. */
 export function shortDisk(freeBytes: number, snapshotBytes: number, directory: string): Attention[] {
-  if (freeBytes >= leastFreeBytes + snapshotBytes) return [];
+  if (freeBytes >= minFreeBytes + snapshotBytes) return [];
   const isFull = freeBytes < 2 ** 20;
   return [
     {
@@ -138,7 +142,7 @@ export function shortDisk(freeBytes: number, snapshotBytes: number, directory: s
   ];
 }
 
-/** Turns usually arrive there within some seconds. */
+/** Turns usually reach the archive within some seconds. */
 export function lateArchive(archive: ArchiveProgress | undefined, nowMs: number): Attention[] {
   const { waitingSinceMs = null, trouble = null, uncleaned = null, turn = 0 } = archive ?? {};
   const since = waitingSinceMs === null ? {} : { sinceMs: waitingSinceMs };
@@ -152,7 +156,7 @@ export function lateArchive(archive: ArchiveProgress | undefined, nowMs: number)
         "Correct what the error names; the archive then catches up by itself. If this takes too long, it gets a gap.",
       ...since,
     });
-  else if (waitingSinceMs !== null && nowMs - waitingSinceMs >= mostArchiveLagMs)
+  else if (waitingSinceMs !== null && nowMs - waitingSinceMs >= maxArchiveLagMs)
     found.push({
       level: "warn",
       what: "The archive is behind",
@@ -170,19 +174,22 @@ export function lateArchive(archive: ArchiveProgress | undefined, nowMs: number)
   return found;
 }
 
-/** Those that have failed, and those for which something waits. Others may come and go. */
+/** Reports peers that are refused, unreachable or listed, or for which messages wait. Other peers may come and go. */
 async function awayPeers(kernel: KernelView): Promise<Attention[]> {
   const found: Attention[] = [];
   let more = 0;
-  const look = (peer: string): void => {
+  const checkPeer = (peer: string): void => {
     const reach = kernel.peers.reachOf(peer);
     const waiting = kernel.channels.get(peer)?.outbox.length ?? 0;
     const isListed = kernel.options.peering.listed.has(peer);
     if (reach.state === "connected" || reach.state === "resting") return;
-    // The page of the whole node reports its own parts, with the cause (whole-node.ts).
+    // The page of the whole node reports its own parts, with the cause (merge-dashboards.ts).
     if (reach.state !== "refused" && isOwnPart(kernel, peer)) return;
     if (reach.state === "away" && waiting === 0 && !isListed) return;
-    if (found.length === mostOfKind) return void more++;
+    if (found.length === maxOfKind) {
+      more++;
+      return;
+    }
     const messages = waiting === 0 ? "" : `; ${waiting} ${waiting === 1 ? "message waits" : "messages wait"} for it`;
     if (reach.state === "refused") {
       const remedy = `"maceken explain ${reach.code}" says what to do.`;
@@ -200,9 +207,9 @@ async function awayPeers(kernel: KernelView): Promise<Attention[]> {
       see: "peers",
     });
   };
-  await inSlices(peerNames(kernel), look);
+  await inSlices(peerNames(kernel), checkPeer);
   for (const { peer } of kernel.outboxes.crowded) {
-    if (found.length === 2 * mostOfKind) break;
+    if (found.length === 2 * maxOfKind) break;
     found.push({
       level: "bad",
       what: `Too many messages wait for ${peer}`,
@@ -225,7 +232,7 @@ export function* peerNames({ channels, options: { peering } }: KernelView): Iter
 
 function failingHandlers(failing: FailingHandlers, nowMs: number): Attention[] {
   const all = failing.lately(nowMs);
-  const found = all.slice(0, mostOfKind).map(
+  const found = all.slice(0, maxOfKind).map(
     ({ handler, count, sinceMs, lastMs, error }): Attention => ({
       level: "warn",
       what: `${handler} fails`,
@@ -252,7 +259,7 @@ function slowHandlers(slowTurns: readonly SlowTurn[], nowMs: number): Attention[
   }
   return [...slow]
     .sort(([, a], [, b]) => b.ms - a.ms)
-    .slice(0, mostOfKind)
+    .slice(0, maxOfKind)
     .map(([handler, { count, ms, atMs }]) => ({
       level: "warn",
       what: `${handler} is slow`,
@@ -267,7 +274,8 @@ async function stuckCalls({ state, options: { name, part } }: KernelView, nowMs:
   let seen = 0;
   await inSlices(state.suspended ?? [], (call) => {
     if (call.since > nowMs - stuckAfterMs) return true;
-    if (++seen > mostCalls) return false;
+    seen++;
+    if (seen > maxCalls) return false;
     if (!waitsForOthers(call, state)) return true;
     const known = byHandler.get(call.what);
     if (known === undefined) byHandler.set(call.what, { oldest: call, count: 1 });
@@ -279,7 +287,7 @@ async function stuckCalls({ state, options: { name, part } }: KernelView, nowMs:
   });
   const all = [...byHandler.values()].sort((a, b) => a.oldest.since - b.oldest.since);
   const stuck = all
-    .slice(0, mostOfKind)
+    .slice(0, maxOfKind)
     .filter(({ oldest }) => oldest.promise.state === pending)
     .map(({ oldest, count }): Attention => {
       const { what, waitsFor, functions } = suspendedCallReport({ promise: oldest.promise, call: oldest }, state);
@@ -297,12 +305,12 @@ async function stuckCalls({ state, options: { name, part } }: KernelView, nowMs:
         ...(next === undefined ? {} : { next }),
       };
     });
-  const more = all.slice(mostOfKind).reduce((sum, { count }) => sum + count, 0);
-  if (more > 0 || seen > mostCalls)
+  const more = all.slice(maxOfKind).reduce((sum, { count }) => sum + count, 0);
+  if (more > 0 || seen > maxCalls)
     stuck.push({
       level: "warn",
       what: "Calls of other handlers wait",
-      why: `${seen > mostCalls ? "many" : more} for longer than ${span(stuckAfterMs)}`,
+      why: `${seen > maxCalls ? "many" : more} for longer than ${span(stuckAfterMs)}`,
       see: "calls",
     });
   return stuck;
@@ -323,9 +331,9 @@ function whereToLook([first = ""]: readonly string[], next: string | undefined):
   return "Look in the code for what should end the wait.";
 }
 
-/** Somebody may have forgotten them. */
+/** Paused effects are reported because the operator may have forgotten to resume them. */
 function pausedEffects({ state }: KernelView): Attention[] {
-  return [...(state.paused ?? [])].slice(0, mostOfKind).map((name) => ({
+  return [...(state.paused ?? [])].slice(0, maxOfKind).map((name) => ({
     level: "warn",
     what: `${name} is paused`,
     why: "an operator has paused this effect: what asks for it waits",
@@ -342,7 +350,7 @@ async function failingEffects({ state }: KernelView, effects: Watched["effects"]
     const known = failing.get(name);
     failing.set(name, { count: (known?.count ?? 0) + 1, error: known?.error ?? error });
   });
-  return [...failing].slice(0, mostOfKind).map(([name, { count, error }]) => ({
+  return [...failing].slice(0, maxOfKind).map(([name, { count, error }]) => ({
     level: "warn",
     what: `${name} fails`,
     why: `${firstLine(error)}; ${count === 1 ? "1 effect is" : `${count} effects are`} tried again`,

@@ -47,7 +47,7 @@ const newline = 0x0a;
  * The maximum length of a socket's path, without the zero that ends it. Some versions of Node cut off a longer one
  * without an error.
  */
-const mostPathBytes = process.platform === "linux" ? 107 : 103;
+const maxPathBytes = process.platform === "linux" ? 107 : 103;
 const userFolder = `maceken-${process.getuid?.() ?? "user"}`;
 const nameLength = 24;
 
@@ -147,7 +147,7 @@ function throughOwner(directory: string, path: string): string[] {
   const pid = process.platform === "linux" ? ownerByFiles(directory).pid : null;
   // Earlier versions note a relative path if TMPDIR is one.
   const there = isAbsolute(path) ? `/proc/${pid}/root${path}` : `/proc/${pid}/cwd/${path}`;
-  return pid === null || Buffer.byteLength(there) > mostPathBytes ? [] : [there];
+  return pid === null || Buffer.byteLength(there) > maxPathBytes ? [] : [there];
 }
 
 /** Undefined if nobody listens there, or if it is the node of another directory. */
@@ -342,11 +342,11 @@ async function listenSomewhere(
   throw refusal;
 }
 
-/** The usual one comes last if `throughOwner` could not reach a socket there. */
+/** The usual temporary directory comes last if `throughOwner` could not reach a socket there. */
 function temporaryDirectories(): string[] {
   const usual = absolute(tmpdir());
   const bytes = otherRootBytes + Buffer.byteLength(join(usual, userFolder)) + 1 + nameLength;
-  return process.platform === "linux" && bytes > mostPathBytes ? ["/tmp", usual] : [usual, "/tmp"];
+  return process.platform === "linux" && bytes > maxPathBytes ? ["/tmp", usual] : [usual, "/tmp"];
 }
 
 function listen(path: string, connected: (socket: Socket) => void): Promise<Server> {
@@ -377,8 +377,8 @@ function socketPath(temporary: string, directory: string): string {
   const folder = join(temporary, userFolder);
   // Check the length before anything is created there.
   const bytes = Buffer.byteLength(join(folder, name));
-  if (bytes > mostPathBytes)
-    throw new Error(`its path in ${temporary} would have ${bytes} bytes, and ${mostPathBytes} is the most`);
+  if (bytes > maxPathBytes)
+    throw new Error(`its path in ${temporary} would have ${bytes} bytes, and ${maxPathBytes} is the most`);
   new NodeDisk().makeDirectory(folder);
   const found = lstatSync(folder);
   const ours = found.isDirectory() && found.uid === process.getuid?.() && (found.mode & 0o077) === 0;

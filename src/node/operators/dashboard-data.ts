@@ -23,7 +23,7 @@ export interface Attention {
 
 export interface TimesOf {
   readonly name: string;
-  /** By class, as in base/histogram.ts. */
+  /** By bucket, as in base/histogram.ts. */
   readonly counts: readonly number[];
   /** In seconds. */
   readonly sum: number;
@@ -43,7 +43,7 @@ export interface Overview {
   /** Why requests are refused; null if they are not. */
   readonly refuses: string | null;
   readonly attention: readonly Attention[];
-  /** These only grow while the process runs. */
+  /** The counters only grow while the process runs. */
   readonly counters: Readonly<
     Record<"turns" | "failures" | "sent" | "received" | "slowTurns" | "logBytes" | "syncs", number>
   >;
@@ -55,9 +55,9 @@ export interface Overview {
   readonly dashboards?: Readonly<Record<string, string>> | undefined;
   /** Only in the share of one part: what it sees of the others. */
   readonly partView?: PartView | undefined;
-  /** Of a node with parts. The figures above are then the totals of those that have answered. */
+  /** Only in a node with parts. The figures above are then the totals of the parts that have answered. */
   readonly parts?: readonly PartSummary[];
-  /** Of a node with parts in a database, as long as that answers. */
+  /** Only in a node with parts in a database, and only while the database answers. */
   readonly machines?: readonly MachineSummary[] | undefined;
 }
 
@@ -84,13 +84,13 @@ export interface MachineSummary {
   readonly follows: readonly number[];
 }
 
-/** A part of a list of peers, those in trouble first. */
+/** A page of the list of peers. Peers in trouble come first. */
 export interface PeersFound {
   readonly peers: readonly PeerReport[];
-  /** How many there are with the text that was asked for, and before how many this part begins. */
+  /** The number of peers that match the text, and the number of those before this page. */
   readonly count: number;
   readonly skip: number;
-  /** Those of `peers` that are parts of this node. They are only listed while they are in trouble. */
+  /** The names in `peers` that are parts of this node. A part is only listed while it is in trouble. */
   readonly ownParts: readonly string[];
 }
 

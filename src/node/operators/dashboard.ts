@@ -1,5 +1,5 @@
 /**
- * What the dashboard's page asks a running node: an operator's commands, and a few questions of its own. The past
+ * The dashboard's side of a running node: computes what the rows in dashboard-commands.ts ask for. The past
  * is read from the log by a thread, so that no question delays turns for more than some milliseconds.
  */
 import { MaceKenError } from "../../base/error.ts";
@@ -10,9 +10,11 @@ import type { DriverFigures } from "../../observe/state/metrics.ts";
 import { isInTrouble, isOwnPart } from "../../observe/state/own-parts.ts";
 import { peerReport } from "../../observe/state/peers.ts";
 import { attentionOf, peerNames, type Watched } from "./attention.ts";
-import type { DashboardRequest, Overview, PeersFound, TimesOf } from "./dashboard-data.ts";
+import type { NodeReader, ReadLimits } from "./command-row.ts";
+import { answerPage, type DashboardNode, JsonText } from "./dashboard-commands.ts";
+import type { Overview, PeersFound, TimesOf } from "./dashboard-data.ts";
+import type { NodeFindings } from "./find-client.ts";
 import { Finder } from "./find.ts";
-import { partOfList, type ListCommand } from "./live-lists.ts";
 import { Past, type PastQuestion } from "./past.ts";
 import { inSlices } from "./slices.ts";
 
@@ -25,15 +27,13 @@ export interface DashboardOptions extends Watched {
 }
 
 const peersAtOnce = 50;
-const entriesAtOnce = 50;
-/** Several people may look at once. */
+/** Only listings read with these limits; `inspect` goes through `control`. */
+const pageLimits: ReadLimits = { maxMeasured: 0, maxEntries: 50, yieldsToTurns: true };
+/** An overview is cached this long, because several people may have the page open. */
 const overviewMs = 1_000;
 
-function isList(command: string): command is ListCommand {
-  return ["dead ls", "frames ls", "deferred ls", "timers ls", "effects ls"].includes(command);
-}
-
-export class Dashboard {
+export class Dashboard implements DashboardNode {
+  readonly reader: NodeReader;
   readonly #options: DashboardOptions;
   readonly #past: Past | undefined;
   readonly #finder: Finder;
@@ -42,67 +42,47 @@ export class Dashboard {
 
   constructor(options: DashboardOptions) {
     this.#options = options;
+    this.reader = { kernel: options.kernel, limits: pageLimits, process: { effects: options.effects } };
     this.#past = options.directory === undefined ? undefined : new Past(options.directory);
-    this.#finder = new Finder(options, (question) => this.#askPast(question));
+    this.#finder = new Finder(options, async (question) => (await this.askPast(question)).text);
   }
 
-  /** The answer as JSON. Errors: MK_USAGE, and those of the commands. */
-  async answer(asked: unknown): Promise<string> {
-    const request = demandRequest(asked);
-    const { kernel, control } = this.#options;
-    switch (request.command) {
-      case "overview":
-        return JSON.stringify(await this.#lastOverview());
-      case "peers find":
-        return JSON.stringify(await findPeers(kernel, request.text ?? "", request.skip ?? 0));
-      case "find":
-        return JSON.stringify(await this.#finder.find(request.word));
-      case "turns":
-        return this.#askPast({ command: "turns", upTo: Math.min(request.upTo ?? Infinity, kernel.durable) });
-      case "search":
-        return this.#askPast(request);
-    }
-    const { command, after = 0 } = request as { readonly command: string; readonly after?: number };
-    if (isList(command)) {
-      return JSON.stringify(await partOfList(this.#options, command, { after, most: entriesAtOnce }));
-    }
-    if (request.command === "inspect" && request.turn !== undefined) return this.#askPast(request);
-    return JSON.stringify((await control(request)) ?? null);
+  /** Returns the answer as JSON. Errors: MK_USAGE, and those of the commands. */
+  answer(request: unknown): Promise<string> {
+    return answerPage(this, request);
+  }
+
+  control(request: unknown): Promise<unknown> {
+    return this.#options.control(request);
+  }
+
+  findPeers(text: string, skip: number): Promise<PeersFound> {
+    return findPeers(this.#options.kernel, text, skip);
+  }
+
+  find(word: string): Promise<NodeFindings> {
+    return this.#finder.find(word);
   }
 
   async stop(): Promise<void> {
     await this.#past?.stop();
   }
 
-  async #askPast(question: PastQuestion): Promise<string> {
+  async askPast(question: PastQuestion): Promise<JsonText> {
     if (this.#past === undefined)
       throw new MaceKenError("MK_USAGE", "this node keeps no log", {
         remedy: "Start it without --without-durability.",
       });
-    return this.#past.ask(question);
+    return new JsonText(await this.#past.ask(question));
   }
 
-  #lastOverview(): Promise<Overview> {
+  overview(): Promise<Overview> {
     if (this.#overview === undefined || wallMs() - this.#overviewAtMs > overviewMs) {
       this.#overviewAtMs = wallMs();
       this.#overview = overviewOf(this.#options);
     }
     return this.#overview;
   }
-}
-
-/** An operator's commands have the rest of their parts checked by `control`. */
-function demandRequest(asked: unknown): DashboardRequest | PastQuestion {
-  const { command, text, skip, turn, upTo, after } = (asked ?? {}) as Record<string, unknown>;
-  const isNumber = (value: unknown): boolean =>
-    value === undefined || (Number.isSafeInteger(value) && (value as number) >= 0);
-  const isFit =
-    typeof command === "string" &&
-    [skip, turn, upTo, after].every(isNumber) &&
-    (command === "search" ? typeof text === "string" && text !== "" : text === undefined || typeof text === "string");
-  const isPast = command === "search" || command === "inspect";
-  if (isFit && (turn === undefined || isPast)) return asked as DashboardRequest;
-  throw new MaceKenError("MK_USAGE", "the request has a part of the wrong type", { remedy: "Load the page again." });
 }
 
 async function overviewOf(options: DashboardOptions): Promise<Overview> {
@@ -112,11 +92,13 @@ async function overviewOf(options: DashboardOptions): Promise<Overview> {
   const attention = await attentionOf(options, atMs);
   const { log, turnTimes, slowTurns = 0, parts } = options.figures();
   let messages = 0;
-  await inSlices(kernel.channels.outboxes(), ({ length }) => void (messages += length));
+  await inSlices(kernel.channels.outboxes(), ({ length }) => {
+    messages += length;
+  });
   return {
     name: kernel.options.name,
     version: state.version,
-    services: Array.from(state.services.keys()).slice(0, mostServices),
+    services: Array.from(state.services.keys()).slice(0, maxServices),
     keys: state.keyed?.size,
     atMs,
     uptimeMs: Math.round(process.uptime() * 1_000),
@@ -149,7 +131,7 @@ async function overviewOf(options: DashboardOptions): Promise<Overview> {
   };
 }
 
-const mostServices = 100;
+const maxServices = 100;
 
 function timesByName(times: Histograms | undefined): TimesOf[] {
   return Array.from(times?.byName ?? [], ([name, each]) => timesOf(name, each));
@@ -161,7 +143,7 @@ function timesOf(name: string, { counts, sum }: Pick<Histogram, "counts" | "sum"
 
 const order = ["refused", "unreachable", "away", "connected", "resting"];
 
-/** Those in trouble first, then those for which most waits. */
+/** Peers in trouble come first, and then those with the longest outboxes. */
 async function findPeers(kernel: KernelView, text: string, skip: number): Promise<PeersFound> {
   const found: { readonly name: string; readonly trouble: number; readonly waiting: number }[] = [];
   const needle = text.toLowerCase();

@@ -1,18 +1,17 @@
 /**
- * Dead letters for an operator: lists them, a thousand at a time, and retries or drops some of them, those of a peer,
+ * Dead letters for an operator: describes them, and retries or drops some of them, those of a peer,
  * or all. Each letter is handled in its own system turn and counts as done when that is durable; many share a sync. The
  * kernel decides what a letter contains and whether it can run again.
  */
 import { callsOf, firstLine, MaceKenError } from "../../base/error.ts";
-import type { Operation } from "../../kernel/contract/kernel-input.ts";
-import type { KernelView } from "../../kernel/kernel-view.ts";
 import { canRetry } from "../../turn/failures/letter-operations.ts";
 import { sayAll } from "../../observe/words/print-view.ts";
 import { payloadInWords } from "../../observe/state/payload-words.ts";
 import { type ContainerView, viewOf, type View, type ViewBounds } from "../../observe/words/view.ts";
 import { isHeldLetter } from "../../turn/failures/held-calls.ts";
-import type { DeadLetter } from "../../turn/state/node-state.ts";
+import type { DeadLetter, NodeState } from "../../turn/state/node-state.ts";
 import { readPayload, type Payload } from "../../turn/state/payload.ts";
+import type { NodeWriter } from "./command-row.ts";
 
 export interface DeadLetterReport {
   readonly id: number;
@@ -37,18 +36,6 @@ export interface DeadLetterReport {
   readonly input: View;
 }
 
-/**
- * Which letters to list: those in `ids`, all of a peer, or all; only those with an ID above `after`. `whole`: what a
- * message brought is not shortened, unless it is very large.
- */
-export interface DeadQuestion {
-  readonly command: "dead ls";
-  readonly whole?: boolean;
-  readonly ids?: readonly number[];
-  readonly peer?: string;
-  readonly after?: number;
-}
-
 export interface DeadLetterReports {
   readonly letters: readonly DeadLetterReport[];
   /** True if there are more letters after the last one. */
@@ -59,17 +46,16 @@ export interface DeadLetterReports {
  * Which letters to retry or drop: those in `ids`, all, or all of a peer. `upTo` leaves out letters that were added
  * after the first of several requests.
  */
-export interface DeadRequest {
-  readonly command: "dead retry" | "dead drop";
-  readonly ids?: readonly number[];
-  readonly all?: boolean;
-  readonly peer?: string;
-  readonly upTo?: number;
+export interface LetterChoice {
+  readonly ids?: readonly number[] | undefined;
+  readonly all?: true | undefined;
+  readonly peer?: string | undefined;
+  readonly upTo?: number | undefined;
 }
 
 export interface DeadAnswer {
   readonly done: number;
-  /** Of so many of them the caller has got an error, and gets no second answer when they run again. Absent for none. */
+  /** Number of those letters whose caller has got an error, and gets no second answer when they run again. Absent if 0. */
   readonly told?: number;
   /** Number of requested letters that cannot run, because this node has no handler for them. */
   readonly cannotRun: number;
@@ -78,25 +64,25 @@ export interface DeadAnswer {
   readonly upTo: number;
 }
 
-/** Few enough to be durable long before the caller gives up waiting. */
-const mostAtOnce = 10_000;
+/** A batch of this size is durable long before the caller's timeout. */
+const maxBatch = 10_000;
 
-/** Lists letters in the order of their IDs. Errors: MK_USAGE for an ID in `ids` that does not exist. */
-export function deadLetterReports(
-  { state }: KernelView,
-  { ids, peer, after = 0, whole = false }: DeadQuestion,
-  most: number,
-): DeadLetterReports {
-  const missing = ids?.find((id) => !state.dead.has(id));
+/** Returns `ids` without repetitions, or the IDs of all letters. Errors: MK_USAGE for an ID in `ids` that does not exist. */
+export function letterIds(state: NodeState, ids: readonly number[] | undefined): Iterable<number> {
+  if (ids === undefined) return state.dead.keys();
+  const missing = ids.find((id) => !state.dead.has(id));
   if (missing !== undefined) throw noSuchLetter(missing);
-  const chosen = (ids === undefined ? [...state.dead.keys()] : [...new Set(ids)])
-    .filter((id) => id > after && (peer === undefined || peerOf(state.dead.get(id)!.input) === peer))
-    .sort((a, b) => a - b);
-  const letters = chosen.slice(0, most).map((id) => {
-    const letter = state.dead.get(id)!;
-    return { ...reportOf(id, letter, whole), canRetry: canRetry(state, letter) };
-  });
-  return { letters, more: chosen.length > most };
+  return new Set(ids);
+}
+
+export function isLetterOf(state: NodeState, id: number, peer: string): boolean {
+  return peerOf(state.dead.get(id)?.input ?? {}) === peer;
+}
+
+/** With `whole`, the arguments of the message are not shortened unless they are very large. */
+export function deadLetterReport(id: number, state: NodeState, whole = false): DeadLetterReport {
+  const letter = state.dead.get(id)!;
+  return { ...reportOf(id, letter, whole), canRetry: canRetry(state, letter) };
 }
 
 /**
@@ -104,12 +90,12 @@ export function deadLetterReports(
  * errors of `operate`.
  */
 export async function operateOnLetters(
-  kernel: KernelView,
-  request: DeadRequest,
-  operate: (operation: Operation) => Promise<void>,
+  { kernel, operate }: NodeWriter,
+  action: "retry" | "drop",
+  request: LetterChoice,
 ): Promise<DeadAnswer> {
   const { state } = kernel;
-  const isRetry = request.command === "dead retry";
+  const isRetry = action === "retry";
   const upTo = request.upTo ?? kernel.lastId;
   let chosen: number[] = [];
   let cannotRun = 0;
@@ -127,7 +113,7 @@ export async function operateOnLetters(
       if (isRetry && !canRetry(state, letter)) throw cannotRetry(id, letter);
     }
   }
-  const now = chosen.slice(0, request.ids === undefined ? mostAtOnce : undefined);
+  const now = chosen.slice(0, request.ids === undefined ? maxBatch : undefined);
   const told = now.filter((id) => callerOf(state.dead.get(id)!.input) === "told").length;
   await Promise.all(now.map((id) => operate({ kind: isRetry ? "retryDeadLetter" : "dropDeadLetter", id })));
   return { done: now.length, ...(told === 0 ? {} : { told }), cannotRun, more: now.length < chosen.length, upTo };
@@ -173,11 +159,11 @@ interface SomeInput {
   readonly node?: string;
   readonly sender?: { readonly kind: string; readonly name?: string };
   readonly payload?: Uint8Array;
-  /** Of an async call: `bank.transfer`. */
+  /** The name of an async call: `bank.transfer`. */
   readonly what?: string;
   readonly args?: readonly unknown[];
   readonly outcome?: unknown;
-  /** Of an outcome: what its handler gets after it. */
+  /** The arguments that an outcome's handler gets after the outcome. */
   readonly context?: readonly unknown[];
   readonly effect?: { readonly args: readonly unknown[] };
   readonly isFinal?: true;
@@ -229,7 +215,7 @@ const brought: ReadonlySet<string> = new Set(["args", "outcome", "context"] sati
 
 function inputView(input: unknown, whole: boolean): View {
   const view = viewOf(input) as ContainerView;
-  // What was given to a timer may lead to all of the program's state.
+  // A timer's arguments may lead to all of the program's state.
   if (!whole || (input as SomeInput).kind === "timer") return view;
   const fields = view.fields!.map(([name, short]): [string, View] => [
     name,

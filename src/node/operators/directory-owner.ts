@@ -33,7 +33,8 @@ export function writeAsOwner(directory: string): AsOwner {
       { remedy: "Run the command as the user who runs the node, or as root." },
     );
   const { uid, gid } = statSync(join(directory, manifestName));
-  const [user, group] = [process.geteuid?.(), process.getegid?.()];
+  const user = process.geteuid?.();
+  const group = process.getegid?.();
   if (user === undefined || user === uid) return { directory, end() {} };
   // The owner may not be allowed to pass the folders above it, such as those of a container's volumes.
   const before = process.cwd();

@@ -1,39 +1,29 @@
 /**
- * Effects for an operator: tries some again, with the same keys, gives them up, or pauses all of a name. What changes the node's state
+ * Effects for an operator: tries some again, with the same keys, gives them up, or pauses all of a name. A change of the node's state
  * goes through the kernel, each effect in its own system turn.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
-import type { Operation } from "../../kernel/contract/kernel-input.ts";
-import type { KernelView } from "../../kernel/kernel-view.ts";
 import { canRetry } from "../../turn/failures/letter-operations.ts";
-import { effectsOf, type FoundEffect } from "../../observe/state/effects.ts";
-import type { OutsideEffects } from "../effects/outside-effects.ts";
+import { effectsByStep, type FoundEffect } from "../../observe/state/effects.ts";
+import type { NodeWriter } from "./command-row.ts";
 
-export interface EffectRequest {
-  readonly command: "effects retry" | "effects drop";
+export interface EffectChoice {
   readonly ids: readonly number[];
-  /** They were chosen from a list, so those that have ended since, or cannot run again, are left out. */
-  readonly all?: true;
+  /** The IDs come from a listing, so effects that have ended since, or cannot run again, are skipped and not refused. */
+  readonly all?: true | undefined;
 }
 
-/** All effects of these names: none starts until they are resumed. */
-export interface PauseRequest {
-  readonly command: "effects pause" | "effects resume";
-  /** Empty for all that are paused. */
-  readonly names: readonly string[];
-}
-
-/** The names of those that were not paused, or not running, before. */
 export interface PauseAnswer {
+  /** The names of the effects that this request has paused or resumed. */
   readonly changed: readonly string[];
 }
 
 export interface EffectAnswer {
   readonly done: number;
-  /** So many run already, or wait for their first try. */
+  /** Number of effects that run already, or wait for their first try. */
   readonly underWay: number;
-  /** So many cannot run again, because the code that waits for them has changed. */
+  /** Number of effects that cannot run again, because the code that waits for them has changed. */
   readonly cannotRun: number;
 }
 
@@ -41,15 +31,15 @@ export interface EffectAnswer {
  * Errors: MK_USAGE for an effect that does not exist or cannot run again; then nothing is done. Also those of `operate`.
  */
 export async function operateOnEffects(
-  { state }: KernelView,
-  { command, ids, all }: EffectRequest,
-  effects: Pick<OutsideEffects, "hurry">,
-  operate: (operation: Operation) => Promise<void>,
+  { kernel: { state }, effects, operate }: NodeWriter,
+  action: "retry" | "drop",
+  { ids, all }: EffectChoice,
 ): Promise<EffectAnswer> {
   const wanted = new Set(ids);
   const known = new Map<number, FoundEffect>();
-  for (const found of effectsOf(state)) if (wanted.has(found.effect.call)) known.set(found.effect.call, found);
-  const isRetry = command === "effects retry";
+  for (const found of effectsByStep(state))
+    if (found !== undefined && wanted.has(found.effect.call)) known.set(found.effect.call, found);
+  const isRetry = action === "retry";
   const chosen: FoundEffect[] = [];
   let cannotRun = 0;
   for (const id of wanted) {
@@ -71,14 +61,16 @@ export async function operateOnEffects(
   return { done: count, underWay: done.length - count, cannotRun };
 }
 
-/** Tries under way go on. Errors: MK_USAGE for an effect that the app does not have; then nothing is done. */
+/**
+ * No effect of a paused name starts until the name is resumed; tries that are under way go on. Resuming no names resumes
+ * all. Errors: MK_USAGE for an effect that the app does not have; then nothing is done.
+ */
 export async function pauseEffects(
-  { state, options }: KernelView,
-  { command, names }: PauseRequest,
-  effects: Pick<OutsideEffects, "resume">,
-  operate: (operation: Operation) => Promise<void>,
+  { kernel: { state, options }, effects, operate }: NodeWriter,
+  action: "pause" | "resume",
+  names: readonly string[],
 ): Promise<PauseAnswer> {
-  const isPause = command === "effects pause";
+  const isPause = action === "pause";
   const known = Object.keys(options.app.effects);
   const waiting = new Set(Array.from(state.effects.values(), ({ name }) => name));
   const paused = state.paused ?? new Set<string>();

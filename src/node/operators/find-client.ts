@@ -50,8 +50,8 @@ export function hitTitle({ kind, id, part }: Hit): string {
 
 export const mostNodes = 1_000;
 export const defaultFindMs = 15_000;
-/** Of all answers of one node. */
-const mostBytes = 4 * 1024 * 1024;
+/** The limit for all answers of one node together. */
+const maxBytes = 4 * 1024 * 1024;
 
 /** `host:9090` or a URL as `NodeDashboard` has it; undefined if it is neither. A bare word may be a token in the wrong place. */
 export function dashboardAddress(text: string): string | undefined {
@@ -89,7 +89,7 @@ export class DashboardLine {
   readonly dashboard: NodeDashboard;
   readonly signal: AbortSignal;
   readonly #timeoutMs: number;
-  #bytesLeft = mostBytes;
+  #bytesLeft = maxBytes;
 
   constructor(dashboard: NodeDashboard, timeoutMs: number) {
     this.dashboard = dashboard;
@@ -137,7 +137,7 @@ export class DashboardLine {
       const bytes = piece.value as Uint8Array;
       if ((this.#bytesLeft -= bytes.length) < 0) {
         await reader!.cancel();
-        throw new NotSearched("failed", `it answers with more than ${mostBytes / 1024 / 1024} MiB`, checkAddress);
+        throw new NotSearched("failed", `it answers with more than ${maxBytes / 1024 / 1024} MiB`, checkAddress);
       }
       text += decoder.decode(bytes, { stream: true });
     }
@@ -175,7 +175,7 @@ export function otherNode(): NotSearched {
   return new NotSearched("other node", "another node has this address, and was not given the token", checkAddress);
 }
 
-/** Whatever answers may repeat the token, which must not be shown. */
+/** The server at the address may echo the token, which must not be shown. */
 function objectIn(text: string, token: string | undefined): DashboardReply["json"] {
   try {
     const hidden = (_: string, value: unknown): unknown =>

@@ -32,8 +32,8 @@ interface StoredOutbox {
 }
 
 const recentTurns = 1_000;
-/** For messages, and again for turns. */
-const mostMs = 3_000;
+/** The search of messages may take this long, and so may the search of turns. */
+const timeoutMs = 3_000;
 
 /** `withTurns`: describing turns reads the log once more, which is only done where it is quick. */
 export function findStored(
@@ -49,7 +49,7 @@ export function findStored(
     hits.gaps.push(`The state is large, and was searched as it was after turn ${kernel.view.executed} of ${durable}.`);
   const disk = new NodeDisk();
   const { manifest } = demandDirectory(disk, directory);
-  const endMs = performance.now() + mostMs;
+  const endMs = performance.now() + timeoutMs;
   for (const outbox of outboxes) {
     const isSearched = (stored: StoredBlock): boolean => {
       if (hits.isFull("message")) return true;
@@ -74,7 +74,7 @@ export function findStored(
   }
   if (!withTurns) return hits;
   const found: Hit[] = [];
-  const turnsEndMs = performance.now() + mostMs;
+  const turnsEndMs = performance.now() + timeoutMs;
   for (const turn of turnsInWords(disk, directory, manifest, Math.max(1, durable - recentTurns + 1)).turns) {
     if (turn.turn > durable) break;
     if (performance.now() > turnsEndMs) {

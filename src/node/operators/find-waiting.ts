@@ -8,11 +8,11 @@ import { describeFrame, framesBelow } from "../../async/suspended-calls.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { deferredReport } from "../../observe/state/deferred.ts";
-import { effectReports } from "../../observe/state/effects.ts";
+import { effectReport } from "../../observe/state/effects.ts";
 import { callHit, effectHit, Hits, letterHit, timerHit, type Hit, type HitKind } from "../../observe/state/hits.ts";
 import { outcomeText, payloadInWords, requestText } from "../../observe/state/payload-words.ts";
 import { suspendedCallReport } from "../../observe/state/suspended.ts";
-import { timerReports } from "../../observe/state/timers.ts";
+import { timerReport } from "../../observe/state/timers.ts";
 import { sayAll } from "../../observe/words/print-view.ts";
 import { containerParts, type Parts } from "../../observe/words/view.ts";
 import type { Matches } from "../../observe/words/word-match.ts";
@@ -24,8 +24,7 @@ import { readPayload } from "../../turn/state/payload.ts";
 import { waitingCallsByStep } from "../../turn/state/suspended-call.ts";
 import { TimedPromise } from "../../turn/state/timed-promises.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
-import { deadLetterReports } from "./dead-letters.ts";
-import { withOnly } from "./live-lists.ts";
+import { deadLetterReport } from "./dead-letters.ts";
 import { inSlices } from "./slices.ts";
 
 export interface Searched {
@@ -42,11 +41,11 @@ interface Candidate {
 /** Undefined for a step that has found nothing. */
 type Candidates = Iterable<Candidate | undefined>;
 
-/** Of one candidate: a variable may lead to all of the state. */
-const mostValues = 10_000;
+/** The limit for one candidate, because a variable may lead to all of the state. */
+const maxValues = 10_000;
 
-/** Ends after `mostMs`. The lists are searched side by side, so that a long one does not take the time of the others. */
-export async function findWaiting(node: Searched, matches: Matches, mostMs: number): Promise<Hits> {
+/** Ends after `timeoutMs`. The lists are searched side by side, so that a long one does not take the time of the others. */
+export async function findWaiting(node: Searched, matches: Matches, timeoutMs: number): Promise<Hits> {
   const hits = new Hits();
   const lists: readonly (readonly [HitKind, name: string, Candidates])[] = [
     ["call", "suspended calls", calls(node)],
@@ -60,11 +59,15 @@ export async function findWaiting(node: Searched, matches: Matches, mostMs: numb
   ];
   const open = new Map(lists.map(([kind, name, all]) => [name, searching(all, kind, matches, hits)]));
   function* steps(): Iterable<void> {
-    while (open.size > 0) for (const [name, search] of open) yield void (search.next().done && open.delete(name));
+    while (open.size > 0)
+      for (const [name, search] of open) {
+        if (search.next().done === true) open.delete(name);
+        yield;
+      }
   }
-  const endMs = performance.now() + mostMs;
+  const endMs = performance.now() + timeoutMs;
   await inSlices(steps(), () => performance.now() < endMs, 1);
-  for (const name of open.keys()) hits.gaps.push(`There are too many ${name} to search all in ${mostMs / 1000} s.`);
+  for (const name of open.keys()) hits.gaps.push(`There are too many ${name} to search all in ${timeoutMs / 1000} s.`);
   return hits;
 }
 
@@ -98,10 +101,10 @@ export function* contains(
   large?: Map<object, Parts>,
 ): Generator<void, boolean> {
   const seen = new Set<object>([values]);
-  let left = mostValues;
+  let left = maxValues;
   for (const object of seen) {
     const parts = large?.get(object) ?? containerParts(object, true);
-    if (parts.size > mostValues) large?.set(object, parts);
+    if (parts.size > maxValues) large?.set(object, parts);
     for (const [key, value] of parts.each()) {
       const name = typeof key === "object" ? key.key : key;
       if ((typeof key !== "number" && matches(name)) || matches(value)) return true;
@@ -126,7 +129,7 @@ function* calls({ kernel: { state } }: Searched): Candidates {
         ...Object.values(describeFrame(frame).locals),
         source instanceof ReplyState ? source.what : undefined,
       );
-      if (values.length > mostValues) break;
+      if (values.length > maxValues) break;
     }
     const hit = (): Hit | undefined =>
       waiting.promise.state === pending ? callHit(suspendedCallReport(waiting, state)) : undefined;
@@ -161,13 +164,13 @@ function* deferred({ kernel: { state } }: Searched): Candidates {
 }
 
 function* timers({ kernel: { state } }: Searched): Candidates {
-  for (const [id, timer] of state.timers) {
+  for (const timer of state.timers.values()) {
     const { service, method, timetable, args } = timer;
     if (service instanceof TimedPromise) yield;
     else
       yield {
         values: [`${serviceName(service, state)}.${method}`, timetable?.name, ...args],
-        hit: () => timerReports(withOnly(state, { timers: new Map([[id, timer]]) }), 0, 1).timers.map(timerHit)[0],
+        hit: () => timerHit(timerReport(timer, state)),
       };
   }
 }
@@ -176,15 +179,12 @@ function valuesOfEffect({ name, service, givenKey, args }: EffectState): unknown
   return [name, service, givenKey, ...args];
 }
 
-/** Those that have failed are dead letters. */
-function* effects({ kernel: { state, ledger }, effects: running }: Searched): Candidates {
-  for (const [key, effect] of state.effects)
+/** Effects that have failed are found as dead letters. */
+function* effects({ kernel, effects: running }: Searched): Candidates {
+  for (const [key, effect] of kernel.state.effects)
     yield {
       values: valuesOfEffect(effect),
-      hit() {
-        const one = withOnly(state, { dead: new Map(), effects: new Map([[key, effect]]) });
-        return effectReports({ state: one, ledger }, 0, 1, () => running.progressOf(key)).effects.map(effectHit)[0];
-      },
+      hit: () => effectHit(effectReport({ effect }, kernel, running.progressOf(key))),
     };
 }
 
@@ -199,7 +199,7 @@ function* localMessages({ kernel: { state } }: Searched): Candidates {
         };
 }
 
-/** The part that is in memory. */
+/** Searches only the messages that are in memory. */
 function* outboxes({ kernel }: Searched): Candidates {
   for (const outbox of kernel.channels.outboxes()) {
     const { peer, sent: last } = outbox;
@@ -234,10 +234,7 @@ function* letters({ kernel }: Searched): Candidates {
       ...(effect === undefined ? [] : valuesOfEffect(effect)),
       ...Array.from(framesBelow(promise ?? null), (frame) => Object.values(describeFrame(frame).locals)),
     ];
-    const hit = (): Hit | undefined =>
-      dead.has(id)
-        ? deadLetterReports(kernel, { command: "dead ls", ids: [id] }, 1).letters.map(letterHit)[0]
-        : undefined;
+    const hit = (): Hit | undefined => (dead.has(id) ? letterHit(deadLetterReport(id, kernel.state)) : undefined);
     yield { values, hit };
   }
 }

@@ -2,7 +2,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
 import { Hits, type Findings } from "../../observe/state/hits.ts";
-import { demandWord, matchingWord } from "../../observe/words/word-match.ts";
+import { matchingWord } from "../../observe/words/word-match.ts";
 import { peerNames } from "./attention.ts";
 import { mostNodes, type NodeFindings } from "./find-client.ts";
 import type { StoredQuestion } from "./find-stored.ts";
@@ -10,9 +10,9 @@ import { findWaiting, type Searched } from "./find-waiting.ts";
 import { inSlices } from "./slices.ts";
 
 const waitingMs = 4_000;
-/** Below the time for which clients wait. */
+/** This is shorter than the clients' timeout. */
 const storedMs = 12_000;
-const mostAtOnce = 4;
+const maxConcurrent = 4;
 
 export class Finder {
   readonly #node: Searched;
@@ -24,10 +24,9 @@ export class Finder {
     this.#askPast = askPast;
   }
 
-  /** Errors: MK_HTTP_BAD_REQUEST, MK_HELD_BACK. */
-  async find(given: unknown): Promise<NodeFindings> {
-    const word = demandWord(given, "MK_HTTP_BAD_REQUEST");
-    if (this.#running >= mostAtOnce)
+  /** Errors: MK_HELD_BACK. */
+  async find(word: string): Promise<NodeFindings> {
+    if (this.#running >= maxConcurrent)
       throw new MaceKenError("MK_HELD_BACK", "too many searches run already", { remedy: "Try again in a moment." });
     this.#running++;
     try {
@@ -36,14 +35,17 @@ export class Finder {
       const parts = [this.#stored(word), findWaiting(this.#node, matchingWord(word), waitingMs)];
       for (const part of await Promise.all(parts)) all.addAll(part);
       const peers: string[] = [];
-      for (const name of peerNames(kernel)) if (peers.push(name) === mostNodes) break;
+      for (const name of peerNames(kernel)) {
+        peers.push(name);
+        if (peers.length === mostNodes) break;
+      }
       return { node: kernel.options.name, peers, ...all };
     } finally {
       this.#running--;
     }
   }
 
-  /** If the thread fails or is late, what waits is still worth an answer. */
+  /** If the thread fails or is late, the hits in the waiting work are still returned. */
   async #stored(word: string): Promise<Findings> {
     const { kernel } = this.#node;
     const outboxes: StoredQuestion["outboxes"][number][] = [];

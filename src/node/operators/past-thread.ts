@@ -13,22 +13,22 @@ import { turnsInWords } from "../../observe/log/read-turns.ts";
 import { searchState } from "../../observe/state/search-state.ts";
 import type { TurnInWords } from "../../observe/log/turn-words.ts";
 import { matchingText } from "../../observe/words/word-match.ts";
-import { answerFromState } from "./control-commands.ts";
+import { commandTable } from "./command-table.ts";
+import { storedReader } from "./control-commands.ts";
 import type { TurnsFound } from "./dashboard-data.ts";
 import { findStored } from "./find-stored.ts";
 import type { PastQuestion } from "./past.ts";
 
 const { directory } = workerData as { readonly directory: string };
-const mostTurns = 50;
-const mostFound = 100;
-/** Of one turn. */
-const mostChanges = 200;
+const maxTurns = 50;
+const maxFound = 100;
+const maxChangesPerTurn = 200;
 /** The last state is read again when it is older than this, and than ten times what reading it takes. */
 const freshMs = 3_000;
 /** If reading takes less than these, `maceken find` always gets the newest state, and also searches the last turns. */
 const quickMs = { state: 5_000, turns: 1_500 };
 
-/** The state that was read last: whoever looks at one place of it looks at others. */
+/** The state that was read last is cached, because an operator usually inspects several paths of it. */
 let known: (DirectoryState & { readonly turn: number | undefined; readonly staleAtMs: number }) | undefined;
 let lastReadMs = 0;
 
@@ -59,9 +59,9 @@ function answerTo(question: PastQuestion): unknown {
   const { kernel } = stateAt(question.turn);
   const answer =
     question.command === "search"
-      ? searchState(kernel.view.state, matchingText(question.text), mostFound)
-      : answerFromState(kernel.view, question);
-  return { ...(answer as object), turn: kernel.view.executed };
+      ? searchState(kernel.view.state, matchingText(question.text), maxFound)
+      : commandTable.inspect.answer(storedReader(kernel.view), question);
+  return { ...answer, turn: kernel.view.executed };
 }
 
 function stateAt(turn: number | undefined): DirectoryState {
@@ -83,11 +83,15 @@ function turnsUpTo(upTo: number): TurnsFound {
   const { snapshotTurn } = followFrom(disk, directory, manifest.salt, upTo - 1);
   // Reading a large state for nothing would take long.
   if (snapshotTurn > 0 && snapshotTurn >= upTo) return { turns: [], snapshotTurn };
-  const read = turnsInWords(disk, directory, manifest, Math.max(1, upTo - mostTurns + 1));
+  const read = turnsInWords(disk, directory, manifest, Math.max(1, upTo - maxTurns + 1));
   const turns: TurnInWords[] = [];
   for (const turn of read.turns) {
     if (turn.turn > upTo) break;
-    turns.push({ ...turn, changes: turn.changes.slice(0, mostChanges), kept: turn.kept.slice(0, mostChanges) });
+    turns.push({
+      ...turn,
+      changes: turn.changes.slice(0, maxChangesPerTurn),
+      kept: turn.kept.slice(0, maxChangesPerTurn),
+    });
   }
   return { turns: turns.reverse(), snapshotTurn: read.snapshotTurn };
 }

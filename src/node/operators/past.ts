@@ -6,7 +6,7 @@ import { Worker } from "node:worker_threads";
 import type { ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
-import type { ControlRequest } from "./control-commands.ts";
+import type { ControlRequest } from "./command-table.ts";
 import type { SentError } from "./control-socket.ts";
 import type { StoredQuestion } from "./find-stored.ts";
 
@@ -14,8 +14,8 @@ import type { StoredQuestion } from "./find-stored.ts";
 export type PastQuestion =
   | StoredQuestion
   | { readonly command: "turns"; readonly upTo: number }
-  | { readonly command: "search"; readonly text: string; readonly turn?: number }
-  | (Extract<ControlRequest, { command: "inspect" }> & { readonly turn?: number });
+  | { readonly command: "search"; readonly text: string; readonly turn?: number | undefined }
+  | (ControlRequest<"inspect"> & { readonly turn?: number | undefined });
 
 interface Answered {
   readonly number: number;
@@ -24,7 +24,7 @@ interface Answered {
 }
 
 const idleMs = 60_000;
-const mostWaiting = 20;
+const maxWaiting = 20;
 
 export class Past {
   readonly #directory: string;
@@ -37,9 +37,9 @@ export class Past {
     this.#directory = directory;
   }
 
-  /** The answer as JSON. Errors: those of the question, MK_HELD_BACK if there is not enough memory for a copy of the state. */
+  /** Returns the answer as JSON. Errors: those of the question, MK_HELD_BACK if there is not enough memory for a copy of the state. */
   ask(question: PastQuestion): Promise<string> {
-    if (this.#waiting.size >= mostWaiting)
+    if (this.#waiting.size >= maxWaiting)
       return Promise.reject(new MaceKenError("MK_HELD_BACK", "too many questions about the past wait already"));
     const thread = (this.#thread ??= this.#start());
     clearTimeout(this.#idle);
@@ -56,7 +56,7 @@ export class Past {
   }
 
   #start(): Worker {
-    demandMemory();
+    assertFreeMemory();
     const thread = new Worker(new URL("./past-thread.js", import.meta.url), {
       workerData: { directory: this.#directory },
       // The program's own modules are of no use there.
@@ -85,9 +85,9 @@ export class Past {
 }
 
 /** A node must not be killed for its memory because somebody looked at it. */
-function demandMemory(): void {
+function assertFreeMemory(): void {
   const { heapUsed } = process.memoryUsage();
-  // Not in every Node that we support.
+  // Not every supported version of Node has this function.
   const { availableMemory } = process as { availableMemory?: () => number };
   if (availableMemory === undefined || availableMemory() > 1.5 * heapUsed) return;
   throw new MaceKenError("MK_HELD_BACK", "there is not enough memory for a second copy of the state", {

@@ -31,7 +31,7 @@ import { ownersInDatabase, ownersInDirectory } from "./part-owners.ts";
 import { checkEveryMs, PartWatch } from "./part-watch.ts";
 
 /** Commands and listeners wait for a part that has been away for less than this, as at a start or in a move. */
-const patienceMs = 2_000;
+const awayTimeoutMs = 2_000;
 
 export interface OwnPart {
   readonly driver: Driver;
@@ -78,7 +78,9 @@ export class OtherParts implements PartPorts, LiveParts {
       versions: () => versionsOfParts(kernel.view, this.part),
       heldMessages: () => heldMessagesOf(kernel.view),
       wallMs,
-      onNote: (note) => void (own.isReady && options.onNote(note)),
+      onNote: (note) => {
+        if (own.isReady) options.onNote(note);
+      },
     });
     this.#watch = watch;
     const timer = setInterval(() => {
@@ -118,7 +120,7 @@ export class OtherParts implements PartPorts, LiveParts {
     if (index === this.part.index) return (await own.commands())(request);
     const { driver } = own;
     const awayMs = (): number | undefined => driver.forwarding?.awayMs(index);
-    await waitUntil(() => (awayMs() ?? Infinity) > patienceMs, patienceMs, 10);
+    await waitUntil(() => (awayMs() ?? Infinity) > awayTimeoutMs, awayTimeoutMs, 10);
     if (driver.forwarding === undefined || awayMs() !== undefined)
       throw new MaceKenError("MK_HELD_BACK", `${nameOfPart(this.part.node, index)} cannot be reached`);
     const outcome = await new Promise<Outcome<unknown>>((resolve) =>
@@ -149,7 +151,7 @@ export class OtherParts implements PartPorts, LiveParts {
     const { forwarding } = this.#own().driver;
     const index = forwarding?.otherPartOf(service);
     if (index === undefined) return undefined;
-    const isAway = (forwarding!.awayMs(index) ?? 0) > patienceMs;
+    const isAway = (forwarding!.awayMs(index) ?? 0) > awayTimeoutMs;
     const cause = this.causeOfAbsence(index) ?? (isAway ? "is away" : undefined);
     return cause && `${nameOfPart(this.part.node, index)} ${cause}`;
   }

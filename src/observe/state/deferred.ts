@@ -28,12 +28,6 @@ export interface DeferredReports {
   readonly more: boolean;
 }
 
-/** The first `most` deferred messages with an ID greater than `after`. */
-export function deferredReports(state: NodeState, after: number, most: number): DeferredReports {
-  const ids = [...state.deferred.keys()].filter((id) => id > after).sort((a, b) => a - b);
-  return { deferred: ids.slice(0, most).map((id) => deferredReport(id, state)), more: ids.length > most };
-}
-
 export function deferredReport(id: number, state: NodeState): DeferredReport {
   const request = state.deferred.get(id)!;
   const { kind, name = kind } = request.sender;

@@ -9,7 +9,6 @@ import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
 import type { LostCall } from "../../turn/running/turn-input.ts";
 import { runOf } from "../../kernel/contract/crash-note.ts";
 import { sayAll } from "../words/print-view.ts";
-import { firstItems } from "./first-items.ts";
 
 export interface EffectReport {
   readonly id: number;
@@ -63,12 +62,16 @@ export interface FoundEffect {
   readonly letter?: number;
 }
 
-/** Every effect that waits, runs or has failed. Its ID is the number of the call that asked for it. */
-export function* effectsOf({ effects, dead }: NodeState): Iterable<FoundEffect> {
+/**
+ * Every effect that waits, runs or has failed. Its ID is the number of the call that asked for it. Yields undefined
+ * after each dead letter, for a caller that scans in slices.
+ */
+export function* effectsByStep({ effects, dead }: NodeState): Iterable<FoundEffect | undefined> {
   const failed = new Map<number, FoundEffect>();
   for (const [letter, { input }] of dead) {
     const effect = effectOf(input);
     if (effect !== undefined) failed.set(effect.call, { effect, letter });
+    yield undefined;
   }
   for (const effect of effects.values()) {
     failed.delete(effect.call);
@@ -83,59 +86,48 @@ export interface EffectTables {
   readonly ledger: { readonly deaths: ReadonlyMap<string, number> };
 }
 
-/** The first `most` effects with an ID greater than `after`. */
-export function effectReports(
+/** `progress` is undefined if the node is not running, or has not tried the effect yet. */
+export function effectReport(
+  { effect, letter }: FoundEffect,
   { state, ledger }: EffectTables,
-  after: number,
-  most: number,
-  progressOf: (key: string) => EffectProgress | undefined = () => undefined,
-): EffectReports {
-  const { paused } = state;
-  const byId = (a: FoundEffect, b: FoundEffect): number => a.effect.call - b.effect.call;
-  const { first, count } = firstItems(effectsOf(state), most, byId, ({ effect }) => effect.call > after);
-  const effects = first.map(({ effect, letter }): EffectReport => {
-    const { call: id, name, args, service = null, at, key, givenKey = key } = effect;
-    const about = {
-      id,
-      effect: name,
-      what: `${name}(${sayAll(args)})`,
-      service,
-      since: at === undefined ? null : new Date(at).toISOString(),
-      key: givenKey,
-    };
-    if (letter !== undefined) {
-      const { input, error, attempts } = state.dead.get(letter)!;
-      // A held call may have been tried more often than its effect.
-      const reason = (input as Partial<LostCall>).outcome?.error;
-      const tries = reason === undefined ? attempts : triesOf(reason);
-      const calls = callsOf(reason?.stack ?? error);
-      return {
-        ...about,
-        state: "failed",
-        tries,
-        error: firstLine(String(reason ?? error)),
-        ...(calls.length === 0 ? {} : { stack: calls }),
-        letter,
-      };
-    }
-    const { isRunning = false, tries = null, stack = "", nextTryAt, error: lastError } = progressOf(key) ?? {};
-    const ended = ledger.deaths.get(runOf(effect).input) ?? 0;
-    const times = ended === 1 ? "once" : `${ended} times`;
-    const error = lastError ?? (ended === 0 ? undefined : `the process ended ${times} while it ran`);
-    const calls = callsOf(stack);
+  progress?: EffectProgress,
+): EffectReport {
+  const { call: id, name, args, service = null, at, key, givenKey = key } = effect;
+  const about = {
+    id,
+    effect: name,
+    what: `${name}(${sayAll(args)})`,
+    service,
+    since: at === undefined ? null : new Date(at).toISOString(),
+    key: givenKey,
+  };
+  if (letter !== undefined) {
+    const { input, error, attempts } = state.dead.get(letter)!;
+    // A held call may have been tried more often than its effect.
+    const reason = (input as Partial<LostCall>).outcome?.error;
+    const tries = reason === undefined ? attempts : triesOf(reason);
+    const calls = callsOf(reason?.stack ?? error);
     return {
       ...about,
-      state: isRunning ? "runs" : "waits",
-      ...(paused?.has(name) === true ? { paused: true } : {}),
-      tries: ended === 0 ? tries : ended + (tries ?? 0),
-      ...(nextTryAt === undefined ? {} : { nextTry: new Date(nextTryAt).toISOString() }),
-      ...(error === undefined ? {} : { error }),
+      state: "failed",
+      tries,
+      error: firstLine(String(reason ?? error)),
       ...(calls.length === 0 ? {} : { stack: calls }),
+      letter,
     };
-  });
+  }
+  const { isRunning = false, tries = null, stack = "", nextTryAt, error: lastError } = progress ?? {};
+  const ended = ledger.deaths.get(runOf(effect).input) ?? 0;
+  const times = ended === 1 ? "once" : `${ended} times`;
+  const error = lastError ?? (ended === 0 ? undefined : `the process ended ${times} while it ran`);
+  const calls = callsOf(stack);
   return {
-    effects,
-    more: count > most,
-    ...(paused === undefined || paused.size === 0 ? {} : { paused: [...paused] }),
+    ...about,
+    state: isRunning ? "runs" : "waits",
+    ...(state.paused?.has(name) === true ? { paused: true } : {}),
+    tries: ended === 0 ? tries : ended + (tries ?? 0),
+    ...(nextTryAt === undefined ? {} : { nextTry: new Date(nextTryAt).toISOString() }),
+    ...(error === undefined ? {} : { error }),
+    ...(calls.length === 0 ? {} : { stack: calls }),
   };
 }

@@ -1,9 +1,27 @@
 /** Finds the first items of a long table in a given order, without a copy of the table: a node must list them when its heap is full. */
 
-export interface FirstItems<T> {
-  readonly first: readonly T[];
-  /** How many items there are in all. */
-  readonly count: number;
+/** Collects the first `max` of the items that are added. `max` may be Infinity. */
+export class FirstItems<T> {
+  /** How many items were added in all. */
+  count = 0;
+  readonly #max: number;
+  readonly #compare: (a: T, b: T) => number;
+  #kept: T[] = [];
+
+  constructor(max: number, compare: (a: T, b: T) => number) {
+    this.#max = max;
+    this.#compare = compare;
+  }
+
+  add(item: T): void {
+    this.count++;
+    this.#kept.push(item);
+    if (this.#kept.length > 2 * this.#max + 1_000) this.#kept = this.first;
+  }
+
+  get first(): T[] {
+    return this.#kept.sort(this.#compare).slice(0, this.#max);
+  }
 }
 
 /** `max` may be Infinity. Only items for which `counts` is true are taken and counted. */
@@ -12,14 +30,8 @@ export function firstItems<T>(
   max: number,
   compare: (a: T, b: T) => number,
   counts: (item: T) => boolean = () => true,
-): FirstItems<T> {
-  let kept: T[] = [];
-  let count = 0;
-  for (const item of items) {
-    if (!counts(item)) continue;
-    count++;
-    kept.push(item);
-    if (kept.length > 2 * max + 1_000) kept = kept.sort(compare).slice(0, max);
-  }
-  return { first: kept.sort(compare).slice(0, max), count };
+): { readonly first: readonly T[]; readonly count: number } {
+  const found = new FirstItems(max, compare);
+  for (const item of items) if (counts(item)) found.add(item);
+  return { first: found.first, count: found.count };
 }

@@ -24,13 +24,6 @@ export interface TimerReports {
   readonly more: boolean;
 }
 
-/** The first `most` timers with an ID greater than `after`, in the order of their IDs. */
-export function timerReports(state: NodeState, after: number, most: number): TimerReports {
-  const counts = (timer: TimerState): boolean => isOfProgram(timer) && timer.id > after;
-  const { first, count } = firstItems(state.timers.values(), most, (a, b) => a.id - b.id, counts);
-  return { timers: reportsOf(first, state), more: count > most };
-}
-
 /** How many timers there are, and the first `most` in the order in which they are due. */
 export function soonestTimers(
   state: NodeState,
@@ -42,21 +35,23 @@ export function soonestTimers(
     (a, b) => a.dueAt - b.dueAt || a.id - b.id,
     isOfProgram,
   );
-  return { count, first: reportsOf(first, state) };
+  return { count, first: first.map((timer) => timerReport(timer, state)) };
 }
 
-function isOfProgram({ service }: TimerState): boolean {
+/** False for a timer that an async function waits for. */
+export function isOfProgram({ service }: TimerState): boolean {
   return !(service instanceof TimedPromise);
 }
 
-function reportsOf(timers: readonly TimerState[], state: NodeState): TimerReport[] {
-  return timers.map(({ id, service, method, args, dueAt, periodMs, timetable }) => ({
+export function timerReport(timer: TimerState, state: NodeState): TimerReport {
+  const { id, service, method, args, dueAt, periodMs, timetable } = timer;
+  return {
     id,
     what: `${serviceName(service, state)}.${method}(${sayAll(args)})`,
     dueAt: new Date(dueAt).toISOString(),
     periodMs,
     ...timetable,
-  }));
+  };
 }
 
 /** `every 90 s`, or `0 2 * * * in Europe/Berlin`; empty for a timer that fires once. */

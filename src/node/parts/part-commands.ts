@@ -1,27 +1,23 @@
 /**
- * The commands that only a part of a node answers: it passes an operator's command on to another part, and gives its own
- * share of the node's metrics and dashboard (whole-node.ts). A part that does not answer is given up after some seconds.
+ * The commands that only a part of a node answers: it forwards an operator's command to another part, and gives its own
+ * share of the node's metrics and dashboard (operators/whole-node.ts). A part that does not answer is given up after some seconds.
  */
 import { hostname } from "node:os";
 import { MaceKenError } from "../../base/error.ts";
 import type { Driver } from "../../driver/driver.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { causeWords } from "../../observe/state/missing-parts.ts";
-import type { OtherParts } from "../parts/other-parts.ts";
+import type { OtherParts } from "./other-parts.ts";
 import { waitUntil } from "../process/node-time.ts";
 
-export type PartRequest =
-  | {
-      readonly command: "of part";
-      readonly part: number;
-      readonly request: unknown;
-      readonly waitMs?: number;
-      /** The request only reads figures, so it is given up as soon as the part's heartbeats stop. */
-      readonly isUrgent?: boolean;
-    }
-  /** With `machine`, only a part on that machine has a text. */
-  | { readonly command: "own metrics"; readonly machine?: string }
-  | { readonly command: "own dashboard"; readonly question: unknown };
+/** The arguments of "of part". */
+export interface Forwarded {
+  readonly part: number;
+  readonly request?: unknown;
+  readonly waitMs?: number | undefined;
+  /** The request only reads figures, so it is given up as soon as the part's heartbeats stop. */
+  readonly isUrgent?: boolean | undefined;
+}
 
 /** The answer to "own metrics" and "own dashboard". */
 export interface PartShare {
@@ -37,35 +33,51 @@ export interface PartTarget {
   readonly http?: { ownMetrics(): Promise<string>; ownAnswer(question: unknown): Promise<string> };
 }
 
-/** The parts that one `maceken run` has started share a port, and have the same word here. */
+/** The parts that one `maceken run` has started share a port, and have the same value here. */
 export const thisMachine = `${process.ppid}@${hostname()}`;
 
-/** Less than the command line waits. */
+/** This is shorter than the command line's timeout. */
 const defaultWaitMs = 8_000;
-const mostWaitMs = 60_000;
+const maxWaitMs = 60_000;
 const whereItIs = "It may be starting or moving. `maceken status` shows where each part runs.";
 const silenceCheckMs = 50;
 
-/** Errors: MK_USAGE, those of the command, MK_NODE_NOT_RUNNING if it was not sent, MK_NODE_SILENT if it may have been done. */
-export async function answerAsPart(target: PartTarget, asked: PartRequest): Promise<unknown> {
-  const own: PartShare = { pid: process.pid, host: hostname() };
-  if (asked.command === "of part") return passOn(target, asked);
-  if (asked.command === "own dashboard") return { ...own, text: await target.http!.ownAnswer(asked.question) };
-  return (asked.machine ?? thisMachine) === thisMachine ? { ...own, text: await target.http!.ownMetrics() } : own;
+export class PartCommands {
+  readonly #target: PartTarget;
+
+  constructor(target: PartTarget) {
+    this.#target = target;
+  }
+
+  /** Errors: MK_USAGE, those of the command, MK_NODE_NOT_RUNNING if it was not sent, MK_NODE_SILENT if it may have been done. */
+  forward(forwarded: Forwarded): Promise<unknown> {
+    return forward(this.#target, forwarded);
+  }
+
+  async ownDashboard(question: unknown): Promise<PartShare> {
+    return { pid: process.pid, host: hostname(), text: await this.#target.http!.ownAnswer(question) };
+  }
+
+  /** Only a part on `machine` returns its metrics. */
+  async ownMetrics(machine: string | undefined): Promise<PartShare> {
+    const share: PartShare = { pid: process.pid, host: hostname() };
+    if ((machine ?? thisMachine) !== thisMachine) return share;
+    return { ...share, text: await this.#target.http!.ownMetrics() };
+  }
 }
 
-async function passOn(
+async function forward(
   { kernel, driver, parts }: PartTarget,
-  { part, request, waitMs = defaultWaitMs, isUrgent }: Extract<PartRequest, { readonly command: "of part" }>,
+  { part, request, waitMs = defaultWaitMs, isUrgent }: Forwarded,
 ): Promise<unknown> {
   const { node, index, count } = kernel.options.part!;
   const command = (request as { readonly command?: unknown } | null)?.command;
-  const isPassedTwice = command === "of part";
-  if (!Number.isInteger(part) || part < 0 || part >= count || isPassedTwice || !(waitMs > 0 && waitMs <= mostWaitMs))
+  const isForwardedTwice = command === "of part";
+  if (!Number.isInteger(part) || part < 0 || part >= count || isForwardedTwice || !(waitMs > 0 && waitMs <= maxWaitMs))
     throw new MaceKenError("MK_USAGE", `the request has to name one part of ${node}, from 0 to ${count - 1}`, {
       remedy: "Use the same version of maceken as the node.",
     });
-  /** Names the cause if it is known. */
+  /** The error names the cause of the part's absence if that is known. */
   const failure = (code: "MK_NODE_SILENT" | "MK_NODE_NOT_RUNNING", what: string, remedy: string): MaceKenError => {
     const missing = parts!.missing(part);
     if (missing === undefined) return new MaceKenError(code, `part ${part} ${what}`, { remedy });

@@ -1,11 +1,12 @@
-/** `maceken status` for a node in parts: the totals, a line for each part and, with --log, one for each machine, and the troubles between the parts. */
+/** What `maceken status` prints below the totals of a node in parts: a line for each part and, with --log, for each machine, and the troubles between the parts. */
 import { hostname } from "node:os";
 import { MaceKenError } from "../../base/error.ts";
 import { span } from "../../base/span.ts";
 import { delay, wallMs } from "../../base/timers-node.ts";
 import type { LogOwner } from "../../database/read-copy.ts";
 import type { LockOwner } from "../../log/disk/data-directory.ts";
-import { firstValue, leastValue, merged } from "../../observe/state/merged.ts";
+import type { ControlRequest } from "../../node/operators/command-table.ts";
+import type { NodeStatus } from "../../node/operators/node-status.ts";
 import {
   causeWords,
   type MissedPart,
@@ -13,46 +14,28 @@ import {
   type MissingPart,
   mixedVersions,
   partsInWords,
-  type PartView,
 } from "../../observe/state/missing-parts.ts";
 import type { Machine } from "../../node/places/machines-table.ts";
 import type { NodeInParts } from "../command/each-part.ts";
 import { table } from "../command/output.ts";
 import type { NodeAnswer } from "./ask.ts";
-import type { AskedNode, AskedPart } from "./asked-node.ts";
+import type { AskedNode, AskedPart, MergedResult, ReadOptions } from "./asked-node.ts";
 
-/** The fields of a part's answer that are used here. */
-interface Figures extends Partial<PartView> {
-  readonly name?: string;
-  readonly part?: number;
-  readonly version?: number;
-  readonly keyedServices?: number;
-  readonly durable?: number;
-  readonly deadLetters?: number;
-  readonly heldBack?: string | null;
-  readonly pid?: number;
-  parentPid?: number;
-  readonly uptimeMs?: number;
-  readonly address?: { listen?: unknown };
-  key?: string;
-  incarnation?: string;
-}
-
-interface PartStatus extends Figures {
+interface PartStatus extends NodeStatus {
   readonly part: number;
-  /** Whether it has answered itself. Otherwise its figures are from its log. */
+  /** Whether the part has answered itself. Otherwise its figures are from its log. */
   readonly running: boolean;
-  /** The process that has it although it could not be asked. */
+  /** The process that has the part although it could not be asked. */
   readonly holder?: LockOwner | { readonly pid: number; readonly host: string };
   readonly host?: string;
   /** The hosts of its standbys; only with --log. */
   readonly standbys?: readonly string[];
-  /** Why it has no figures. */
+  /** Why the part has no figures. */
   readonly problem?: string;
 }
 
 export interface PartsStatus {
-  readonly totals: Figures;
+  readonly totals: NodeStatus;
   readonly parts: readonly PartStatus[];
   readonly machines?: readonly Machine[];
   /** Whether the parts run, or have stored, different versions of the app. */
@@ -61,28 +44,25 @@ export interface PartsStatus {
   readonly missingParts: readonly MissedPart[];
 }
 
-type PartAnswer = NodeAnswer<Figures> & { readonly part: number };
-
 const statusRequest = { command: "status" } as const;
 /** A part that does not answer is asked several times, so that the wait ends as soon as the others report it. */
 const tryTimeoutMs = 2_000;
 const maxTries = 5;
 
-export async function statusOfParts(node: AskedNode, whole: NodeInParts): Promise<PartsStatus> {
+export async function describeParts(
+  node: AskedNode,
+  whole: NodeInParts,
+  { answer: totals, parts: answered }: MergedResult<NodeStatus>,
+): Promise<PartsStatus> {
   const { name, log } = whole;
-  const [answered, machines] = await Promise.all([
-    askParts(node),
-    log === undefined
-      ? undefined
-      : import("../../node/places/machines-table.ts").then((table) => table.machinesOf(log, name)),
-  ]);
-  const unasked = node.parts
-    .map((_, i) => i)
-    .filter((i) => !answered.some(({ part, running }) => part === i && running));
+  const machines =
+    log === undefined ? undefined : await (await import("../../node/places/machines-table.ts")).machinesOf(log, name);
+  const runningParts = answered.filter(({ running }) => running).map(({ index }) => node.parts[index!]!);
+  const unasked = node.parts.filter((part) => !runningParts.includes(part)).map(({ index }) => index!);
   const owners = log === undefined ? undefined : await livingOwners(log, whole.places, unasked);
-  const views = unasked.length === 0 ? [] : await laterViews(node, whole, answered);
+  const views = unasked.length === 0 ? [] : await laterViews(node, whole, runningParts);
   const parts = node.parts.map((_, part): PartStatus => {
-    const { answer, running = false, holder } = answered.find((each) => each.part === part) ?? {};
+    const { answer, running = false, holder } = answered.find(({ index }) => index === part) ?? {};
     const owner = owners?.[part];
     const other = running ? undefined : (holder ?? (owner && { pid: owner.pid, host: owner.host }));
     const followers = machines?.filter(({ follows, isLost }) => !isLost && follows.includes(part));
@@ -96,48 +76,33 @@ export async function statusOfParts(node: AskedNode, whole: NodeInParts): Promis
       ...(views[part] === undefined || (!running && other === undefined) ? {} : { missingParts: views[part] }),
     };
   });
-  const {
-    part: _,
-    missingParts: __,
-    seesOtherVersion: ___,
-    ...totals
-  } = merged(
-    answered.map(({ answer }) => answer),
-    { name: () => name, version: leastValue, uptimeMs: leastValue, pid: firstValue, address: firstValue },
-  );
-  // Scripts wait for this line after a start, so it is there only when one parent has all parts.
-  const { parentPid } = parts[0]!;
-  if (parentPid !== undefined && parts.every((each) => each.parentPid === parentPid)) totals.parentPid = parentPid;
-  else delete totals.parentPid;
-  // Other nodes know the node by these of part 0.
-  if (answered[0]!.part !== 0) for (const field of ["key", "incarnation"] as const) delete totals[field];
-  if (!parts[0]!.running) delete totals.address?.listen;
   const versionsMixed = new Set(parts.flatMap(({ version }) => version ?? [])).size > 1;
   const missingParts = missedParts(parts.map((each) => each.missingParts));
   return { totals, parts, ...(machines === undefined ? {} : { machines }), versionsMixed, missingParts };
 }
 
-function askParts(node: AskedNode): Promise<PartAnswer[]> {
+/** Asks a silent part again and again, until a part that has answered reports it as missing. */
+export function retryUntilReported(): NonNullable<ReadOptions["send"]> {
   /** The first part that has answered itself. */
   let witness: AskedPart | undefined;
-  return node.each(async (part) => {
+  return async (part: AskedPart, request: ControlRequest): Promise<NodeAnswer<unknown>> => {
     for (let tries = 1; ; tries++)
       try {
-        const answer = await part.ask<Figures>(statusRequest, undefined, tryTimeoutMs);
+        const answer = await part.ask(request, undefined, tryTimeoutMs);
         if (answer.running) witness ??= part;
-        return { part: part.index!, ...answer };
+        return answer;
       } catch (error) {
         if (!(error instanceof MaceKenError) || error.code !== "MK_NODE_SILENT" || tries === maxTries) throw error;
         const missing = witness && (await missedBy(witness));
         if (missing?.some((each) => each.part === part.index)) throw error;
       }
-  });
+  };
 }
 
-/** Undefined if the part does not say. */
+/** The parts that this part misses; undefined if it does not say. */
 async function missedBy(part: AskedPart): Promise<readonly MissingPart[] | undefined> {
   try {
-    return (await part.ask<Figures>(statusRequest, undefined, tryTimeoutMs)).answer.missingParts;
+    return (await part.ask<NodeStatus>(statusRequest, undefined, tryTimeoutMs)).answer.missingParts;
   } catch (error) {
     if (!(error instanceof MaceKenError)) throw error;
     return undefined;
@@ -151,17 +116,18 @@ async function missedBy(part: AskedPart): Promise<readonly MissingPart[] | undef
 async function laterViews(
   node: AskedNode,
   { log, places }: NodeInParts,
-  answered: readonly PartAnswer[],
+  running: readonly AskedPart[],
 ): Promise<(readonly MissingPart[] | undefined)[]> {
   const published =
     log === undefined ? undefined : await (await import("../../node/places/views-table.ts")).viewsOf(log, places);
   const views = places.map((name) => published?.get(name)?.missing);
-  const running = answered.filter((each) => each.running).map(({ part }) => node.parts[part]!);
-  await node.each(async (part) => void (views[part.index!] = await missedBy(part)), running);
+  await node.each(async (part) => {
+    views[part.index!] = await missedBy(part);
+  }, running);
   return views;
 }
 
-/** By part. The row of a part still names a process that was killed, so those in `unasked` have to show that they live. */
+/** The owner of each part. A row still names a process that was killed, so the owners of `unasked` parts must renew their lease to count. */
 async function livingOwners(
   log: string,
   names: readonly string[],
@@ -171,14 +137,16 @@ async function livingOwners(
     import("../../database/read-copy.ts"),
     import("../../database/claim.ts"),
   ]);
-  const look = async (): Promise<(LogOwner | undefined)[]> => {
+  const readOwners = async (): Promise<(LogOwner | undefined)[]> => {
     const owners = await ownersOfLogs(log, names);
     return names.map((name) => (owners.get(name)?.hasStopped === false ? owners.get(name) : undefined));
   };
-  const first = await look();
+  const first = await readOwners();
   if (unasked.every((part) => first[part] === undefined)) return first;
   await delay(leaseMs);
-  return (await look()).map((owner, i) => (unasked.includes(i) && owner?.sign === first[i]?.sign ? undefined : owner));
+  return (await readOwners()).map((owner, i) =>
+    unasked.includes(i) && owner?.sign === first[i]?.sign ? undefined : owner,
+  );
 }
 
 /** For the line `running`. */

@@ -1,0 +1,242 @@
+/**
+ * The table of operators' commands. The control socket, the database, other parts, the dashboard and a stopped node all
+ * look a command up here. Released nodes and command lines speak these names, arguments and answers, so they can only be added to.
+ */
+import { pending } from "../../async/durable-promise.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { idOf } from "../../heap/objects/mark.ts";
+import { deferredReport } from "../../observe/state/deferred.ts";
+import { effectReport, effectsByStep } from "../../observe/state/effects.ts";
+import { inspectState } from "../../observe/state/inspect.ts";
+import { leastValue, merged, type MergeRules } from "../../observe/state/merged.ts";
+import { peerReports } from "../../observe/state/peers.ts";
+import { suspendedCallReport } from "../../observe/state/suspended.ts";
+import { isOfProgram, timerReport } from "../../observe/state/timers.ts";
+import { findWaitingCall, waitingCallsByStep } from "../../turn/state/suspended-call.ts";
+import {
+  exactly,
+  listOf,
+  optional,
+  type PartAnswer,
+  type NodeReader,
+  reads,
+  text,
+  unchecked,
+  unknownCommand,
+  naturalNumber,
+  type WriteRow,
+  writes,
+} from "./command-row.ts";
+import {
+  type DeadAnswer,
+  deadLetterReport,
+  isLetterOf,
+  type LetterChoice,
+  letterIds,
+  operateOnLetters,
+} from "./dead-letters.ts";
+import {
+  type EffectAnswer,
+  type EffectChoice,
+  operateOnEffects,
+  type PauseAnswer,
+  pauseEffects,
+} from "./effect-commands.ts";
+import { listing } from "./listing.ts";
+import { mergeInspections, mergePeers, type PeerRow } from "./merge-answers.ts";
+import { mergeStatus, statusOf } from "./node-status.ts";
+import type { PartCommands } from "../parts/part-commands.ts";
+
+const after = optional(naturalNumber);
+
+export const inspectArguments = {
+  path: text,
+  depth: optional(naturalNumber),
+  items: optional(naturalNumber),
+  skip: optional(naturalNumber),
+  /** False leaves out the pending work, which takes long to describe where there is much. */
+  pending: optional(exactly(false)),
+};
+
+export const commandTable = {
+  status: reads({ arguments: {}, answer: statusOf, merge: mergeStatus }),
+
+  inspect: reads({
+    arguments: inspectArguments,
+    answer({ kernel, limits, process }, { path, depth, items, skip = 0, pending = true }) {
+      const bounds = { ...(depth === undefined ? {} : { depth }), ...(items === undefined ? {} : { items }), skip };
+      const measuring = { heap: kernel.heap, mostObjects: limits.maxMeasured };
+      return inspectState(kernel.state, path, { ...bounds, isLive: process !== undefined }, measuring, pending);
+    },
+    merge: (answers, { items }) => mergeInspections(answers, items),
+  }),
+
+  snapshot: writes({ arguments: {}, answer: (node) => node.snapshot() }),
+
+  "timers ls": listing({
+    field: "timers",
+    arguments: { after },
+    entries: ({ kernel }) => kernel.state.timers.values(),
+    idOf: (timer) => (isOfProgram(timer) ? timer.id : undefined),
+    report: (timer, { kernel: { state } }) => (state.timers.has(timer.id) ? timerReport(timer, state) : undefined),
+  }),
+
+  "deferred ls": listing({
+    field: "deferred",
+    arguments: { after },
+    entries: ({ kernel }) => kernel.state.deferred.keys(),
+    idOf: (id) => id,
+    report: (id, { kernel: { state } }) => (state.deferred.has(id) ? deferredReport(id, state) : undefined),
+  }),
+
+  // `frames` is the earlier name of `maceken calls`.
+  "frames ls": listing({
+    field: "calls",
+    arguments: { after },
+    entries: ({ kernel }) => waitingCallsByStep(kernel.state),
+    idOf: ({ promise }) => idOf(promise),
+    report: (call, { kernel }) =>
+      call.promise.state === pending ? suspendedCallReport(call, kernel.state) : undefined,
+    extra: (_, count) => ({ count }),
+  }),
+
+  "frames cancel": writes({
+    arguments: { id: naturalNumber },
+    async answer({ kernel, operate }, { id }) {
+      if (findWaitingCall(kernel.state, id) === undefined)
+        throw new MaceKenError("MK_USAGE", `there is no suspended call ${id}`, {
+          remedy: "`maceken calls ls DIR` lists the calls; one that has ended is no longer there.",
+        });
+      await operate({ kind: "cancelCall", id });
+      return { id };
+    },
+  }),
+
+  "dead ls": listing({
+    field: "letters",
+    arguments: {
+      after,
+      ids: optional(listOf(naturalNumber)),
+      peer: optional(text),
+      /** True leaves the arguments of a message unshortened, unless they are very large. */
+      whole: unchecked<boolean | undefined>(),
+    },
+    entries: ({ kernel }, { ids }) => letterIds(kernel.state, ids),
+    idOf: (id, { kernel }, { peer }) => (peer === undefined || isLetterOf(kernel.state, id, peer) ? id : undefined),
+    report: (id, { kernel: { state } }, { whole }) =>
+      state.dead.has(id) ? deadLetterReport(id, state, whole) : undefined,
+  }),
+  "dead retry": letterCommand("retry"),
+  "dead drop": letterCommand("drop"),
+
+  "effects ls": listing({
+    field: "effects",
+    arguments: { after },
+    entries: ({ kernel }) => effectsByStep(kernel.state),
+    idOf: ({ effect }) => effect.call,
+    report: (found, { kernel, process }) =>
+      found.letter === undefined || kernel.state.dead.has(found.letter)
+        ? effectReport(found, kernel, process?.effects.progressOf(found.effect.key))
+        : undefined,
+    extra: ({ kernel: { state } }): { readonly paused?: readonly string[] } =>
+      state.paused === undefined || state.paused.size === 0 ? {} : { paused: [...state.paused] },
+  }),
+  "effects retry": effectCommand("retry"),
+  "effects drop": effectCommand("drop"),
+  "effects pause": pauseCommand("pause"),
+  "effects resume": pauseCommand("resume"),
+
+  "peers ls": reads({
+    arguments: {},
+    answer: ({ kernel, process }): PeerRow[] => peerReports(kernel, process !== undefined),
+    merge: (answers, _, node) => mergePeers(answers, node),
+  }),
+
+  "peers forget": writes({
+    arguments: { peer: text },
+    async answer({ kernel, operate }, { peer }) {
+      if (kernel.channels.get(peer) === undefined)
+        throw new MaceKenError("MK_PEER_UNKNOWN", `this node has no peer ${peer}`, {
+          remedy: "See `maceken peers ls DIR`.",
+        });
+      await operate({ kind: "forgetPeer", peer });
+      return { name: peer };
+    },
+  }),
+
+  // Only a running part answers the last three (parts/part-commands.ts). Two of them carry another command, which may write.
+  "of part": writes({
+    arguments: {
+      part: unchecked<number>(),
+      request: unchecked<unknown>(),
+      waitMs: unchecked<number | undefined>(),
+      isUrgent: unchecked<boolean | undefined>(),
+    },
+    answer: async (node, args) => (await partCommandsOf(node)).forward(args),
+  }),
+  "own dashboard": writes({
+    arguments: { question: unchecked<unknown>() },
+    answer: async (node, { question }) => (await partCommandsOf(node)).ownDashboard(question),
+  }),
+  "own metrics": reads({
+    arguments: { machine: unchecked<string | undefined>() },
+    answer: async (node, { machine }) => (await partCommandsOf(node)).ownMetrics(machine),
+  }),
+};
+
+function letterCommand(action: "retry" | "drop"): WriteRow<LetterChoice, Promise<DeadAnswer>> {
+  return writes({
+    arguments: {
+      ids: optional(listOf(naturalNumber)),
+      peer: optional(text),
+      all: optional(exactly(true)),
+      upTo: optional(naturalNumber),
+    },
+    // A request that names no letters must not mean all of them.
+    isValid: ({ ids, peer, all }) => [ids, peer, all].filter((given) => given !== undefined).length === 1,
+    answer: (node, choice) => operateOnLetters(node, action, choice),
+    merge: (answers) => addUp(answers, { upTo: leastValue }),
+  });
+}
+
+function effectCommand(action: "retry" | "drop"): WriteRow<EffectChoice, Promise<EffectAnswer>> {
+  return writes({
+    arguments: { ids: listOf(naturalNumber), all: optional(exactly(true)) },
+    answer: (node, choice) => operateOnEffects(node, action, choice),
+    merge: (answers) => addUp(answers),
+  });
+}
+
+function pauseCommand(
+  action: "pause" | "resume",
+): WriteRow<{ readonly names: readonly string[] }, Promise<PauseAnswer>> {
+  return writes({
+    arguments: { names: listOf(text) },
+    answer: (node, { names }) => pauseEffects(node, action, names),
+    merge: (answers) => addUp(answers),
+    isBroadcast: true,
+  });
+}
+
+function addUp<T extends object>(answers: readonly PartAnswer<T>[], rules?: MergeRules<T>): T {
+  return merged(
+    answers.map(({ answer }) => answer),
+    rules,
+  );
+}
+
+function partCommandsOf({ process }: NodeReader): Promise<PartCommands> {
+  if (process?.part === undefined) throw unknownCommand();
+  return process.part;
+}
+
+type Table = typeof commandTable;
+
+export type CommandName = keyof Table;
+export type ReadCommand = { [N in CommandName]: Table[N]["writes"] extends false ? N : never }[CommandName];
+export type WriteCommand = Exclude<CommandName, ReadCommand>;
+export type CommandArgs<N extends CommandName> = Parameters<Table[N]["answer"]>[1];
+export type CommandAnswer<N extends CommandName> = Awaited<ReturnType<Table[N]["answer"]>>;
+export type ControlRequest<Name extends CommandName = CommandName> = {
+  [N in Name]: { readonly command: N } & CommandArgs<N>;
+}[Name];

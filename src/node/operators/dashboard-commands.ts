@@ -1,0 +1,149 @@
+/**
+ * The rows that the dashboard adds to the table of operators' commands (command-table.ts). Only its page sends these
+ * commands, so they are loaded with the dashboard and not at a node's start.
+ */
+import { demandWord } from "../../observe/words/word-match.ts";
+import {
+  type AnyRow,
+  type Check,
+  type Checks,
+  findRow,
+  invalidRequest,
+  optional,
+  type NodeReader,
+  type RowSpec,
+  text,
+  unknownCommand,
+  validate,
+  naturalNumber,
+  type NodeWriter,
+} from "./command-row.ts";
+import { commandTable, inspectArguments } from "./command-table.ts";
+import type { Overview, PeersFound } from "./dashboard-data.ts";
+import type { NodeFindings } from "./find-client.ts";
+import { type AskedParts, mergeFindings, mergeOverviews } from "./merge-dashboards.ts";
+import type { PastQuestion } from "./past.ts";
+
+/** An answer that is JSON already. The thread for the past serializes its answers, because they may be large. */
+export class JsonText {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+
+/** What the dashboard of one process offers to its commands (dashboard.ts). */
+export interface DashboardNode {
+  /** Its listings have short pages, and let turns run during a scan. */
+  readonly reader: NodeReader;
+  /** Answers as the control socket does. */
+  control(request: unknown): Promise<unknown>;
+  overview(): Promise<Overview>;
+  findPeers(text: string, skip: number): Promise<PeersFound>;
+  find(word: string): Promise<NodeFindings>;
+  askPast(question: PastQuestion): Promise<JsonText>;
+}
+
+/** How a node with parts routes a command. */
+interface Routing {
+  /** How long a broadcast waits for each part. */
+  readonly timeoutMs?: number;
+  /** The part that answers if the request names none. Without this, such a request is refused. */
+  readonly defaultPart?: number;
+}
+
+export type DashboardRow = AnyRow<DashboardNode, AskedParts> & Routing;
+
+/** Figures are polled, so a late answer is not worth waiting for. */
+export const figuresTimeoutMs = 3_000;
+
+/** Throws MK_HTTP_BAD_REQUEST with its own advice for a bad word, because a person has typed it. */
+const searchWord: Check<string> = {
+  accepts(value): value is string {
+    demandWord(value, "MK_HTTP_BAD_REQUEST");
+    return true;
+  },
+};
+
+const dashboardTable: Readonly<Record<string, DashboardRow>> = {
+  overview: reads({
+    arguments: {},
+    answer: (node) => node.overview(),
+    merge: (answers, _, asked) => mergeOverviews(answers, asked),
+    isBroadcast: true,
+    timeoutMs: figuresTimeoutMs,
+  }),
+
+  find: reads({
+    arguments: { word: searchWord },
+    answer: (node, { word }) => node.find(word),
+    merge: (answers, _, asked) => mergeFindings(answers, asked),
+    isBroadcast: true,
+    // This is longer than a part searches, and shorter than clients wait.
+    timeoutMs: 13_500,
+  }),
+
+  "peers find": reads({
+    arguments: { text: optional(text), skip: optional(naturalNumber) },
+    answer: (node, { text = "", skip = 0 }) => node.findPeers(text, skip),
+    // Only part 0 has other nodes as peers.
+    defaultPart: 0,
+  }),
+
+  turns: reads({
+    arguments: { upTo: optional(naturalNumber) },
+    answer: (node, { upTo = Infinity }) =>
+      node.askPast({ command: "turns", upTo: Math.min(upTo, node.reader.kernel.durable) }),
+  }),
+
+  search: reads({
+    arguments: { text, turn: optional(naturalNumber) },
+    isValid: ({ text }) => text !== "",
+    answer: (node, args) => node.askPast({ ...args, command: "search" }),
+  }),
+
+  // The page can also inspect the state after an earlier turn.
+  inspect: reads({
+    arguments: { ...inspectArguments, turn: optional(naturalNumber) },
+    answer(node, args) {
+      const request = { ...args, command: "inspect" } as const;
+      return args.turn === undefined ? node.control(request) : node.askPast(request);
+    },
+  }),
+};
+
+interface DashboardSpec<C, Result> extends RowSpec<DashboardNode, C, Result, AskedParts>, Routing {}
+
+function reads<C extends Checks, Result>(row: DashboardSpec<C, Result>): DashboardRow {
+  return { ...row, writes: false } as DashboardRow;
+}
+
+const reloadPage = "Load the page again.";
+
+/** The row for a request of the page, from either table. The request may be any JSON value, and is not validated. */
+export function findDashboardRow(request: unknown): DashboardRow | undefined {
+  const own = findRow(dashboardTable, request);
+  if (own !== undefined) return own;
+  const row = findRow<AnyRow<NodeWriter>>(commandTable, request);
+  if (row === undefined) return undefined;
+  if (row.listField !== undefined)
+    return { ...row, answer: (node, args) => (row as AnyRow<NodeReader>).answer(node.reader, args) };
+  // `control` validates the request.
+  return { ...row, arguments: {}, isValid: () => true, answer: (node, args) => node.control(args) };
+}
+
+/** Errors: MK_USAGE, MK_HTTP_BAD_REQUEST. */
+export function validateForPage(row: DashboardRow, request: unknown): void {
+  validate(row, request, reloadPage);
+}
+
+/** Returns the answer as JSON. Errors: MK_USAGE, and those of the command. */
+export async function answerPage(node: DashboardNode, request: unknown): Promise<string> {
+  if (!text.accepts((request as { readonly command?: unknown } | null)?.command)) throw invalidRequest(reloadPage);
+  const row = findDashboardRow(request);
+  if (row === undefined) throw unknownCommand();
+  validateForPage(row, request);
+  const answer = await row.answer(node, request);
+  return answer instanceof JsonText ? answer.text : JSON.stringify(answer ?? null);
+}

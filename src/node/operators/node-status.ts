@@ -1,0 +1,107 @@
+/** The answer to the command `status`: a node's figures, and the totals of its parts. */
+import type { KernelView } from "../../kernel/kernel-view.ts";
+import { firstValue, leastValue, merged } from "../../observe/state/merged.ts";
+import type { PartView } from "../../observe/state/missing-parts.ts";
+import { isOwnPart } from "../../observe/state/own-parts.ts";
+import { peerReports } from "../../observe/state/peers.ts";
+import type { MergedNode, PartAnswer, NodeReader } from "./command-row.ts";
+
+/** The fields of the answer that code reads; the others are only printed. A stopped node or an older one lacks some. */
+export interface NodeStatus extends Partial<PartView> {
+  readonly name?: string;
+  readonly part?: number;
+  readonly version?: number;
+  readonly keyedServices?: number;
+  readonly durable?: number;
+  readonly deadLetters?: number;
+  readonly heldBack?: string | null;
+  readonly pid?: number;
+  readonly uptimeMs?: number;
+  parentPid?: number;
+  address?: { readonly listen?: unknown };
+  key?: string;
+  incarnation?: string;
+}
+
+export function statusOf({ kernel, process }: NodeReader): NodeStatus {
+  if (process === undefined) return storedFigures(kernel);
+  return { ...storedFigures(kernel), ...peersInTrouble(kernel), ...process.status?.() };
+}
+
+export function mergeStatus(
+  answers: readonly PartAnswer<NodeStatus>[],
+  _args: unknown,
+  { name, count }: MergedNode,
+): NodeStatus {
+  const all = answers.map(({ answer }) => answer);
+  const rules = { name: () => name, version: leastValue, uptimeMs: leastValue, pid: firstValue, address: firstValue };
+  const { part: _, missingParts: __, seesOtherVersion: ___, ...totals } = merged<NodeStatus>(all, rules);
+  const ofPart0 = answers.find(({ part }) => part === 0)?.answer;
+  // Scripts wait for this field after a start, so it is there only when one parent has all parts.
+  const parentPid = ofPart0?.parentPid;
+  const hasOneParent = all.length === count && all.every((each) => each.parentPid === parentPid);
+  if (parentPid !== undefined && hasOneParent) totals.parentPid = parentPid;
+  else delete totals.parentPid;
+  // Other nodes know this node by the key, the incarnation and the address of part 0.
+  if (ofPart0 === undefined) {
+    delete totals.key;
+    delete totals.incarnation;
+  }
+  if (ofPart0?.address === undefined && totals.address !== undefined) {
+    const { listen: _, ...others } = totals.address;
+    totals.address = others;
+  }
+  return totals;
+}
+
+function storedFigures(kernel: KernelView): object {
+  const { state, channels } = kernel;
+  return {
+    name: kernel.options.name,
+    ...(state.part === undefined ? {} : { part: state.part.index }),
+    key: kernel.options.peering.key,
+    incarnation: state.incarnation,
+    version: state.version,
+    executed: kernel.executed,
+    durable: kernel.durable,
+    services: [...state.services.keys()],
+    ...(state.keyed === undefined ? {} : { keyedServices: state.keyed.size }),
+    peers:
+      state.part === undefined
+        ? channels.size
+        : [...channels.all()].filter(({ peer }) => !isOwnPart(kernel, peer)).length,
+    ...outboxTotals(channels),
+    timers: state.timers.size,
+    waitingCalls: state.calls.size,
+    suspendedCalls: state.suspended?.size ?? 0,
+    deferred: state.deferred.size,
+    effects: state.effects.size,
+    idempotencyKeys: state.keys.size,
+    sessions: state.sessions.size,
+    deadLetters: state.dead.size,
+    counters: { ...kernel.counters },
+  };
+}
+
+/** Number and size of all messages that wait for peers. */
+function outboxTotals(channels: KernelView["channels"]): object {
+  let waitingMessages = 0;
+  let waitingBytes = 0;
+  for (const { length, payloadBytes } of channels.outboxes()) {
+    waitingMessages += length;
+    waitingBytes += payloadBytes;
+  }
+  return { waitingMessages, waitingBytes };
+}
+
+/**
+ * Names of the peers that are unreachable or refused, and of those with so many waiting messages that requests which
+ * would send to them are refused.
+ */
+function peersInTrouble(kernel: KernelView): object {
+  const named = { unreachable: [] as string[], refused: [] as string[] };
+  for (const { name, state } of peerReports(kernel, true))
+    if (state === "unreachable" || state === "refused") named[state].push(name);
+  const full = Array.from(kernel.outboxes.crowded, ({ peer }) => peer);
+  return { unreachablePeers: named.unreachable, refusedPeers: named.refused, fullOutboxes: full };
+}
