@@ -5,7 +5,6 @@ import { damaged } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import type { ArchivedMoment } from "./archived-moment.ts";
-import type { TargetReport } from "./restore-target.ts";
 
 /** The log of a node in one piece, or of one part. */
 export interface RestoreSource {
@@ -66,7 +65,7 @@ export function whatIsLost(kernel: KernelView, archived: ArchivedMoment | undefi
   ];
 }
 
-export interface Restored extends TargetReport {
+export interface Restored {
   readonly name: string;
   readonly turn: number;
   readonly at: string | null;
@@ -74,6 +73,12 @@ export interface Restored extends TargetReport {
   readonly lostTurns?: number;
   readonly until?: string;
   readonly peers: readonly LostWithPeer[];
+  /** The target, its size and its data id. A dry run has none of the three. */
+  readonly directory?: string;
+  readonly bytes?: number;
+  readonly incarnation?: string;
+  /** The backup of the data that the target had. In a dry run, where it would be made. */
+  readonly replaced?: string;
   /** This and the rest only for a node in parts. `turn` is then the sum over the old parts. */
   readonly parts?: readonly { readonly name: string; readonly turn: number; readonly keys: number }[];
   readonly before?: OldParts;

@@ -1,12 +1,17 @@
 /**
- * The place to which `maceken restore` writes: whether it may, which a dry run finds out too, and what becomes of the data that are
- * there. These are replaced only when a copy of them is durable, and a replacement that was interrupted counts as an unfinished copy.
+ * The directory or database to which `maceken restore` writes a node of one or more parts. Old data are replaced only when a
+ * copy of all their parts is durable (replaced-data.ts). From the first change until the last part is complete, the target counts
+ * as an unfinished copy, on which no node starts.
+ *
+ * When one log replaces one log, taking its lock is the only check that is needed. When there are several, all are checked
+ * before the first is locked.
  */
-import { accessSync, constants, existsSync } from "node:fs";
-import { dirname, resolve, sep } from "node:path";
-import { MaceKenError, messageOf } from "../../base/error.ts";
-import { ensureDirectory, isLockFile, readManifest } from "../../log/disk/data-directory.ts";
-import { demandUnlocked, lockDirectory } from "../../log/disk/directory-lock-node.ts";
+import { existsSync, rmSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { MaceKenError } from "../../base/error.ts";
+import { nameOfPart } from "../../base/part.ts";
+import { ensureDirectory, isLockFile, partsName, readManifest } from "../../log/disk/data-directory.ts";
+import { demandUnlocked, type DirectoryLock, lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import type { Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { isLogFile } from "../../log/disk/file-names.ts";
@@ -14,173 +19,321 @@ import { withLogErrors } from "../../log/disk/log-error.ts";
 import { type Manifest, manifestName, unfinishedName } from "../../log/disk/manifest.ts";
 import {
   clearUnfinished,
-  copyAsItIs,
   copyDirectory,
   isUnfinished,
+  markFinished,
   markUnfinished,
 } from "../../log/reading/copy-directory.ts";
+import { partDirectory, readParts } from "../../node/places/parts-directory.ts";
 import { crashNoteName } from "../../node/process/crash-note-file.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
-import { readParts } from "../../node/places/parts-directory.ts";
 import { identityName } from "../../transport/identity-node.ts";
 import type { CommandInput } from "../command/command.ts";
-import { withTarget } from "../command/target-directory.ts";
+import { type TargetDirectory, withTarget, withTargets } from "../command/target-directory.ts";
+import { type GrowthPlan, markReplaced } from "./growth.ts";
+import { finishParts, isOfParts } from "./parts-files.ts";
+import { assertWritable, keepReplaced, pathOfReplaced } from "./replaced-data.ts";
 
-export interface TargetReport {
-  readonly directory?: string;
-  readonly bytes?: number;
-  readonly incarnation?: string;
-  /** The backup of what the target had, or would have had. */
-  readonly replaced?: string;
+/** Errors of both methods: MK_DIRECTORY_LOCKED, MK_DIRECTORY_NOT_EMPTY, MK_DIRECTORY_UNUSABLE, MK_USAGE, and those of a database. */
+export interface RestoreTarget {
+  /**
+   * Throws if `write` would be refused, and changes nothing. Returns the path at which the old data would be kept, or undefined
+   * if there are none. Later calls return the first result.
+   */
+  check(): Promise<string | undefined>;
+  /** `logs` has one log for each part. `growth` is given if the node keeps its incarnation. */
+  write(logs: readonly ReadyLog[], growth: GrowthPlan | undefined): Promise<WrittenNode>;
 }
 
-/** A log that is ready to be copied to its place. */
+/** A log that is ready to be copied to the target. */
 export interface ReadyLog {
   readonly directory: string;
   readonly manifest: Manifest;
-  /** The files of its key. */
+  /** The names of the files with the node's key. */
   readonly also: readonly string[];
-  /** The incarnation in its state, if it keeps that. Otherwise its first start gives it a new one. */
+  /** The incarnation in the log's state, if the node keeps it. Otherwise the first start applies a new one. */
   readonly incarnation?: string;
 }
 
-/** Errors: MK_DIRECTORY_LOCKED, MK_DIRECTORY_NOT_EMPTY, MK_DIRECTORY_UNUSABLE, and those of a database. */
-export async function writeTarget(input: CommandInput, log: ReadyLog): Promise<TargetReport> {
-  return withTarget(
-    input,
-    async ({ directory: to, shown, disk }) => {
-      ensureDirectory(disk, to);
-      const lock = await lockDirectory(to);
-      try {
-        const replaced = planFor(input, log.manifest.name, disk, to, shown);
-        return withLogErrors(() => {
-          if (replaced !== undefined) keepReplaced(to, replaced);
-          clearTarget(disk, to);
-          return { directory: shown, ...fillTarget(disk, to, log), ...(replaced === undefined ? {} : { replaced }) };
-        });
-      } finally {
-        await lock.release();
-      }
-    },
-    { acceptsLoss: true },
-  );
+export interface WrittenNode {
+  /** The target, as it is shown to the operator. */
+  readonly directory: string;
+  readonly parts: readonly WrittenLog[];
+  /** The path at which the old data were kept; undefined if there were none. */
+  readonly replaced: string | undefined;
 }
 
-/** Leaves an unfinished copy without a log. Throws DiskErrors. */
-export function clearTarget(disk: Disk, directory: string): void {
-  markUnfinished(disk, directory);
-  clearUnfinished(disk, directory, [identityName, crashNoteName]);
+export interface WrittenLog {
+  readonly bytes: number;
+  readonly incarnation: string;
 }
 
-/** Throws DiskErrors. */
-export function fillTarget(
-  disk: Disk,
-  to: string,
-  log: ReadyLog,
-): { readonly bytes: number; readonly incarnation: string } {
-  const { backup: _, ...manifest } = log.manifest;
-  const restoredAs = log.incarnation ?? newIncarnation();
-  const made = (): Manifest => ({ ...manifest, born: true, restoredAs });
-  const { bytes } = copyDirectory(disk, {
-    from: log.directory,
-    to,
-    salt: manifest.salt,
-    also: log.also,
-    manifest: made,
-  });
-  return { bytes, incarnation: restoredAs };
-}
-
-/** Changes nothing. Errors: those of `writeTarget`. */
-export async function tryTarget(input: CommandInput, { name }: Manifest): Promise<TargetReport> {
-  const disk = new NodeDisk();
+/** The target that DIR and --log name, for a node that gets `count` parts. */
+export function restoreTarget(input: CommandInput, name: string, count: number): RestoreTarget {
   const { log } = input.values;
-  let replaced: string | undefined;
-  if (log === undefined) {
-    const directory = resolve(input.arguments["DIR"]!);
-    demandWritable(disk, directory);
-    if (!existsSync(directory)) return {};
-    await demandUnlocked(directory);
-    replaced = planFor(input, name, disk, directory, directory);
-  } else {
-    const { tryClaim } = await import("../../database/try-claim.ts");
-    const files = await tryClaim(log, name);
-    if (hasNode(files)) replaced = placeOfReplaced(input, name, disk);
+  return log === undefined ? new DirectoryTarget(input, name, count) : new DatabaseTarget(input, log, name, count);
+}
+
+class DirectoryTarget implements RestoreTarget {
+  readonly #disk = new NodeDisk();
+  readonly #input: CommandInput;
+  readonly #directory: string;
+  readonly #name: string;
+  readonly #count: number;
+  #checked: Promise<string | undefined> | undefined;
+
+  constructor(input: CommandInput, name: string, count: number) {
+    this.#input = input;
+    this.#directory = resolve(input.arguments["DIR"]!);
+    this.#name = name;
+    this.#count = count;
   }
-  return replaced === undefined ? {} : { replaced };
+
+  check(): Promise<string | undefined> {
+    this.#checked ??= this.#check();
+    return this.#checked;
+  }
+
+  async #check(): Promise<string | undefined> {
+    assertWritable(this.#disk, this.#directory);
+    for (const each of this.#lockableDirectories()) await demandUnlocked(each);
+    return this.#pathOfReplaced();
+  }
+
+  async write(logs: readonly ReadyLog[], growth: GrowthPlan | undefined): Promise<WrittenNode> {
+    const disk = this.#disk;
+    const directory = this.#directory;
+    // An interrupted restore may have left the folders of parts without the file that counts them.
+    const hasParts = existsSync(partDirectory(directory, 0)) || readParts(directory) !== undefined;
+    const involvesParts = hasParts || this.#count > 1;
+    if (involvesParts) await this.check();
+    ensureDirectory(disk, directory);
+    const locks: DirectoryLock[] = [];
+    try {
+      for (const each of this.#lockableDirectories()) locks.push(await lockDirectory(each));
+      const replaced = this.#pathOfReplaced();
+      const old = logDirectories(directory, readParts(directory)?.count ?? 1);
+      await growth?.confirm(directory, replaced === undefined ? [] : old);
+      if (replaced !== undefined) keepReplaced(this.#name, old, replaced);
+      withLogErrors(() => {
+        markReplaced(disk, directory, growth);
+        rmSync(join(directory, partsName), { force: true });
+        disk.syncDirectoryNow(directory);
+        clearLog(disk, directory);
+      });
+      // A lock is named after an inode, which the file system may reuse for the next new directory.
+      for (const lock of locks.splice(1)) await lock.release();
+      if (involvesParts)
+        for (const entry of this.#entries().filter(isOfParts)) rmSync(join(directory, entry), { recursive: true });
+      const parts = logDirectories(directory, this.#count).map((to, index) => writeLog(disk, to, logs[index]!));
+      if (this.#count > 1) finishParts(disk, directory, this.#name, this.#count);
+      return { directory, parts, replaced };
+    } finally {
+      for (const lock of locks) await lock.release();
+    }
+  }
+
+  #entries(): string[] {
+    return existsSync(this.#directory) ? withLogErrors(() => this.#disk.list(this.#directory)) : [];
+  }
+
+  /** The directory itself comes first, and then the folders of its parts. */
+  #lockableDirectories(): string[] {
+    const folders = this.#entries().filter((entry) => /^part-\d+$/.test(entry));
+    return ["", ...folders].map((entry) => join(this.#directory, entry)).filter(existsSync);
+  }
+
+  /** Returns undefined if the directory has nothing worth keeping, and refuses contents that may not be replaced. */
+  #pathOfReplaced(): string | undefined {
+    const disk = this.#disk;
+    const directory = this.#directory;
+    const found = this.#entries().filter((entry) => entry !== "lost+found" && !isLockFile(entry));
+    const parts = readParts(directory);
+    if (found.length === 0 || (parts === undefined && isUnfinished(disk, directory))) return undefined;
+    const manifest = manifestIfReadable(disk, parts === undefined ? directory : partDirectory(directory, 0));
+    const isOwn = (parts ?? manifest)?.name === this.#name && manifest?.backup === undefined;
+    if (isOwn && this.#input.values["keep-old"] !== undefined) return pathOfReplaced(this.#input, this.#name, disk);
+    throw new MaceKenError(
+      "MK_DIRECTORY_NOT_EMPTY",
+      `${directory} is not empty: it contains ${found.slice(0, 3).join(", ")}${found.length > 3 ? ", …" : ""}`,
+      isOwn
+        ? { remedy: `To replace these data of ${this.#name}, add --keep-old PATH: they are saved there first.` }
+        : {},
+    );
+  }
 }
 
-/** Where to keep what the target has; undefined if it has nothing worth keeping. */
-function planFor(input: CommandInput, name: string, disk: Disk, target: string, shown: string): string | undefined {
-  const files = withLogErrors(() => disk.list(target));
-  if (input.values["log"] !== undefined) return hasNode(files) ? placeOfReplaced(input, name, disk) : undefined;
-  const found = files.filter((file) => file !== "lost+found" && !isLockFile(file));
-  if (found.length === 0 || isUnfinished(disk, target)) return undefined;
-  const isOwn = isDirectoryOf(disk, target, name);
-  if (isOwn && input.values["keep-old"] !== undefined) return placeOfReplaced(input, name, disk);
-  throw notEmpty(shown, found, isOwn ? name : undefined);
+/** A node in one piece has its log in the directory itself. */
+function logDirectories(directory: string, count: number): string[] {
+  return count === 1 ? [directory] : Array.from({ length: count }, (_, index) => partDirectory(directory, index));
 }
 
-/** `owner`: the node, if these are its data. */
-export function notEmpty(shown: string, found: readonly string[], owner: string | undefined): MaceKenError {
-  return new MaceKenError(
-    "MK_DIRECTORY_NOT_EMPTY",
-    `${shown} is not empty: it contains ${found.slice(0, 3).join(", ")}${found.length > 3 ? ", …" : ""}`,
-    owner === undefined
-      ? {}
-      : { remedy: `To replace these data of ${owner}, add --keep-old PATH: they are saved there first.` },
-  );
-}
-
-/** By the names of a log's files. A key alone counts, because peers may have been given it. */
-export function hasNode(files: readonly string[]): boolean {
-  const isInterrupted = files.includes(unfinishedName) && !files.includes(manifestName);
-  return !isInterrupted && files.some((file) => isLogFile(file) || file === manifestName || file === identityName);
-}
-
-export function isDirectoryOf(disk: Disk, directory: string, name: string): boolean {
+function manifestIfReadable(disk: Disk, directory: string): Manifest | null {
   try {
-    const manifest = readManifest(disk, directory);
-    return manifest?.name === name && manifest.backup === undefined;
+    return readManifest(disk, directory);
   } catch (error) {
-    if (error instanceof MaceKenError) return false;
+    if (error instanceof MaceKenError) return null;
     throw error;
   }
 }
 
-export function placeOfReplaced({ values, arguments: given }: CommandInput, name: string, disk: Disk): string {
-  const place = resolve(values["keep-old"] ?? `${name}-old-${new Date().toISOString().replace(/[-:.]/g, "")}`);
-  const remedy = "Give --keep-old a directory that does not exist yet, outside of DIR, where this user may write.";
-  if (values["log"] === undefined && place.startsWith(resolve(given["DIR"]!) + sep))
-    throw new MaceKenError("MK_USAGE", `${place} is within the directory that is replaced`, { remedy });
-  if (existsSync(place) && !withLogErrors(() => isInterrupted(disk, place)))
-    throw new MaceKenError("MK_DIRECTORY_NOT_EMPTY", `${place} already exists`, { remedy });
-  demandWritable(disk, place, remedy);
-  return place;
-}
+/** The log of part 0 is claimed throughout. It is cleared first and written last, so it shows whether the restore is complete. */
+class DatabaseTarget implements RestoreTarget {
+  readonly #input: CommandInput;
+  readonly #log: string;
+  readonly #name: string;
+  readonly #count: number;
+  #checked: Promise<string | undefined> | undefined;
 
-function isInterrupted(disk: Disk, place: string): boolean {
-  return disk.kind(place) === "directory" && isUnfinished(disk, place) && readParts(place) === undefined;
-}
+  constructor(input: CommandInput, log: string, name: string, count: number) {
+    this.#input = input;
+    this.#log = log;
+    this.#name = name;
+    this.#count = count;
+  }
 
-/** The directory, or the nearest one above it in which it would be created. */
-export function demandWritable(disk: Disk, path: string, remedy?: string): void {
-  let nearest = path;
-  while (!existsSync(nearest) && nearest !== dirname(nearest)) nearest = dirname(nearest);
-  try {
-    if (disk.kind(nearest) !== "directory") throw new Error(`${nearest} is not a directory`);
-    accessSync(nearest, constants.W_OK | constants.X_OK);
-  } catch (error) {
-    const what = `${path} cannot be written: ${messageOf(error)}`;
-    throw new MaceKenError("MK_DIRECTORY_UNUSABLE", what, {
-      cause: error,
-      ...(remedy === undefined ? {} : { remedy }),
-    });
+  check(): Promise<string | undefined> {
+    this.#checked ??= this.#check();
+    return this.#checked;
+  }
+
+  async #check(): Promise<string | undefined> {
+    const { tryClaim } = await import("../../database/try-claim.ts");
+    const oldCount = await this.#oldCount();
+    const names = this.#logNames(Math.max(oldCount, this.#count));
+    const files: string[][] = [];
+    for (const each of names) files.push(await tryClaim(this.#log, each));
+    const taken = names.find((_, index) => index >= oldCount && hasData(files[index]!));
+    if (taken !== undefined)
+      throw new MaceKenError(
+        "MK_USAGE",
+        `the database has a node ${taken}, and a part of ${this.#name} needs this name`,
+        {
+          remedy: "Restore into another database.",
+        },
+      );
+    return this.#pathOfReplaced(files);
+  }
+
+  async write(logs: readonly ReadyLog[], growth: GrowthPlan | undefined): Promise<WrittenNode> {
+    const oldCount = await this.#oldCount();
+    const involvesParts = oldCount > 1 || this.#count > 1;
+    if (involvesParts) await this.check();
+    // A node that grows in place keeps its incarnation, so its old logs must not have lost commits.
+    const options = { acceptsLoss: growth?.isInPlace !== true };
+    const replace = async (first: TargetDirectory): Promise<WrittenNode> => {
+      const replaced = await withTargets(
+        this.#input,
+        this.#log,
+        this.#logNames(oldCount).slice(1),
+        (others) => this.#clearOld([first, ...others], growth, involvesParts),
+        options,
+      );
+      const parts = involvesParts ? await this.#writeOtherParts(oldCount, logs) : [];
+      parts[0] = writeLog(first.disk, first.directory, logs[0]!);
+      return { directory: first.shown, parts, replaced };
+    };
+    const withLock = async (first: TargetDirectory): Promise<WrittenNode> => {
+      ensureDirectory(first.disk, first.directory);
+      const lock = await lockDirectory(first.directory);
+      try {
+        return await replace(first);
+      } finally {
+        await lock.release();
+      }
+    };
+    return withTarget(this.#inputFor(0), withLock, options);
+  }
+
+  /**
+   * Keeps a copy of the old logs and clears them. Returns the path of the copy. `storesEach` makes each cleared log durable
+   * before the next is touched. A lone log needs no such order, and stays as it was if its replacement fails.
+   */
+  async #clearOld(
+    targets: readonly TargetDirectory[],
+    growth: GrowthPlan | undefined,
+    storesEach: boolean,
+  ): Promise<string | undefined> {
+    const first = targets[0]!;
+    const old = targets.map(({ directory }) => directory);
+    const replaced = this.#pathOfReplaced(
+      targets.map(({ disk, directory }) => withLogErrors(() => disk.list(directory))),
+    );
+    await growth?.confirm(first.directory, replaced === undefined ? [] : old);
+    if (replaced !== undefined) keepReplaced(this.#name, old, replaced);
+    withLogErrors(() => markReplaced(first.disk, first.directory, growth));
+    for (const [index, { disk, directory, store }] of targets.entries()) {
+      withLogErrors(() => {
+        clearLog(disk, directory);
+        // The node no longer has this part, so its log is left empty.
+        if (index >= this.#count) markFinished(disk, directory);
+      });
+      if (storesEach) await store();
+    }
+    return replaced;
+  }
+
+  /** Stores the new number of parts, and writes all logs but that of part 0. Returns them by the index of their part. */
+  async #writeOtherParts(oldCount: number, logs: readonly ReadyLog[]): Promise<WrittenLog[]> {
+    const { replacePartsInDatabase } = await import("../../node/places/parts-table.ts");
+    for (let index = oldCount; index < this.#count; index++) await this.#withPart(index, clearLog);
+    await replacePartsInDatabase(this.#log, this.#name, this.#count);
+    const parts: WrittenLog[] = [];
+    for (let index = this.#count - 1; index > 0; index--)
+      parts[index] = await this.#withPart(index, (disk, directory) => writeLog(disk, directory, logs[index]!));
+    return parts;
+  }
+
+  #withPart<T>(index: number, action: (disk: Disk, directory: string) => T): Promise<T> {
+    const run = async ({ disk, directory }: TargetDirectory): Promise<T> => {
+      ensureDirectory(disk, directory);
+      return withLogErrors(() => action(disk, directory));
+    };
+    return withTarget(this.#inputFor(index), run, { acceptsLoss: true });
+  }
+
+  #inputFor(index: number): CommandInput {
+    return { ...this.#input, arguments: { DIR: nameOfPart(this.#name, index) } };
+  }
+
+  #logNames(count: number): string[] {
+    return Array.from({ length: count }, (_, index) => nameOfPart(this.#name, index));
+  }
+
+  async #oldCount(): Promise<number> {
+    const { partsInDatabase } = await import("../../node/places/parts-table.ts");
+    return (await partsInDatabase(this.#log, this.#name)) ?? 1;
+  }
+
+  /** `files` has the file names in each part's log. Returns undefined if they have nothing worth keeping. */
+  #pathOfReplaced(files: readonly (readonly string[])[]): string | undefined {
+    if (isInterrupted(files[0]!) || !files.some(hasData)) return undefined;
+    return pathOfReplaced(this.#input, this.#name, new NodeDisk());
   }
 }
 
-export function keepReplaced(from: string, to: string): void {
-  const disk = new NodeDisk();
-  copyAsItIs(disk, { from, to, also: [identityName], wallMs: Date.now() });
-  disk.syncDirectoryNow(dirname(to));
+function isInterrupted(files: readonly string[]): boolean {
+  return files.includes(unfinishedName) && !files.includes(manifestName);
+}
+
+/** Judges a log by the names of its files. A key alone counts as data, because peers may have been given it. */
+function hasData(files: readonly string[]): boolean {
+  return (
+    !isInterrupted(files) && files.some((file) => isLogFile(file) || file === manifestName || file === identityName)
+  );
+}
+
+/** Leaves an unfinished copy without a log. Throws DiskErrors. */
+function clearLog(disk: Disk, directory: string): void {
+  markUnfinished(disk, directory);
+  clearUnfinished(disk, directory, [identityName, crashNoteName]);
+}
+
+/** Copies a log into a directory that is missing or has been cleared, and gives it the manifest of a restored node. */
+function writeLog(disk: Disk, to: string, { directory: from, manifest, also, incarnation }: ReadyLog): WrittenLog {
+  const { backup: _, ...kept } = manifest;
+  const restoredAs = incarnation ?? newIncarnation();
+  const restored = (): Manifest => ({ ...kept, born: true, restoredAs });
+  const { bytes } = withLogErrors(() => copyDirectory(disk, { from, to, salt: kept.salt, also, manifest: restored }));
+  return { bytes, incarnation: restoredAs };
 }

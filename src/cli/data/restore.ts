@@ -4,7 +4,6 @@
  * Everything is read and checked before anything is written. The manifest is written last, so an interrupted restore is
  * never mistaken for the directory of a node.
  */
-import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { demandPartCount } from "../../base/part.ts";
@@ -14,7 +13,7 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
-import { partDirectory, readParts } from "../../node/places/parts-directory.ts";
+import { readParts } from "../../node/places/parts-directory.ts";
 import { identityName, openIdentity } from "../../transport/identity-node.ts";
 import type { ArchivedMoment } from "./archived-moment.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
@@ -22,10 +21,11 @@ import { partsAt } from "../command/each-part.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { print, printJson } from "../command/output.ts";
 import { logOption } from "../command/log-option.ts";
-import { demandDirectory, readDirectory } from "../../observe/log/read-directory.ts";
+import { demandDirectory } from "../../observe/log/read-directory.ts";
 import { numberIn, usage } from "../command/parse.ts";
-import { demandWhole, wrongPart, report, type Restored, type RestoreSource, whatIsLost } from "./restore-report.ts";
-import { type ReadyLog, tryTarget, writeTarget, type TargetReport } from "./restore-target.ts";
+import { planCopy } from "./restore-plan.ts";
+import { report, type Restored, type RestoreSource } from "./restore-report.ts";
+import { restoreTarget } from "./restore-target.ts";
 
 export const command: CommandSpec = {
   name: "restore",
@@ -166,7 +166,7 @@ async function renewAll(log: string): Promise<string[]> {
 /** `found`: one log, or that of each part. `count`: the parts that the node is to have, if they were given. */
 async function restore(input: CommandInput, found: readonly Source[], count = found.length): Promise<number> {
   const sources = found.map(({ directory, archived }) => ({ ...demandDirectory(new NodeDisk(), directory), archived }));
-  const { directory, manifest } = sources[0]!;
+  const { manifest } = sources[0]!;
   const target = input.arguments["DIR"] ?? (input.values["log"] === undefined ? undefined : manifest.name);
   if (input.values["log"] !== undefined && target !== manifest.name)
     throw usage(command, `this is a backup of ${manifest.name}: with --log, DIR must be that name`);
@@ -179,12 +179,8 @@ async function restore(input: CommandInput, found: readonly Source[], count = fo
     for (const each of sources) if (each.manifest.backup === undefined) locks.push(await lockDirectory(each.directory));
     const { installRuntime } = await import("../../async/install.ts");
     installRuntime();
-    const also = await demandIdentity(directory, manifest);
-    const aimed = { ...input, arguments: target === undefined ? {} : { DIR: target } };
-    const restored =
-      count === 1 && sources.length === 1
-        ? await restoreWhole(aimed, sources[0]!, also)
-        : await (await import("./restore-parts.ts")).restoreParts(aimed, sources, count, target !== undefined);
+    const withTarget = { ...input, arguments: target === undefined ? {} : { DIR: target } };
+    const restored = await restoreLogs(withTarget, sources, count);
     if (input.flags["json"] === true) await printJson(restored);
     else await print(report(restored));
   } finally {
@@ -206,42 +202,44 @@ function demandNoPart(directory: string): void {
     );
 }
 
-async function restoreWhole(input: CommandInput, source: RestoreSource, also: readonly string[]): Promise<Restored> {
-  const { directory, manifest, archived } = source;
-  const { kernel } = readDirectory(directory);
-  if (kernel.view.state.part !== undefined) throw wrongPart(source, kernel.view.state.part, true);
-  demandWhole(manifest, kernel.view.executed);
-  await archived?.complete(kernel.view);
-  const { backup } = manifest;
+/** Plans the restore and, unless this is a dry run, writes it to DIR. The `sources` are locked. */
+async function restoreLogs(input: CommandInput, sources: readonly RestoreSource[], count: number): Promise<Restored> {
+  const first = sources[0]!;
+  const { name } = first.manifest;
+  const keyFiles = await demandIdentity(first.directory, first.manifest);
+  const target = input.arguments["DIR"] === undefined ? undefined : restoreTarget(input, name, count);
+  const plan =
+    sources.length === 1 && count === 1
+      ? await planCopy(first, keyFiles)
+      : await (await import("./restore-division.ts")).planDivision(input, sources, count, target);
+  const written =
+    target === undefined || input.flags["dry-run"] === true
+      ? undefined
+      : await plan.withLogs((logs) => target.write(logs, plan.growth));
+  const replaced = written === undefined ? await target?.check() : written.replaced;
+  const turn = sum(plan.turns);
+  const archiveEnds = sources.flatMap(({ archived }) => archived?.last ?? []);
   return {
-    name: manifest.name,
-    turn: kernel.view.executed,
-    at: backup === undefined ? null : new Date(backup.wallMs).toISOString(),
-    ...(archived && {
-      lostTurns: archived.last.turn - kernel.view.executed,
-      until: new Date(archived.last.ms).toISOString(),
+    name,
+    turn,
+    ...plan.time,
+    ...(archiveEnds.length > 0 && {
+      lostTurns: sum(archiveEnds.map((end) => end.turn)) - turn,
+      until: new Date(Math.max(...archiveEnds.map(({ ms }) => ms))).toISOString(),
     }),
-    peers: whatIsLost(kernel.view, archived),
-    ...(await putWhole(input, { directory, manifest, also })),
+    ...plan.forPeers,
+    ...(written && {
+      directory: written.directory,
+      bytes: sum(written.parts.map(({ bytes }) => bytes)),
+      incarnation: written.parts[0]!.incarnation,
+    }),
+    ...(replaced !== undefined && { replaced }),
+    ...plan.describeParts?.(written?.parts ?? []),
   };
 }
 
-async function putWhole(input: CommandInput, log: ReadyLog): Promise<TargetReport> {
-  const target = input.arguments["DIR"];
-  if (target === undefined) return {};
-  const isDry = input.flags["dry-run"] === true;
-  if (!(await hasParts(target, input.values["log"])))
-    return isDry ? tryTarget(input, log.manifest) : writeTarget(input, log);
-  // The way back from parts, to a backup from before the node had them.
-  const { replaced, write } = await (await import("./parts-target.ts")).openPartsTarget(input, log.manifest.name, 1);
-  if (isDry) return replaced === undefined ? {} : { replaced };
-  const { written, ...rest } = await write([log]);
-  return { ...rest, ...written[0] };
-}
-
-/** Also true for a directory with what an interrupted restore has left of them. */
-async function hasParts(target: string, log: string | undefined): Promise<boolean> {
-  return (log === undefined && existsSync(partDirectory(target, 0))) || (await partsAt(target, log)) !== undefined;
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, each) => total + each, 0);
 }
 
 /**

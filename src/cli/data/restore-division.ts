@@ -1,7 +1,7 @@
 /**
- * `maceken restore` for a node that has parts or gets them: finds the turns at which the old parts fit together (parts-cut.ts), makes
- * the logs of the new ones in a temporary directory (divide-logs.ts), and only then writes to the target (parts-target.ts). A node that
- * gets more parts keeps its incarnation if nothing is set back (growth.ts).
+ * Plans the restore of a node that has parts or gets them. Finds a consistent cut through the old logs (parts-cut.ts), and makes
+ * the logs of the new parts in a temporary directory (divide-logs.ts). A node that gets more parts keeps its incarnation if
+ * nothing is set back (growth.ts).
  */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -16,24 +16,24 @@ import type { CommandInput } from "../command/command.ts";
 import { LogDivider } from "./divide-logs.ts";
 import { planGrowth } from "./growth.ts";
 import { findCut, type PartsCut } from "./parts-cut.ts";
-import { openPartsTarget, type WrittenParts } from "./parts-target.ts";
 import { inPart } from "../command/each-part.ts";
 import { demandWhole, type LostWithPeer, type Restored, type RestoreSource, whatIsLost } from "./restore-report.ts";
+import type { RestorePlan } from "./restore-plan.ts";
+import type { RestoreTarget } from "./restore-target.ts";
 
-/** `sources`: all old parts, in order and locked. `count`: the new ones. Without `hasTarget` it is a dry run. */
-export async function restoreParts(
+/** `sources`: all old parts, in order and locked. `count`: the number of new parts. A dry run may have no `target`. */
+export async function planDivision(
   input: CommandInput,
   sources: readonly RestoreSource[],
   count: number,
-  hasTarget: boolean,
-): Promise<Restored> {
+  target: RestoreTarget | undefined,
+): Promise<RestorePlan> {
   const { name } = sources[0]!.manifest;
-  demandCount(name, sources.length, count);
-  const target = hasTarget ? await openPartsTarget(input, name, count) : undefined;
+  assertCount(name, sources.length, count);
+  const targetHasData = (await target?.check()) !== undefined;
   const cut = cutOf(name, sources);
   const { turns, lastTurns, fits } = cut;
-  const { growth, whyRestored } =
-    count > sources.length ? await planGrowth(input, sources, cut, target?.replaced !== undefined) : {};
+  const { growth, whyRestored } = count > sources.length ? await planGrowth(input, sources, cut, targetHasData) : {};
   const divider = new LogDivider(
     sources.map((source, index) => ({ ...source, turn: turns[index]! })),
     count,
@@ -47,49 +47,42 @@ export async function restoreParts(
     if (index === 0 && growth === undefined)
       peers = whatIsLost(kernel.view, sources[0]!.archived).filter((peer) => indexOfPart(own, peer.name) === undefined);
   });
-  let done: WrittenParts | undefined;
-  if (target !== undefined && input.flags["dry-run"] !== true) {
-    const parent = input.values["log"] === undefined ? dirname(resolve(input.arguments["DIR"]!)) : tmpdir();
-    mkdirSync(parent, { recursive: true });
-    // Only its owner may read it: it has the node's key.
-    const below = mkdtempSync(join(parent, "maceken-restore-"));
-    try {
-      done = await target.write(divider.write(below), growth);
-    } finally {
-      rmSync(below, { recursive: true, force: true });
-    }
-  }
-  const sum = (numbers: readonly number[]): number => numbers.reduce((total, each) => total + each, 0);
-  const ends = sources.flatMap(({ archived }) => archived?.last ?? []);
   const { keys, copied, ...messages } = divider.facts;
-  const replaced = (done ?? target)?.replaced;
+  const givenUpTurns = turns.reduce((sum, turn, index) => sum + lastTurns[index]! - turn, 0);
   return {
-    name,
-    turn: sum(turns),
-    ...timeOf(sources, turnTimes),
-    ...(ends.length > 0 && {
-      lostTurns: sum(ends.map(({ turn }) => turn)) - sum(turns),
-      until: new Date(Math.max(...ends.map(({ ms }) => ms))).toISOString(),
+    turns,
+    time: timeOf(sources, turnTimes),
+    forPeers: {
+      peers,
+      ...(count > sources.length && { keepsIncarnation: growth !== undefined }),
+      ...(whyRestored !== undefined && { whyRestored }),
+      ...(input.values["retire"] !== undefined && { retired: growth!.shown }),
+    },
+    growth,
+    withLogs: (action) => withTemporaryDirectory(input, (directory) => action(divider.write(directory))),
+    describeParts: (written) => ({
+      parts: keys.map((own, index) => ({
+        name: nameOfPart(name, index),
+        turn: turns[index % turns.length]!,
+        keys: own,
+        ...written[index],
+      })),
+      before: { parts: sources.length, fits, givenUpTurns, ...messages },
+      copiedObjects: copied,
     }),
-    peers,
-    ...(count > sources.length && { keepsIncarnation: growth !== undefined }),
-    ...(whyRestored !== undefined && { whyRestored }),
-    ...(input.values["retire"] !== undefined && { retired: growth!.shown }),
-    ...(done && {
-      directory: done.directory,
-      bytes: sum(done.written.map(({ bytes }) => bytes)),
-      incarnation: done.written[0]!.incarnation,
-    }),
-    ...(replaced !== undefined && { replaced }),
-    parts: keys.map((own, index) => ({
-      name: nameOfPart(name, index),
-      turn: turns[index % turns.length]!,
-      keys: own,
-      ...done?.written[index],
-    })),
-    before: { parts: sources.length, fits, givenUpTurns: sum(lastTurns) - sum(turns), ...messages },
-    copiedObjects: copied,
   };
+}
+
+/** The directory is beside the target, where there is room for the state. Only its owner may read it, because it gets the node's key. */
+async function withTemporaryDirectory<T>(input: CommandInput, action: (directory: string) => Promise<T>): Promise<T> {
+  const parent = input.values["log"] === undefined ? dirname(resolve(input.arguments["DIR"]!)) : tmpdir();
+  mkdirSync(parent, { recursive: true });
+  const directory = mkdtempSync(join(parent, "maceken-restore-"));
+  try {
+    return await action(directory);
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
 }
 
 /**
@@ -107,11 +100,11 @@ function timeOf(sources: readonly RestoreSource[], turnTimes: readonly number[])
   const at = new Date(Math.min(firstEndMs, latestMs)).toISOString();
   const othersMs = Math.max(...sources.map(({ manifest }) => manifest.backup!.wallMs));
   if (othersMs - firstEndMs < minLagMs) return { at };
-  const [ownEnd, others] = [firstEndMs, othersMs].map((ms) => new Date(ms).toISOString());
-  return { at, endsFirst: { part: ends.indexOf(firstEndMs), at: ownEnd!, others: others! } };
+  const part = ends.indexOf(firstEndMs);
+  return { at, endsFirst: { part, at: new Date(firstEndMs).toISOString(), others: new Date(othersMs).toISOString() } };
 }
 
-function demandCount(name: string, before: number, count: number): void {
+function assertCount(name: string, before: number, count: number): void {
   if (count < before)
     throw new MaceKenError("MK_PARTS_DIFFER", `${name} has ${before} parts, which cannot be joined into ${count}`, {
       details: { stored: before, given: count },
