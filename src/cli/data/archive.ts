@@ -1,4 +1,4 @@
-/** `maceken archive`: what can be restored from an archive. Changes nothing. */
+/** `maceken archive`: lists the turns and times that can be restored from an archive. Changes nothing. */
 import { openStore } from "../../archive/archive-location.ts";
 import { checkArchive } from "../../archive/check-archive.ts";
 import { type Period, periodsOf } from "../../archive/periods.ts";
@@ -61,7 +61,7 @@ async function run(input: CommandInput): Promise<number> {
   else {
     if (stretches.length === 0) await print(`there is nothing to restore in ${store.shown}\n`);
     else await print(table(["NODE", "DATA ID", "FROM TURN", "TO TURN", "FROM", "TO", "LOG"], stretches.map(row)));
-    for (const node of parts) await print(timesInWords(node));
+    for (const node of parts) await print(formatNodeTimes(node));
     for (const { node, after, before } of gaps)
       await print(
         `gap: turns ${after.turn + 1} to ${before.turn - 1} of ${node} are missing, ${timeOf(after.ms)} to ${timeOf(before.ms)}\n`,
@@ -82,7 +82,7 @@ interface Times {
 
 interface NodeTimes extends Times {
   readonly name: string;
-  /** Before the node last grew or was restored; the oldest first. */
+  /** The periods before the node last grew or was restored, oldest first. */
   readonly earlier: readonly Times[];
 }
 
@@ -102,14 +102,15 @@ function nodesInParts(stretches: readonly Stretch[]): NodeTimes[] {
 function timesOf({ parts }: Period): Times {
   const fromMs = Math.max(...parts.map((own) => own[0]!.from.ms));
   const ends = parts.map((own) => own.at(-1)!.to.ms);
-  const [firstEndMs, lastEndMs] = [Math.min(...ends), Math.max(...ends)];
+  const firstEndMs = Math.min(...ends);
+  const lastEndMs = Math.max(...ends);
   const times: Times = { parts: parts.length, from: timeOf(fromMs), to: timeOf(Math.max(fromMs, firstEndMs)) };
   if (lastEndMs - firstEndMs < minLagMs) return times;
   return { ...times, endsFirst: { part: ends.indexOf(firstEndMs), others: timeOf(lastEndMs) } };
 }
 
-function timesInWords({ name, earlier, ...latest }: NodeTimes): string {
-  const inWords = ({ parts, from, to, endsFirst }: Times, isLatest: boolean): string => {
+function formatNodeTimes({ name, earlier, ...latest }: NodeTimes): string {
+  const formatTimes = ({ parts, from, to, endsFirst }: Times, isLatest: boolean): string => {
     const what =
       parts === 1
         ? `${isLatest ? "is" : "was"} in one piece: it can be restored`
@@ -118,7 +119,7 @@ function timesInWords({ name, earlier, ...latest }: NodeTimes): string {
     if (endsFirst === undefined) return line;
     return `${line}  The archive of part ${endsFirst.part} ends first. Later times, up to ${endsFirst.others}, are complete only for parts that were idle.\n`;
   };
-  return [...earlier.map((each) => inWords(each, false)), inWords(latest, true)].join("");
+  return [...earlier.map((each) => formatTimes(each, false)), formatTimes(latest, true)].join("");
 }
 
 function row(stretch: Stretch): (string | number)[] {

@@ -1,5 +1,6 @@
 /**
- * Gets one moment out of an archive for `maceken restore`: as a backup in a temporary directory, and what the archive shows of the time behind it.
+ * Point-in-time recovery for `maceken restore`: fetches one moment of an archive as a backup in a temporary directory, and reports
+ * what the archive has after that moment.
  */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -28,7 +29,7 @@ import { parseMoment } from "../command/moment-option.ts";
 import { usage } from "../command/parse.ts";
 import { findCut } from "./parts-cut.ts";
 
-/** How far the node and a peer had come with each other. */
+/** The sequence numbers of the channel between the node and a peer. */
 export interface PeerMarks {
   readonly incarnation: string;
   readonly sent: number;
@@ -43,7 +44,7 @@ export interface ArchivedMoment {
   readonly completeUntilMs: number;
   /** The marks after the last turn. */
   readonly peers: ReadonlyMap<string, PeerMarks>;
-  /** Call it when the state is known, before the directory is copied. */
+  /** Fetches the answer files that the state refers to. Call this before the directory is copied. */
   complete(kernel: KernelView): Promise<void>;
 }
 
@@ -77,11 +78,11 @@ export async function withArchived<T>(
   const name = nodeIn(command, all, input.values["name"]);
   const wanted = parseMoment(command, input.values["at"]);
   const ofPart = (index: number): Stretch[] => all.filter(({ node }) => node === nameOfPart(name, index));
-  // Refused before anything is written.
+  // This call refuses a moment that the archive does not have, before anything is written.
   stretchWith(ofPart(0), wanted, store.shown);
   const parent = target === undefined ? tmpdir() : dirname(target);
   mkdirSync(parent, { recursive: true });
-  // Only its owner may read it: it has the node's key.
+  // Only its owner may read the temporary directory, because it gets the node's key.
   const below = mkdtempSync(join(parent, "maceken-restore-"));
   const fetchPart = (index: number, isEarly: boolean): Promise<ArchivedMoment> =>
     fetchOne(store, all, nameOfPart(name, index), wanted, join(below, `part-${index}`), isEarly, index === 0);
@@ -99,7 +100,7 @@ export async function withArchived<T>(
         });
     };
     await fetchFrom(1, false);
-    // A part may have to go back behind its snapshot.
+    // A consistent cut may lie before a part's newest snapshot, so the parts are fetched again from an older one.
     if (
       !findCut(
         name,
@@ -113,7 +114,7 @@ export async function withArchived<T>(
   }
 }
 
-/** `isEarly`: begins with the snapshot before the nearest one, if there is one. `hasPeers`: whether other nodes talk with it. */
+/** `isEarly`: begins with the snapshot before the nearest one, if there is one. `hasPeers`: whether other nodes talk with this part. */
 async function fetchOne(
   store: ObjectStore,
   all: readonly Stretch[],

@@ -30,12 +30,12 @@ import type { ReadyLog } from "./restore-target.ts";
 
 /** The log of an old part, or of a node in one piece. */
 export interface OldLog extends RestoreSource {
-  /** The last turn that counts. */
+  /** The last turn that is kept. */
   readonly turn: number;
 }
 
 export interface DivisionFacts {
-  /** By new part. */
+  /** The number of keys in each new part. */
   readonly keys: number[];
   /** Messages between old parts: those that are still delivered, and those that are not handled exactly once. */
   underWay: number;
@@ -77,8 +77,8 @@ export class LogDivider {
     this.facts = { keys: Array<number>(count).fill(0), underWay: 0, lost: 0, doubled: 0, copied: 0 };
   }
 
-  /** Reads all logs, and writes nothing. `look` sees each state, and the time of its last turn. Errors: MK_USAGE, MK_PARTS_DIFFER, and those of reading a log. */
-  async read(look: (kernel: Kernel, index: number, nowMs: number) => void): Promise<void> {
+  /** Reads all logs, and writes nothing. `onState` sees each state, and the time of its last turn. Errors: MK_USAGE, MK_PARTS_DIFFER, and those of reading a log. */
+  async read(onState: (kernel: Kernel, index: number, nowMs: number) => void): Promise<void> {
     const { node, before } = this.#plan;
     const ends: (ChannelEnd | undefined)[][] = [];
     let restoredWith: string | undefined;
@@ -96,7 +96,7 @@ export class LogDivider {
         );
       await log.archived?.complete(kernel.view);
       demandAnswerFiles(this.#disk, log.directory, state.answers?.files.keys() ?? []);
-      look(kernel, index, loader.nowMs);
+      onState(kernel, index, loader.nowMs);
       this.#division.learn(state, owners);
       for (const name of state.keyed!.keys()) this.facts.keys[owners.ofName(name)]!++;
       this.facts.copied += owners.copied;
@@ -128,7 +128,8 @@ export class LogDivider {
     const { part = { index: 0, count: 1 } } = state;
     if (part.index !== index || part.count !== before) throw wrongPart(log, part, before === 1);
     for (const name of state.services.keys()) this.#named.add(name);
-    return (this.#loaded = { log, kernel, loader, owners: new WorkOwners(state, this.#plan) });
+    this.#loaded = { log, kernel, loader, owners: new WorkOwners(state, this.#plan) };
+    return this.#loaded;
   }
 
   #endOf(kernel: Kernel, channel: ChannelView, { directory, manifest }: OldLog): ChannelEnd {
@@ -148,7 +149,7 @@ export class LogDivider {
     const { sent = 0, acknowledged = 0, outbox = [] } = sender ?? {};
     const { facts } = this;
     if (sender && receiver && (knowsAnother(sender, receiver) || knowsAnother(receiver, sender))) {
-      // The two do not count the same messages.
+      // The two ends know different incarnations, so their sequence numbers cannot be compared.
       for (const payload of outbox) this.#division.lose(from, nameOfPart(this.#plan.node, to), payload);
       facts.lost += outbox.length;
       return;
@@ -162,11 +163,11 @@ export class LogDivider {
     }
   }
 
-  /** Writes the logs of all new parts below this directory, after `read`. They have no manifests yet. */
+  /** Writes the logs of all new parts below this directory, after `read`. Their manifests are returned, not written. */
   write(below: string): ReadyLog[] {
     const { before, count, keepsPeers } = this.#plan;
     const written: ReadyLog[] = [];
-    // The last one is still loaded.
+    // The loop runs backwards because the last old log is still loaded.
     for (let index = before - 1; index >= 0; index--) {
       const { log, kernel, loader, owners } = this.#load(index);
       const { state } = kernel.view;
@@ -181,7 +182,7 @@ export class LogDivider {
           run() {
             const turn = activeTurn("a restore");
             divide(turn, part);
-            // Peers know only part 0. The others count the same turns, so the keys of their effects need another beginning.
+            // Peers know only part 0. The other parts reuse its turn numbers, so each needs its own incarnation to keep the keys of effects unique.
             if (part > 0 || !keepsPeers) touch(turn.state).incarnation = laterThan(newIncarnation(), [incarnation]);
           },
         });

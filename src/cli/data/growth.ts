@@ -24,21 +24,21 @@ import type { PartsCut } from "./parts-cut.ts";
 import type { RestoreSource } from "./restore-report.ts";
 
 export interface GrowthPlan {
-  /** Of the ends of all old parts. */
+  /** The fingerprints of the logs of all old parts (log-end.ts). */
   readonly fingerprint: string;
   /** Whether the target has the node's data. */
   readonly isInPlace: boolean;
-  /** The place that --retire names, for people. */
+  /** The directory or database that --retire names, as it is shown to the operator. */
   readonly shown: string;
   /**
-   * Call it when the target is locked, before it is changed: repeats the proof, and carries out --retire. `top`: the directory that has
+   * Repeats the proof, and carries out --retire. Call this once the target is locked, before it is changed. `top`: the directory that has
    * the target's marker. `old`: the logs that the target has. Errors: MK_DIRECTORY_LOCKED, and those of writing a log.
    */
   confirm(top: string, old: readonly string[]): Promise<void>;
 }
 
 /** The logs of a node: data directories, or with `log` their names in that database. */
-interface NodeLogs {
+interface StoredLogs {
   readonly log: string | undefined;
   readonly places: readonly string[];
 }
@@ -125,13 +125,13 @@ async function shownDatabase(log: string, name: string): Promise<string> {
   return `the log of ${name} in ${parseLogUrl(log).shown}`;
 }
 
-async function logsAt(place: string, log: string | undefined): Promise<NodeLogs> {
+async function logsAt(place: string, log: string | undefined): Promise<StoredLogs> {
   return { log, places: (await partsAt(place, log))?.places ?? [place] };
 }
 
-/** Undefined if these are a node's own data, and have the fingerprint. `shown`: their place, for people. */
+/** Returns undefined if the logs are a node's own data and have the fingerprint. `shown` names their location in the reason. */
 async function whyDifferent(
-  { log, places }: NodeLogs,
+  { log, places }: StoredLogs,
   fingerprint: string,
   shown: string,
 ): Promise<string | undefined> {
@@ -146,7 +146,7 @@ async function whyDifferent(
 }
 
 /** In a database, an interrupted command leaves parts that can start: old ones that it has not cleared, and new ones that are complete. */
-async function hasAnyRun({ log, places }: NodeLogs, ends: readonly LogEnd[]): Promise<boolean> {
+async function hasAnyRun({ log, places }: StoredLogs, ends: readonly LogEnd[]): Promise<boolean> {
   const fingerprintIfStarted = (directory: string): string | undefined =>
     readManifest(new NodeDisk(), directory)?.restoredAs === undefined ? ownFingerprint(directory) : undefined;
   for (const [index, place] of places.entries()) {
@@ -163,7 +163,7 @@ function isUnreadable(error: unknown): boolean {
   return error instanceof MaceKenError && unreadable.test(error.code);
 }
 
-/** Undefined if the database has no such log. */
+/** Returns undefined if the log is missing or unreadable. */
 async function readIfThere(
   place: string,
   log: string | undefined,
@@ -177,7 +177,7 @@ async function readIfThere(
   }
 }
 
-/** Undefined for a backup, and for a log that cannot be read. */
+/** Returns undefined for a backup, and for a log that cannot be read. */
 function ownFingerprint(directory: string): string | undefined {
   try {
     const { fingerprint, isBackup } = readLogEnd(directory);
@@ -206,7 +206,7 @@ function changedMeanwhile(name: string): MaceKenError {
 /** Turns the node's data into a backup, where they are. `sources` are locked already, and end with `turns`. */
 async function retireLogs(
   input: CommandInput,
-  { log, places }: NodeLogs,
+  { log, places }: StoredLogs,
   sources: readonly RestoreSource[],
   turns: readonly number[],
   fingerprint: string,

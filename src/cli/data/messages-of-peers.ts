@@ -1,6 +1,6 @@
 /**
  * Which messages other nodes have sent lately, as far as the log still shows them, and which of these a new version would
- * refuse. What is still on its way is in the data of the other nodes; it is likely to be of the same kinds.
+ * refuse. Messages in flight are in the data of the other nodes, and are likely to be of the same kinds.
  */
 import type { LogWatch, RecordHead } from "../../kernel/kernel-loader.ts";
 import { classOfService } from "../../service/service-class.ts";
@@ -16,7 +16,7 @@ export interface RefusedMessages {
 }
 
 export class MessagesOfPeers implements LogWatch {
-  /** By name: the channel of each message. */
+  /** For each `service.method`, the channel of every message that called it. */
   readonly #seen = new Map<string, number[]>();
 
   image(): void {}
@@ -30,7 +30,7 @@ export class MessagesOfPeers implements LogWatch {
     else channels.push(consumed!);
   }
 
-  /** Those for which these services have no handler. */
+  /** The messages for which the services in `state` have no handler. */
   refusedBy(state: NodeState, peerAt: (channel: number) => string): RefusedMessages[] {
     return [...this.#seen]
       .filter(([what]) => !hasHandler(state, what))
@@ -41,7 +41,7 @@ export class MessagesOfPeers implements LogWatch {
 function hasHandler(state: NodeState, what: string): boolean {
   const dot = what.lastIndexOf(".");
   const service = findService(state, what.slice(0, dot));
-  // A service of a key may be made when its next message comes.
+  // A keyed service may be created when its next message arrives.
   if (service === undefined) return state.keyed !== undefined;
   return entryOf(classOfService(service), what.slice(dot + 1)) !== undefined;
 }

@@ -1,5 +1,5 @@
 /**
- * Finds a turn for each part of a node at which all parts fit together: none has consumed a message that its sender has not sent yet,
+ * Finds a consistent cut, that is a turn for each part of a node at which all parts fit together: none has consumed a message that its sender has not sent yet,
  * and none has forgotten a message that its receiver has not consumed yet. Logs that were copied one after the other end at different
  * times, so some give up their last turns. The state at any one instant fits (K2, K5), so a log keeps at least what was durable when
  * the first copy began. Reads only the heads of records, and changes nothing.
@@ -14,23 +14,23 @@ import { demandDirectory, kernelWithoutApp } from "../../observe/log/read-direct
 import type { Channel } from "../../protocol/channel.ts";
 
 export interface PartsCut {
-  /** By part: the turn with which it goes on, and the last one in its log. */
+  /** For each part, the last turn that it keeps, and the last turn in its log. */
   readonly turns: readonly number[];
   readonly lastTurns: readonly number[];
-  /** False if the logs have no such turns. Then each part goes on with its last one. */
+  /** False if the logs have no consistent cut. Each part then keeps all its turns. */
   readonly fits: boolean;
 }
 
 type Marks = Pick<Channel, "sent" | "executed" | "acknowledged">;
 const noMarks: Marks = { sent: 0, executed: 0, acknowledged: 0 };
 
-/** How far a part has come with the others, and the way back from there. */
+/** The sequence numbers of a part's channels, with an undo log that takes them back to earlier turns. */
 class Progress {
   turn: number;
   readonly #marks = new Map<string, Marks>();
   readonly #changes: { readonly turn: number; readonly peer: string; readonly before: Marks }[] = [];
 
-  /** `canGoBack`: false saves the memory for that. */
+  /** Without `canGoBack` no undo log is kept, which saves memory. */
   constructor(path: string, canGoBack: boolean) {
     const disk = new NodeDisk();
     const { directory, manifest } = demandDirectory(disk, path);
@@ -59,7 +59,7 @@ class Progress {
     return this.#marks.get(peer) ?? noMarks;
   }
 
-  /** Gives up the last turn that has changed a channel. False if the log does not reach back so far. */
+  /** Undoes the last turn that changed a channel. Returns false if the log does not reach back that far. */
   goBack(): boolean {
     const turn = this.#changes.at(-1)?.turn;
     if (turn === undefined) return false;
@@ -92,7 +92,10 @@ function makeFit(node: string, parts: readonly Progress[]): boolean {
         const theirs = other.with(names[index]!);
         const isAhead = ({ executed, acknowledged }: Marks): boolean =>
           executed > theirs.sent || acknowledged > theirs.executed;
-        for (; isAhead(part.with(names[at]!)); hasChanged = true) if (!part.goBack()) return false;
+        while (isAhead(part.with(names[at]!))) {
+          if (!part.goBack()) return false;
+          hasChanged = true;
+        }
       }
   }
   return true;

@@ -17,7 +17,7 @@ import { LogDivider } from "./divide-logs.ts";
 import { planGrowth } from "./growth.ts";
 import { findCut, type PartsCut } from "./parts-cut.ts";
 import { inPart } from "../command/each-part.ts";
-import { demandWhole, type LostWithPeer, type Restored, type RestoreSource, whatIsLost } from "./restore-report.ts";
+import { assertComplete, type LostWithPeer, type Restored, type RestoreSource, whatIsLost } from "./restore-report.ts";
 import type { RestorePlan } from "./restore-plan.ts";
 import type { RestoreTarget } from "./restore-target.ts";
 
@@ -131,6 +131,6 @@ function cutOf(name: string, sources: readonly RestoreSource[]): PartsCut {
     name,
     sources.map(({ directory }) => directory),
   );
-  check(({ manifest }, index) => demandWhole(manifest, cut.lastTurns[index]!));
+  check(({ manifest }, index) => assertComplete(manifest, cut.lastTurns[index]!));
   return cut;
 }

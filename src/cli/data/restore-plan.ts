@@ -4,7 +4,7 @@
  */
 import { readDirectory } from "../../observe/log/read-directory.ts";
 import type { GrowthPlan } from "./growth.ts";
-import { demandWhole, type Restored, type RestoreSource, whatIsLost, wrongPart } from "./restore-report.ts";
+import { assertComplete, type Restored, type RestoreSource, whatIsLost, wrongPart } from "./restore-report.ts";
 import type { ReadyLog, WrittenLog } from "./restore-target.ts";
 
 export interface RestorePlan {
@@ -25,7 +25,7 @@ export async function planCopy(source: RestoreSource, keyFiles: readonly string[
   const { directory, manifest, archived } = source;
   const { view } = readDirectory(directory).kernel;
   if (view.state.part !== undefined) throw wrongPart(source, view.state.part, true);
-  demandWhole(manifest, view.executed);
+  assertComplete(manifest, view.executed);
   await archived?.complete(view);
   return {
     turns: [view.executed],

@@ -1,4 +1,4 @@
-/** What `maceken restore` finds in its source, and how it says so. */
+/** The facts that `maceken restore` finds in its source, and their text for the operator. */
 import { MaceKenError } from "../../base/error.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { damaged } from "../../log/disk/log-error.ts";
@@ -14,7 +14,7 @@ export interface RestoreSource {
 }
 
 /** Errors: MK_LOG_DAMAGED if a backup has lost its end. */
-export function demandWhole({ backup }: Manifest, lastTurn: number): void {
+export function assertComplete({ backup }: Manifest, lastTurn: number): void {
   if (backup !== undefined && lastTurn !== backup.turn)
     throw damaged("log", 0, `it ends with turn ${lastTurn}, but the backup was made at turn ${backup.turn}`);
 }
@@ -47,7 +47,7 @@ export function whatIsLost(kernel: KernelView, archived: ArchivedMoment | undefi
   const { state, channels } = kernel;
   const peers = [...channels.all()].map(({ peer, incarnation, sent, executed, outbox }) => {
     const later = archived?.peers.get(peer);
-    // If the channel has begun anew since, its numbers have too.
+    // If the channel was reset in the meantime, its sequence numbers began again at zero.
     const isSame = later?.incarnation === incarnation && later.sent >= sent && later.received >= executed;
     return {
       name: peer,
@@ -69,7 +69,7 @@ export interface Restored {
   readonly name: string;
   readonly turn: number;
   readonly at: string | null;
-  /** What the archive has behind this turn. */
+  /** The number of turns that the archive has after `turn`, and the time of the last one. */
   readonly lostTurns?: number;
   readonly until?: string;
   readonly peers: readonly LostWithPeer[];
@@ -79,14 +79,14 @@ export interface Restored {
   readonly incarnation?: string;
   /** The backup of the data that the target had. In a dry run, where it would be made. */
   readonly replaced?: string;
-  /** This and the rest only for a node in parts. `turn` is then the sum over the old parts. */
+  /** Only a node in parts has this field and the following ones. `turn` is then the sum over the old parts. */
   readonly parts?: readonly { readonly name: string; readonly turn: number; readonly keys: number }[];
   readonly before?: OldParts;
   /** Objects that keys of several parts had in common. */
   readonly copiedObjects?: number;
   /** The part whose archive ends well before those of the others, and the times at which they end. */
   readonly endsFirst?: { readonly part: number; readonly at: string; readonly others: string };
-  /** This and the rest only for a node that gets more parts: whether its peers see only a delay, and if not, the reason. */
+  /** Only for a node that gets more parts: whether its peers see only a delay, and if not, the reason. */
   readonly keepsIncarnation?: boolean;
   readonly whyRestored?: string;
   /** The place whose data have become a backup because of --retire. */
@@ -95,20 +95,20 @@ export interface Restored {
 
 interface OldParts {
   readonly parts: number;
-  /** Whether they fit together, and how many turns at the ends of their logs were given up for that. */
+  /** Whether the old parts have a consistent cut, and how many turns at the ends of their logs were dropped to reach it. */
   readonly fits: boolean;
   readonly givenUpTurns: number;
-  /** Messages between them: those that are still delivered, and those that are not handled exactly once. */
+  /** Messages between the old parts: those that are still delivered, and those that are not handled exactly once. */
   readonly underWay: number;
   readonly lost: number;
   readonly doubled: number;
 }
 
-export function report(restored: Restored): string {
+export function formatRestored(restored: Restored): string {
   const { name, turn, at, directory, bytes, lostTurns = 0, until, peers, replaced, parts, before } = restored;
   const old = parts?.slice(0, before!.parts).map((part) => part.turn) ?? [turn];
-  const [moment, that] =
-    old.length === 1 ? [`turn ${turn}`, "that turn"] : [`its parts' turns ${old.join(", ")}`, "these"];
+  const moment = old.length === 1 ? `turn ${turn}` : `its parts' turns ${old.join(", ")}`;
+  const that = old.length === 1 ? "that turn" : "these";
   const place = directory === undefined ? ": nothing was written" : `, ${readableBytes(bytes!)}, in ${directory}`;
   const turns = lostTurns === 1 ? "1 more turn" : `${lostTurns} more turns`;
   const { keepsIncarnation = false, whyRestored, endsFirst, retired } = restored;
@@ -123,7 +123,7 @@ export function report(restored: Restored): string {
     lines.push(
       `WARNING: the archive of part ${endsFirst.part} ends at ${endsFirst.at}, and another part's goes on to ${endsFirst.others}. Unless part ${endsFirst.part} was idle, its later turns are lost too, and are not counted here.`,
     );
-  lines.push(...partsInWords(restored));
+  lines.push(...formatParts(restored));
   if (peers.length > 0)
     lines.push(
       "These peers notice it at the next contact. Calls without an answer fail with MK_PEER_LOST on both sides:",
@@ -151,7 +151,7 @@ export function report(restored: Restored): string {
   return `${lines.join("\n")}\n`;
 }
 
-function partsInWords({ name, parts, before, copiedObjects = 0 }: Restored): string[] {
+function formatParts({ name, parts, before, copiedObjects = 0 }: Restored): string[] {
   if (parts === undefined || before === undefined) return [];
   const { underWay, lost, doubled, givenUpTurns } = before;
   const lines = [

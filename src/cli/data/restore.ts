@@ -24,7 +24,7 @@ import { logOption } from "../command/log-option.ts";
 import { demandDirectory } from "../../observe/log/read-directory.ts";
 import { numberIn, usage } from "../command/parse.ts";
 import { planCopy } from "./restore-plan.ts";
-import { report, type Restored, type RestoreSource } from "./restore-report.ts";
+import { formatRestored, type Restored, type RestoreSource } from "./restore-report.ts";
 import { restoreTarget } from "./restore-target.ts";
 
 export const command: CommandSpec = {
@@ -92,7 +92,7 @@ async function run(input: CommandInput): Promise<number> {
   if (count !== undefined && backup === undefined) throw usage(command, "--parts needs BACKUP");
   if (input.values["retire"] !== undefined && (count === undefined || directory === undefined))
     throw usage(command, "--retire needs BACKUP, DIR and --parts");
-  if (backup === undefined && log !== undefined && !isDry) return renewed(log, input.flags["json"] === true);
+  if (backup === undefined && log !== undefined && !isDry) return runRenewal(log, input.flags["json"] === true);
   if (backup === undefined || (directory === undefined && !isDry))
     throw usage(command, `${backup === undefined ? "BACKUP" : "DIR"} is missing`);
   const parts =
@@ -125,7 +125,7 @@ interface Source {
   readonly archived?: ArchivedMoment;
 }
 
-async function renewed(log: string, json: boolean): Promise<number> {
+async function runRenewal(log: string, json: boolean): Promise<number> {
   const nodes = await renewAll(log);
   if (json) await printJson({ nodes });
   else await print(`${nodes.join(", ") || "no node"}: peers notice at the next contact that the data are older\n`);
@@ -140,7 +140,7 @@ async function renewed(log: string, json: boolean): Promise<number> {
 async function renewAll(log: string): Promise<string[]> {
   const { findDatabase, nodesOf, OwnedLog } = await import("../../database/owned-log.ts");
   const names = await nodesOf(log);
-  // All must have stopped before the first is changed. Whoever starts one meanwhile is refused.
+  // All nodes must have stopped before the first log is changed. A node that starts in the meantime is refused.
   const owned = [];
   try {
     for (const name of names) {
@@ -163,14 +163,14 @@ async function renewAll(log: string): Promise<string[]> {
   return names;
 }
 
-/** `found`: one log, or that of each part. `count`: the parts that the node is to have, if they were given. */
+/** `found` has the log of each part. `count` is the number of parts that the node is to have. */
 async function restore(input: CommandInput, found: readonly Source[], count = found.length): Promise<number> {
   const sources = found.map(({ directory, archived }) => ({ ...demandDirectory(new NodeDisk(), directory), archived }));
   const { manifest } = sources[0]!;
   const target = input.arguments["DIR"] ?? (input.values["log"] === undefined ? undefined : manifest.name);
   if (input.values["log"] !== undefined && target !== manifest.name)
     throw usage(command, `this is a backup of ${manifest.name}: with --log, DIR must be that name`);
-  if (target !== undefined && input.values["log"] === undefined) demandNoPart(resolve(target));
+  if (target !== undefined && input.values["log"] === undefined) assertNotAPart(resolve(target));
   if (input.values["retire"] !== undefined && count <= sources.length)
     throw usage(command, `--retire is for a node that grows: give --parts a number above ${sources.length}`);
   const locks: DirectoryLock[] = [];
@@ -179,10 +179,10 @@ async function restore(input: CommandInput, found: readonly Source[], count = fo
     for (const each of sources) if (each.manifest.backup === undefined) locks.push(await lockDirectory(each.directory));
     const { installRuntime } = await import("../../async/install.ts");
     installRuntime();
-    const withTarget = { ...input, arguments: target === undefined ? {} : { DIR: target } };
-    const restored = await restoreLogs(withTarget, sources, count);
+    const resolved = { ...input, arguments: target === undefined ? {} : { DIR: target } };
+    const restored = await restoreLogs(resolved, sources, count);
     if (input.flags["json"] === true) await printJson(restored);
-    else await print(report(restored));
+    else await print(formatRestored(restored));
   } finally {
     for (const lock of locks) await lock.release();
   }
@@ -190,7 +190,7 @@ async function restore(input: CommandInput, found: readonly Source[], count = fo
 }
 
 /** Errors: MK_PARTS_DIFFER. */
-function demandNoPart(directory: string): void {
+function assertNotAPart(directory: string): void {
   const whole = readParts(dirname(directory));
   if (whole !== undefined)
     throw new MaceKenError(
@@ -206,7 +206,7 @@ function demandNoPart(directory: string): void {
 async function restoreLogs(input: CommandInput, sources: readonly RestoreSource[], count: number): Promise<Restored> {
   const first = sources[0]!;
   const { name } = first.manifest;
-  const keyFiles = await demandIdentity(first.directory, first.manifest);
+  const keyFiles = await checkedKeyFiles(first.directory, first.manifest);
   const target = input.arguments["DIR"] === undefined ? undefined : restoreTarget(input, name, count);
   const plan =
     sources.length === 1 && count === 1
@@ -246,7 +246,7 @@ function sum(numbers: readonly number[]): number {
  * Returns the names of the files that contain the node's key, after checking that it is the key that the manifest
  * names. Errors: MK_IDENTITY_MISSING.
  */
-async function demandIdentity(directory: string, { meta }: Manifest): Promise<readonly string[]> {
+async function checkedKeyFiles(directory: string, { meta }: Manifest): Promise<readonly string[]> {
   if (meta.length === 0) return [];
   await openIdentity(directory, String.fromCharCode(...meta));
   return [identityName];

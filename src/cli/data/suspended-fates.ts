@@ -21,15 +21,15 @@ import { waitingCalls } from "../../turn/state/suspended-call.ts";
 export interface SuspendedFate {
   /** `Bank.transfer` */
   readonly function: string;
-  /** The await at which it waits, as an entry of `static resume` with `@` counts. */
+  /** The await at which the call waits, numbered as in an `@` entry of `static resume`. */
   readonly await: number;
-  /** As an entry with `#` counts, if that differs. */
+  /** The number of that await in a `#` entry, if it differs. */
   readonly number?: number;
   /** `unchanged`, `moved` (to the new text), `retired` (in a retired module), `resumed` (by a method), or lost: `dead-letter` or `refused`. */
   readonly becomes: "unchanged" | "moved" | "retired" | "resumed" | "dead-letter" | "refused";
-  /** `FILE:LINE`, or the name of the method; null if it is lost. */
+  /** `FILE:LINE`, or the name of the method; null if the call is lost. */
   readonly where: string | null;
-  /** Why it cannot go on. */
+  /** Why the call cannot continue. */
   readonly why: string | null;
   /** The new text makes the call with other arguments, and the suspended call goes on with what it asked for. */
   readonly keepsArguments?: true;
@@ -83,7 +83,7 @@ function becomes(
 }
 
 /** `Bank.transfer, waiting at its await 1 (3 times): goes on in the new text, bank.ts:12`. */
-export function suspendedFateText({
+export function formatSuspendedFate({
   function: title,
   await: at,
   number,
@@ -110,7 +110,7 @@ export interface ResumeEntry {
   readonly entry: string;
   readonly method: string;
   readonly hasMethod: boolean;
-  /** How many calls it matches. */
+  /** How many calls the entry matches. */
   readonly count: number;
   /** The entries that the other calls of its function would match. */
   readonly others: readonly string[];

@@ -1,5 +1,5 @@
 /**
- * Tries an upgrade, or the way back, on a copy: reads the data directory into memory, runs the first turn of the new code there, and
+ * Tries an upgrade, or a rollback, on a copy: reads the data directory into memory, runs the first turn of the new code there, and
  * throws everything away. Writes nothing and sends nothing; messages that the turn would send are only counted. The
  * node can keep running.
  */
@@ -22,7 +22,7 @@ import {
   changesByService,
   type ClassOfChanged,
   findTurn,
-  mostAlikeChanged,
+  maxAlikeChanged,
   type ServiceChanges,
   UpgradeTurn,
 } from "./upgrade-changes.ts";
@@ -30,8 +30,8 @@ import { resumeEntries, type ResumeEntry, type SuspendedFate, suspendedFates } f
 import { demandDirectory, demandSound, loadInto } from "../../observe/log/read-directory.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
 
-/** Of each kind of waiting work. */
-const mostWaiting = 5;
+/** How many entries are listed for each kind of waiting work. */
+const maxWaiting = 5;
 
 export interface UpgradeTrial {
   readonly node: string;
@@ -56,7 +56,7 @@ export interface UpgradeTrial {
   readonly recordBytes: number;
   readonly messages: readonly { readonly to: string; readonly count: number }[];
   /**
-   * Peers that may have sent messages which have not arrived yet. Those are in the data of the peers and were not
+   * Peers that may have sent messages which have not arrived yet. Such messages are in the data of the peers and were not
    * tried.
    */
   readonly peers: readonly string[];
@@ -125,7 +125,7 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean,
   let takenBack: number | undefined;
   loader.beforeCheck((state) => {
     ({ takenBack } = state);
-    waiting = pendingOf(state, mostWaiting);
+    waiting = pendingOf(state, maxWaiting);
     suspended = suspendedFates(state, app);
     resume = resumeEntries(state);
   });
@@ -140,14 +140,14 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean,
   const before = facts.services;
   const isWayBack = facts.fromVersion > app.version;
   const record = effects.find((effect) => effect.kind === "append")?.bytes;
-  const inWords = (first: number, tried?: { turn: number; record: Uint8Array }): TurnsRead =>
+  const readTurns = (first: number, tried?: { turn: number; record: Uint8Array }): TurnsRead =>
     turnsInWords(disk, directory, manifest, first, {
-      mostAlike: mostAlikeChanged,
+      mostAlike: maxAlikeChanged,
       ...(tried && { tried }),
     });
   const { turnNumber } = upgrade;
-  const firstTurn = record && findTurn(inWords(turn + 1, { turn: turn + 1, record }), turn + 1);
-  const turnBefore = isWayBack && turnNumber !== undefined ? findTurn(inWords(turnNumber), turnNumber) : undefined;
+  const firstTurn = record && findTurn(readTurns(turn + 1, { turn: turn + 1, record }), turn + 1);
+  const turnBefore = isWayBack && turnNumber !== undefined ? findTurn(readTurns(turnNumber), turnNumber) : undefined;
   const names = namedServices(kernel.view.state, app);
   const warned = new Set(loader.warningNotes.map(({ message }) => message));
   return {

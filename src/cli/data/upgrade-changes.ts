@@ -13,7 +13,7 @@ export interface ServiceChanges {
   readonly values: number;
   /** Whether the turn changed so much that there may be more. */
   readonly isPart: boolean;
-  /** The first few, such as `bank.total: 5 -> 500`. */
+  /** The first few changes, such as `bank.total: 5 -> 500`. */
   readonly first: readonly string[];
 }
 
@@ -25,14 +25,14 @@ export interface ClassOfChanged {
   readonly first: readonly Change[];
 }
 
-const mostShown = 3;
-/** For `turnsInWords`: an upgrade may change a million objects. */
-export const mostAlikeChanged = 1_000;
-const lineMax = 100;
+const maxExamples = 3;
+/** Limits how many similar changes are described, because an upgrade may change a million objects. */
+export const maxAlikeChanged = 1_000;
+const maxLineLength = 100;
 
 /** Finds the turn in which the app's version last rose, as far as the log still has it. */
 export class UpgradeTurn implements LogWatch {
-  /** Undefined if the log does not have it. */
+  /** Undefined if the log no longer has that turn. */
   turnNumber: number | undefined;
   #before: number | undefined;
 
@@ -48,7 +48,7 @@ export class UpgradeTurn implements LogWatch {
   }
 }
 
-/** `read`: the log, in words from this turn on. Undefined if the log does not have the turn any more. */
+/** `read` describes the log from this turn on. Returns undefined if the log does not have the turn any more. */
 export function findTurn(read: TurnsRead, turnNumber: number): TurnInWords | undefined {
   for (const turn of read.turns) if (turn.turn === turnNumber) return turn;
   return undefined;
@@ -59,21 +59,21 @@ export function changesByService({ changes, isPart }: TurnInWords): readonly Ser
   for (const change of changes) {
     if (change.what === "new") continue;
     const service = /^[^.[]*/.exec(change.path)![0];
-    let known = found.get(service);
-    if (known === undefined) found.set(service, (known = { service, values: 0, isPart: isPart === true, first: [] }));
+    const known = found.get(service) ?? { service, values: 0, isPart: isPart === true, first: [] };
+    found.set(service, known);
     known.values += change.count ?? 1;
-    if (known.first.length < mostShown) known.first.push(changeLine(change, lineMax));
+    if (known.first.length < maxExamples) known.first.push(changeLine(change, maxLineLength));
   }
   return [...found.values()];
 }
 
-/** The most frequent class first. */
+/** The class with the most changed objects comes first. */
 export function changesByClass({
   objects = new Map<string, ChangedObjects>(),
 }: TurnInWords): readonly ClassOfChanged[] {
   return Array.from(objects, ([name, changed]) => ({
     class: name,
     objects: changed.objects,
-    first: changed.first.map((change) => ({ ...change, text: changeLine(change, lineMax) })),
+    first: changed.first.map((change) => ({ ...change, text: changeLine(change, maxLineLength) })),
   })).sort((a, b) => b.objects - a.objects);
 }

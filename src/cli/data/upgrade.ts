@@ -10,7 +10,7 @@ import { withCodeWarnings } from "./code-warnings.ts";
 import { loadApp } from "../command/load-app.ts";
 import { print, printError, printJson, errorAsJson } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
-import { resumeWarnings, suspendedFateText } from "./suspended-fates.ts";
+import { resumeWarnings, formatSuspendedFate } from "./suspended-fates.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import { whileRunning } from "../../observe/log/read-directory.ts";
 import type { PendingReport } from "../../observe/state/pending.ts";
@@ -69,22 +69,23 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
     const shown = node.log === undefined ? resolve(directory) : directory;
     await printJson({ directory: shown, ...asJson(trial), ...(node.whole && { parts: parts.map(asJson) }) });
   } else {
-    await print(report(trial, directory, parts.length));
+    await print(formatTrial(trial, directory, parts.length));
     if (error !== null) printError(error, false);
   }
   if (error !== null) return exitCodeOf(error);
   return input.flags["strict"] === true && trial.warnings.length > 0 ? exitCode.appFailed : exitCode.ok;
 }
 
-function report(trial: UpgradeTrial, directory: string, partCount: number): string {
+function formatTrial(trial: UpgradeTrial, directory: string, partCount: number): string {
   const { node, turn, fromVersion, toVersion, objects, services, changedBefore, recordBytes, peers, error } = trial;
   const isWayBack = fromVersion > toVersion;
   const versions =
     fromVersion === toVersion ? `version ${toVersion}, as the data` : `version ${fromVersion} -> ${toVersion}`;
   const extent = partCount === 1 ? `turn ${turn}` : `${partCount} parts`;
   const lines = [`${node} in ${directory}: ${versions}, ${extent}, ${objects.toLocaleString("en")} objects`];
-  const section = (title: string, rows: readonly string[]): void =>
-    rows.forEach((row, i) => void lines.push(`  ${(i === 0 ? title : "").padEnd(14)}${row}`));
+  const section = (title: string, rows: readonly string[]): void => {
+    for (const [i, row] of rows.entries()) lines.push(`  ${(i === 0 ? title : "").padEnd(14)}${row}`);
+  };
   section("services", [
     ...services.born.map((name) => `+ ${name}  born`),
     ...services.removed.map((name) => `- ${name}  ${isWayBack ? "lost: only the newer version has it" : "removed"}`),
@@ -103,7 +104,7 @@ function report(trial: UpgradeTrial, directory: string, partCount: number): stri
     section("later", [`when a newer version is deployed again, upgraded(${toVersion}) runs a second time`]);
   section("waiting", waitingRows(trial.waiting));
   section("dead letters", trial.deadLetters);
-  section("suspended", trial.suspended.map(suspendedFateText));
+  section("suspended", trial.suspended.map(formatSuspendedFate));
   section(
     "resume",
     trial.resume.flatMap((each) =>
@@ -120,7 +121,7 @@ function report(trial: UpgradeTrial, directory: string, partCount: number): stri
   section(
     "log",
     trial.notes
-      .filter(({ code, message }) => code === undefined && !isOurs(message, trial))
+      .filter(({ code, message }) => code === undefined && !isAlreadyReported(message, trial))
       .map(({ level, message }) => `${level}: ${message}`),
   );
   if (error === null) {
@@ -149,7 +150,7 @@ function report(trial: UpgradeTrial, directory: string, partCount: number): stri
   return `${[...lines, ...secondRun(trial)].map(visibleLine).join("\n")}\n`;
 }
 
-/** Comes last, where nobody overlooks it. */
+/** This warning is printed last, where nobody overlooks it. */
 function secondRun({ upgradedBefore, fromVersion, changed, error }: UpgradeTrial): string[] {
   if (upgradedBefore === undefined || error !== null || changed?.length === 0) return [];
   return [
@@ -192,16 +193,16 @@ function classRows({
   ];
 }
 
-const mostClasses = 10;
+const maxClasses = 10;
 
 function changedObjectRows(classes: readonly ClassOfChanged[]): string[] {
   const rows = classes
-    .slice(0, mostClasses)
+    .slice(0, maxClasses)
     .flatMap(({ class: name, objects, first }) => [
       `${name}  ${countOf(objects, "object")}`,
       ...first.map(({ text }) => `  ${text}`),
     ]);
-  const more = classes.length - mostClasses;
+  const more = classes.length - maxClasses;
   return more > 0 ? [...rows, `and objects of ${more} more ${more === 1 ? "class" : "classes"}: see --json`] : rows;
 }
 
@@ -226,7 +227,7 @@ function waitingRows({ timers, waiting, toItself, deferred, effects, suspended }
   return some.length === 0 ? [] : [some.join(", ")];
 }
 
-/** What can be said beforehand of `--take-back`: the older code is not there to be tried. */
+/** Predicts whether a rollback with `--take-back` would work. The older code is not available to be tried. */
 function wayBack({ fromVersion, services, classes, changed = [] }: UpgradeTrial): string[] {
   const needed = classes.flatMap(({ name, dropped, left, renamed = {} }) =>
     [...dropped, ...left, ...Object.keys(renamed)].map((field) => `${shortClass(name)}.${field}`),
@@ -240,13 +241,13 @@ function wayBack({ fromVersion, services, classes, changed = [] }: UpgradeTrial)
   ];
 }
 
-/** `Account` of `shop/bank#Account`. */
+/** Returns `Account` for `shop/bank#Account`. */
 function shortClass(name: string): string {
   return name.slice(name.lastIndexOf("#") + 1);
 }
 
 /** Whether the rows above already contain the information in this note. */
-function isOurs(message: string, { classes, fromVersion, toVersion }: UpgradeTrial): boolean {
+function isAlreadyReported(message: string, { classes, fromVersion, toVersion }: UpgradeTrial): boolean {
   return (
     message === `upgraded from version ${fromVersion} to ${toVersion}` ||
     message === `taken back from version ${fromVersion} to ${toVersion}` ||
