@@ -27,7 +27,7 @@ import { mapParts } from "./map-parts.ts";
 import { findCut } from "./parts-cut.ts";
 import { isOfParts, writePartsFile } from "./parts-files.ts";
 
-export interface Backup {
+export interface BackupCopy {
   readonly parts: readonly CopiedPart[];
   /** Whether the copies have a consistent cut. A single log always has one. */
   readonly fits: boolean;
@@ -44,7 +44,7 @@ export interface CopiedPart extends Copied {
 const maxAttempts = 3;
 
 /** Errors: MK_USAGE, MK_DIRECTORY_NOT_EMPTY, and those of reading and writing a log. */
-export async function backUp(command: CommandSpec, node: NodeLogs, target: string): Promise<Backup> {
+export async function backUp(command: CommandSpec, node: NodeLogs, target: string): Promise<BackupCopy> {
   const disk = new NodeDisk();
   const { whole, log } = node;
   // If both the node and the target are wrong, the order of these checks decides the exit code, which scripts rely on.

@@ -6,7 +6,7 @@ import type { NodeLogs } from "../command/each-part.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { withNode } from "../command/log-option.ts";
 import { print, printJson } from "../command/output.ts";
-import { type Backup, backUp, type CopiedPart } from "./backup-copy.ts";
+import { type BackupCopy, backUp, type CopiedPart } from "./backup-copy.ts";
 
 export const command: CommandSpec = {
   name: "backup",
@@ -49,7 +49,7 @@ interface Total extends CopiedPart {
   readonly backup: string;
 }
 
-function formatBackup({ name, turn, bytes, backup, history }: Total, { parts, fits }: Backup): string {
+function formatBackup({ name, turn, bytes, backup, history }: Total, { parts, fits }: BackupCopy): string {
   const extent =
     parts.length === 1
       ? `up to turn ${turn}`
