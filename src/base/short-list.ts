@@ -1,9 +1,8 @@
 /**
- * Lists that mostly stay empty or get one element. An empty list costs nothing, and a list that is made with its first
- * element has room for only that one; the engine's first `push` makes room for seventeen. To the engine, `[]` would be a list of
- * integers, and all code that reads such lists would have to know two kinds.
+ * Lists that mostly stay empty or get one element. All empty lists share one array, and a list that is made with its
+ * first element has room for only that one, while V8's first `push` makes room for seventeen.
  */
-export const none = [{}].slice(1) as readonly unknown[] as readonly never[];
+export const none: readonly never[] = [];
 
 /**
  * Returns the list with this element at its end. Use the result in place of the list, because the first element makes a

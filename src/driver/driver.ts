@@ -7,7 +7,7 @@
  * node begins. It is pure: in production its ports are those of Node, in a simulation those of the simulated world.
  * node/node.ts opens and closes a node.
  */
-import { enterAtOnce, enterEmptyContext, leaveUnknownContext, runIn } from "../base/async-context.ts";
+import { leaveUnknownContext, runIn } from "../base/async-context.ts";
 import { MaceKenError } from "../base/error.ts";
 import type { NodePart } from "../base/part.ts";
 import type { Outcome } from "../base/rejection.ts";
@@ -180,9 +180,10 @@ export class Driver {
     if (this.#failed) return answered(hasStopped());
     const part = this.#passed?.otherPartOf(request.service);
     if (part !== undefined) return this.#passed!.pass(part, this.#callers.add(answered), request);
-    // Written out, because it takes less time than `...request`.
+    // Listing the fields saves 5 % of a request's instructions over `...request` (bench/README.md, "Counting instructions").
+    // The type makes sure that no field is left out.
     const { service, method, args, via, key, session, caller, accepts, mustRead, trace, context, effects } = request;
-    const input: ExternalRequest = {
+    const input: Required<ExternalRequest> = {
       kind: "request",
       request: this.#callers.add(answered),
       service,
@@ -244,17 +245,16 @@ export class Driver {
     else this.#flush(true);
   }
 
-  /** Made once, like the two ways to flush: every message comes through here twice. */
-  readonly #runInputs = (): void => {
-    if (this.#gathered.length > 0) this.#takeGathered();
-    for (let i = 0; i < this.#inputs.length; i++) this.#perform(this.#kernelStep(this.#inputs[i]!));
-  };
-
   #drain(): void {
     if (this.#stepping) return;
     this.#stepping = true;
-    this.#orFail(this.#runInputs);
-    // Usually there is one input, and setting the length costs as much as removing ten.
+    this.#orFail(() => {
+      if (this.#gathered.length > 0) this.#takeGathered();
+      // Effects may add inputs, which this loop also visits.
+      for (const input of this.#inputs) this.#perform(this.#kernelStep(input));
+    });
+    // Usually there is one input. Setting the length instead of `pop` would add 5 % to the instructions of a request, and
+    // 3 % to those of a hop (bench/README.md, "Counting instructions").
     if (this.#inputs.length === 1) this.#inputs.pop();
     else this.#inputs.length = 0;
     this.#stepping = false;
@@ -307,25 +307,22 @@ export class Driver {
    */
   #perform(effects: readonly KernelEffect[]): void {
     if (effects.length === 0) return;
-    if (enterAtOnce(undefined)) this.#performAll(effects);
-    else enterEmptyContext(() => this.#performAll(effects));
+    runIn(undefined, () => {
+      for (const effect of effects) this.#performOne(effect);
+    });
   }
 
-  #performAll(effects: readonly KernelEffect[]): void {
-    const { log, transport } = this.#node;
-    for (let i = 0; i < effects.length; i++) {
-      const effect = effects[i]!;
-      if (effect.kind === "append") log!.append(effect.bytes, effect.turn);
-      else if (effect.kind !== "transmit") this.#performOther(effect);
-      else if (!transport.write(effect.connection, effect.bytes))
-        this.#inputs.push({ kind: "congested", connection: effect.connection });
-      else if (effect.more) this.#inputs.push({ kind: "drained", connection: effect.connection });
-    }
-  }
-
-  #performOther(effect: Exclude<KernelEffect, { kind: "append" | "transmit" }>): void {
+  #performOne(effect: KernelEffect): void {
     const { log, transport } = this.#node;
     switch (effect.kind) {
+      case "append":
+        log!.append(effect.bytes, effect.turn);
+        break;
+      case "transmit":
+        if (!transport.write(effect.connection, effect.bytes))
+          this.#inputs.push({ kind: "congested", connection: effect.connection });
+        else if (effect.more) this.#inputs.push({ kind: "drained", connection: effect.connection });
+        break;
       case "admit":
         transport.admit(effect.connection, effect.maxFrameBytes);
         if (effect.part !== undefined) this.#passed!.opened(effect.connection, effect.part);
@@ -501,11 +498,8 @@ export class Driver {
   #flush(mayBlock: boolean): void {
     const { log } = this.#node;
     if (log === null || log.pendingBytes === 0) return;
-    this.#orFail(mayBlock ? this.#flushBlocking : this.#flushInBackground);
+    this.#orFail(() => log.flush(mayBlock));
   }
-
-  readonly #flushBlocking = (): void => this.#node.log!.flush(true);
-  readonly #flushInBackground = (): void => this.#node.log!.flush(false);
 
   /**
    * Feeds the frames of a peer. After a long read, more frames are probably on their way, and their turns share the
@@ -694,6 +688,6 @@ function hasStopped(): Outcome<never> {
 function isLongRead(frames: readonly Uint8Array[]): boolean {
   if (frames.length >= shortReadFrames) return true;
   let bytes = 0;
-  for (let i = 0; i < frames.length; i++) bytes += frames[i]!.length;
+  for (const frame of frames) bytes += frame.length;
   return bytes >= shortReadBytes;
 }

@@ -311,14 +311,7 @@ export class KernelCore implements KernelView {
 
   readOutbox(peer: string, readBlock: (block: number) => Uint8Array): Uint8Array[] {
     assert(!this.#running, "a kernel that runs reads blocks through its driver");
-    const outbox = this.channels.get(peer)?.outbox;
-    const payloads: Uint8Array[] = [];
-    while (outbox !== undefined && payloads.length < outbox.length) {
-      const payload = outbox.payloadOf(outbox.acknowledged + payloads.length + 1);
-      if (payload !== undefined) payloads.push(payload.slice());
-      for (const { block } of outbox.takeWanted()) outbox.load(block, readBlock(block));
-    }
-    return payloads;
+    return this.channels.get(peer)?.outbox.readAll(readBlock) ?? [];
   }
 
   // ---- step
@@ -327,15 +320,21 @@ export class KernelCore implements KernelView {
     assert(this.#running, "a kernel is born or resumed before it steps");
     this.clock.advance(time);
     if (this.clock.isToBeSet) this.#clockKeeper.follow();
-    if (input.kind === "durable") this.#becomeDurable(input.turn);
-    else if (input.kind === "frames") this.peers.frames(input.connection, input.frames);
-    else if (input.kind === "request") this.addRequest(input);
-    else this.#takeOther(input);
+    this.#take(input);
     return this.#endStep();
   }
 
-  #takeOther(input: Exclude<KernelInput, { kind: "durable" | "frames" | "request" }>): void {
+  #take(input: KernelInput): void {
     switch (input.kind) {
+      case "durable":
+        this.#becomeDurable(input.turn);
+        break;
+      case "frames":
+        this.peers.frames(input.connection, input.frames);
+        break;
+      case "request":
+        this.addRequest(input);
+        break;
       case "opened":
         this.peers.opened(input.connection, input.peer, input.key);
         break;
@@ -571,7 +570,7 @@ export class KernelCore implements KernelView {
     consumed: Channel | undefined,
     event: RunEvent | undefined,
   ): void {
-    const before = event === undefined ? 0 : this.recorder.recorded.now;
+    const before = this.recorder.recorded.now;
     this.recorder.commit(this.executed, lastId, messages, consumed, event);
     if (event !== undefined) this.ledger.note(event, this.clock.now, before);
   }
@@ -585,7 +584,7 @@ export class KernelCore implements KernelView {
       this.#finishRecord(result.lastId, outputs.messages, consumed, event);
       this.counters.records++;
       this.counters.sent += outputs.messages.length;
-      for (let i = 0; i < outputs.messages.length; i++) this.peers.warnUnknown(outputs.messages[i]!.node);
+      for (const { node } of outputs.messages) this.peers.warnUnknown(node);
       if (outputs.hasOthers) this.queue.addOutputs(outputs);
     } else {
       this.recorder.abandon();
@@ -654,10 +653,7 @@ export class KernelCore implements KernelView {
 
   /** With the audit "full", a write that the barrier has missed ends the node. */
   #auditWhole(): void {
-    if (this.options.audit === "full") this.#demandAllTracked();
-  }
-
-  #demandAllTracked(): void {
+    if (this.options.audit !== "full") return;
     const audit = this.heap.audit!;
     audit.everything();
     for (const write of audit.takeFound()) throw this.heap.untrackedWriteError(write);

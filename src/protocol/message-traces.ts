@@ -41,10 +41,7 @@ export class MessageTraces {
   }
 
   forget(upTo: number): void {
-    if (this.#byNumber.size > 0) this.#forgetSome(upTo);
-  }
-
-  #forgetSome(upTo: number): void {
+    if (this.#byNumber.size === 0) return;
     for (const number of this.#byNumber.keys()) {
       if (number > upTo) return;
       this.#byNumber.delete(number);

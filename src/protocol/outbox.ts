@@ -169,7 +169,7 @@ export class Outbox {
       }
     }
     const { crowded, softBytes } = this.#watch;
-    if (crowded.size > 0 && this.weightBytes <= softBytes) crowded.delete(this);
+    if (this.weightBytes <= softBytes) crowded.delete(this);
     return true;
   }
 
@@ -265,6 +265,17 @@ export class Outbox {
   /** Messages in memory, in order, which come after those in blocks. */
   inMemory(): Iterable<Uint8Array> {
     return this.#memory;
+  }
+
+  /** Returns copies of all messages, and reads their blocks synchronously. It is for tools, not for a running node. */
+  readAll(readBlock: (block: number) => Uint8Array): Uint8Array[] {
+    const payloads: Uint8Array[] = [];
+    while (payloads.length < this.length) {
+      const payload = this.payloadOf(this.acknowledged + payloads.length + 1);
+      if (payload !== undefined) payloads.push(payload.slice());
+      for (const { block } of this.takeWanted()) this.load(block, readBlock(block));
+    }
+    return payloads;
   }
 
   get memoryLength(): number {

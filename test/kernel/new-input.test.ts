@@ -18,8 +18,8 @@ const planted = [
 ];
 
 const named = {
-  "driver/driver.ts": ["#performOther"],
-  "kernel/kernel-core.ts": ["#takeOther"],
+  "driver/driver.ts": ["#performOne"],
+  "kernel/kernel-core.ts": ["#take"],
   "kernel/operations.ts": ["operationTurn"],
   "kernel/start/deadly-inputs.ts": ["nameOf"],
   "kernel/waiting/retry-lanes.ts": ["#isPending", "groupOf"],

@@ -16,8 +16,15 @@ type Writable<T> = {
       : K;
 }[keyof T];
 
+/** An array has to be a readonly one. */
+type WritableIn<Value> = Value extends readonly unknown[]
+  ? Extract<keyof Value, "push">
+  : Value extends object
+    ? Writable<Value>
+    : never;
+
 /** The same for `T` and for the objects in its fields. */
-type WritableWithin<T> = Writable<T> | { [K in keyof T]-?: T[K] extends object ? Writable<T[K]> : never }[keyof T];
+type WritableWithin<T> = Writable<T> | { [K in keyof T]-?: WritableIn<T[K]> }[keyof T];
 
 declare function assertNone<_Names extends never>(): void;
 

@@ -68,7 +68,10 @@ export class Peers {
   readonly #emit: (effect: KernelEffect) => void;
   readonly #sessions = new Map<number, Session>();
   readonly #open = new Map<string, Session>();
-  /** Sessions that may have something to write at the end of this step. */
+  /**
+   * Sessions that may have something to write at the end of this step. Using lists with flags instead of Sets, here and
+   * in channel-table.ts, saves 3 % of a hop's instructions (bench/README.md, "Counting instructions").
+   */
   #touched: readonly Session[] = none;
   /**
    * Sessions whose greeting has to wait while something is being learned about the peer. Once that is durable, the
@@ -182,9 +185,10 @@ export class Peers {
     if (session === undefined) return;
     session.lastReceivedAt = this.#now();
     session.answerDueAt = Infinity;
-    for (let i = 0; i < frames.length && !session.isClosed; i++) {
+    for (const frame of frames) {
+      if (session.isClosed) return;
       try {
-        this.#frame(session, new Reader(frames[i]!));
+        this.#frame(session, new Reader(frame));
       } catch (error) {
         this.#failed(session, error);
       }
@@ -237,10 +241,8 @@ export class Peers {
       session.peerSkips = saysItSkips(type, reader) ? "yes" : "no";
       if (session.peerSkips === "yes") return;
     }
-    if (this.#refused.size > 0 && type !== frameType.rest) this.#refused.delete(channel.peer);
-    if (type === frameType.message) this.#message(session, channel, reader);
-    else if (type === frameType.acknowledgement) this.#acknowledgement(channel, reader);
-    else this.#otherFrame(session, channel, type, reader);
+    if (type !== frameType.rest) this.#refused.delete(channel.peer);
+    this.#channelFrame(session, channel, type, reader);
   }
 
   #outsideChannel(session: Session, type: number, reader: Reader): void {
@@ -283,8 +285,12 @@ export class Peers {
       );
   }
 
-  #otherFrame(session: Session, channel: Channel, type: number, reader: Reader): void {
+  #channelFrame(session: Session, channel: Channel, type: number, reader: Reader): void {
     switch (type) {
+      case frameType.message:
+        return this.#message(session, channel, reader);
+      case frameType.acknowledgement:
+        return this.#acknowledgement(channel, reader);
       case frameType.ping:
         reader.expectEnd();
         session.pong();
@@ -372,7 +378,7 @@ export class Peers {
 
   /** Called when more turns are durable: a greeting may have waited for one of them. */
   becameDurable(): void {
-    if (this.#postponed.size > 0) for (const session of this.#postponed) this.#judgeAgain(session);
+    for (const session of this.#postponed) this.#judgeAgain(session);
   }
 
   #judgeAgain(session: Session): void {
@@ -522,8 +528,7 @@ export class Peers {
   }
 
   #flushTouched(): void {
-    for (let i = 0; i < this.#touched.length; i++) {
-      const session = this.#touched[i]!;
+    for (const session of this.#touched) {
       if (session.isClosed) continue;
       session.isTouched = false;
       let more = false;
@@ -610,10 +615,7 @@ export class Peers {
 
   /** Warns the operator once if a message was sent to a name that nobody configured. The message is kept. */
   warnUnknown(node: string): void {
-    if (!this.#open.has(node) && !this.#warned.has(node) && !this.#introductions.isListed(node)) this.#warn(node);
-  }
-
-  #warn(node: string): void {
+    if (this.#open.has(node) || this.#warned.has(node) || this.#introductions.isListed(node)) return;
     this.#warned.add(node);
     const near = nearestName(node, this.#kernel.options.peering.listed);
     this.#kernel.note({

@@ -8,15 +8,13 @@ import type { RecordHead } from "./record.ts";
 
 export class ChannelTable {
   readonly #byPeer = new Map<string, Channel>();
-  /** A turn asks several times for each channel that it sends to. */
-  #last: Channel | undefined;
   readonly #byKey = new Map<string, Channel>();
   readonly #byIndex: Channel[] = [];
   readonly #watch: OutboxWatch;
   readonly inboxes: InboxShare = { usedBytes: 0 };
   /** Introductions that the next record must carry. */
   #introductions: RecordHead["peers"][number][] = [];
-  /** Channels whose acknowledgements go into the next record. */
+  /** Channels whose acknowledgements go into the next record. peers.ts says why this is not a Set. */
   #acknowledged: readonly Channel[] = none;
 
   constructor(watch: OutboxWatch) {
@@ -24,7 +22,7 @@ export class ChannelTable {
   }
 
   get(peer: string): Channel | undefined {
-    return this.#last?.peer === peer ? this.#last : (this.#last = this.#byPeer.get(peer));
+    return this.#byPeer.get(peer);
   }
 
   /** The channel of the peer for which this key is pinned. */
@@ -124,8 +122,7 @@ export class ChannelTable {
   takeAcknowledged(): RecordHead["acknowledged"] {
     if (this.#acknowledged.length === 0) return none;
     let taken: RecordHead["acknowledged"] = none;
-    for (let i = 0; i < this.#acknowledged.length; i++) {
-      const channel = this.#acknowledged[i]!;
+    for (const channel of this.#acknowledged) {
       channel.hasNewAcknowledgement = false;
       taken = appended(taken, { index: this.indexOf(channel), upTo: channel.acknowledged });
     }

@@ -126,9 +126,9 @@ export function endRecord(writer: Writer, start: number, head: RecordHead, names
   if (consumed !== undefined) writer.uint(consumed);
   if (sent.length > 0) {
     writer.uint(sent.length);
-    for (let i = 0; i < sent.length; i++) {
-      writer.uint(sent[i]!.index);
-      writer.blob(sent[i]!.payload);
+    for (const { index, payload } of sent) {
+      writer.uint(index);
+      writer.blob(payload);
     }
   }
   if (acknowledged.length > 0) writeAcknowledged(writer, acknowledged);
@@ -149,9 +149,9 @@ function writePeers(writer: Writer, peers: RecordHead["peers"]): void {
 
 function writeAcknowledged(writer: Writer, acknowledged: RecordHead["acknowledged"]): void {
   writer.uint(acknowledged.length);
-  for (let i = 0; i < acknowledged.length; i++) {
-    writer.uint(acknowledged[i]!.index);
-    writer.uint(acknowledged[i]!.upTo);
+  for (const { index, upTo } of acknowledged) {
+    writer.uint(index);
+    writer.uint(upTo);
   }
 }
 

@@ -94,8 +94,7 @@ export class TurnCommit {
   ): void {
     const channels = this.#channels;
     let sent: RecordHead["sent"] = none;
-    for (let i = 0; i < messages.length; i++) {
-      const { node, payload, trace } = messages[i]!;
+    for (const { node, payload, trace } of messages) {
       const channel = channels.getOrCreate(node);
       sent = appended(sent, { index: channels.indexOf(channel), payload });
       const number = channel.outbox.push(payload);

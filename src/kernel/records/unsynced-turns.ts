@@ -64,7 +64,7 @@ export class UnsyncedTurns<Output> {
   appended(turn: number, bytes: number): void {
     assert(this.#newest === undefined || turn > this.#newest.turn, "turns are appended in order (K7)");
     let marks: readonly ChannelMarks[] = none;
-    for (let i = 0; i < this.#channels.length; i++) marks = appended(marks, this.#channels[i]!.takeMarks());
+    for (const channel of this.#channels) marks = appended(marks, channel.takeMarks());
     this.#newest = { turn, bytes, marks, outputs: this.#outputs };
     this.#steps.push(this.#newest);
     this.#bytes += bytes;
@@ -77,13 +77,11 @@ export class UnsyncedTurns<Output> {
       this.#steps.shift();
       this.#bytes -= step.bytes;
       if (step === this.#newest) this.#newest = undefined;
-      const { marks, outputs } = step;
-      for (let i = 0; i < marks.length; i++) {
-        const { channel } = marks[i]!;
-        channel.becomeDurable(marks[i]!);
-        this.#moved(channel);
+      for (const marks of step.marks) {
+        marks.channel.becomeDurable(marks);
+        this.#moved(marks.channel);
       }
-      for (let i = 0; i < outputs.length; i++) this.#release(outputs[i]!);
+      for (const output of step.outputs) this.#release(output);
     }
   }
 }

@@ -141,7 +141,7 @@ export class ClientRequests {
 
   /** The numbers of all requests in this process that wait for the answer. */
   recipients(answer: RequestAnswer): number[] {
-    if (answer.key === null || this.#waiters.size === 0) return [answer.request];
+    if (answer.key === null) return [answer.request];
     const waiters = this.#waiters.get(answer.key) ?? [];
     this.#waiters.delete(answer.key);
     return [answer.request, ...waiters];

@@ -37,19 +37,7 @@ export function makeLane(
   head: Pick<Lane, "isEmpty" | "peek" | "take">,
   goesFirst = false,
 ): Lane {
-  const { isEmpty, peek, take } = head;
-  return {
-    name,
-    isEmpty,
-    peek,
-    take,
-    retries,
-    goesFirst,
-    channel: undefined,
-    attempts: 0,
-    pausedUntil: 0,
-    queued: false,
-  };
+  return { name, ...head, retries, goesFirst, channel: undefined, attempts: 0, pausedUntil: 0, queued: false };
 }
 
 export class Lanes {
@@ -82,10 +70,7 @@ export class Lanes {
 
   /** Wakes the lanes whose pause is over. */
   resume(now: number): void {
-    if (this.#paused.size > 0) this.#resumeDue(now);
-  }
-
-  #resumeDue(now: number): void {
+    if (this.#paused.size === 0) return;
     for (const lane of this.#paused) {
       if (lane.pausedUntil > now) continue;
       lane.pausedUntil = 0;
@@ -96,10 +81,7 @@ export class Lanes {
 
   /** When the next pause is over; Infinity when no lane is paused. */
   get nextResumeAt(): number {
-    return this.#paused.size === 0 ? Infinity : this.#firstResumeAt();
-  }
-
-  #firstResumeAt(): number {
+    if (this.#paused.size === 0) return Infinity;
     let next = Infinity;
     for (const lane of this.#paused) next = Math.min(next, lane.pausedUntil);
     return next;

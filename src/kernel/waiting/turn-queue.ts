@@ -255,10 +255,7 @@ export class TurnQueue {
     lane.take(input);
     if (!wrote) return;
     if (this.#deferred.length > 0) this.#lanes.wake(this.#laneOf.deferred);
-    if (!this.#aside.isEmpty) this.#wakeAside();
-  }
-
-  #wakeAside(): void {
+    if (this.#aside.isEmpty) return;
     for (const lane of this.#aside.lanes()) this.#lanes.wake(lane);
   }
 
