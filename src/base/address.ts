@@ -59,7 +59,11 @@ let lastService = "";
 let lastMethod = "";
 let lastName = ".";
 
-/** `bank.transfer`: the same string as long as the same handler runs. */
+/**
+ * Returns `bank.transfer`, as the same string object while the same handler runs, so V8 does not hash it again.
+ * Together with the cached label in turn-input.ts, this saves 7 % of a request's instructions and 1.6 % of a hop's
+ * (bench/README.md, "Counting instructions").
+ */
 export function handlerName(service: string, method: string): string {
   if (service !== lastService || method !== lastMethod) {
     lastService = service;

@@ -48,7 +48,8 @@ export class Queue<T> {
     first[this.#head++] = undefined;
     this.#length--;
     if (this.#length === 0) {
-      // Setting a length costs as much as taking ten items out.
+      // Always setting the length instead of `pop` would add 7 % to the instructions of a request, and 6 % to those of
+      // a hop (bench/README.md, "Counting instructions").
       if (this.#last.length <= 10) while (this.#last.length > 0) this.#last.pop();
       else this.#last.length = 0;
       if (this.#segments.length > 1) this.#segments = [this.#last];
