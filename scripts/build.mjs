@@ -22,8 +22,22 @@ const dist = join(root, "dist");
  */
 const bundleEntries = JSON.parse(readFileSync(join(root, "scripts/bundle-entries.json"), "utf8"));
 
-/** The only package that a start needs. As a module of its own, it would be found and compiled again in each start, for 4 ms. */
-const croner = fileURLToPath(import.meta.resolve("croner"));
+/** The packages that a start needs. As a module of its own, each would be found and compiled again in each start, for 4 ms. */
+const inlinedPackages = {
+  croner: () => packageText("croner", "../../LICENSE", (text) => text),
+  // It is CommonJS, whose exports Node offers as the default export.
+  "sorted-btree": () =>
+    packageText(
+      "sorted-btree",
+      "../LICENSE",
+      (text) => `const btree = {};\n(function (exports) {\n${text}\n})(btree);\nexport default btree;`,
+    ),
+};
+
+function packageText(name, licence, wrap) {
+  const file = fileURLToPath(import.meta.resolve(name));
+  return `/*! ${name}:\n${readFileSync(join(file, licence), "utf8")}*/\n${wrap(readFileSync(file, "utf8"))}`;
+}
 
 const stamp = join(dist, ".built-from");
 await waitForOthers();
@@ -209,7 +223,7 @@ function isForeign(id, importer) {
   // These prepare the code cache, and then load the shared files.
   if (importer === builtFile("cli/maceken") && id === "./main.js") return true;
   if (importer === builtFile("cli/run/part-entry") && id === "./part-node.js") return true;
-  return !id.startsWith(".") && !id.startsWith(dist) && !/^.?croner$/.test(id);
+  return !id.startsWith(".") && !id.startsWith(dist) && !Object.hasOwn(inlinedPackages, id.replace("\0", ""));
 }
 
 /** `shared`: what a node loads to start goes into one file, `start-….js`, and the rest into pieces by who needs it. */
@@ -219,12 +233,8 @@ async function bundleInto(outdir, entries, shared) {
   const findStart = {
     name: "what a start loads",
     // Under its bare name, because the bundle names each module, and must not depend on where this one is installed.
-    resolveId: { filter: { id: /^croner$/ }, handler: () => "\0croner" },
-    load: {
-      filter: { id: /^.croner$/ },
-      handler: () =>
-        `/*! croner:\n${readFileSync(join(croner, "../../LICENSE"), "utf8")}*/\n${readFileSync(croner, "utf8")}`,
-    },
+    resolveId: { filter: { id: /^(?:croner|sorted-btree)$/ }, handler: (id) => `\0${id}` },
+    load: { filter: { id: /^.(?:croner|sorted-btree)$/ }, handler: (id) => inlinedPackages[id.slice(1)]() },
     buildEnd() {
       const next = bundleEntries.start.map(builtFile);
       for (let file = next.pop(); file !== undefined; file = next.pop()) {

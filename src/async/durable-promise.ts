@@ -22,6 +22,8 @@ export class DurablePromise {
   source: object | null;
   /** A call that waits for it has left nothing so far (turn/running/clean-calls.ts). Absent in most promises. */
   declare isWatched?: true;
+  /** In an app with keys, for the promise of a reply or timer: the keyed service that waits, or null for a named one (turn/keys/promise-owners.ts). */
+  declare owner?: object | null;
 
   /** Called by the runtime. `new Promise(…)` in durable code ends up here as well, with a function. */
   constructor(source: object | null) {

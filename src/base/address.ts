@@ -11,7 +11,9 @@
 export type Address = `${string}/${string}`;
 
 const name = "[A-Za-z0-9][A-Za-z0-9._-]{0,127}";
-const addressPattern = new RegExp(`^${name}/${name}$`);
+/** The names of long keys and of paths contain this separator (service-key.ts). */
+const keyName = "(?=.*\\.--)[A-Za-z0-9][A-Za-z0-9._-]{0,8191}";
+const addressPattern = new RegExp(`^${name}/(?:${name}|${keyName})$`);
 const namePattern = new RegExp(`^${name}$`);
 
 export function isName(text: string): boolean {

@@ -148,6 +148,18 @@ export const errorCodes = {
     "Try again later: the guard of this message does not accept it in the service's current state.",
     true,
   ),
+  MK_NO_SUCH_KEY: code("Check the key, or first send one of the messages that have `creates: true`."),
+  MK_ERASED: code(
+    "Do not repeat the call: the key was erased while the call waited, together with what it had stored.",
+    false,
+    false,
+  ),
+  MK_LIST_FAILED: code(
+    "Repair the function of the list. It may only read its service, and returns { group, order, row }, an array of these, or undefined.",
+  ),
+  MK_LIST_REFUSED: code(
+    "Read the list of an owner in that owner or a key below it, and a global list in a named service.",
+  ),
   MK_PARKED: code(
     "On the receiving node, `maceken dead ls DIR` shows the message and why it is a dead letter: its handler threw at every try, or the process ended each time it ran. Fix the handler, then run `maceken dead retry DIR ID`.",
     false,

@@ -3,7 +3,7 @@
  * node of its own. The hash and the names belong to stored data, so they never change.
  */
 import { MaceKenError } from "./error.ts";
-import { nameOfKey } from "./service-key.ts";
+import { nameOfKey, shardName } from "./service-key.ts";
 
 /**
  * One part of a node. They count from 0.
@@ -36,7 +36,8 @@ export function partOf(key: string, parts: number): number {
 }
 
 /** `name` is a key as it is written in addresses. The hash is FNV-1a, with its high bits mixed into the low ones. */
-export function partOfName(name: string, count: number): number {
+export function partOfName(service: string, count: number): number {
+  const name = shardName(service);
   let hash = 0x811c9dc5;
   for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), 0x01000193);
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);

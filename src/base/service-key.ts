@@ -1,36 +1,126 @@
 /**
- * Keys of services as parts of addresses. Any text is a key, but addresses have few characters, and at most 128 of
- * them. A key that is a name is used unchanged. In other keys, a character that a name cannot have is written as `.-`
- * and its number, in two hexadecimal digits or as `u` and four, so `ann@example.org` is `ann.-40example.org`. Names
- * that would begin with anything but a letter or digit get `0.--` in front.
+ * Keys of services as parts of addresses. Any text is a key, but addresses have few characters.
+ *
+ * A key that is a name stands there as it is. In other keys, a character that a name cannot have is written as `.-` and its
+ * number, in two hexadecimal digits or as `u` and four, so `ann@example.org` is `ann.-40example.org`. A name that would
+ * begin with anything but a letter or digit, or have more than 128 characters, gets `0.--` in front.
+ *
+ * The key of a kind is a path, whose escaped segments are joined by `.--`: `orgs.--acme.--tickets.--17`. No escaped text
+ * contains this separator, and kinds begin with a letter, so the two forms never meet. Stored data depend on both.
  */
 import { isName } from "./address.ts";
+import { MaceKenError } from "./error.ts";
 
-const front = "0.--";
-/** Matches the characters that a name cannot contain, and a dot that could be mistaken for an escape. */
+/** The limit for a key, and for each parameter of a path, in UTF-16 code units. */
+export const maxKeyLength = 512;
+
+export const pathSeparator = ".--";
+const front = `0${pathSeparator}`;
+/** What a name cannot hold, and what could be taken for an escape. */
 const toEscape = /\.(?=-)|[^A-Za-z0-9._-]/g;
 const escapes = /\.-(?:u([0-9a-f]{4})|([0-9a-f]{2}))/g;
 
-/** Escapes a key. Returns undefined if the result is too long for a name. */
-export function nameOfKey(key: string): string | undefined {
-  if (isName(key) && !key.includes(".-")) return key;
-  const escaped = key.replace(toEscape, (character) => {
+/** The result has only letters, digits, `.`, `_` and `-`. */
+export function escapeText(text: string): string {
+  return text.replace(toEscape, (character) => {
     const code = character.charCodeAt(0).toString(16);
     return code.length <= 2 ? `.-${code.padStart(2, "0")}` : `.-u${code.padStart(4, "0")}`;
   });
-  const name = /^[A-Za-z0-9]/.test(escaped) ? escaped : front + escaped;
-  return isName(name) ? name : undefined;
+}
+
+export function unescapeText(escaped: string): string {
+  if (!escaped.includes(".-")) return escaped;
+  return escaped.replace(escapes, (_, long?: string, short?: string) =>
+    String.fromCharCode(Number.parseInt(long ?? short!, 16)),
+  );
+}
+
+/** Undefined for a key that is too long. */
+export function nameOfKey(key: string): string | undefined {
+  if (isName(key) && !key.includes(".-")) return key;
+  if (key.length > maxKeyLength) return undefined;
+  const escaped = escapeText(key);
+  return isName(escaped) ? escaped : front + escaped;
+}
+
+/** Undefined for a name that `nameOfKey` would write otherwise: each key has one address. */
+export function keyOfName(name: string): string | undefined {
+  const key = unescapeText(name.startsWith(front) ? name.slice(front.length) : name);
+  return nameOfKey(key) === name ? key : undefined;
+}
+
+export function keyTooLong(): MaceKenError {
+  return new MaceKenError("MK_ADDRESS_INVALID", `a key has more than ${maxKeyLength} characters`, {
+    remedy: "Use a hash or an ID as the key, and keep the long text in a field.",
+  });
+}
+
+/** `segments`: such as `["orgs", "acme", "tickets", "17"]`. Errors: MK_ADDRESS_INVALID. */
+export function nameOfPath(segments: readonly unknown[]): string {
+  for (const segment of segments) {
+    if (typeof segment !== "string" || segment === "") throw invalidParameter(segments[0], segment);
+    if (segment.length > maxKeyLength) throw keyTooLong();
+  }
+  return (segments as readonly string[]).map(escapeText).join(pathSeparator);
+}
+
+function invalidParameter(kind: unknown, value: unknown): MaceKenError {
+  const given =
+    value === "" ? "an empty text" : value === undefined || value === null ? String(value) : `a ${typeof value}`;
+  return new MaceKenError("MK_ADDRESS_INVALID", `a parameter of a key below ${String(kind)} is ${given}`, {
+    remedy: "Give a text that is not empty for each parameter of the path. Convert a number with String(id).",
+  });
+}
+
+/** Whether the name has the form of a path. It may still be invalid. */
+export function isPathName(name: string): boolean {
+  return name.includes(pathSeparator) && !name.startsWith(front);
+}
+
+/** The segments of a path. Undefined for a name that `nameOfPath` would write otherwise. */
+export function pathOfName(name: string): string[] | undefined {
+  if (!isPathName(name)) return undefined;
+  const segments: string[] = [];
+  for (const escaped of name.split(pathSeparator)) {
+    const segment = unescapeText(escaped);
+    if (segment === "" || segment.length > maxKeyLength || escapeText(segment) !== escaped) return undefined;
+    segments.push(segment);
+  }
+  return segments;
+}
+
+/** The name that decides which part has a service. For a path, it is the name that its first parameter has as a key. */
+export function shardName(name: string): string {
+  if (!isPathName(name)) return name;
+  const escaped = name.split(pathSeparator, 2)[1]!;
+  return isName(escaped) ? escaped : front + escaped;
+}
+
+/** A service's name for people: `ann@example.org`, `orgs/acme/tickets/17`. A text that could mislead is quoted. */
+export function formatName(name: string): string {
+  if (!name.includes(".-")) return name;
+  const key = keyOfName(name);
+  const segments = key === undefined ? pathOfName(name) : [key];
+  return segments?.map(formatSegment).join("/") ?? name;
+}
+
+function formatSegment(text: string): string {
+  if (/^[^\s\p{C}"\\/]+$/u.test(text)) return text;
+  // JSON leaves some control characters as they are, such as those that reverse the direction of text.
+  return JSON.stringify(text).replace(
+    /[\p{C}\u2028\u2029]/gu,
+    (hidden) => `\\u{${hidden.codePointAt(0)!.toString(16)}}`,
+  );
+}
+
+/** `ann.-40example.org.add` for people: `ann@example.org.add`. Names of services may have dots, names of methods do not. */
+export function formatHandler(handler: string): string {
+  const dot = handler.lastIndexOf(".");
+  return dot < 0 ? handler : formatName(handler.slice(0, dot)) + handler.slice(dot);
 }
 
 /**
- * Unescapes a name. Returns undefined unless `nameOfKey` would write exactly this name, so that each key has one
- * address.
+ * The service to which a node sends messages about its own keys and lists (turn/keys/upkeep.ts). It is no valid name, so no ref
+ * and no key leads to it.
  */
-export function keyOfName(name: string): string | undefined {
-  if (!name.includes(".-")) return name;
-  const escaped = name.startsWith(front) ? name.slice(front.length) : name;
-  const key = escaped.replace(escapes, (_, long?: string, short?: string) =>
-    String.fromCharCode(Number.parseInt(long ?? short!, 16)),
-  );
-  return nameOfKey(key) === name ? key : undefined;
-}
+export const upkeepService = "#keys";

@@ -44,6 +44,7 @@ import {
   failureNote,
   letterNote,
   isFullOutbox,
+  postponedRetry,
   parkingOfDeadly,
   retryOf,
 } from "./waiting/parking.ts";
@@ -55,7 +56,8 @@ import { TurnCommit } from "./records/turn-commit.ts";
 import { UnsyncedTurns } from "./records/unsynced-turns.ts";
 import { KernelSnapshot, type SnapshotOptions } from "./kernel-snapshot.ts";
 import type { KernelView } from "./kernel-view.ts";
-import { noteSharedObjects } from "../heap/module-writes.ts";
+import { auditEverything, auditSlice } from "./audits.ts";
+import { isPostponed } from "../turn/running/postponing.ts";
 
 const housekeepingMs = 60_000;
 const expiredPerTurn = 10_000;
@@ -417,7 +419,7 @@ export class KernelCore implements KernelView {
   }
 
   get waitingRequests(): number {
-    return this.#requests.queue.length;
+    return this.#requests.queue.length + this.queue.postponedCount;
   }
 
   joinRequestsOf(earlier: { readonly view: KernelView }, stillWaits: (request: number) => boolean): void {
@@ -512,8 +514,10 @@ export class KernelCore implements KernelView {
    * turn.
    */
   #retryOrPark(next: NextTurn, error: unknown, outputs: TurnOutputs): TurnResult | undefined {
-    const retry = retryOf(next.lane, this.limits, this.state, error);
-    if (!isFullOutbox(error)) {
+    const mayWait = isPostponed(error) && this.queue.mayPostponeRequest(next);
+    const retry = mayWait ? postponedRetry : retryOf(next.lane, this.limits, this.state, error);
+    const hasFailed = !isFullOutbox(error) && !isPostponed(error);
+    if (hasFailed) {
       this.counters.failures++;
       this.note(retry?.note ?? failureNote(next, this.state, error));
     }
@@ -524,7 +528,7 @@ export class KernelCore implements KernelView {
       this.queue.retry(next, this.clock.now + retry.delayMs, retry.counts);
       return undefined;
     }
-    const holds = !isFullOutbox(error) && this.executor.holdsFailure(next.input);
+    const holds = hasFailed && this.executor.holdsFailure(next.input);
     const parking = parkingOf(next.lane, error, holds, hasRoomForLetter(this.state, this.limits));
     const { letter } = parking.options;
     if (letter !== undefined) {
@@ -630,17 +634,11 @@ export class KernelCore implements KernelView {
   // ---- housekeeping
 
   audit(maxObjects: number): boolean {
-    const { heap } = this;
     if (this.options.audit !== "rolling") return false;
-    const audit = heap.audit!;
-    audit.slice(maxObjects);
-    for (const write of audit.takeFound()) {
-      const { code, message, remedy, details } = heap.untrackedWriteError(write);
+    return auditSlice(this.heap, maxObjects, (note) => {
       this.counters.untrackedWrites++;
-      this.note({ level: "error", code, message, fields: { remedy, ...(details as object) } });
-    }
-    if (audit.isDone) noteSharedObjects(heap);
-    return !audit.isDone;
+      this.note(note);
+    });
   }
 
   beginSnapshot(options?: SnapshotOptions): KernelSnapshot {
@@ -651,12 +649,8 @@ export class KernelCore implements KernelView {
     this.heap.shapes.hasFormerNames = false;
   }
 
-  /** With the audit "full", a write that the barrier has missed ends the node. */
   #auditWhole(): void {
-    if (this.options.audit !== "full") return;
-    const audit = this.heap.audit!;
-    audit.everything();
-    for (const write of audit.takeFound()) throw this.heap.untrackedWriteError(write);
+    if (this.options.audit === "full") auditEverything(this.heap);
   }
 
   #housekeeping(): void {

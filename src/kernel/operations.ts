@@ -61,6 +61,7 @@ function cancel(turn: ActiveTurn, id: number): void {
   const found = findWaitingCall(turn.state, id);
   if (found === undefined) return;
   const { promise, call } = found;
+  if (turn.keys?.enterCall(turn, promise) === false) return;
   if (call !== undefined) turn.cleanCalls.continues(call);
   cancelCall(promise, new MaceKenError("MK_CANCELLED", `${call?.what ?? "a call"} was cancelled by an operator`));
 }

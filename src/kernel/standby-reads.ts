@@ -11,6 +11,7 @@ import type { ExternalRequest } from "./contract/kernel-input.ts";
 import type { Kernel } from "./kernel.ts";
 import { coreOf, type KernelCore } from "./kernel-core.ts";
 import type { KernelLoader } from "./kernel-loader.ts";
+import { isPostponed } from "../turn/running/postponing.ts";
 
 export class StandbyReads {
   readonly #kernel: KernelCore;
@@ -44,7 +45,7 @@ export class StandbyReads {
       const origin = { kind: "external", request: 0, key: null } as const;
       const message = { service, method, args, origin, sender };
       const result = this.#run({ kind: "request", request: message, accepts, mustRead: request.mustRead || true }, now);
-      if (result.kind === "failed") return failureOutcome(result.error);
+      if (result.kind === "failed") return isPostponed(result.error) ? undefined : failureOutcome(result.error);
       const outcome = result.outputs.answers[0]?.outcome;
       return outcome !== undefined && !outcome.ok && mayWrite(outcome.error) ? undefined : outcome;
     } finally {

@@ -6,9 +6,11 @@ import { fileInStack } from "../async/passages.ts";
 import { isName } from "../base/address.ts";
 import { MaceKenError } from "../base/error.ts";
 import { partOfName } from "../base/part.ts";
-import { keyOfName, nameOfKey } from "../base/service-key.ts";
+import { isPathName, keyOfName, nameOfKey, upkeepService } from "../base/service-key.ts";
 import { type CodeMoment, takeMoment } from "../heap/classes/module-instances.ts";
 import { checkedHttpOptions, type HttpOptions } from "./http-options.ts";
+import type { CheckedPath, KindParams, ServiceKind, KindNames, NameIn, OutsideOf, UserOf } from "./kind-types.ts";
+import { type KindDefinition, type KindOptions, Kinds } from "./kinds.ts";
 import type { FailureRule } from "./messages.ts";
 import { checkedMetrics, type Metrics } from "./metric-options.ts";
 import { isOfAnotherCopy, noteCopyBy, oneCopyRemedy } from "../base/other-copy.ts";
@@ -16,12 +18,10 @@ import type { Service } from "./service.ts";
 import type { Outside } from "./turn-context.ts";
 
 declare const appBrand: unique symbol;
-/** The type of the effects that a service uses. */
-export type OutsideOf<T> = T extends Service<infer O, any> ? O : {};
-/** The type of the users for which a service is declared: `Service<Effects, User>`. */
-export type UserOf<T> = T extends Service<any, infer U> ? U : unknown;
+export type { OutsideOf, UserOf };
 /** The services that an app names, without those of keys. */
-export type NamedOf<S> = string extends keyof S
+export type NamedOf<S> = [KindNames<S>] extends [never] ? WithoutUnnamed<S> : Omit<WithoutUnnamed<S>, KindNames<S>>;
+type WithoutUnnamed<S> = string extends keyof S
   ? { readonly [K in keyof S as string extends K ? never : number extends K ? never : K]: S[K] }
   : S;
 
@@ -43,18 +43,36 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
    * app({ version: 1 }).service("bank", () => new Bank());
    */
   service<const K extends string, T extends Service<any>>(
-    name: K extends keyof NamedOf<S> ? never : K,
+    name: K extends keyof WithoutUnnamed<S> ? never : K,
     make: (made: NamedOf<S>) => T,
   ): App<S & { readonly [P in K]: T }, O & Omit<OutsideOf<T>, keyof E>, U & UserOf<T>, E>;
   /**
-   * Adds a service for each key, such as a shopping cart for each customer: `make` runs when a key is first used. Any text is a key, and
-   * `ref<Cart>("carts", key)` leads to its service on the node "carts". What a key's first message only reads is not stored, and `this.turn.end()`
-   * deletes a service. The app may also name services: their names are then not keys.
+   * Adds a kind of keys: a service of this class for each key of the path, made when it is first used. A path is `"orgs/:org"`, or below an owner
+   * `"orgs/:org/tickets/:id"`. The constructor gets the parameters, which are texts of up to 512 characters. `ref(Ticket, org, id)` leads to a key, and
+   * over HTTP `/orgs/acme/tickets/17/METHOD`. The first parameter chooses the part, so a key lies with its owner.
    *
-   * A key has up to about 128 characters. Addresses and commands show it encoded: `ann@shop.test` is `ann.-40shop.test`. The keys `.` and
-   * `..` do not work over HTTP, where they mean folders. `restarted()` runs when a service is next used, and `upgraded()` at the start of the
-   * new version. In metrics, the handlers of all keys count as one: `*.add`. All services are in memory: 100,000 small ones take about 100 MB,
-   * and add a second to a start.
+   * A key is not stored if its first message only reads. `restarted()` runs when a key is next used, and `upgraded()` at the start of the new
+   * version. Throws MK_SERVICE_INVALID if the path is invalid, or its name is taken.
+   * @example
+   * class Shelf extends Service {
+   *   constructor(readonly shop: string) {
+   *     super();
+   *   }
+   * }
+   * app({ version: 1 }).keyed("shelves/:shop", Shelf);
+   */
+  keyed<const P extends string, K extends KindParams, T extends Service<any, any>>(
+    path: CheckedPath<P, S, K>,
+    type: new (...key: K) => T,
+    options?: KindOptions,
+  ): App<S & { readonly [N in NameIn<P>]: ServiceKind<T, K> }, O & Omit<OutsideOf<T>, keyof E>, U & UserOf<T>, E>;
+  /**
+   * Adds a service for each key, without a kind: `make` runs when a key is first used. Any text of up to 512 characters is a key, and
+   * `ref<Cart>("carts", key)` leads to its service on the node "carts". The names of named services are not keys. An app has only one such factory.
+   *
+   * Addresses have the key encoded: `ann@shop.test` is `ann.-40shop.test`. The keys `.` and `..` do not work over HTTP, where they mean folders. In
+   * metrics, the handlers of all keys count as one: `*.add`. All services are in memory: 100,000 small ones take about 100 MB, and add a second to
+   * a start.
    * @example
    * app({ version: 1 }).keyed((customer) => new Cart(customer));
    */
@@ -141,8 +159,13 @@ export class AppDefinition {
   readonly madeAt: CodeMoment;
   readonly servicesAt: CodeMoment;
   readonly factories: ReadonlyMap<string, (made: object) => unknown>;
-  /** Makes the service of a key. Undefined if the app only names its services. */
+  /** The factory of `keyed(make)`. Undefined if the app has none. */
   readonly perKey: ((key: string) => unknown) | undefined;
+  readonly kinds: Kinds;
+  /** Whether the app has keyed services, with or without a kind. */
+  readonly hasKeys: boolean;
+  /** Whether a text that is no path is a key, of `keyed(make)` or of a kind with `wasUnnamed`. */
+  readonly hasUnnamedKeys: boolean;
   readonly effects: Outside;
   /** Undefined if the program did not call `http`. */
   readonly httpOptions: HttpOptions<unknown> | undefined;
@@ -153,12 +176,14 @@ export class AppDefinition {
   #derived = 0;
 
   constructor(
-    options: AppOptions & Partial<Pick<AppDefinition, "file" | "madeAt" | "servicesAt" | "factories" | "perKey">>,
+    options: AppOptions &
+      Partial<Pick<AppDefinition, "file" | "madeAt" | "servicesAt" | "factories" | "perKey" | "kinds">>,
     factories: ReadonlyMap<string, (made: object) => unknown> = new Map(),
     effects: Outside = {},
     perKey?: (key: string) => unknown,
     httpOptions?: HttpOptions<unknown>,
     metricReaders: Metrics<object> = {},
+    kinds: Kinds | undefined = options.kinds,
   ) {
     this.version = options.version;
     this.removed = options.removed ?? [];
@@ -167,11 +192,15 @@ export class AppDefinition {
     this.failure = options.failure ?? "answer";
     this.file = options.file ?? "";
     this.madeAt = takeMoment(options.madeAt);
-    const hasSameServices = options.factories === factories && options.perKey === perKey;
+    const hasSameServices = options.factories === factories && options.perKey === perKey && options.kinds === kinds;
     this.servicesAt = (hasSameServices ? options.servicesAt : undefined) ?? this.madeAt;
     this.factories = factories;
     this.effects = effects;
     this.perKey = perKey;
+    this.kinds =
+      hasSameServices && kinds !== undefined ? kinds : new Kinds([...(kinds?.all.values() ?? [])], factories.keys());
+    this.hasKeys = perKey !== undefined || this.kinds.all.size > 0;
+    this.hasUnnamedKeys = perKey !== undefined || this.kinds.unnamed !== undefined;
     this.httpOptions = httpOptions;
     this.metricReaders = metricReaders;
     for (const watcher of appWatchers) watcher(this);
@@ -179,22 +208,50 @@ export class AppDefinition {
 
   /** Whether a node with this app has, or makes, a service of this name. */
   has(name: string): boolean {
-    return this.factories.has(name) || (this.perKey !== undefined && keyOfName(name) !== undefined);
+    if (this.factories.has(name) || this.kinds.keyOf(name) !== undefined) return true;
+    return this.perKey !== undefined && keyOfName(name) !== undefined;
   }
 
   /** Whether the name stands for a key, and not for a service that the app names. */
   isKeyed(name: string): boolean {
-    return this.perKey !== undefined && !this.factories.has(name);
+    if (!this.hasKeys || this.factories.has(name)) return false;
+    return this.hasUnnamedKeys || this.kinds.keyOf(name) !== undefined;
   }
 
-  /** Which of so many parts has the service. */
+  /** Which of so many parts has the service. A path has its part also while only other parts know its kind. */
   partOf(name: string, count: number): number {
-    return this.isKeyed(name) ? partOfName(name, count) : 0;
+    if (name === upkeepService || this.factories.has(name)) return 0;
+    return this.hasUnnamedKeys || isPathName(name) ? partOfName(name, count) : 0;
   }
 
-  /** The name of the service that a caller outside means: with keyed services it gives a key. Undefined if that is too long. */
+  /**
+   * The stored name of the service that a caller outside means. The caller gives the name of a named service, the key itself for `keyed(make)`,
+   * and for a kind any name that `Kinds.keyOf` takes. Undefined if the key is too long.
+   */
   nameOf(asked: string): string | undefined {
-    return this.isKeyed(asked) ? nameOfKey(asked) : asked;
+    if (!this.hasKeys || this.factories.has(asked)) return asked;
+    if (isPathName(asked) && this.kinds.keyOf(asked) !== undefined) return this.kinds.storedName(asked);
+    return this.hasUnnamedKeys ? nameOfKey(asked) : asked;
+  }
+
+  /** Runs the constructor or the factory of the key with this stored name. Undefined if the app has none for it. */
+  makeKey(name: string): unknown {
+    const ofKind = this.kinds.keyOf(name);
+    if (ofKind !== undefined) return new ofKind.kind.type(...ofKind.params);
+    const key = keyOfName(name);
+    return key === undefined ? undefined : this.perKey?.(key);
+  }
+
+  /** What a caller outside gives to `nameOf` for the key of a kind. Errors: MK_ADDRESS_INVALID. */
+  askedFor(key: { readonly kind: KindDefinition; readonly params: readonly unknown[] }): string {
+    const name = this.kinds.nameOf(key);
+    return isPathName(name) ? name : keyOfName(name)!;
+  }
+
+  /** The one spelling by which an idempotency key knows the service, however the caller has written it. */
+  usualSpelling(asked: string): string {
+    const key = this.kinds.all.size > 0 && isPathName(asked) ? this.kinds.keyOf(asked) : undefined;
+    return key === undefined ? asked : this.askedFor(key);
   }
 
   service(name: string, make: (made: object) => unknown): AppDefinition {
@@ -204,10 +261,11 @@ export class AppDefinition {
     return this.#with({ factories: new Map([...this.factories, [name, make]]) });
   }
 
-  keyed(make: (key: string) => unknown): AppDefinition {
+  keyed(make: string | ((key: string) => unknown), type?: unknown, options?: KindOptions): AppDefinition {
+    if (typeof make === "string") return this.#with({ kinds: this.kinds.with(make, type, options) });
     if (this.perKey !== undefined)
-      throw new MaceKenError("MK_SERVICE_INVALID", "an app has only one `keyed`", {
-        remedy: "Put the other keyed services into an app of their own, for a node of its own.",
+      throw new MaceKenError("MK_SERVICE_INVALID", "an app has only one `keyed` without a path", {
+        remedy: 'Give the other keys a kind: keyed("orders/:id", Order).',
       });
     return this.#with({ perKey: make });
   }
@@ -225,10 +283,13 @@ export class AppDefinition {
   }
 
   #with(
-    changes: Partial<Pick<AppDefinition, "factories" | "effects" | "perKey" | "httpOptions" | "metricReaders">>,
+    changes: Partial<
+      Pick<AppDefinition, "factories" | "effects" | "perKey" | "httpOptions" | "metricReaders" | "kinds">
+    >,
   ): AppDefinition {
-    const { factories, effects, perKey, httpOptions, metricReaders } = { ...this, ...changes };
-    const made = new AppDefinition(this, factories, effects, perKey, httpOptions, metricReaders);
+    const { factories, effects, perKey, httpOptions, metricReaders, kinds } = { ...this, ...changes };
+    kinds.requireFreeNames([...factories.keys()], httpOptions?.basePath, perKey !== undefined);
+    const made = new AppDefinition(this, factories, effects, perKey, httpOptions, metricReaders, kinds);
     made.variant = this.#derived++ === 0 ? this.variant : `${this.variant}.${this.#derived}`;
     return made;
   }

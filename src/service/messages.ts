@@ -135,6 +135,11 @@ interface Entry<T, A extends readonly unknown[], F> {
    * be sent with GET.
    */
   readonly readOnly?: true | undefined;
+  /**
+   * For a keyed service: this message may make its key. If any message of the class says so, the others fail with MK_NO_SUCH_KEY (404) while the key does
+   * not exist. Without it, a late message brings an erased key back.
+   */
+  readonly creates?: true | undefined;
 }
 
 export type FailureRule = "answer" | "hold";
@@ -206,6 +211,7 @@ export interface MessageEntry {
   readonly from?: "peers" | "http" | "any";
   readonly failure?: FailureRule;
   readonly readOnly?: boolean;
+  readonly creates?: boolean;
 }
 
 /** The static side of a service class, as the dispatcher reads it. */

@@ -5,9 +5,10 @@
  */
 import { type Address, MethodAddress, nodeOfAddress, serviceOfAddress } from "../base/address.ts";
 import { MaceKenError } from "../base/error.ts";
-import { nameOfKey } from "../base/service-key.ts";
+import { keyTooLong, nameOfKey, nameOfPath } from "../base/service-key.ts";
 import { installRefs, refTo } from "../codec/ref-value.ts";
 import type { App } from "./app.ts";
+import type { AnyKind, KindParams, KeyIn, KindNames, ServiceIn } from "./kind-types.ts";
 import type { Ref, Reply, Serves } from "./messages.ts";
 import type { Service } from "./service.ts";
 import { runningTurn } from "./turn-context.ts";
@@ -58,8 +59,25 @@ export function ref<T = never>(
   address: [T] extends [never] ? "write ref<Bank>(…): the service type cannot be inferred" : Address,
 ): Ref<T>;
 /**
- * A reference to the service of a key, on a node whose app is `keyed`. Any text is a key. Throws MK_ADDRESS_INVALID if the key is too long: names have
- * at most 128 characters, and a character other than a letter, digit, `.`, `_` and `-` counts as 4 or 7.
+ * A reference to a key of this node: the class of its kind, and the parameters of the path. Throws MK_ADDRESS_INVALID if the app has no kind with
+ * this class, or if a parameter is empty or has more than 512 characters. Throws MK_NO_TURN outside of handlers.
+ * @example
+ * class Shelf extends Service {
+ *   constructor(readonly shop: string) {
+ *     super();
+ *   }
+ *   other() {
+ *     return ref(Shelf, "north");
+ *   }
+ * }
+ */
+export function ref<K extends KindParams, T extends Service<any, any>>(
+  type: new (...key: K) => T,
+  ...key: NoInfer<K>
+): Ref<T>;
+/**
+ * A reference to the service of a key, on a node whose app has `keyed(make)`. Any text is a key. Throws MK_ADDRESS_INVALID if it has more than 512
+ * characters.
  * @example
  * const cart = ref<Cart>("carts", "ann");
  */
@@ -67,9 +85,13 @@ export function ref<T = never>(
   node: [T] extends [never] ? "write ref<Cart>(…): the service type cannot be inferred" : string,
   key: string,
 ): Ref<T>;
-export function ref(target: Service | string, key?: string): Ref<unknown> {
+export function ref(target: Service | string | (new (...key: never[]) => object), ...key: string[]): Ref<unknown> {
+  if (typeof target === "function") return demandRef(runningTurn(`ref(${target.name}, …)`).addressOfKey(target, key));
   if (typeof target !== "string") return demandRef(runningTurn("ref(service)").addressOf(target));
-  return demandRef(key === undefined ? target : `${target}/${nameOfKey(key) ?? key}`);
+  if (key[0] === undefined) return demandRef(target);
+  const name = nameOfKey(key[0]);
+  if (name === undefined) throw keyTooLong();
+  return demandRef(`${target}/${name}`);
 }
 
 function demandRef(address: string): Ref<unknown> {
@@ -79,7 +101,10 @@ function demandRef(address: string): Ref<unknown> {
 }
 
 type ServicesOf<N> = N extends App<infer S, any, any, any> ? S : N;
-type Refs<S> = { readonly [K in keyof S]: Ref<S[K]> };
+type Refs<S> = {
+  readonly [K in keyof S]: S[K] extends AnyKind ? "this is a kind of keys: use peerKeys instead of peer" : Ref<S[K]>;
+};
+type KeyRefs<S> = { readonly [N in KindNames<S>]: (...key: KeyIn<S[N]>) => Ref<ServiceIn<S[N]>> };
 
 /**
  * References to the services of another node, with names and types from its app. Throws MK_ADDRESS_INVALID if the name of the node is invalid.
@@ -95,6 +120,32 @@ export function peer<N extends object>(node: string): Refs<ServicesOf<N>> {
         typeof service === "symbol" || service === "then" ? undefined : demandRef(`${node}/${service}`),
     },
   ) as Refs<ServicesOf<N>>;
+}
+
+/**
+ * References to the keys of another node, with the names and types of its app's kinds. Throws MK_ADDRESS_INVALID if the name of the node or a
+ * parameter is invalid.
+ *
+ * Such a reference leads to the same service as the one that the other node makes with `ref`, but it may be another object, with another
+ * address. To compare keys, compare their parameters.
+ * @example
+ * class Shelf extends Service {
+ *   constructor(readonly shop: string) {
+ *     super();
+ *   }
+ * }
+ * const stock = app({ version: 1 }).keyed("shelves/:shop", Shelf);
+ * const north = peerKeys<typeof stock>("stock").shelves("north");
+ */
+export function peerKeys<N extends object>(node: string): KeyRefs<ServicesOf<N>> {
+  const refsOf =
+    (kind: string) =>
+    (...params: unknown[]): Ref<unknown> =>
+      demandRef(`${node}/${nameOfPath([kind, ...(params.length === 0 ? [undefined] : params)])}`);
+  return new Proxy(
+    {},
+    { get: (_, kind) => (typeof kind === "symbol" || kind === "then" ? undefined : refsOf(kind)) },
+  ) as KeyRefs<ServicesOf<N>>;
 }
 
 /**

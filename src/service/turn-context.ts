@@ -165,11 +165,18 @@ export interface Turn<O extends Outside, U = unknown> {
   /** The caller of this turn. */
   readonly sender: Sender<U>;
   /**
-   * Where this runs.
+   * Where this runs. `service` is the name in the address. In a keyed service, `key` is the key as its caller wrote it: for a kind, the first parameter of
+   * the path. `params` has the parameters of a kind by name.
    * @example
    * const name = `${this.turn.self.node} ${this.turn.self.service}`;
    */
-  readonly self: { readonly node: string; readonly service: string; readonly address: Address };
+  readonly self: {
+    readonly node: string;
+    readonly service: string;
+    readonly address: Address;
+    readonly key?: string;
+    readonly params?: Readonly<Record<string, string>>;
+  };
   /**
    * Writes to the node's log output at once, also if the turn fails afterwards.
    * @example
@@ -252,12 +259,23 @@ export interface Turn<O extends Outside, U = unknown> {
    */
   deferReply<R = never>(): Deferred<R>;
   /**
-   * Deletes this service when the turn has ended, if it is one of a key (`app(…).keyed`). Its timers do not fire any more; calls that wait in it still end.
-   * A later message to the key makes a new service.
+   * Removes this key when the turn is over, and lets its waiting calls go on. To delete a key with all its work, use `erase`.
+   *
+   * Its timers and its rows in lists are dropped. A call that waits in it, also in `sleep`, continues and may still run effects. When no such call is left,
+   * its open events and deferred replies are rejected with MK_CANCELLED. The keys below it stay. A later message to the key makes a new service, unless
+   * the class has messages with `creates`. Throws MK_SERVICE_INVALID in a named service.
    * @example
    * this.turn.end();
    */
   end(): void;
+  /**
+   * Deletes this key, the keys below it and all their waiting work when the turn is over: timers, suspended calls, deferred messages, effects and dead
+   * letters. None of their code runs again, not even `catch` and `finally` blocks, and callers that wait get MK_ERASED (410). The answer, the messages
+   * and the effects of this turn still leave. Throws MK_SERVICE_INVALID in a named service.
+   * @example
+   * this.turn.erase();
+   */
+  erase(): void;
   /**
    * Something that happens later: `await` it in an async handler, and call `resolve` or `reject` in another turn. Store it in a field, so that others find
    * it. Nobody has to be waiting yet.
@@ -300,6 +318,8 @@ export interface RunningTurn {
   send(to: MethodAddress, args: readonly unknown[]): Reply<unknown>;
   makeFinal(reply: unknown): boolean;
   addressOf(service: object): Address;
+  addressOfKey(type: { readonly name: string }, params: readonly unknown[]): Address;
+  openList(list: { readonly isGlobal: boolean }, group: readonly unknown[]): object;
   facadeOf(service: object): Turn<Outside>;
 }
 

@@ -6,7 +6,6 @@
 import { posix } from "node:path";
 import { partsOfClassName } from "../base/frame-class.ts";
 import { MaceKenError } from "../base/error.ts";
-import { keyOfName } from "../base/service-key.ts";
 import { classOfInstance, namesakesOf } from "../heap/classes/class-registry.ts";
 import { isOfRetiredModule } from "../heap/loading/retired-classes.ts";
 import type { AppDefinition } from "../service/app.ts";
@@ -42,7 +41,7 @@ export function demandNewClasses(state: NodeState, app: AppDefinition, node: str
 /** Undefined if the app has no such service any more, or its constructor works only in a turn. */
 function classMadeBy(app: AppDefinition, name: string, made: object): ReturnType<typeof classOfInstance> {
   try {
-    const service = app.isKeyed(name) ? app.perKey!(keyOfName(name)!) : app.factories.get(name)?.(made);
+    const service = app.isKeyed(name) ? app.makeKey(name) : app.factories.get(name)?.(made);
     return typeof service === "object" && service !== null ? classOfInstance(service) : undefined;
   } catch {
     return undefined;

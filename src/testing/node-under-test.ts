@@ -36,7 +36,7 @@ export class NodeUnderTest {
   /** The name of the service that an address means. Errors: MK_SERVICE_UNKNOWN. */
   serviceName(asked: string): string {
     const name = this.app.nameOf(asked);
-    if (name !== undefined && (this.app.perKey !== undefined || this.app.has(name))) return name;
+    if (name !== undefined && (this.app.hasUnnamedKeys || this.app.has(name))) return name;
     const names = [...this.app.factories.keys()];
     const near = nearestName(asked, names);
     throw new MaceKenError(
@@ -53,7 +53,7 @@ export class NodeUnderTest {
 
   /** Errors: MK_USAGE, MK_SERVICE_UNKNOWN. */
   partOfKey(key: string): PartUnderTest {
-    if (this.app.perKey === undefined)
+    if (!this.app.hasKeys)
       throw new MaceKenError("MK_USAGE", `${this.name} has no keyed services, so no part of it has a key`, {
         remedy: `Restart the whole node: system.crash("${this.name}").`,
       });
@@ -65,11 +65,16 @@ export class NodeUnderTest {
     return this.#partWith(key);
   }
 
-  /** The service after the last turn. Errors: MK_SERVICE_UNKNOWN. */
-  service(asked: string): object {
+  /** The service after the last turn; undefined for a key that does not exist. Errors: MK_SERVICE_UNKNOWN. */
+  findService(asked: string): object | undefined {
     const name = this.serviceName(asked);
     const { kernel } = this.#partWith(asked).machine;
-    const service = kernel && findService(kernel.view.state, name);
+    return kernel && findService(kernel.view.state, name);
+  }
+
+  /** The same for a service that must exist. */
+  service(asked: string): object {
+    const service = this.findService(asked);
     if (service === undefined)
       throw new MaceKenError(
         "MK_SERVICE_UNKNOWN",

@@ -115,7 +115,7 @@ function stepsOfFault(fault: PlannedFault, member: Member, number: number): Step
     case "departure":
       return crash("365 d");
     case "move": {
-      if (app.perKey === undefined) return crash(1);
+      if (!app.hasKeys) return crash(1);
       const key = keyIn(member);
       return [
         {

@@ -202,6 +202,12 @@ export class SystemUnderTest {
 
   client(address: Address, options?: CallOptions): object {
     const [node, service] = this.#at(address);
+    const kind = node.app.kinds.all.get(service);
+    if (kind === undefined) return this.#clientOf(node, service, options);
+    return (...params: unknown[]) => this.#clientOf(node, node.app.askedFor({ kind, params }), options);
+  }
+
+  #clientOf(node: NodeUnderTest, service: string, options: CallOptions | undefined): object {
     node.serviceName(service);
     const submit = (request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void): void => {
       const line = new TestLine();
@@ -223,7 +229,9 @@ export class SystemUnderTest {
 
   read(address: Address): object {
     const [node, service] = this.#at(address);
-    return node.service(service);
+    const kind = node.app.kinds.all.get(service);
+    if (kind === undefined) return node.service(service);
+    return (...params: unknown[]) => node.findService(node.app.askedFor({ kind, params }));
   }
 
   inspect(address: Address): string {

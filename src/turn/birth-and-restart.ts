@@ -2,16 +2,13 @@
  * The turns that no message causes: birth, and the turn after each recovery, which also does the upgrade when the app's
  * version rose, and the way back when it fell.
  */
-import { compileRemedy } from "../base/compile-remedy.ts";
 import { MaceKenError, nameAndMessageOf } from "../base/error.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import { AssertionFailure } from "../base/assert.ts";
-import { classOf } from "../heap/classes/class-registry.ts";
 import { constructedFields, type ConstructedFields } from "../heap/classes/constructed-fields.ts";
 import type { AppDefinition } from "../service/app.ts";
 import type { ServiceClass } from "../service/messages.ts";
-import { classOfService } from "../service/service-class.ts";
-import { notAService, Service } from "../service/service.ts";
+import { classOfService, methodOf } from "../service/service-class.ts";
 import { callHook } from "./running/call-handler.ts";
 import { checkExclusive } from "./running/exclusive.ts";
 import type { LostWork } from "./failures/lost-work.ts";
@@ -22,13 +19,20 @@ import { noteOutline } from "./state/code-outline.ts";
 import type { NodeState, RestoredWith } from "./state/node-state.ts";
 import { readPayload } from "./state/payload.ts";
 import { allServices } from "./state/service-table.ts";
+import { demandService } from "./running/service-check.ts";
+import type { KeyedServices } from "./keys/keyed-services.ts";
+import { beginKeys, rebuildAfterChanges, runAsKey } from "./keys/keys-at-start.ts";
+import { formatName } from "../base/service-key.ts";
 
 /** Errors: MK_START_FAILED, with what the program threw as cause. */
-export function runBirth(turn: ActiveTurn, app: AppDefinition): void {
+export function runBirth(turn: ActiveTurn, app: AppDefinition, keys: KeyedServices | undefined): void {
   const { part } = turn.ports;
   touch(turn.state).usesFormatsOf = "0.4.0";
   if (part !== undefined) touch(turn.state).part = { index: part.index, count: part.count };
-  if (app.perKey !== undefined) touch(turn.state).keyed = new Map();
+  if (keys !== undefined) {
+    touch(turn.state).keyed = new Map();
+    beginKeys(turn, keys, true);
+  }
   for (const name of namedServices(turn.state, app))
     asPartOf("MK_START_FAILED", `the constructor of ${name}`, () => construct(turn, app, name));
   for (const [name, service] of turn.state.services)
@@ -67,11 +71,18 @@ export interface RestartWork {
 }
 
 /** The turn after a recovery. Errors: MK_UPGRADE_FAILED and MK_START_FAILED, with what the program threw as cause. */
-export function runRestart(turn: ActiveTurn, app: AppDefinition, work: RestartWork): void {
+export function runRestart(
+  turn: ActiveTurn,
+  app: AppDefinition,
+  work: RestartWork,
+  keys: KeyedServices | undefined,
+): void {
   const { state } = turn;
   const from = state.version;
   const types = new Set(Array.from(allServices(state), ([, service]) => classOfService(service)));
   for (const type of types) checkExclusive(type as unknown as ServiceClass, app.failure);
+  if (keys !== undefined) beginKeys(turn, keys, false);
+  if (keys !== undefined && work.lost.length + work.resumed.length > 0) rebuildAfterChanges(turn, keys, "calls");
   work.bringUpToDate();
   // Every release that keeps a history notes constructed fields. Operators of the others rely on a snapshot to erase deleted data.
   if (state.constructed === undefined) touch(state).keepsNoHistory = true;
@@ -87,12 +98,11 @@ export function runRestart(turn: ActiveTurn, app: AppDefinition, work: RestartWo
     const isWayBack = from > app.version;
     const removed = isWayBack ? [...state.services.keys()].filter((name) => !app.factories.has(name)) : app.removed;
     for (const name of removed) state.services.delete(name);
-    if (app.perKey === undefined && state.keyed !== undefined) delete touch(state).keyed;
-    else if (app.perKey !== undefined && state.keyed === undefined) touch(state).keyed = new Map();
+    if (keys === undefined && state.keyed !== undefined) dropKeyTables(state);
+    else if (keys !== undefined && state.keyed === undefined) touch(state).keyed = new Map();
     stayed = [...state.services];
     // Existing services are upgraded before the constructors of new services get them. The older code knows nothing of the way back.
-    for (const [name, service] of isWayBack ? [] : [...stayed, ...(state.keyed ?? [])])
-      asPartOf("MK_UPGRADE_FAILED", `upgraded(${from}) of ${name}`, () => callHook(service, "upgraded", from));
+    if (!isWayBack) callUpgraded(turn, keys, from);
     const added = namedServices(state, app).filter((name) => !state.services.has(name));
     for (const name of added)
       asPartOf("MK_UPGRADE_FAILED", `the constructor of the new service ${name}`, () => construct(turn, app, name));
@@ -112,6 +122,25 @@ export function runRestart(turn: ActiveTurn, app: AppDefinition, work: RestartWo
   for (const [name, service] of stayed)
     asPartOf("MK_START_FAILED", `restarted() of ${name}`, () => callHook(service, "restarted"));
   work.checkHarm?.();
+}
+
+function dropKeyTables(state: NodeState): void {
+  const written = touch(state);
+  delete written.keyed;
+  delete written.kinds;
+  delete written.lists;
+  delete written.erasing;
+}
+
+function callUpgraded(turn: ActiveTurn, keys: KeyedServices | undefined, from: number): void {
+  const upgrade = (name: string, service: object): void =>
+    asPartOf("MK_UPGRADE_FAILED", `upgraded(${from}) of ${formatName(name)}`, () =>
+      callHook(service, "upgraded", from),
+    );
+  if (keys !== undefined) rebuildAfterChanges(turn, keys, "upgraded");
+  for (const [name, service] of turn.state.services) upgrade(name, service);
+  for (const [name, service] of turn.state.keyed ?? [])
+    if (methodOf(service, "upgraded") !== undefined) runAsKey(turn, keys!, service, () => upgrade(name, service));
 }
 
 /** In the first turn of a restored part: only now can the values in these messages be decoded. */
@@ -146,19 +175,4 @@ function construct(turn: ActiveTurn, app: AppDefinition, name: string): void {
   turn.constructing = undefined;
   demandService(name, service, app);
   services.set(name, service);
-}
-
-/** Errors: MK_SERVICE_INVALID, MK_NOT_COMPILED. */
-export function demandService(name: string, service: unknown, app: AppDefinition): asserts service is object {
-  if (typeof service !== "object" || service === null)
-    throw new MaceKenError("MK_SERVICE_INVALID", `the factory of ${name} did not return a service`);
-  if (!((service as object) instanceof Service)) throw notAService(name, service);
-  if (classOf(classOfService(service)) === undefined) {
-    throw new MaceKenError(
-      "MK_NOT_COMPILED",
-      `the class ${classOfService(service).name} of the service ${name} was not compiled by MaceKen`,
-      { remedy: compileRemedy() },
-    );
-  }
-  checkExclusive(classOfService(service), app.failure);
 }

@@ -24,6 +24,7 @@ import {
 } from "./state/node-state.ts";
 import { readPayload } from "./state/payload.ts";
 import { type DivisionPlan, heirOf, isLeaving, type WorkOwners } from "./work-owners.ts";
+import type { StoredList } from "./state/key-tables.ts";
 
 /** The calls that an old part has made, by their numbers. */
 interface Calls {
@@ -241,7 +242,7 @@ function relay({ state }: ActiveTurn, reply: ReplyState, origin: Origin): void {
 function keepOwn(turn: ActiveTurn, whole: NodeState, owners: WorkOwners, part: number): void {
   const { state } = turn;
   const isOwn = (work: object): boolean => owners.of(work) === part;
-  const { answers, suspended, holds, refused, letterBytes } = whole;
+  const { answers, suspended, holds, refused, letterBytes, ended, lists } = whole;
   const written = Object.assign(touch(state), {
     services: pick(whole.services, () => part === 0),
     keyed: pick(whole.keyed, isOwn),
@@ -255,6 +256,8 @@ function keepOwn(turn: ActiveTurn, whole: NodeState, owners: WorkOwners, part: n
     letterBytes: letterBytes ?? 0,
     ...(suspended && { suspended: new Set([...suspended].filter(isOwn)) }),
     ...(holds && { holds: pick(holds, ({ call }) => isOwn(call)) }),
+    ...(ended && { ended: pick(ended, (_, service) => isOwn(service)) }),
+    ...(lists && { lists: listsOf(lists, (name) => owners.ofName(name) === part) }),
     ...(refused && { refused: copyOfCounts(refused) }),
     ...(answers && { answers: { ...answers, files: copyOfCounts(answers.files) } }),
   });
@@ -262,6 +265,14 @@ function keepOwn(turn: ActiveTurn, whole: NodeState, owners: WorkOwners, part: n
   delete written.grown;
   for (const key of whole.keys.keys()) if (owners.ofKey(key) !== part) forgetKey(state, key);
   for (const [id, letter] of whole.dead) if (owners.ofLetter(letter) !== part) removeLetter(state, id);
+}
+
+/** The rows of the part's own keys. Part 0 asks the other parts for theirs when it starts (lists/global-rows.ts). */
+function listsOf(lists: ReadonlyMap<string, StoredList>, isOwn: (name: string) => boolean): Map<string, StoredList> {
+  const own = new Map<string, StoredList>();
+  for (const [id, { copies: _, partsToAsk: __, ...list }] of lists)
+    own.set(id, { ...list, rows: pick(list.rows, (_rows, name) => isOwn(name)) });
+  return own;
 }
 
 /** Messages that part 0 has yet to pass on become dead letters, because the other node may have got them after the backup. */

@@ -19,11 +19,11 @@ import { demandNothingShared } from "../heap/objects/shared-prototypes.ts";
 import type { AppDefinition } from "../service/app.ts";
 import type { ServiceClass } from "../service/messages.ts";
 import { setRunningTurn, type Sender } from "../service/turn-context.ts";
-import { AspectWatcher } from "./aspects.ts";
+import { AspectWatcher } from "./running/aspects.ts";
 import { causeOf, PutOff, type LostCalls } from "./running/async-turn.ts";
 import { consume } from "./running/consume.ts";
 import { entryOf } from "./running/dispatch.ts";
-import { isFull, type RefusedShare, removeLetter } from "./state/dead-letters.ts";
+import { type RefusedShare, removeLetter } from "./state/dead-letters.ts";
 import {
   contextOfInput,
   type DeadInput,
@@ -35,7 +35,10 @@ import {
 } from "./running/turn-input.ts";
 import { describeWaiting, holdsFailure, isToBeHeld, postpone } from "./failures/held-calls.ts";
 import { InputRunner } from "./input-runner.ts";
-import { KeyedServices } from "./keyed-services.ts";
+import { KeyedServices } from "./keys/keyed-services.ts";
+import { finishKeys } from "./keys/keys-at-start.ts";
+import { ownerOfInput } from "./keys/key-work.ts";
+import { mustWait } from "./running/postponing.ts";
 import { runBirth, runRestart, type RestartWork } from "./birth-and-restart.ts";
 import type { TimerState, NodeState, RequestMessage } from "./state/node-state.ts";
 import { isFinalCall } from "./state/final-calls.ts";
@@ -51,6 +54,8 @@ import { Routes } from "./running/routes.ts";
 import { WaitingReplies } from "./running/waiting-replies.ts";
 import type { TurnClock, TurnPorts } from "./running/turn-ports.ts";
 import { postponeFunctions } from "./returned-work.ts";
+import type { KeyIndexes } from "./keys/key-indexes.ts";
+import { isUpkeep } from "./keys/upkeep.ts";
 
 export type TurnResult =
   /**
@@ -92,22 +97,23 @@ export class TurnExecutor {
   /** Whether all that turns change is undone when they end: the state belongs to another process. */
   changesNothing = false;
   readonly #inputs: InputRunner;
+  readonly #typeOfKey = (name: string): ServiceClass | undefined => this.#keyed?.typeOf(name);
+  readonly #forgetCall = (call: number): void => this.replies.settled(call);
 
   constructor(heap: Heap, app: AppDefinition, ports: TurnPorts) {
     this.#heap = heap;
     this.#app = app;
     this.#ports = ports;
+    this.#aspects = new AspectWatcher(heap);
+    this.#keyed = app.hasKeys ? new KeyedServices(app, heap, this.#aspects, ports.awake) : undefined;
     this.#host = {
       ports,
       heap,
       effectNames: new Set(Object.keys(app.effects)),
       routes: ports.part && new Routes(ports.part, app),
-      isKeyed: (name) => app.isKeyed(name),
-      newService: () => this.#keyed?.newService(),
+      keys: this.#keyed,
       isWaitedFor: (call) => this.replies.to(call) !== undefined,
     };
-    this.#aspects = new AspectWatcher(heap);
-    this.#keyed = app.perKey === undefined ? undefined : new KeyedServices(app, heap, this.#aspects, ports.awake);
     this.#inputs = new InputRunner(heap, ports, this.replies, this.#keyed, this);
   }
 
@@ -120,11 +126,35 @@ export class TurnExecutor {
     this.#aspects.reset(this.state.services.values());
   }
 
+  /** Builds the indexes of keys and lists. `birth` and `restart` do that; the model checker calls it for each state that it shows. */
+  indexKeys(): void {
+    this.#keyed?.index();
+  }
+
+  /** The indexes of keys and lists, which are only to be read. Undefined if the app has no keys. */
+  get keyIndexes(): KeyIndexes | undefined {
+    return this.#keyed?.indexes;
+  }
+
+  /** For simulations: describes a key whose stored rows differ from what the function of a list returns now. Changes nothing. */
+  findListDrift(clock: TurnClock): string | undefined {
+    if (this.#keyed === undefined || this.#app.kinds.lists.size === 0) return undefined;
+    const turn = this.#begin(this.state, { kind: "self" }, clock);
+    try {
+      return this.#keyed.lists.findDrift(turn);
+    } finally {
+      this.#undo();
+      this.#end();
+    }
+  }
+
   /**
    * Runs `input` as one turn. `mustRecord` is true for a peer's message and for keyed requests: they write a record
    * even when nothing changed, because the log must say that they were consumed.
    */
   run(input: TurnInput, writer: Writer, clock: TurnClock, options: { readonly mustRecord: boolean }): TurnResult {
+    // This shortcut saves 0.3 % of the instructions of a request and 0.6 % of a hop. It stays because the other simplifications of a turn
+    // have used up the 3 % that plain code may cost (bench/README.md).
     if (input.kind === "request" && this.#ports.tracer === undefined && enterAtOnce(input.context))
       return this.#run(input, writer, clock, options);
     return this.#runInContext(input, writer, clock, options);
@@ -156,15 +186,16 @@ export class TurnExecutor {
 
   #tracedName(input: TurnInput): string {
     if (input.kind !== "request") return handlerOf(input, this.state);
+    if (isUpkeep(input.request)) return handlerOf(input, this.state);
     if (this.#host.routes?.onwardAddress(input.request.service) !== undefined) return "passed on";
     return this.#isInvented(input.request) ? "unknown message" : handlerOf(input, this.state);
   }
 
   /** Whether there is no such message. Its name is then somebody's invention, of which there may be any number. */
   #isInvented({ service, method }: RequestMessage): boolean {
-    const type = findService(this.state, service)?.constructor ?? this.#keyed?.type;
+    const type = findService(this.state, service)?.constructor ?? this.#keyed?.typeOf(service);
     return type === undefined
-      ? this.#keyed === undefined
+      ? !this.#app.isKeyed(service)
       : entryOf(type as unknown as ServiceClass, method) === undefined;
   }
 
@@ -202,23 +233,23 @@ export class TurnExecutor {
 
   /** Call it when the turn is undone, so that the tables still say whose input it was. */
   #tellFailed(input: TurnInput, error: unknown): void {
-    if (!isFull(error)) this.#ports.watch?.failed?.(handlerOf(input, this.state), error);
+    if (!mustWait(error)) this.#ports.watch?.failed?.(handlerOf(input, this.state), error);
   }
 
   /** The functions that the input resumed keep waiting for it, as if it had not come yet. */
   #staysWaiting(input: TurnInput, error: unknown): boolean {
     if (error instanceof Rejection || error instanceof PutOff) return false;
-    return this.replies.promiseSettledBy(input) !== undefined && (isFull(error) || this.holdsFailure(input));
+    return this.replies.promiseSettledBy(input) !== undefined && (mustWait(error) || this.holdsFailure(input));
   }
 
   /** Whether the call stays as it is when this input has failed at every try. */
   holdsFailure(input: TurnInput): boolean {
-    return holdsFailure(this.state, this.#app, input, this.replies.promiseSettledBy(input), this.#keyed?.type);
+    return holdsFailure(this.state, this.#app, input, this.replies.promiseSettledBy(input), this.#typeOfKey);
   }
 
   /** Whether a failure of this method is held: `bank.transfer`. */
   isToBeHeld(what: string): boolean {
-    return isToBeHeld(this.state, this.#app, what, this.#keyed?.type);
+    return isToBeHeld(this.state, this.#app, what, this.#typeOfKey);
   }
 
   #try(
@@ -235,14 +266,19 @@ export class TurnExecutor {
     try {
       if (lost !== undefined) turn.work.endLost();
       const failure = this.#inputs.run(turn, input, settledCall);
+      if (turn.postponed !== undefined) throw turn.postponed;
       if (failure !== undefined) return this.#refused(turn, input, failure, writer, clock, options);
       this.#finishWork(turn);
+      if (turn.postponed !== undefined) throw turn.postponed;
       if (turn.unacceptable !== undefined) return this.#refused(turn, input, turn.unacceptable, writer, clock, options);
-      this.#keyed?.settle(turn);
+      if (this.#keyed?.keepNewborn(turn) === false) return this.#withoutBirth(turn, input, writer, clock, options);
       if (this.state.effects.size > 0) endObsoleteEffects(turn, this.#app.effects);
       turn.settleSends();
+      this.#keyed?.finish(turn);
       return this.#commit(turn, writer, options.mustRecord, settledCall);
-    } catch (error) {
+    } catch (thrown) {
+      // The program may have caught the postponement, and thrown something else.
+      const error = turn.postponed ?? thrown;
       this.#undo();
       return {
         kind: "failed",
@@ -272,6 +308,7 @@ export class TurnExecutor {
     const reply = this.replies.to(settledCall);
     const awaited = this.replies.promiseSettledBy(input);
     const holds = letter?.holds === true;
+    const owner = this.state.ended && ownerOfInput(this.state, input, reply, awaited);
     // Functions that wait for this input will not get it: they end with the error, and none of their code runs.
     const lost =
       awaited === undefined || holds
@@ -304,6 +341,7 @@ export class TurnExecutor {
       } else if (reply !== undefined && reply.forward !== null)
         turn.answer(reply.forward, mayHaveRun(outcome), reply.what);
       turn.settleSends();
+      this.#keyed?.settleEnded(turn, owner);
       return this.#commit(turn, writer, options.mustRecord, settledCall);
     } finally {
       this.#end();
@@ -340,9 +378,10 @@ export class TurnExecutor {
    * nothing has changed.
    */
   birth(root: NodeState, writer: Writer, clock: TurnClock): TurnResult {
+    this.indexKeys();
     return this.#startTurn(root, writer, clock, (turn) => {
       this.#heap.plant(root);
-      runBirth(turn, this.#app);
+      runBirth(turn, this.#app, this.#keyed);
     });
   }
 
@@ -351,7 +390,8 @@ export class TurnExecutor {
    * rose, then calls `restarted()`.
    */
   restart(writer: Writer, clock: TurnClock, work: RestartWork): TurnResult {
-    return this.#startTurn(this.state, writer, clock, (turn) => runRestart(turn, this.#app, work));
+    this.indexKeys();
+    return this.#startTurn(this.state, writer, clock, (turn) => runRestart(turn, this.#app, work, this.#keyed));
   }
 
   /** Runs functions that are ready, and aspects for what these changed, until there is nothing left to do. */
@@ -375,11 +415,12 @@ export class TurnExecutor {
         turn.work.demandCaught();
       }
       turn.settleSends();
+      if (this.#keyed !== undefined) finishKeys(turn, this.#keyed);
       // The first record after a start says that the process has started, so it is written even if nothing else
       // happened.
       return this.#commit(turn, writer, true);
     } catch (error) {
-      this.#heap.undo();
+      this.#undo();
       throw causeOf(error);
     } finally {
       this.#end();
@@ -429,7 +470,7 @@ export class TurnExecutor {
 
   #noteEnd(): void {
     this.#aspects.committed();
-    this.#keyed?.committed();
+    this.#keyed?.done();
   }
 
   #undo(): void {
@@ -454,11 +495,33 @@ export class TurnExecutor {
       this.#noteEnd();
       return { kind: "read", outputs: turn.outputs };
     }
+    this.#keyed?.willCommit();
     this.#heap.commit(writer);
-    this.#noteEnd();
     this.replies.settled(settledCall);
     turn.finishSends(this.replies.sent);
+    this.#keyed?.didCommit(this.#forgetCall);
+    this.#noteEnd();
     return { kind: "committed", outputs: turn.outputs, lastId: turn.lastId };
+  }
+
+  /**
+   * The key that the turn has made is not kept. Undoes all that its constructor and `born()` have started, and consumes the request in a turn
+   * that only gives the handler's answer.
+   */
+  #withoutBirth(
+    tried: ActiveTurn,
+    input: TurnInput,
+    writer: Writer,
+    clock: TurnClock,
+    options: ParkOptions,
+  ): TurnResult {
+    this.#undo();
+    this.#end();
+    const turn = this.#begin(this.state, tried.sender, clock);
+    const { origin, service, method } = consume(turn, input, 0)!;
+    if (tried.givenOutcome !== undefined) turn.answer(origin, tried.givenOutcome, `${service}.${method}`);
+    turn.outputs.notes = tried.outputs.notes;
+    return this.#commit(turn, writer, options.mustRecord);
   }
 
   /**

@@ -22,7 +22,8 @@ import { findMethod } from "./running/continuation.ts";
 import { demandReadable, dispatch, guarded, isUnknown, type Dispatch } from "./running/dispatch.ts";
 import { lockGroup } from "./running/exclusive.ts";
 import { hasFailed, keepFailedEffect } from "./failures/failed-effects.ts";
-import type { KeyedServices } from "./keyed-services.ts";
+import type { KeyedServices } from "./keys/keyed-services.ts";
+import { isUpkeep, runUpkeep } from "./keys/upkeep.ts";
 import {
   claim,
   DeferredState,
@@ -36,9 +37,10 @@ import { isFinalCall } from "./state/final-calls.ts";
 import { mayHaveRun } from "./state/outcome-bytes.ts";
 import { getOrCreateSuspended, SuspendedCall } from "./state/suspended-call.ts";
 import { TimedPromise } from "./state/timed-promises.ts";
-import { outcomeOf, serviceName, type TurnInput, requestOf } from "./running/turn-input.ts";
+import { outcomeOf, serviceName, type TurnInput } from "./running/turn-input.ts";
 import type { WaitingReplies } from "./running/waiting-replies.ts";
 import type { TurnPorts } from "./running/turn-ports.ts";
+import { nameOfService } from "./state/service-table.ts";
 
 /** What becomes of a failure (held-calls.ts). */
 interface FailureRules {
@@ -78,12 +80,11 @@ export class InputRunner {
       case "request":
         turn.accepts = input.accepts;
         turn.mustRead = input.mustRead ?? false;
-        return this.#request(turn, consume(turn, input, settledCall)!, false);
+        return this.#request(turn, consume(turn, input, settledCall)!);
       case "deferred":
-        return this.#request(turn, consume(turn, input, settledCall)!, true);
+        return this.#request(turn, consume(turn, input, settledCall)!, input.id);
       case "local":
-        if (requestOf(input, turn.state) === undefined) return this.#settle(turn, input, settledCall);
-        return this.#request(turn, consume(turn, input, settledCall)!, false);
+        return this.#local(turn, input, settledCall);
       case "outcome":
       case "effect":
         return this.#settle(turn, input, settledCall);
@@ -100,6 +101,17 @@ export class InputRunner {
     }
   }
 
+  #local(
+    turn: ActiveTurn,
+    input: TurnInput & { kind: "local" },
+    settledCall: number,
+  ): Rejection | MaceKenError | undefined {
+    const message = turn.state.local.get(input.id);
+    if (message === undefined || !("request" in message)) return this.#settle(turn, input, settledCall);
+    const refusal = this.#keyed?.refusalOfErased(turn, message);
+    return refusal ?? this.#request(turn, consume(turn, input, settledCall)!, undefined, message.target);
+  }
+
   #settle(turn: ActiveTurn, input: TurnInput, settledCall: number): Rejection | MaceKenError | undefined {
     // The input keeps the outcome of an effect for the case that this turn fails, after it has changed what it got.
     const outcome = input.kind === "effect" ? ownCopy(input.outcome) : outcomeOf(input, turn.state);
@@ -113,7 +125,19 @@ export class InputRunner {
     return this.#outcome(turn, reply, outcome, isKept ? undefined : failed, holds);
   }
 
-  #request(turn: ActiveTurn, request: RequestMessage, wasDeferred: boolean): Rejection | MaceKenError | undefined {
+  /** `deferredId`: given for a request that was deferred. `target`: the service of an ended key that has sent the request to itself. */
+  #request(
+    turn: ActiveTurn,
+    given: RequestMessage,
+    deferredId?: number,
+    target?: object,
+  ): Rejection | MaceKenError | undefined {
+    const keyed = this.#keyed;
+    if (keyed !== undefined && isUpkeep(given)) {
+      runUpkeep(turn, keyed.indexes, given);
+      return undefined;
+    }
+    const request = keyed === undefined ? given : keyed.withStoredName(given);
     const what = handlerName(request.service, request.method);
     turn.origin = request.origin;
     const onward = turn.onwardAddress(request.service);
@@ -121,21 +145,22 @@ export class InputRunner {
     this.#ports.watch?.begins(request.service, request.method);
     let dispatched;
     try {
-      dispatched = this.#dispatch(turn, request);
+      dispatched = this.#dispatch(turn, request, deferredId !== undefined, target);
     } catch (error) {
       if (!(error instanceof MaceKenError)) throw error;
       if (isUnknown(error)) this.#ports.watch?.unknown?.();
       return error;
     }
-    if (dispatched.kind !== "run") return this.#notNow(turn, request, dispatched, wasDeferred);
+    if (dispatched.kind !== "run") return this.#notNow(turn, request, dispatched, deferredId);
     if (this.#late.size > 0 && request.origin.kind === "node" && !isOwn(request) && this.#late.has(what))
-      return this.#defer(turn, request, wasDeferred);
+      return this.#defer(turn, request, deferredId);
     if (this.#ports.keepsSpares !== false) keepSpares(request.args);
     const { handler, service, args, isReadOnly } = dispatched;
     const { dirtyCount } = this.#heap;
     if (turn.mustRead && !isReadOnly) return new MaceKenError("MK_HTTP_METHOD", `${what} is not declared readOnly`);
-    const result = isReadOnly ? callReader(turn, dispatched, what) : callHandler(turn, handler, service, args);
-    if (isReadOnly && this.#keyed?.hasActed(turn) === true)
+    const run = (): HandlerResult => callHandler(turn, handler, service, args);
+    const result = isReadOnly ? whileReading(what, run) : run();
+    if (isReadOnly && keyed?.hasChangedNewborn === true)
       throw new MaceKenError("MK_READ_ONLY", `${what} is declared readOnly, and changed its service`);
     if ("rejection" in result) return result.rejection;
     if (result.value instanceof DurablePromise) {
@@ -155,20 +180,24 @@ export class InputRunner {
     turn: ActiveTurn,
     request: RequestMessage,
     dispatched: Exclude<Dispatch, { kind: "run" }>,
-    wasDeferred: boolean,
+    deferredId: number | undefined,
   ): MaceKenError | undefined {
     if (turn.mustRead !== "live")
-      return dispatched.kind === "drop" ? undefined : this.#defer(turn, request, wasDeferred);
+      return dispatched.kind === "drop" ? undefined : this.#defer(turn, request, deferredId);
     return "isLocked" in dispatched
       ? new MaceKenError("MK_HELD_BACK", `${request.service}.${request.method} waits for an exclusive call`)
       : guarded(request);
   }
 
-  #defer(turn: ActiveTurn, request: RequestMessage, wasDeferred: boolean): MaceKenError | undefined {
-    assert(!wasDeferred, "a deferred message is tried when its guard holds");
+  #defer(turn: ActiveTurn, request: RequestMessage, deferredId: number | undefined): MaceKenError | undefined {
+    const isNewKey = this.#keyed?.newService() !== undefined;
+    assert(
+      deferredId === undefined || isNewKey,
+      "a deferred message is tried when its guard holds, or its key has ended",
+    );
     if (turn.state.deferred.size >= this.#ports.maxDeferred)
       return new MaceKenError("MK_DEFER_FULL", `${turn.state.deferred.size} messages are deferred`);
-    turn.defer(request);
+    turn.defer(request, deferredId);
     return undefined;
   }
 
@@ -191,7 +220,7 @@ export class InputRunner {
 
   /** Whether the call leaves nothing but what the one leaves whose reply it returns. */
   #onlyPassesOn(turn: ActiveTurn, reply: ReplyState, dirtyCountBefore: number): boolean {
-    if (this.#heap.dirtyCount !== dirtyCountBefore || turn.ended !== undefined) return false;
+    if (this.#heap.dirtyCount !== dirtyCountBefore || turn.keys?.hasRemovals === true) return false;
     return turn.onlyAsks(reply) && this.#keyed?.newService()?.isChanged !== true;
   }
 
@@ -199,9 +228,9 @@ export class InputRunner {
    * A message sent with `this.turn.send(this.method)` may name any method of the service; one sent through a ref to a
    * service of this node, only a method in `messages`.
    */
-  #dispatch(turn: ActiveTurn, request: RequestMessage): Dispatch {
+  #dispatch(turn: ActiveTurn, request: RequestMessage, wasDeferred: boolean, target: object | undefined): Dispatch {
     const { service: name, method, args, sender, origin } = request;
-    const service = turn.state.services.get(name) ?? this.#keyed?.getOrCreate(turn, name);
+    const service = turn.state.services.get(name) ?? this.#keyed?.getOrCreate(turn, request, wasDeferred, target);
     if (service !== undefined && sender.kind === "self" && origin.kind === "local" && sender.name) {
       const { messages = {} } = classOfService(service);
       const handler = Object.hasOwn(messages, method) ? undefined : findMethod(service, method);
@@ -281,7 +310,8 @@ export class InputRunner {
   ): Rejection | MaceKenError | undefined {
     if (reply === undefined || !isPersistent(reply)) {
       if (failed !== undefined) keepFailedEffect(turn, failed, outcome.error!);
-      if (!outcome.ok)
+      // Keys of one path that wait for each other are erased together.
+      if (!outcome.ok && (outcome.error as MaceKenError).code !== "MK_ERASED")
         turn.outputs.note({
           level: "warn",
           message: `a message failed, and no caller waits for the answer: ${outcome.error.message}`,
@@ -294,8 +324,7 @@ export class InputRunner {
       return undefined;
     }
     if (reply.promise !== undefined) {
-      this.#keyed?.enterWaiting(turn, reply.promise);
-      turn.work.resume(reply.promise, outcome, holds);
+      if (this.#keyed?.enterWaiting(turn, reply.promise) !== false) turn.work.resume(reply.promise, outcome, holds);
       return undefined;
     }
     if (reply.forward !== null) {
@@ -315,11 +344,10 @@ export class InputRunner {
   #fire(turn: ActiveTurn, timer: TimerState): Rejection | MaceKenError | undefined {
     const { service } = timer;
     if (service instanceof TimedPromise) {
-      this.#keyed?.enterWaiting(turn, service);
-      turn.work.resume(service);
+      if (this.#keyed?.enterWaiting(turn, service) !== false) turn.work.resume(service);
       return undefined;
     }
-    if (this.#keyed?.hasEnded(turn, service) === true) {
+    if (this.#keyed !== undefined && nameOfService(turn.state, service) === undefined) {
       turn.state.timers.delete(timer.id);
       return undefined;
     }
@@ -342,7 +370,7 @@ export class InputRunner {
   ): Rejection | undefined {
     const name = serviceName(service, turn.state);
     this.#ports.watch?.begins(name, method);
-    this.#keyed?.enter(turn, service);
+    if (this.#keyed?.enter(turn, service) === false) return undefined;
     const result = callHandler(turn, handler, service, args);
     if ("rejection" in result) return result.rejection;
     if (result.value instanceof DurablePromise) {
@@ -351,15 +379,6 @@ export class InputRunner {
     } else refuseThenable(result.value, `${name}.${method}`);
     return undefined;
   }
-}
-
-/** A function of its own, because a closure costs its surroundings something even where it is not made. */
-function callReader(
-  turn: ActiveTurn,
-  { handler, service, args }: Dispatch & { kind: "run" },
-  what: string,
-): HandlerResult {
-  return whileReading(what, () => callHandler(turn, handler, service, args));
 }
 
 /** Whether the node has sent the request to itself, also from one part to another. */

@@ -6,7 +6,7 @@
 import { DurablePromise, pending } from "../async/durable-promise.ts";
 import { MaceKenError } from "../base/error.ts";
 import { partOfName } from "../base/part.ts";
-import { nameOfKey } from "../base/service-key.ts";
+import { nameOfKey, pathOfName, upkeepService } from "../base/service-key.ts";
 import { childrenOfObject } from "../heap/heap.ts";
 import { idOf, shapeIn } from "../heap/objects/mark.ts";
 import { isHeldLetter } from "./failures/held-calls.ts";
@@ -21,7 +21,8 @@ import {
   type RequestMessage,
   TimerState,
 } from "./state/node-state.ts";
-import { allServices, findService, nameOfService } from "./state/service-table.ts";
+import { allServices, findService, indexServiceNames, nameOfService } from "./state/service-table.ts";
+import { serviceIn, serviceOfLetter } from "./keys/key-work.ts";
 
 export interface DivisionPlan {
   /** The name of the whole node. */
@@ -44,7 +45,9 @@ export interface Server {
 /** The new part for what the old part `index` has for this service. What is for none of its own keys stays in the part with its number. */
 export function heirOf(service: string | undefined, index: number, { before, count, named }: DivisionPlan): number {
   const part =
-    service === undefined || named.has(service) || isLeaving({ service }) ? index : partOfName(service, count);
+    service === undefined || named.has(service) || service === upkeepService || isLeaving({ service })
+      ? index
+      : partOfName(service, count);
   return part % before === index ? part : index;
 }
 
@@ -69,8 +72,9 @@ export class WorkOwners {
     this.#state = state;
     this.#index = state.part?.index ?? 0;
     this.#plan = plan;
-    for (const [name, service] of allServices(state)) this.#set(service, this.ofName(name));
-    for (const [name, service] of allServices(state)) this.#takeAllBelow(service, this.ofName(name), name);
+    indexServiceNames(state);
+    for (const [name, service] of servicesWithEnded(state)) this.#set(service, this.ofName(name));
+    for (const [name, service] of servicesWithEnded(state)) this.#takeAllBelow(service, this.ofName(name), name);
     this.#placeWork();
   }
 
@@ -100,13 +104,14 @@ export class WorkOwners {
     const fingerprint = this.#state.keys.get(key)?.fingerprint;
     if (fingerprint === undefined) return undefined;
     const service = serviceIn(fingerprint.slice(0, fingerprint.lastIndexOf(" ")));
-    return this.ofName(this.#plan.named.has(service) ? service : nameOfKey(service));
+    const isOfKind = this.#state.kinds?.has(pathOfName(service)?.[0] ?? "") === true;
+    return this.ofName(isOfKind || this.#plan.named.has(service) ? service : nameOfKey(service));
   }
 
   ofLetter({ input }: DeadLetter): number {
-    const { kind, service, what, effect, promise } = input as LetterParts;
+    const { promise } = input as LetterParts;
     if (promise !== undefined && isHeldLetter(input)) return this.of(promise);
-    return this.ofName(service ?? effect?.service ?? (kind === "call" ? serviceIn(what!) : undefined));
+    return this.ofName(serviceOfLetter(input));
   }
 
   #ofCall(call: number): number | undefined {
@@ -240,6 +245,11 @@ export class WorkOwners {
 
 const several = -1;
 
+function* servicesWithEnded(state: NodeState): Iterable<[name: string, service: object]> {
+  yield* allServices(state);
+  for (const [service, { name }] of state.ended ?? []) yield [name, service];
+}
+
 /** Whether part 0 is to pass the request on to another node. */
 export function isLeaving({ service }: { readonly service: string }): boolean {
   return service.includes("/");
@@ -247,18 +257,11 @@ export function isLeaving({ service }: { readonly service: string }): boolean {
 
 /** What the kinds of dead letters say about whose they are. */
 interface LetterParts {
-  readonly kind: string;
   readonly service?: string;
   readonly method?: string;
   readonly what?: string;
-  readonly effect?: EffectState;
   readonly promise?: DurablePromise;
   readonly origin?: Origin;
-}
-
-/** `ann` of `ann.add`. Names of services may have dots, names of methods do not. */
-function serviceIn(what: string): string {
-  return what.slice(0, Math.max(0, what.lastIndexOf(".")));
 }
 
 /** Without refs and the constants of the program, which have no IDs. */

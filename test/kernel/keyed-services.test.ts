@@ -116,8 +116,8 @@ test("any text is a key, and has one address", () => {
     assert.equal(keyOfName(nameOfKey(text)!), text);
   }
   assert.equal(keyOfName("a.-61"), undefined, "this is how nobody writes aa");
-  assert.equal(nameOfKey("x".repeat(129)), undefined);
-  assert.throws(() => ref<Cart>("carts", "x".repeat(129)), { code: "MK_ADDRESS_INVALID" });
+  assert.equal(nameOfKey("x".repeat(513)), undefined);
+  assert.throws(() => ref<Cart>("carts", "x".repeat(513)), { code: "MK_ADDRESS_INVALID" });
 });
 
 test("a service knows its key and its address, from its first message on", () => {

@@ -97,6 +97,7 @@ export function installedProject(
     "@standard-schema",
     "asn1js",
     "croner",
+    "sorted-btree",
     "magic-string",
     "oxc-parser",
     "oxc-transform",

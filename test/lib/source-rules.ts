@@ -72,6 +72,7 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "oxc-parser": ["compile"],
   "oxc-transform": ["compile"],
   "pure-rand": ["sim"],
+  "sorted-btree": ["turn"],
   uplot: ["dashboard"],
 };
 

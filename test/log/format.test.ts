@@ -11,6 +11,7 @@ import {
   beginRecord,
   endRecord,
   appendingRecordFormat,
+  kindsRecordFormat,
   partRecordFormat,
   readRecord,
   recordFormat,
@@ -89,9 +90,9 @@ test("newer records, and those of before the first release: by the format that t
     endRecord(writer, beginRecord(writer), { ...head, format }, new RecordNames());
     return writer.copy();
   };
-  for (const format of [undefined, recordFormat, partRecordFormat, appendingRecordFormat])
+  for (const format of [undefined, recordFormat, partRecordFormat, appendingRecordFormat, kindsRecordFormat])
     assert.deepEqual(readRecord(new Reader(encode(format)), new RecordNames()).head, { ...head, format });
-  for (const format of [appendingRecordFormat + 1, 1, 0])
+  for (const format of [kindsRecordFormat + 1, 1, 0])
     assert.equal(
       codeOf(() => void readRecord(new Reader(encode(format)), new RecordNames())),
       "MK_DIRECTORY_FORMAT",

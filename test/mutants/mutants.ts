@@ -345,8 +345,8 @@ const turns: readonly Mutant[] = [
     name: "held-call-ends",
     file: "turn/executor.js",
     invariant: "K1",
-    find: "(isFull(error) || this.holdsFailure(input));",
-    replace: "isFull(error);",
+    find: "(mustWait(error) || this.holdsFailure(input));",
+    replace: "mustWait(error);",
     why: "a call that is to be held runs its `finally` blocks at the first failure",
   },
   {

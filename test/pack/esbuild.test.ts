@@ -30,6 +30,7 @@ before(() => {
     "pvutils",
     "tslib",
     "croner",
+    "sorted-btree",
     "magic-string",
     "oxc-parser",
     "oxc-transform",

@@ -292,6 +292,7 @@ export class LoadedNode {
     for (const table of [state.local, state.deferred, state.dead])
       if (table.size > 0) for (const id of table.keys()) this.#lastId = Math.max(this.#lastId, id);
     if (hasOpaque) this.#makeVolatiles(moment, "opaque");
+    this.#executor.indexKeys();
     this.#executor.watchFromHere();
   }
 

@@ -204,6 +204,7 @@ export const turnCoverage: Readonly<Record<keyof Turn<Outside>, Coverage>> = {
   within: "explored",
   send: "explored",
   deferReply: "explored",
+  erase: "explored",
   end: "explored",
   event: "explored",
   cancel: "explored",
@@ -234,6 +235,7 @@ export const otherCoverage: {
     from: "explored",
     failure: "explored",
     readOnly: "explored",
+    creates: "explored",
   },
   effect: {
     tries: "sometimes effect",

@@ -30,7 +30,7 @@ try {
   const { dashboards, onlyIfKeyed } = JSON.parse(how!) as DevAccess & { onlyIfKeyed?: boolean };
   const given = runCommandOf(parseCommand(command, args));
   const file = demandFile(given.file);
-  const isWhole = onlyIfKeyed === true && (await loadApp(file)).perKey === undefined;
+  const isWhole = onlyIfKeyed === true && !(await loadApp(file)).hasKeys;
   const ofDev = { ...given, parts: isWhole ? 1 : given.parts, options: { ...given.options, dev: { dashboards } } };
   const onReady = (ready: ReadyForDev): void => {
     isReady = true;

@@ -50,18 +50,19 @@ let lastChanges: ArrayChanges | undefined;
 let lastView: unknown;
 let lastFrom = 0;
 
-/** The message whose handler runs, if it may only read. */
+/** The message or list whose function runs, if it may only read. */
 let reader: string | undefined;
 
-/** Runs the handler of a message that is declared `readOnly`. Errors: MK_READ_ONLY, thrown where it writes. */
+/** Runs the handler of a message that is declared `readOnly`, or the function of a list. Errors: MK_READ_ONLY, thrown where it writes. */
 export function whileReading<T>(message: string, run: () => T): T {
+  const outer = reader;
   reader = message;
   // Objects that the system has written in this turn could otherwise be changed without a look at `reader`.
   forgetLast();
   try {
     return run();
   } finally {
-    reader = undefined;
+    reader = outer;
   }
 }
 
@@ -126,6 +127,7 @@ export function touch<T>(object: T): T {
     if (shape !== undefined) {
       if (shape.isKeyed) touchWhole(object, shape, beforeIn(object, shape));
       else if (stateOf(object) >= 0) firstTouch(object, shape);
+      else if (reader !== undefined) demandTurn(object, shape);
     } else if (ArrayBuffer.isView(object)) touchBytes(object, 0, object.byteLength);
     last = object;
   }
@@ -164,7 +166,9 @@ function releaseContainers(constants: ReferencedConstants, object: object): void
 /** The record that undoes this turn's changes of the object. It begins now if this is the first touch. */
 function beforeIn(object: object, shape: Shape): object {
   const state = stateOf(object);
-  return state < 0 ? shape.heap.dirty.befores[~state]! : firstTouch(object, shape);
+  if (state >= 0) return firstTouch(object, shape);
+  if (reader !== undefined) demandTurn(object, shape);
+  return shape.heap.dirty.befores[~state]!;
 }
 
 /** Before a change that no single key describes. */

@@ -27,7 +27,12 @@ export const partRecordFormat = 3;
  * so, and no other does, so older versions can read a log without any.
  */
 export const appendingRecordFormat = 4;
-const newestFormat = appendingRecordFormat;
+/**
+ * The format of a node that has lists, or a key whose name older versions do not know (`minFormat` of the state). The bytes are those of
+ * format 4. Older versions would change keys without their rows, and could not reach the keys of kinds.
+ */
+export const kindsRecordFormat = 5;
+const newestFormat = kindsRecordFormat;
 /** The format of the first release. It never rises: what a release has written stays readable. */
 const oldestFormat = 2;
 

@@ -13,7 +13,15 @@ import type { OutgoingMessage } from "../../turn/running/turn-outputs.ts";
 import type { ChannelTable } from "./channel-table.ts";
 import type { KernelClock } from "../time/kernel-clock.ts";
 import type { RunEvent } from "./run-ledger.ts";
-import { appendingRecordFormat, beginRecord, endRecord, type RecordHead, RecordNames } from "./record.ts";
+import {
+  appendingRecordFormat,
+  kindsRecordFormat,
+  beginRecord,
+  endRecord,
+  type RecordHead,
+  RecordNames,
+} from "./record.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
 
 /** A smaller change of the wall clock's lead is noise, which is not recorded. */
 const skewToleranceMs = 2;
@@ -24,13 +32,14 @@ export class TurnCommit {
   readonly #channels: ChannelTable;
   readonly #clock: KernelClock;
   readonly #addChannel: (channel: Channel) => void;
-  readonly #heap: Pick<Heap, "hasAppended">;
+  readonly #heap: Pick<Heap, "hasAppended" | "root">;
   #now = 0;
   #skew = 0;
   #lastId = 0;
   #start = -1;
-  readonly format: number;
-  #saidFormat = false;
+  readonly #baseFormat: number;
+  /** The format that the records of this run of the process have named last; 0 before the first. */
+  #namedFormat = 0;
   #label: string | undefined;
   readonly #names = new RecordNames();
 
@@ -40,10 +49,10 @@ export class TurnCommit {
     clock: KernelClock,
     addChannel: (channel: Channel) => void,
     format: number,
-    heap: Pick<Heap, "hasAppended">,
+    heap: Pick<Heap, "hasAppended" | "root">,
   ) {
     this.#heap = heap;
-    this.format = format;
+    this.#baseFormat = format;
     this.#channels = channels;
     this.#clock = clock;
     this.#addChannel = addChannel;
@@ -54,6 +63,11 @@ export class TurnCommit {
     this.#now = recorded.now;
     this.#skew = recorded.skew;
     this.#lastId = recorded.lastId;
+  }
+
+  /** The format of the state as it is now. It rises with the turn that first needs a newer one. */
+  get format(): number {
+    return (this.#heap.root as NodeState).minFormat === undefined ? this.#baseFormat : kindsRecordFormat;
   }
 
   get recorded(): { readonly now: number; readonly skew: number; readonly lastId: number } {
@@ -104,9 +118,10 @@ export class TurnCommit {
     if (consumed !== undefined) this.#addChannel(consumed);
     const clock = this.#clock;
     const acknowledged = channels.takeAcknowledged();
-    const usualFormat = this.#saidFormat ? undefined : this.format;
+    const { format } = this;
+    const newFormat = format === this.#namedFormat ? undefined : format;
     const head: RecordHead = {
-      format: this.#heap.hasAppended ? appendingRecordFormat : usualFormat,
+      format: this.#heap.hasAppended ? Math.max(appendingRecordFormat, format) : newFormat,
       turn,
       elapsedMs: clock.now - this.#now,
       lastId: lastId === this.#lastId ? undefined : lastId,
@@ -118,7 +133,7 @@ export class TurnCommit {
       run,
       label: this.#label,
     };
-    this.#saidFormat = true;
+    this.#namedFormat = format;
     this.#now = clock.now;
     this.#lastId = lastId;
     if (head.skew !== undefined) this.#skew = head.skew;

@@ -22,6 +22,7 @@ import type { RequestAnswer } from "../../turn/running/turn-outputs.ts";
 import type { AnswerStorage } from "./answer-storage.ts";
 import type { ExternalRequest } from "../contract/kernel-input.ts";
 import { PageKeys } from "./page-keys.ts";
+import { keyTooLong } from "../../base/service-key.ts";
 
 export interface RequestLimits {
   readonly maxWaitingRequests: number;
@@ -50,9 +51,9 @@ export class ClientRequests {
   readonly #pageKeys = new PageKeys();
   readonly #limits: RequestLimits;
   readonly #answers: AnswerPlaces;
-  readonly #app: Pick<AppDefinition, "nameOf">;
+  readonly #app: Pick<AppDefinition, "nameOf" | "usualSpelling">;
 
-  constructor(limits: RequestLimits, answers: AnswerPlaces, app: Pick<AppDefinition, "nameOf">) {
+  constructor(limits: RequestLimits, answers: AnswerPlaces, app: Pick<AppDefinition, "nameOf" | "usualSpelling">) {
     this.#limits = limits;
     this.#answers = answers;
     this.#app = app;
@@ -72,7 +73,7 @@ export class ClientRequests {
   /** Called only when it is the request's turn, so that earlier requests with the same key have run. */
   admit(request: ExternalRequest, state: NodeState): Admission {
     const service = this.#app.nameOf(request.service);
-    if (service === undefined) return refuse("MK_ADDRESS_INVALID", "the key of a service is too long");
+    if (service === undefined) return { kind: "answer", outcome: { ok: false, error: keyTooLong() } };
     const key = keyOf(request);
     const { via, caller, accepts, mustRead, trace, context, effects } = request;
     const plain = { kind: "external", request: request.request, key } as const;
@@ -80,7 +81,8 @@ export class ClientRequests {
     const sender = caller === undefined ? { kind: via } : { kind: via, user: caller.user };
     const message = withTrace({ service, method: request.method, args: request.args, origin, sender }, trace);
     if (key === null) return { kind: "run", input: { kind: "request", request: message, accepts, mustRead, context } };
-    const fingerprint = fingerprintOf(request);
+    const spelling = this.#app.usualSpelling(request.service);
+    const fingerprint = fingerprintOf(spelling === request.service ? request : { ...request, service: spelling });
     const { session } = request;
     const prepare =
       session && ((now: number) => acknowledgeSession(state, session, now, this.#limits.idempotencyKeepMs));
@@ -175,7 +177,7 @@ function refuseOtherUser(): Admission {
 }
 
 function refuse(
-  code: "MK_ADDRESS_INVALID" | "MK_CLIENT_WAITING" | "MK_KEY_REUSED" | "MK_KEYS_FULL",
+  code: "MK_CLIENT_WAITING" | "MK_KEY_REUSED" | "MK_KEYS_FULL",
   message: string,
   certainlyDidNotRun = true,
 ): Admission {

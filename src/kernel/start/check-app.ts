@@ -26,6 +26,7 @@ import {
 } from "../../turn/failures/outdated-frames.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import { TimedPromise } from "../../turn/state/timed-promises.ts";
+import { checkKeyed } from "./check-keys.ts";
 
 export interface AppFit {
   /** Pending work that the app can no longer do. The app says that this becomes dead letters. */
@@ -145,38 +146,6 @@ function checkFields({ version }: NodeState, app: AppDefinition, changes: readon
       {
         details: list,
         remedy: `Give the older code a version above ${version}, and set these fields in \`upgraded\`.`,
-      },
-    );
-}
-
-/** Another version of the app may add `keyed`, and may remove it as long as no key is stored. */
-function checkKeyed({ keyed, version }: NodeState, app: AppDefinition): void {
-  const isSameVersion = app.version === version;
-  if (app.perKey === undefined && keyed !== undefined && (isSameVersion || keyed.size > 0))
-    throw new MaceKenError(
-      "MK_APP_INVALID",
-      "the data are of an app with a service for each key, and this app names its services",
-      {
-        remedy: "Keep `keyed` in the app, or give the new app a node of its own, with another name and data directory.",
-      },
-    );
-  if (app.perKey !== undefined && keyed === undefined && isSameVersion)
-    throw new MaceKenError(
-      "MK_APP_INVALID",
-      "the data are of an app that names its services, and this app has one for each key",
-      {
-        remedy: "Raise the app's version, or give the new app a node of its own, with another name and data directory.",
-      },
-    );
-  const taken = [...app.factories.keys()].filter((name) => keyed?.has(name));
-  if (taken.length > 0)
-    throw new MaceKenError(
-      "MK_APP_INVALID",
-      `the app has new services with the names of stored keys: ${taken.join(", ")}`,
-      {
-        details: taken,
-        remedy:
-          "Give the service another name, or let the key's service call this.turn.end() under the previous version.",
       },
     );
 }

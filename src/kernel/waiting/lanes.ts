@@ -44,6 +44,7 @@ export class Lanes {
   readonly #ready = new Queue<Lane>();
   #first: Lane | undefined;
   readonly #paused = new Set<Lane>();
+  readonly #uncounted = new Set<Lane>();
 
   /** Puts the lane into the ready queue, because it may have an input now. */
   wake(lane: Lane): void {
@@ -66,17 +67,25 @@ export class Lanes {
     if (counts) lane.attempts++;
     lane.pausedUntil = until;
     this.#paused.add(lane);
+    if (!counts) this.#uncounted.add(lane);
+  }
+
+  /** Ends the pauses of the lanes whose input has not failed, but waits for something else. */
+  resumeUncounted(): void {
+    for (const lane of this.#uncounted) this.#resume(lane);
+  }
+
+  #resume(lane: Lane): void {
+    lane.pausedUntil = 0;
+    this.#paused.delete(lane);
+    this.#uncounted.delete(lane);
+    this.wake(lane);
   }
 
   /** Wakes the lanes whose pause is over. */
   resume(now: number): void {
     if (this.#paused.size === 0) return;
-    for (const lane of this.#paused) {
-      if (lane.pausedUntil > now) continue;
-      lane.pausedUntil = 0;
-      this.#paused.delete(lane);
-      this.wake(lane);
-    }
+    for (const lane of this.#paused) if (lane.pausedUntil <= now) this.#resume(lane);
   }
 
   /** When the next pause is over; Infinity when no lane is paused. */

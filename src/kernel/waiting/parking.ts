@@ -14,11 +14,15 @@ import type { KernelLimits } from "../contract/kernel-options.ts";
 import type { Attempt, Ending } from "../contract/crash-note.ts";
 import type { Lane } from "./lanes.ts";
 import type { NextTurn } from "./turn-queue.ts";
+import { isPostponed } from "../../turn/running/postponing.ts";
 
 /** The backoff for an input that can neither run nor become a dead letter. */
 const whileFullMs = 10_000;
 /** The backoff for an input whose messages do not fit into a peer's outbox. */
 const whileOutboxFullMs = 1_000;
+
+/** For an input whose key is being erased, or that reads a list which is being rebuilt. The end of that work cuts the delay short. */
+export const postponedRetry: Retry = { delayMs: 250, counts: false };
 
 interface Retry {
   readonly delayMs: number;
@@ -38,6 +42,7 @@ export function retryOf(
   error: unknown,
 ): Retry | undefined {
   if (!lane.retries) return undefined;
+  if (isPostponed(error)) return postponedRetry;
   if (isFullOutbox(error)) return { delayMs: whileOutboxFullMs, counts: false };
   const { retryAttempts, retryDelaysMs } = limits;
   const lacksOnlyRoom = error instanceof MaceKenError && error.code === "MK_DEAD_LETTERS_FULL";

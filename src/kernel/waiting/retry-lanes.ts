@@ -51,6 +51,7 @@ interface Group {
 
 export class RetryLanes {
   readonly #groups = new Map<string, Group>();
+  readonly #lanes = new WeakSet<Lane>();
   readonly #ports: RetryPorts;
   #length = 0;
   #bytes = 0;
@@ -72,7 +73,7 @@ export class RetryLanes {
   }
 
   has(lane: Lane): boolean {
-    return this.lanes().includes(lane);
+    return this.#lanes.has(lane);
   }
 
   /** The lane of the input's group; undefined if none of the group has failed. `peer`: the sender, for a peer's message. */
@@ -112,6 +113,7 @@ export class RetryLanes {
       }),
     };
     this.#groups.set(key, group);
+    this.#lanes.add(group.lane);
     return group;
   }
 

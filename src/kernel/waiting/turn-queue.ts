@@ -24,6 +24,7 @@ import { keptFor, RetryLanes, stepAside } from "./retry-lanes.ts";
 import { TimerQueue } from "./timer-queue.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { TurnWatch } from "../../turn/running/turn-ports.ts";
+import { PostponedRequests } from "./postponed-requests.ts";
 
 type DeferredInput = Extract<TurnInput, { kind: "deferred" }>;
 
@@ -61,6 +62,7 @@ export class TurnQueue {
   readonly #localIds = new Queue<number>();
   readonly #deferred: DeferredRequests;
   readonly #aside: RetryLanes;
+  readonly #postponed = new PostponedRequests((requests) => this.#admitFirst(requests));
   readonly #effectOutcomes = new OutcomeQueue();
   readonly #systemTurns = new Queue<{ readonly input: SystemInput; readonly operation: number | undefined }>();
   readonly #channelLanes = new Map<Channel, Lane>();
@@ -101,7 +103,7 @@ export class TurnQueue {
     }),
     request: makeLane("external", false, {
       isEmpty: () => this.#ports.requests.queue.length === 0,
-      peek: () => this.#peekExternal(),
+      peek: () => this.#admitFirst(this.#ports.requests.queue),
       take: () => void this.#ports.requests.queue.shift(),
     }),
   };
@@ -139,6 +141,7 @@ export class TurnQueue {
     if (outputs.localIds.length > 0) this.#addLocal(outputs.localIds);
     for (const id of outputs.deferredIds) this.#deferred.add(id, this.#ports.state());
     for (const service of outputs.unlocked) this.#deferred.unlock(service);
+    if (outputs.endsPostponement) this.#lanes.resumeUncounted();
     if (outputs.unlocked.length > 0) this.#lanes.wake(this.#laneOf.deferred);
   }
 
@@ -273,10 +276,12 @@ export class TurnQueue {
    */
   retry({ lane, input, channel }: NextTurn, until: number, counts: boolean): void {
     let waiting = lane;
-    if (channel !== undefined && input.kind === "system") {
+    if (lane === this.#laneOf.request) {
+      waiting = this.#postponed.add(this.#ports.requests.queue.shift()!, this.#ports.now());
+    } else if (channel !== undefined && input.kind === "system") {
       // The message cannot step aside, because the state cannot hold it: it keeps its place in the channel.
       this.#aside.dropExpected();
-    } else if (!this.#aside.has(lane) && lane.attempts === 0) {
+    } else if (!this.#postponed.has(lane) && !this.#aside.has(lane) && lane.attempts === 0) {
       // A peer's message follows as soon as its channel has its next turn.
       if (channel === undefined) {
         lane.take(input);
@@ -376,14 +381,33 @@ export class TurnQueue {
   }
 
   /** The next outside request that needs a turn. Requests before it that need none are answered here. */
-  #peekExternal(): TurnInput | undefined {
+  #admitFirst(queue: Queue<ExternalRequest>): TurnInput | undefined {
     const { requests } = this.#ports;
-    for (let request = requests.queue.peek(); request !== undefined; request = requests.queue.peek()) {
+    for (let request = queue.peek(); request !== undefined; request = queue.peek()) {
+      if (queue === requests.queue && this.#postponed.isBehindOthers(request)) {
+        this.#postponeBehindOthers(queue.shift()!);
+        continue;
+      }
       const admission = requests.admit(request, this.#ports.state());
       if (admission.kind === "run") return admission.input;
-      requests.queue.shift();
+      queue.shift();
       if (admission.kind === "answer") this.#ports.answer(request.request, admission.outcome);
     }
     return undefined;
+  }
+
+  #postponeBehindOthers(request: ExternalRequest): void {
+    if (!this.#postponed.isFull) this.#postponed.add(request, this.#ports.now());
+    else this.#ports.answer(request.request, heldBackOutcome(request, "too many requests wait for lists or erasures"));
+  }
+
+  /** Whether this is a request from outside that may wait until its key or list is ready. A live query is asked again anyway. */
+  mayPostponeRequest({ lane, input }: NextTurn): boolean {
+    if (lane.retries || input.kind !== "request" || input.mustRead === "live") return false;
+    return !this.#ports.requests.isStopping && this.#postponed.mayWait(lane, this.#ports.now());
+  }
+
+  get postponedCount(): number {
+    return this.#postponed.length;
   }
 }

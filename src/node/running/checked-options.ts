@@ -134,7 +134,7 @@ export function checkedOptions(
 function partIn({ name, part: text, peers, durable }: NodeOptions<unknown>, app: AppDefinition): NodePart | undefined {
   const part = text === undefined ? undefined : parsePart(name, text);
   if (part === undefined) return undefined;
-  if (app.perKey === undefined)
+  if (!app.hasKeys)
     throw new MaceKenError(
       "MK_USAGE",
       `${name} cannot run in ${part.count} parts, because its app has no keyed services`,

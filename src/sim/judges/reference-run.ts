@@ -209,7 +209,7 @@ class ReferenceNode {
     return {
       kind: "request",
       request: { service, method, args, origin: { kind: "external", request, key }, sender: { kind: "client" } },
-      fingerprint: fingerprintOf({ service: call.service, method, args }),
+      fingerprint: fingerprintOf({ service: this.#app.usualSpelling(call.service), method, args }),
       prepare: (now) => acknowledgeSession(state, { id: client, acknowledged }, now, defaultLimits.idempotencyKeepMs),
     };
   }

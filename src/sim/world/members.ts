@@ -52,7 +52,7 @@ export function memberWith(nodes: Nodes, node: string, service: string): string 
 export function mistakeInParts(nodes: Nodes): { readonly what: string; readonly remedy: string } | undefined {
   for (const [node, { app, parts }] of nodes) {
     if (parts === undefined) continue;
-    if (app.perKey === undefined)
+    if (!app.hasKeys)
       return {
         what: `${node} cannot have parts, because its app has no keyed services`,
         remedy: "Remove `parts` for this node: only keys are divided among parts.",

@@ -30,18 +30,18 @@ import { callsAbove, SuspendedCall } from "../state/suspended-call.ts";
 import { outcomeOf, type DeadInput, type LostCall, type TurnInput, requestOf } from "../running/turn-input.ts";
 import { waitingFunction, whoWaitsFor } from "../running/who-waits.ts";
 
-/**
- * `awaited`: the promise that the input settles, if suspended functions wait for it. `keyedType`: the class of keyed
- * services, because one whose first message fails does not exist.
- */
+/** The class of a key by its name, because a key whose first message fails does not exist. */
+type TypeOfKey = (name: string) => ServiceClass | undefined;
+
+/** `awaited`: the promise that the input settles, if suspended functions wait for it. */
 export function holdsFailure(
   state: NodeState,
   app: AppDefinition,
   input: TurnInput,
   awaited: DurablePromise | undefined,
-  keyedType: ServiceClass | undefined,
+  typeOfKey: TypeOfKey | undefined,
 ): boolean {
-  const holds = (what: string): boolean => isToBeHeld(state, app, what, keyedType);
+  const holds = (what: string): boolean => isToBeHeld(state, app, what, typeOfKey);
   if (awaited instanceof TimedPromise && awaited.outcome === undefined) return false;
   if (awaited !== undefined) {
     const calls = callsAbove(awaited);
@@ -58,11 +58,11 @@ export function isToBeHeld(
   state: NodeState,
   { failure }: AppDefinition,
   what: string,
-  keyedType: ServiceClass | undefined,
+  typeOfKey: TypeOfKey | undefined,
 ): boolean {
   const dot = what.lastIndexOf(".");
   const service = findService(state, what.slice(0, dot));
-  const type = service === undefined ? keyedType : classOfService(service);
+  const type = service === undefined ? typeOfKey?.(what.slice(0, dot)) : classOfService(service);
   return ((type && entryOf(type, what.slice(dot + 1))?.failure) ?? failure) === "hold";
 }
 
@@ -151,6 +151,7 @@ export function dropHeld(turn: ActiveTurn, input: DeadInput): void {
     const undone = new MaceKenError("MK_PARKED", told, { certainlyDidNotRun: true });
     return turn.answer(input.origin!, { ok: false, error: undone }, what);
   }
+  if (turn.keys?.enterCall(turn, input.promise!) === false) return;
   const error = new MaceKenError("MK_PARKED", told);
   const hasCode = !waitsInLostCode(input);
   // Where nobody waits for the answer, the call ends without another letter.

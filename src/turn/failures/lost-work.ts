@@ -42,7 +42,7 @@ const ofRemoved = (service: string, method: string): Missing => ({
 export function findLostWork(state: NodeState, staying: ReadonlySet<object>): LostWork[] {
   const missing = (service: object, method: string): Missing | undefined => {
     const name = serviceName(service, state);
-    // A keyed service that has ended is in no table, and its timers are ignored.
+    // A keyed service that has ended is in no table, but its continuations still run.
     if (!staying.has(service) && (state.keyed === undefined || isNamed(state, service))) return ofRemoved(name, method);
     return findMethod(service, method) === undefined ? { where: `${name}.${method}`, isOfRemoved: false } : undefined;
   };
@@ -58,7 +58,9 @@ export function findLostWork(state: NodeState, staying: ReadonlySet<object>): Lo
     lost.push({ id, what: what(where), isOfRemoved, park: (turn) => park(turn, where) });
   };
   for (const timer of state.timers.values()) {
-    if (timer.service instanceof TimedPromise) continue;
+    // The first turn drops the timers that an earlier release has kept for ended keys.
+    const hasEnded = state.keyed !== undefined && !staying.has(timer.service) && !isNamed(state, timer.service);
+    if (timer.service instanceof TimedPromise || hasEnded) continue;
     const missed = missing(timer.service, timer.method);
     add(
       timer.id,

@@ -13,8 +13,8 @@ import { type TurnInput, requestOf } from "../running/turn-input.ts";
 /** What a node keeps for each peer; for all that are not configured together, the same. */
 const most = { letters: 1_000, bytes: 4 * 1024 * 1024 };
 
-/** These refusals are decisions of the service. */
-const decisions: ReadonlySet<string> = new Set(["MK_GUARDED", "MK_ORIGIN_REFUSED"]);
+/** These refusals are decisions of the service. A letter for a key that is gone would also keep data that were to be erased. */
+const decisions: ReadonlySet<string> = new Set(["MK_GUARDED", "MK_ORIGIN_REFUSED", "MK_NO_SUCH_KEY", "MK_ERASED"]);
 
 /** The dead letter to keep of an input that was refused; undefined if somebody learns of the refusal. */
 export function refusedLetter(

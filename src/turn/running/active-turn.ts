@@ -20,7 +20,7 @@ import { runningTurn, type RunningTurn, type Outside, type Sender, type Turn } f
 import type { Reply } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { TurnWork, type LostCalls } from "./async-turn.ts";
-import { CleanCalls, type NewService } from "./clean-calls.ts";
+import { CleanCalls } from "./clean-calls.ts";
 import { withFinalMark } from "../state/final-calls.ts";
 import { putLetter } from "../state/dead-letters.ts";
 import { bindsKey, encodeAnswer, keepLongAnswer, longAnswerBytes } from "../state/kept-answers.ts";
@@ -54,11 +54,14 @@ import {
   shortError,
 } from "../state/payload.ts";
 import { mayHaveRun } from "../state/outcome-bytes.ts";
-import { isNamed, nameOfService } from "../state/service-table.ts";
+import { nameOfService } from "../state/service-table.ts";
 import type { Routes } from "./routes.ts";
 import { TurnFacade, WatchedFacade } from "./turn-facade.ts";
 import { TurnOutputs, type OutgoingMessage } from "./turn-outputs.ts";
 import type { TurnClock, TurnPorts } from "./turn-ports.ts";
+import { listsOf, type TurnKeys } from "./turn-keys.ts";
+import type { ListDefinition } from "../../service/list.ts";
+import { Kinds } from "../../service/kinds.ts";
 
 /** A message sent in this turn. Complete, except that it is not yet known whether somebody waits for its outcome. */
 interface PendingSend extends OutgoingMessage {
@@ -114,9 +117,8 @@ export interface TurnHost {
   readonly effectNames: ReadonlySet<string>;
   /** Undefined in a node in one piece. */
   readonly routes: Routes | undefined;
-  isKeyed(name: string): boolean;
-  /** The keyed service that the running turn has made, if any. */
-  newService(): NewService | undefined;
+  /** Undefined if the app has no keyed services. */
+  readonly keys: TurnKeys<ActiveTurn> | undefined;
   /** Whether something on this node waits for the call's outcome: a continuation, a forward, or a stored reply. */
   isWaitedFor(call: number): boolean;
 }
@@ -141,8 +143,12 @@ export class ActiveTurn implements RunningTurn, StateTurn {
    * name.
    */
   constructing: string | undefined;
-  /** The keyed service that ends with this turn. */
-  ended: object | undefined;
+  /** Why the input cannot run yet (postponing.ts). */
+  postponed: MaceKenError | undefined;
+  /** Names the guard, selector or list function that runs now. Such code may depend on nothing but its service. */
+  pureCode: string | undefined;
+  /** The outcome that the running request has got in this turn. */
+  givenOutcome: Outcome<unknown> | undefined;
   effects: readonly PendingEffect[] = none;
   /** Where the running request's answer goes; a deferred reply takes it over. */
   origin: Origin | undefined;
@@ -214,8 +220,17 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     return `${this.ownNode}/${this.serviceName(service)}`;
   }
 
-  isKeyed(service: object): boolean {
-    return !isNamed(this.state, service) && this.#host.isKeyed(this.knownName(service) ?? "");
+  addressOfKey(type: { readonly name: string }, params: readonly unknown[]): Address {
+    const kinds = this.keys?.kinds ?? new Kinds();
+    return `${this.ownNode}/${kinds.nameOf({ kind: kinds.ofClass(type), params })}`;
+  }
+
+  get keys(): TurnKeys<ActiveTurn> | undefined {
+    return this.#host.keys;
+  }
+
+  openList(list: ListDefinition, group: readonly unknown[]): object {
+    return listsOf(this).open(this, list, group);
   }
 
   /** Where a request for this service has to be passed on; undefined if it is for this part, or the node has no parts. */
@@ -232,7 +247,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   }
 
   knownName(service: object): string | undefined {
-    return nameOfService(this.state, service) ?? this.constructing;
+    return nameOfService(this.state, service) ?? this.state.ended?.get(service)?.name ?? this.constructing;
   }
 
   /** `sender`: of a request that is passed on. */
@@ -318,10 +333,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   #demandRoom(node: string, bytes: number, what: string): void {
     const room = this.ports.outboxRoomBytes(node, this.origin?.kind === "external");
     // There is room even if everything that the turn sends goes to this node.
-    if (this.#sending !== undefined || sentBytes.length > room) this.#countSending(node, bytes, what, room);
-  }
-
-  #countSending(node: string, bytes: number, what: string, room: number): void {
+    if (this.#sending === undefined && sentBytes.length <= room) return;
     this.#sending ??= bytesByNode(this.sends);
     const sending = (this.#sending.get(node) ?? 0) + bytes;
     if (sending > room)
@@ -369,6 +381,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     demandWriting("set a timer");
     const timer = new TimerState(this.nextId(), service, method, args, Math.min(dueAt, latestDate), periodMs);
     if (periodMs === 0) this.#traced(timer);
+    if (service instanceof DurablePromise) this.keys?.assignOwner(service);
     this.state.timers.set(timer.id, timer);
     this.outputs.timers = appended(this.outputs.timers, timer);
     return timer;
@@ -390,7 +403,9 @@ export class ActiveTurn implements RunningTurn, StateTurn {
       return new DeferredState({ kind: "local", call: 0 });
     }
     this.originTaken = true;
-    return new DeferredState(this.origin);
+    const deferred = new DeferredState(this.origin);
+    this.keys?.assignOwner(deferred);
+    return deferred;
   }
 
   event(): EventState {
@@ -400,6 +415,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   awaitReply(reply: ReplyState): DurablePromise {
     const promise = new DurablePromise(reply);
     claim(reply, { promise });
+    this.keys?.assignOwner(promise);
     if (reply.outcome !== null)
       settle(promise, reply.outcome.ok, reply.outcome.ok ? reply.outcome.value : reply.outcome.error);
     // A reply of an earlier turn waits in the user's objects; now it is in the table as well. An event is not, because it
@@ -421,6 +437,8 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     const copy = copyOutcome(outcome, "an event");
     touch(event).outcome = copy;
     if (!event.claimed) return;
+    // The promise of an earlier release names no key. The one that resolves the event is the one that has it.
+    if (event.promise !== undefined && event.promise.owner === undefined) this.keys?.assignOwner(touch(event.promise));
     // What waits goes on in a turn of its own, so that its failures are not those of this turn.
     this.state.calls.set(event.call, event);
     this.addLocal({ call: event.call, outcome: copy });
@@ -432,6 +450,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
    */
   answer(origin: Origin, given: Outcome<unknown>, what: string, hasTraces = false): void {
     const outcome = hasTraces ? mayHaveRun(given) : given;
+    if (origin === this.origin) this.givenOutcome = outcome;
     switch (origin.kind) {
       case "node":
         // The channel was reset after this request: the caller has got MK_PEER_LOST, and may have given the number to
@@ -547,8 +566,8 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     putLetter(this.state, this.nextId(), new DeadLetter(this.now, input, error, attempts));
   }
 
-  defer(request: RequestMessage): void {
-    const id = this.nextId();
+  /** `id`: given for a request that keeps its place among the deferred ones. */
+  defer(request: RequestMessage, id = this.nextId()): void {
     if (this.isAnswered(request.origin)) keepContext(request, contextToKeep());
     this.state.deferred.set(id, request);
     this.outputs.deferredIds = appended(this.outputs.deferredIds, id);
@@ -558,7 +577,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
 
   /** Before the patch is written: puts into the heap what the messages and effects of this turn need there. */
   settleSends(): void {
-    this.#cleanCalls?.settle(this.#host.newService());
+    this.#cleanCalls?.settle(this.keys?.newService());
     const { sends } = this;
     for (let i = 0; i < sends.length; i++) this.#keepIfClaimed(sends[i]!.reply);
     if (this.effects.length > 0) this.#keepEffects();
@@ -589,7 +608,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     };
     const message = withTrace(request, this.ports.tracer?.current);
     keepContext(message, send.context);
-    this.addLocal({ request: message });
+    this.addLocal({ request: message, ...this.keys?.describeSender(this, send.service, send.own) });
   }
 
   /** After the patch is written. `waits` is called for each reply, and returns whether it has been claimed or stored. */

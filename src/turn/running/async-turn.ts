@@ -24,12 +24,13 @@ import { watchCallsAbove } from "./clean-calls.ts";
 import { DeferredState, releaseGroup } from "../state/node-state.ts";
 import { publicError } from "../state/payload.ts";
 import type { ActiveTurn } from "./active-turn.ts";
-import { demandRoomForLetter, isFull } from "../state/dead-letters.ts";
+import { demandRoomForLetter } from "../state/dead-letters.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import type { LostCall } from "./turn-input.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { whoWaitsFor } from "./who-waits.ts";
 import { withTrueCause } from "./call-handler.ts";
+import { mustWait } from "./postponing.ts";
 
 /** Calls that end in this turn with an error. */
 export interface LostCalls {
@@ -212,7 +213,7 @@ export class TurnWork {
   lostBy(error: unknown): LostCalls | undefined {
     const before: LostCalls = this.#lost ?? { errors: new Map(), caught: new Map() };
     if (error instanceof PutOff) return before;
-    if (isFull(error)) return undefined;
+    if (mustWait(error)) return undefined;
     const errors = new Map(before.errors);
     if (error instanceof Uncaught)
       for (const [promise, reason] of error.calls) if (isPersistent(promise)) errors.set(promise, reason);

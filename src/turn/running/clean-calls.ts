@@ -16,18 +16,12 @@ import { withCertainty } from "../state/outcome-bytes.ts";
 import { callsAbove, type SuspendedCall } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import type { ActiveTurn } from "./active-turn.ts";
+import type { NewService } from "./turn-keys.ts";
 
 /** A change of any further object in a call's variables counts as a change of the service. */
 const maxLocals = 1_000;
 /** A call that waits for more promises at once is not clean, because each of its turns would have to list them all. */
 const maxPromises = 1_000;
-
-/** The keyed service that the turn has made. The heap does not notice changes of new objects. */
-export interface NewService {
-  readonly isChanged: boolean;
-  /** The service, and everything that can be reached from it. */
-  readonly content: readonly unknown[];
-}
 
 /** A call that was clean when the turn began. */
 interface Watched {
@@ -95,7 +89,7 @@ export class CleanCalls {
   #isTurnClean(): boolean {
     const turn = this.#turn;
     const { state, outputs } = turn;
-    if (turn.hasOutgoing || turn.ended !== undefined || outputs.localIds.length > 0) return false;
+    if (turn.hasOutgoing || turn.keys?.hasRemovals === true || outputs.localIds.length > 0) return false;
     const tables = [state.calls, state.local, state.deferred, state.suspended, state.holds, state.keyed, state.dead];
     const own = new Set<unknown>([state, ...tables]);
     for (const [call, { objects }] of this.#watched) {

@@ -48,7 +48,10 @@ export class DeferredRequests {
       ids = new Queue();
       this.#byMethod.set(method, ids);
     }
-    ids.push(id);
+    // A request that has met a new key, whose guard does not hold either, is the oldest and stays in front.
+    const later = id < (ids.peek() ?? 0) ? [...ids] : [];
+    if (later.length > 0) ids.clear();
+    for (const each of [id, ...later]) ids.push(each);
   }
 
   /** The oldest deferred request whose guard holds now. */

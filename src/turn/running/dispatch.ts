@@ -11,6 +11,8 @@ import { classOfService, methodOf, type Handler } from "../../service/service-cl
 import { refuseThenable } from "./call-handler.ts";
 import { isLockedOut } from "./exclusive.ts";
 import type { NodeState, RequestMessage } from "../state/node-state.ts";
+import { formatName } from "../../base/service-key.ts";
+import { currentTurn } from "../../service/turn-context.ts";
 
 export type Dispatch =
   | {
@@ -63,9 +65,14 @@ export function guarded({ service, method }: Addressed): MaceKenError {
 export function demandEntry(request: Addressed, service: object | undefined): MessageEntry {
   if (service === undefined)
     throw new MaceKenError("MK_SERVICE_UNKNOWN", `there is no service ${request.service} on this node`);
-  const entry = entryOf(classOfService(service), request.method);
+  return requireEntry(request, classOfService(service));
+}
+
+/** The same for a service that need not exist. */
+export function requireEntry(request: Addressed, type: ServiceClass): MessageEntry {
+  const entry = entryOf(type, request.method);
   if (entry === undefined)
-    throw new MaceKenError("MK_METHOD_UNKNOWN", `${request.service} has no message ${request.method}`);
+    throw new MaceKenError("MK_METHOD_UNKNOWN", `${formatName(request.service)} has no message ${request.method}`);
   demandOrigin(entry, request);
   return entry;
 }
@@ -158,7 +165,13 @@ function invalid(what: string, index: number, issues: readonly StandardSchemaV1.
 /** Runs code that may only read; a write in it is an error. */
 export function withoutWrites<T>(heap: Heap, read: () => T, what: string): T {
   const before = heap.dirtyCount;
-  const value = read();
-  if (heap.dirtyCount !== before) throw new MaceKenError("MK_GUARD_WROTE", `${what} wrote to the heap`);
-  return value;
+  const turn = currentTurn() as { pureCode?: string | undefined } | undefined;
+  if (turn !== undefined) turn.pureCode = what;
+  try {
+    const value = read();
+    if (heap.dirtyCount !== before) throw new MaceKenError("MK_GUARD_WROTE", `${what} wrote to the heap`);
+    return value;
+  } finally {
+    if (turn !== undefined) turn.pureCode = undefined;
+  }
 }

@@ -28,6 +28,11 @@ import { ServiceLogger } from "./service-logger.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import { plan } from "../state/timetable.ts";
 import { Deadline, Sleep, type TimedPromise } from "../state/timed-promises.ts";
+import { keyOfName } from "../../base/service-key.ts";
+import { demandWriting } from "../../heap/changes/barrier.ts";
+import type { Kinds } from "../../service/kinds.ts";
+import { isNamed } from "../state/service-table.ts";
+import { listFunction, type TurnKeys } from "./turn-keys.ts";
 
 const isCall = (waiter: Waiter): waiter is SuspendedCall => "sender" in waiter;
 
@@ -46,6 +51,13 @@ function demandDelay(delay: Duration): number {
 /** Errors: MK_NO_TURN. */
 function live(): ActiveTurn {
   return runningTurn("this.turn") as ActiveTurn;
+}
+
+/** The running turn, for a value that differs from turn to turn. A list that depended on it would drift. */
+function varying(member: string): ActiveTurn {
+  const turn = live();
+  if (turn.pureCode !== listFunction) return turn;
+  throw new MaceKenError("MK_USAGE", `${listFunction} cannot use this.turn.${member}; store the value in a field`);
 }
 
 /** A method that was taken from `this.turn`, as in `const { outside } = this.turn`, is called without it. */
@@ -67,15 +79,15 @@ export class TurnFacade {
   }
 
   now(): number {
-    return live().now;
+    return varying("now()").now;
   }
 
   random(): number {
-    return live().ports.random();
+    return varying("random()").ports.random();
   }
 
   choose(values: readonly unknown[]): unknown {
-    const { ports } = live();
+    const { ports } = varying("choose()");
     if (!Array.isArray(values) || values.length === 0)
       throw new MaceKenError("MK_USAGE", "this.turn.choose was given no values to choose from", {
         remedy: "Pass an array with at least one value.",
@@ -85,7 +97,7 @@ export class TurnFacade {
 
   /** The sender of the call that runs now: several calls may continue in one turn. */
   get sender(): Sender {
-    const turn = live();
+    const turn = varying("sender");
     turn.sawSender = true;
     const frame = runningFrame();
     const call = frame === undefined ? undefined : waiterAbove(frame, isCall);
@@ -124,7 +136,8 @@ export class TurnFacade {
   get self(): Turn<Outside>["self"] {
     const turn = live();
     const service = turn.serviceName(this.service);
-    return { node: turn.ownNode, service, address: turn.addressOf(this.service) };
+    const self = { node: turn.ownNode, service, address: turn.addressOf(this.service) };
+    return turn.keys?.isKeyed(service) === true ? { ...self, ...describeKey(turn.keys.kinds, service) } : self;
   }
 
   schedule(continuation: unknown, delay: Duration, ...given: unknown[]): Timer {
@@ -157,9 +170,7 @@ export class TurnFacade {
   }
 
   sleep(delay: Duration): Sleep {
-    const sleep = new Sleep();
-    sleep.source = setTimer(sleep, demandDelay(delay));
-    return sleep;
+    return startSleep(demandDelay(delay));
   }
 
   within(delay: Duration, awaited: unknown): DurablePromise {
@@ -181,12 +192,15 @@ export class TurnFacade {
   }
 
   end(): void {
-    const turn = live();
-    if (turn.state.keyed === undefined || !turn.isKeyed(serviceOf(this)))
-      throw new MaceKenError("MK_SERVICE_INVALID", "this.turn.end() was called by a service that has no key", {
-        remedy: "Only services of `app(…).keyed` can end. Remove others with `removed` in a new version of the app.",
-      });
-    turn.ended = serviceOf(this);
+    const service = serviceOf(this);
+    keysOf(service, "end").end(service);
+  }
+
+  erase(): void {
+    const service = serviceOf(this);
+    const keys = keysOf(service, "erase");
+    demandWriting("erased its key");
+    keys.erase(live().serviceName(service));
   }
 
   deferReply(): Deferred<unknown> {
@@ -220,6 +234,28 @@ export class TurnFacade {
 
 registerClass(TurnFacade, "maceken#Turn");
 describeAs(TurnFacade, "this.turn");
+
+/** Errors: MK_SERVICE_INVALID for a service that has no key. */
+function keysOf(service: object, member: "end" | "erase"): TurnKeys<ActiveTurn> {
+  const turn = varying(`${member}()`);
+  const { keys, state } = turn;
+  if (keys !== undefined && !isNamed(state, service) && keys.isKeyed(turn.knownName(service) ?? "")) return keys;
+  throw new MaceKenError("MK_SERVICE_INVALID", `this.turn.${member}() was called by a service that has no key`, {
+    remedy: "Only services of `app(…).keyed` can end. Remove others with `removed` in a new version of the app.",
+  });
+}
+
+function describeKey(kinds: Kinds, name: string): Pick<Turn<Outside>["self"], "key" | "params"> {
+  const { kind, params } = kinds.keyOf(name) ?? {};
+  if (kind === undefined) return { key: keyOfName(name)! };
+  return { key: params![0]!, params: Object.fromEntries(kind.params.map((param, at) => [param, params![at]!])) };
+}
+
+export function startSleep(delayMs: number): Sleep {
+  const sleep = new Sleep();
+  sleep.source = setTimer(sleep, delayMs);
+  return sleep;
+}
 
 function setTimer(promise: TimedPromise, delayMs: number): TimerState {
   const turn = live();

@@ -84,7 +84,7 @@ export function messageInput(
       const { service, method, args, call, refused } = payload;
       const origin: Origin =
         begun === undefined ? { kind: "node", node: peer, call } : { kind: "node", node: peer, call, begun };
-      const isOwn = part !== undefined && indexOfPart(part, peer) !== undefined;
+      const isOwn = indexOfPart(part, peer) !== undefined;
       // Other nodes can neither speak for somebody else, nor use this one to reach its peers.
       if (!isOwn && (payload.sender !== undefined || (part !== undefined && service.includes("/"))))
         return { kind: "unusable", what: "a message that only a part of this node may send" };
@@ -214,7 +214,7 @@ export function contextOfInput(
 }
 
 const longestWords = 100;
-/** The same string is found faster among the names of the records than an equal one. */
+/** Caches the label, because V8 finds the same string faster than an equal one. `handlerName` has the figure. */
 let lastRequest = { name: "", words: "" };
 
 /**
@@ -228,7 +228,7 @@ export function inWords(input: TurnInput): string | undefined {
       // A request with a key is described by the entry of its key, which names the method.
       if (origin.kind === "external" && input.fingerprint !== undefined) return undefined;
       const name = handlerName(service, method);
-      if (origin.kind !== "external") return name.length > longestWords ? name.slice(0, longestWords) : name;
+      if (origin.kind !== "external") return name.slice(0, longestWords);
       if (name !== lastRequest.name) lastRequest = { name, words: `request ${name}` };
       return lastRequest.words;
     }
@@ -268,7 +268,7 @@ export function handlerOf(input: TurnInput, state: NodeState): string {
 
 /** The name under which this node has the service. */
 export function serviceName(service: object, state: NodeState): string {
-  return nameOfService(state, service) ?? classOfService(service).name;
+  return nameOfService(state, service) ?? state.ended?.get(service)?.name ?? classOfService(service).name;
 }
 
 /** What a dead letter keeps of its input. Inputs of which it keeps only the kind cannot run again. */

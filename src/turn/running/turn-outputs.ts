@@ -42,6 +42,8 @@ export class TurnOutputs {
   /** Of effects for which nobody waits any more: this turn took their outcome, or gave them up. */
   abandonedKeys: readonly string[] = none;
   notes: readonly TurnNote[] = none;
+  /** An erasure or the rebuild of some rows is over, so postponed inputs may run now (postponing.ts). */
+  endsPostponement = false;
 
   note(note: TurnNote): void {
     this.notes = appended(this.notes, note);
@@ -51,7 +53,7 @@ export class TurnOutputs {
   get hasOthers(): boolean {
     const { timers, localIds, deferredIds, unlocked, effectKeys, abandonedKeys, notes } = this;
     const forQueue = timers.length + localIds.length + deferredIds.length + unlocked.length;
-    return forQueue + effectKeys.length + abandonedKeys.length + notes.length > 0;
+    return forQueue + effectKeys.length + abandonedKeys.length + notes.length > 0 || this.endsPostponement;
   }
 
   get isEmpty(): boolean {

@@ -40,7 +40,7 @@ export class WaitingReplies {
 
   /** After the patch of the turn that consumed the call's outcome is written. */
   settled(call: number): void {
-    if (call !== 0) this.#open.delete(call);
+    this.#open.delete(call);
   }
 
   /** The reply that waits for this call's outcome. */

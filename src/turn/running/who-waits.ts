@@ -43,13 +43,6 @@ function nameOf(frame: Frame, services: ReadonlyMap<string, object>): string {
   return title;
 }
 
-/** The keyed service whose function waits for the promise. */
-export function keyedThatWaits(promise: DurablePromise, isKeyed: (object: object) => boolean): object | undefined {
-  for (const { $this } of waitersAbove(promise))
-    if ($this !== undefined && isKeyed($this as object)) return $this as object;
-  return undefined;
-}
-
 /** The function that waits for the promise itself: where, and with which variables. */
 export function waitingFunction(promise: DurablePromise): SuspendedFunction | undefined {
   for (let at: DurablePromise | undefined = promise, steps = 0; at !== undefined && steps < 100; steps++) {

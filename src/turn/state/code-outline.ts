@@ -46,7 +46,7 @@ function outlineOf({ services }: NodeState, app: AppDefinition): Outline {
   if (known?.key === key) return known.outline;
   const classes = allClasses();
   // Only its factory knows the class of a keyed service.
-  const keyed = app.perKey === undefined ? [] : classes.filter(({ type }) => type.prototype instanceof Service);
+  const keyed = !app.hasKeys ? [] : classes.filter(({ type }) => type.prototype instanceof Service);
   const outline = new Map<string, string>();
   for (const record of [...named, ...keyed]) outline.set(`methods ${record.name}`, JSON.stringify(methodsOf(record)));
   for (const [name, run] of Object.entries(app.effects))

@@ -19,6 +19,7 @@ import type { KeptAnswers } from "./kept-answers.ts";
 import type { Planned, Timetable } from "./timetable.ts";
 import { allServices } from "./service-table.ts";
 import type { SuspendedCall } from "./suspended-call.ts";
+import type { EndedKey, StoredKind, StoredList } from "./key-tables.ts";
 
 export class NodeState {
   /** The version of the app that ran last. */
@@ -33,8 +34,18 @@ export class NodeState {
   declare histories?: Map<string, PeerHistory>;
   /** The services that the app names. */
   readonly services = new Map<string, object>();
-  /** Those that it makes for keys (keyed-services.ts). Absent if the app has none. */
+  /** Those that it makes for keys (keys/keyed-services.ts). Absent if the app has none. */
   declare keyed?: Map<string, object>;
+  /** The kinds of keys, by name. Absent if the app has none. */
+  declare kinds?: ReadonlyMap<string, StoredKind>;
+  /** The services of keys that have ended, while calls go on in them (keys/ending.ts). Absent until there is one. */
+  declare ended?: Map<object, EndedKey>;
+  /** The names of erased keys below which keys are left to be removed (keys/erasing.ts). Absent while there are none. */
+  declare erasing?: Set<string>;
+  /** The lists of the app's kinds, by their IDs. Absent if it has none. */
+  declare lists?: Map<string, StoredList>;
+  /** Given once the state has had lists, or a key whose name releases before 0.4.0 do not know. They must not open it. */
+  declare minFormat?: "kinds";
   /** Which part of the node this is. Absent in a node in one piece. */
   declare part?: { readonly index: number; readonly count: number };
   /** In a part that a restore has made (dividing.ts). */
@@ -230,6 +241,8 @@ function sendable(error: Error): Rejection | MaceKenError {
 export class DeferredState {
   readonly origin: Origin;
   settled = false;
+  /** As in a promise. */
+  declare owner?: object | null;
 
   constructor(origin: Origin) {
     this.origin = origin;
@@ -324,7 +337,11 @@ export function withTrace(request: RequestMessage, trace: string | undefined): R
  * `when`. Also a peer's message whose handler failed (kernel/waiting/retry-lanes.ts). An outcome then names the peer.
  */
 export type LocalMessage =
-  | { readonly request: RequestMessage }
+  /**
+   * `sentBy`: the key that has sent it to a key with the same first parameter, for erasing. `target`: the service of an ended key that has
+   * sent it to itself.
+   */
+  | { readonly request: RequestMessage; readonly sentBy?: string; readonly target?: object }
   | { readonly call: number; readonly outcome: Outcome<unknown>; readonly from?: string };
 
 export type DeferredRequest = RequestMessage;

@@ -7,6 +7,7 @@
 interface ServiceTables {
   readonly services: ReadonlyMap<string, object>;
   readonly keyed?: ReadonlyMap<string, object>;
+  readonly ended?: ReadonlyMap<object, { readonly name: string }>;
 }
 
 export function findService({ services, keyed }: ServiceTables, name: string): object | undefined {
@@ -20,11 +21,28 @@ export function noteKeyed(service: object, name: string): void {
   namesOfKeyed.set(service, name);
 }
 
+/** The tables all of whose names are noted. A turn notes each service that it makes, so they stay complete. */
+const indexedTables = new WeakSet<object>();
+
+/** Call it for a state that only turns change. Without it, `nameOfService` searches all keys for each object that it does not know. */
+export function indexServiceNames({ keyed, ended }: ServiceTables): void {
+  if (keyed === undefined || indexedTables.has(keyed)) return;
+  for (const [name, service] of keyed) noteKeyed(service, name);
+  for (const [service, { name }] of ended ?? []) noteKeyed(service, name);
+  indexedTables.add(keyed);
+}
+
+/** The name that a keyed service has, or had before it ended. */
+export function lastNameOf(service: object): string | undefined {
+  return namesOfKeyed.get(service);
+}
+
 /** The name under which this node has the service; undefined if it does not have it. */
 export function nameOfService({ services, keyed }: ServiceTables, service: object): string | undefined {
   for (const [name, each] of services) if (each === service) return name;
   if (keyed === undefined) return undefined;
-  if (!namesOfKeyed.has(service)) for (const [name, each] of keyed) noteKeyed(each, name);
+  const mayBeMissing = !namesOfKeyed.has(service) && !indexedTables.has(keyed);
+  if (mayBeMissing) for (const [name, each] of keyed) noteKeyed(each, name);
   const name = namesOfKeyed.get(service);
   return name !== undefined && keyed.get(name) === service ? name : undefined;
 }

@@ -2,11 +2,11 @@
  * Runs aspects: after a handler, in the same turn, each watched value that changed runs its reaction, until nothing
  * changes any more. The number of rounds is limited: an endless chain of reactions is an error of the program.
  */
-import { MaceKenError } from "../base/error.ts";
-import type { Heap } from "../heap/heap.ts";
-import type { Watch } from "../service/aspect.ts";
-import { classOfService } from "../service/service-class.ts";
-import { withoutWrites } from "./running/dispatch.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { Heap } from "../../heap/heap.ts";
+import type { Watch } from "../../service/aspect.ts";
+import { classOfService } from "../../service/service-class.ts";
+import { withoutWrites } from "./dispatch.ts";
 
 const roundsMax = 100;
 
@@ -52,10 +52,7 @@ export class AspectWatcher {
   }
 
   run(): void {
-    if (this.#watched.length > 0 && (this.#heap.dirtyCount > 0 || this.#newborn !== undefined)) this.#runUntilQuiet();
-  }
-
-  #runUntilQuiet(): void {
+    if (this.#watched.length === 0 || (this.#heap.dirtyCount === 0 && this.#newborn === undefined)) return;
     for (const each of this.#watched) each.before = each.value;
     this.#changed = true;
     for (let round = 0; round < roundsMax; round++) {

@@ -1,0 +1,59 @@
+/** Checks that an app has a factory or a kind for every stored key, under the name that the key has. */
+import { MaceKenError } from "../../base/error.ts";
+import { formatName, pathOfName } from "../../base/service-key.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+
+/** Another version of the app may add `keyed`, and may remove it as long as no key is stored. */
+export function checkKeyed({ keyed, kinds, version }: NodeState, app: AppDefinition): void {
+  const isSameVersion = app.version === version;
+  if (!app.hasKeys && keyed !== undefined && (isSameVersion || keyed.size > 0))
+    throw new MaceKenError(
+      "MK_APP_INVALID",
+      "the data are of an app with a service for each key, and this app names its services",
+      {
+        remedy: "Keep `keyed` in the app, or give the new app a node of its own, with another name and data directory.",
+      },
+    );
+  if (app.hasKeys && keyed === undefined && isSameVersion)
+    throw new MaceKenError(
+      "MK_APP_INVALID",
+      "the data are of an app that names its services, and this app has one for each key",
+      {
+        remedy: "Raise the app's version, or give the new app a node of its own, with another name and data directory.",
+      },
+    );
+  const taken = [...app.factories.keys()].filter((name) => keyed?.has(name));
+  if (taken.length > 0)
+    throw new MaceKenError(
+      "MK_APP_INVALID",
+      `the app has new services with the names of stored keys: ${taken.join(", ")}`,
+      {
+        details: taken,
+        remedy:
+          "Give the service another name, or let the key's service call this.turn.end() under the previous version.",
+      },
+    );
+  if (kinds === undefined && app.perKey !== undefined) return;
+  for (const name of keyed?.keys() ?? [])
+    if (!app.has(name) || app.kinds.storedName(name) !== name) throw unreachableKey(name, kinds, app);
+}
+
+function unreachableKey(name: string, stored: NodeState["kinds"], app: AppDefinition): MaceKenError {
+  const segments = pathOfName(name);
+  const example = formatName(name);
+  if (segments === undefined)
+    return new MaceKenError(
+      "MK_APP_INVALID",
+      `the data have keys without a kind, such as ${example}, and this app has none`,
+      {
+        remedy: 'Keep keyed(make), or give these keys a kind: keyed("things/:id", Thing, { wasUnnamed: true }).',
+      },
+    );
+  const kind = segments.at(-2)!;
+  const path = stored?.get(kind)?.path ?? kind;
+  const how = app.kinds.all.has(kind) ? "declares that kind in another way" : "does not have that kind";
+  return new MaceKenError("MK_APP_INVALID", `the data have keys of ${path}, such as ${example}, and this app ${how}`, {
+    remedy: "Declare the kind as before. To remove or rename it, first erase its keys under the previous version.",
+  });
+}

@@ -1,0 +1,59 @@
+/** How the type of an app remembers its kinds of keys, and how a path is checked against them. Types only; nothing here runs. */
+import type { Service } from "./service.ts";
+
+/** The type of the effects that a service uses. */
+export type OutsideOf<T> = T extends Service<infer O, any> ? O : {};
+/** The type of the users for which a service is declared: `Service<Effects, User>`. */
+export type UserOf<T> = T extends Service<any, infer U> ? U : unknown;
+
+/**
+ * The parameters of a path. The constructor of a kind takes them, and so gives them their names and types.
+ * @group Supporting types
+ */
+export type KindParams = [string] | [string, string];
+
+declare const kindBrand: unique symbol;
+
+/**
+ * What the type of an app has under the name of a kind: the class of its services, and their key.
+ * @group Supporting types
+ */
+export type ServiceKind<T, K extends KindParams> = Service<OutsideOf<T> & {}, UserOf<T>> & {
+  readonly [kindBrand]: [T, K];
+};
+
+export type AnyKind = { readonly [kindBrand]: [unknown, KindParams] };
+/** The services of a kind. */
+export type ServiceIn<X> = X extends AnyKind ? X[typeof kindBrand][0] : never;
+/** The key of a kind. */
+export type KeyIn<X> = X extends AnyKind ? X[typeof kindBrand][1] : never;
+/** The names of the kinds among the services `S` of an app. */
+export type KindNames<S> = keyof { [N in keyof S as S[N] extends AnyKind ? N : never]: 0 } & keyof S & string;
+
+/** `tickets` for `orgs/:org/tickets/:id`. */
+export type NameIn<P> = P extends `${string}/:${string}/${infer N}/:${string}`
+  ? N
+  : P extends `${infer N}/:${string}`
+    ? N
+    : never;
+
+type DeclaredNames<S> = keyof { [N in keyof S as string extends N ? never : N]: 0 };
+
+/** The path `P`, or a text that says what is wrong with it. */
+export type CheckedPath<P, S, K extends KindParams> = P extends `${string}/:${string}/:${string}/:${string}`
+  ? "a path has at most two parameters"
+  : P extends `${string}/:${string}`
+    ? NameIn<P> extends DeclaredNames<S>
+      ? "a kind or a service with this name is already there"
+      : CheckedLevels<P, S, K>
+    : 'write a path such as "orgs/:org"';
+
+type CheckedLevels<P, S, K extends KindParams> = P extends `${infer Owner}/:${string}/${string}/:${string}`
+  ? Owner extends KindNames<S>
+    ? K["length"] extends 2
+      ? P
+      : "the constructor must take both parameters of the path"
+    : "declare the owner first"
+  : K["length"] extends 1
+    ? P
+    : "the constructor must take the one parameter of the path";

@@ -1,0 +1,207 @@
+/**
+ * The kinds of keys that an app declares with `keyed(path, Class)`: checks the declarations, and translates between keys and the
+ * names under which they are stored and addressed (base/service-key.ts). Only a description; nothing runs here.
+ */
+import { MaceKenError } from "../base/error.ts";
+import {
+  escapeText,
+  isPathName,
+  keyOfName,
+  nameOfKey,
+  nameOfPath,
+  pathOfName,
+  pathSeparator,
+} from "../base/service-key.ts";
+import { definitionOfList, type ListDefinition } from "./list.ts";
+import type { ServiceClass } from "./messages.ts";
+
+/**
+ * Options of a kind of keys.
+ * @example
+ * app({ version: 2 }).keyed("carts/:customer", Cart, { wasUnnamed: true });
+ */
+export interface KindOptions {
+  /** This is the kind that `keyed(make)` had. Its keys keep their stored names, their addresses, and the route `/KEY/method`. */
+  readonly wasUnnamed?: true | undefined;
+}
+
+export type KindClass = ServiceClass & (new (...params: string[]) => object);
+
+export interface KindDefinition {
+  /** Such as `tickets`. */
+  readonly name: string;
+  /** Such as `orgs/:org/tickets/:id`. */
+  readonly path: string;
+  /** The names of the path's parameters. */
+  readonly params: readonly string[];
+  readonly owner: KindDefinition | undefined;
+  readonly type: KindClass;
+  readonly wasUnnamed: boolean;
+  readonly lists: readonly DeclaredList[];
+}
+
+/** A list of one kind. */
+export interface DeclaredList {
+  /** Such as `tickets.byStatus`. The list is stored under this name. */
+  readonly id: string;
+  readonly kind: KindDefinition;
+  readonly definition: ListDefinition;
+  /** Whether there is one list for all owners. */
+  readonly isGlobal: boolean;
+}
+
+export interface KindKey {
+  readonly kind: KindDefinition;
+  readonly params: readonly string[];
+}
+
+const word = "[A-Za-z][A-Za-z0-9_-]{0,63}";
+const level = `(${word})/:([A-Za-z_$][\\w$]*)`;
+const pathPattern = new RegExp(`^${level}(?:/${level})?$`);
+
+export class Kinds {
+  /** By name, owners before the kinds below them. */
+  readonly all: ReadonlyMap<string, KindDefinition>;
+  /** The kind with `wasUnnamed`. */
+  readonly unnamed: KindDefinition | undefined;
+  readonly lists: ReadonlyMap<string, DeclaredList>;
+  /** The names of the app's named services, which no key can have. */
+  readonly #named: ReadonlySet<string>;
+
+  constructor(kinds: readonly KindDefinition[] = [], named: Iterable<string> = []) {
+    this.#named = new Set(named);
+    this.all = new Map(kinds.map((kind) => [kind.name, kind]));
+    this.unnamed = kinds.find(({ wasUnnamed }) => wasUnnamed);
+    this.lists = new Map(kinds.flatMap(({ lists }) => lists.map((list) => [list.id, list])));
+  }
+
+  /** Returns these kinds and one more. Errors: MK_SERVICE_INVALID. */
+  with(path: string, type: unknown, options: KindOptions = {}): Kinds {
+    const [, first, firstParam, second, secondParam] = pathPattern.exec(path) ?? [];
+    if (first === undefined || firstParam === undefined)
+      throw invalid(path, "is not a path", 'Write "orgs/:org", or below an owner "orgs/:org/tickets/:id".');
+    const name = second ?? first;
+    if (this.all.has(name) || name === "then")
+      throw invalid(path, `cannot be called ${name}, because that name is taken`);
+    const owner = second === undefined ? undefined : this.all.get(first);
+    if (second !== undefined && (owner === undefined || owner.owner !== undefined))
+      throw invalid(path, `has no owner ${first}`, `Declare the owner first: keyed("${first}/:${firstParam}", …).`);
+    if (owner !== undefined && owner.params[0] !== firstParam)
+      throw invalid(path, `does not begin with the path of its owner, ${owner.path}`);
+    if (firstParam === secondParam) throw invalid(path, `has two parameters that are called ${firstParam}`);
+    if (typeof type !== "function" || type.prototype === undefined)
+      throw invalid(path, "was not given a class", `Pass the class itself, as in keyed("${path}", Order).`);
+    const wasUnnamed = readOptions(path, options);
+    if (wasUnnamed && (owner !== undefined || this.unnamed !== undefined))
+      throw invalid(path, "cannot have `wasUnnamed`", "Only one kind can have it, and its path has one parameter.");
+    const params = secondParam === undefined ? [firstParam] : [firstParam, secondParam];
+    const lists: DeclaredList[] = [];
+    const kind: KindDefinition = { name, path, params, owner, type: type as KindClass, wasUnnamed, lists };
+    for (const [listName, value] of Object.entries((type as { readonly lists?: object }).lists ?? {})) {
+      const definition = definitionOfList(value);
+      if (definition === undefined) continue;
+      lists.push({ id: `${name}.${listName}`, kind, definition, isGlobal: definition.isGlobal || owner === undefined });
+    }
+    return new Kinds([...this.all.values(), kind], this.#named);
+  }
+
+  /** Errors: MK_SERVICE_INVALID if a route or an address could mean a kind and something else of the app. */
+  requireFreeNames(services: readonly string[], basePath: string | undefined, hasFactory: boolean): void {
+    for (const { name, path, wasUnnamed } of this.all.values()) {
+      if (services.includes(name)) throw invalid(path, "has the name of a service", "Rename one of them.");
+      if (basePath?.split("/")[1] === name)
+        throw invalid(path, `begins like the base path ${basePath}`, "Rename one of them.");
+      if (wasUnnamed && hasFactory)
+        throw invalid(
+          path,
+          "has `wasUnnamed`, and the app still has keyed(make)",
+          "Remove keyed(make): the kind replaces it.",
+        );
+    }
+  }
+
+  /** The name under which a key is stored. Errors: MK_ADDRESS_INVALID. */
+  nameOf({ kind, params }: { readonly kind: KindDefinition; readonly params: readonly unknown[] }): string {
+    if (params.length !== kind.params.length) {
+      const wanted = kind.params.length === 1 ? "one parameter" : "two parameters";
+      throw new MaceKenError("MK_ADDRESS_INVALID", `a key of ${kind.path} has ${wanted}, not ${params.length}`, {
+        remedy: "Give a text for each parameter of the path.",
+      });
+    }
+    const [first, second] = params;
+    if (kind.owner !== undefined) return nameOfPath([kind.owner.name, first, kind.name, second]);
+    // `keyed(make)` takes the empty text as a key.
+    if (kind.wasUnnamed && first === "") return nameOfKey(first)!;
+    const name = nameOfPath([kind.name, first]);
+    const unnamed = kind.wasUnnamed ? nameOfKey(first as string)! : undefined;
+    return unnamed === undefined || this.#named.has(unnamed) ? name : unnamed;
+  }
+
+  /**
+   * The key that a name stands for; undefined if it is of no kind. Besides stored names, it takes the name of a kind followed by its
+   * parameters, such as `tickets.--acme.--17`: callers that have only the types of an app know neither owners nor `wasUnnamed`.
+   */
+  keyOf(name: string): KindKey | undefined {
+    if (!isPathName(name)) {
+      const key = this.unnamed === undefined || this.#named.has(name) ? undefined : keyOfName(name);
+      return key === undefined ? undefined : { kind: this.unnamed!, params: [key] };
+    }
+    const segments = pathOfName(name);
+    if (segments === undefined || segments.length > 4) return undefined;
+    const [first, ...rest] = segments as [string, ...string[]];
+    const isWhole = segments.length === 4;
+    const kind = this.all.get(isWhole ? rest[1]! : first);
+    const params = isWhole ? [rest[0]!, rest[2]!] : rest;
+    if (kind === undefined || params.length !== kind.params.length) return undefined;
+    return isWhole && kind.owner!.name !== first ? undefined : { kind, params };
+  }
+
+  /** The stored name of the key that a name stands for; any other name stays as it is. */
+  storedName(name: string): string {
+    const key = this.all.size > 0 && isPathName(name) ? this.keyOf(name) : undefined;
+    return key === undefined ? name : this.nameOf(key);
+  }
+
+  /** The stored name of the key's owner; undefined if it has none. */
+  ownerName({ kind, params }: KindKey): string | undefined {
+    return kind.owner && this.nameOf({ kind: kind.owner, params: [params[0]!] });
+  }
+
+  /** The kinds whose keys lie below those of `owner`. */
+  below(owner: KindDefinition): KindDefinition[] {
+    return [...this.all.values()].filter((kind) => kind.owner === owner);
+  }
+
+  /** Errors: MK_ADDRESS_INVALID unless exactly one kind has this class. */
+  ofClass(type: { readonly name: string }): KindDefinition {
+    const kinds = [...this.all.values()];
+    const exact = kinds.filter((kind) => kind.type === type);
+    // A retired module has its own copy of the class.
+    const found = exact.length > 0 ? exact : kinds.filter((kind) => kind.type.name === type.name);
+    if (found.length === 1) return found[0]!;
+    if (found.length === 0)
+      throw new MaceKenError("MK_ADDRESS_INVALID", `${type.name} is not a kind of this node's app`, {
+        remedy: `Declare it with keyed("things/:id", ${type.name}). For a key of another node, use peerKeys.`,
+      });
+    const paths = found.map(({ path }) => path).join(" and ");
+    throw new MaceKenError("MK_ADDRESS_INVALID", `${type.name} is the class of several kinds: ${paths}`, {
+      remedy: "Give each kind its own subclass.",
+    });
+  }
+}
+
+/** What the stored names of all keys of this kind below one owner begin with. `owner`: the first parameter. */
+export function prefixBelow(kind: KindDefinition, owner: string): string {
+  return [kind.owner!.name, escapeText(owner), kind.name, ""].join(pathSeparator);
+}
+
+/** Returns `wasUnnamed`. */
+function readOptions(path: string, { wasUnnamed, ...others }: KindOptions): boolean {
+  const [other] = Object.keys(others);
+  if (other !== undefined) throw invalid(path, `has no option ${JSON.stringify(other)}`);
+  return wasUnnamed === true;
+}
+
+function invalid(path: string, why: string, remedy = "Correct the arguments of `keyed`."): MaceKenError {
+  return new MaceKenError("MK_SERVICE_INVALID", `the kind ${JSON.stringify(path)} ${why}`, { remedy });
+}

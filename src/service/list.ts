@@ -1,0 +1,126 @@
+/** `list`, which declares a list of the keys of a kind, and the types with which programs read one. turn/lists/ keeps the rows. */
+import { MaceKenError } from "../base/error.ts";
+import { runningTurn } from "./turn-context.ts";
+
+/**
+ * A value that can be part of a group, or an order. They sort in this order: null, false, true, numbers, and texts by their UTF-16
+ * code units.
+ * @group Supporting types
+ */
+export type Sortable = null | boolean | number | string;
+
+/**
+ * One row of a list, as the function of the list returns it.
+ * @group Supporting types
+ */
+export interface Listed<G, O, R> {
+  /** Readers name the whole group, and can count its rows. */
+  readonly group?: G;
+  /** The order within the group. Rows with the same order are in the order of their keys. */
+  readonly order?: O;
+  /** What readers get: a copy of at most 4 KB. It can be any value that a message can carry. */
+  readonly row: R;
+}
+
+/**
+ * Which rows of a group to read.
+ * @example
+ * const newest: Bounds<number> = { reverse: true, limit: 25 };
+ */
+export interface Bounds<O> {
+  /** Only rows whose order is at least this, in either direction. */
+  readonly from?: O | undefined;
+  /** Only rows whose order is less than this, in either direction. */
+  readonly below?: O | undefined;
+  /** Begins with the last row. */
+  readonly reverse?: boolean | undefined;
+  /** The cursor `next` of the page before. It is a position within the group, so no cursor leads to another group or owner. */
+  readonly after?: string | undefined;
+  /** The number of rows in a page: 100 by default, and at most 1,000. */
+  readonly limit?: number | undefined;
+}
+
+/**
+ * The rows of a list that have the same group, as they were after the previous turn.
+ * @group Supporting types
+ */
+export interface Group<O, R> {
+  /** The number of rows in the whole group. */
+  count(): number;
+  /** One page. `next` is absent on the last page. Throws a Rejection if `after` is not a cursor. */
+  page(bounds?: Bounds<O>): { rows: R[]; next?: string };
+  /**
+   * All pages, each in a turn of its own, so not in a `readOnly` message. A row that stays in its place is seen once. A row that moves during the
+   * loop may be missed or seen twice.
+   */
+  pages(bounds?: Bounds<O>): AsyncIterable<R[]>;
+}
+
+/**
+ * A list. Call it with the values of a group to read that group.
+ * @group Supporting types
+ */
+export type List<G extends readonly Sortable[], O, R> = (...group: G) => Group<O, R>;
+
+/** A list as the node reads it. */
+export interface ListDefinition {
+  readonly entry: (service: object) => unknown;
+  readonly isGlobal: boolean;
+}
+
+const definitions = new WeakMap<object, ListDefinition>();
+
+/** Undefined for a value that `list` has not made. */
+export function definitionOfList(value: unknown): ListDefinition | undefined {
+  return typeof value === "function" ? definitions.get(value) : undefined;
+}
+
+/**
+ * Declares a list of the keys of a kind, in `static readonly lists`. After each turn of a key, the node calls `entry`, and stores the rows in the same
+ * turn. `entry` may only read its service. It returns undefined to leave the key out, or an array for several rows. If it throws or writes, the turn
+ * fails with MK_LIST_FAILED.
+ *
+ * Each owner has its own list, which the owner and the keys below it read. With `global`, and for a kind without an owner, there is one list for the
+ * whole node, which named services read. Other readers get MK_LIST_REFUSED.
+ * @example
+ * class Issue extends Service {
+ *   static readonly lists = {
+ *     byStatus: list((issue: Issue) => ({
+ *       group: [issue.status],
+ *       order: issue.openedAt,
+ *       row: { id: issue.id, title: issue.title },
+ *     })),
+ *   };
+ *   status = "open";
+ *   title = "";
+ *   openedAt = 0;
+ *   constructor(
+ *     readonly project: string,
+ *     readonly id: string,
+ *   ) {
+ *     super();
+ *   }
+ *   others() {
+ *     return Issue.lists.byStatus("open").page({ reverse: true, limit: 25 });
+ *   }
+ * }
+ */
+export function list<T, R, const G extends readonly Sortable[] = [], O extends Sortable = never>(
+  entry: (service: T) => Listed<G, O, R> | readonly Listed<G, O, R>[] | undefined,
+  options: { readonly global?: true | undefined } = {},
+): List<G, O, R> {
+  const [unknownOption] = Object.keys(options).filter((name) => name !== "global");
+  if (typeof entry !== "function" || unknownOption !== undefined) {
+    const why = unknownOption === undefined ? "needs a function" : `has no option ${JSON.stringify(unknownOption)}`;
+    throw new MaceKenError("MK_SERVICE_INVALID", `list ${why}`, {
+      remedy: "Write list((ticket: Ticket) => ({ row: ticket.id }), { global: true }).",
+    });
+  }
+  const definition: ListDefinition = {
+    entry: entry as (service: object) => unknown,
+    isGlobal: options.global === true,
+  };
+  const read = (...group: G): Group<O, R> => runningTurn("a list").openList(definition, group) as Group<O, R>;
+  definitions.set(read, definition);
+  return read;
+}

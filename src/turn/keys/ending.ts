@@ -1,0 +1,102 @@
+/**
+ * `this.turn.end()`: the key leaves the table of services and its timers are dropped, but its waiting calls go on. While they do, the state
+ * keeps the key's name (`ended`). When no call is left that could run code of the key, nobody can resolve its events and deferred
+ * replies any more, so they are rejected. After that nothing refers to the key.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { formatName } from "../../base/service-key.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import { Service } from "../../service/service.ts";
+import { isHeldLetter } from "../failures/held-calls.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import { EventState, type NodeState } from "../state/node-state.ts";
+import { findService, nameOfService } from "../state/service-table.ts";
+import { callsAbove } from "../state/suspended-call.ts";
+import { TimedPromise } from "../state/timed-promises.ts";
+import { dropSuspended } from "./erasing.ts";
+import { type KeyWork, ownerOfLetter, ownerOfReply, ownerOfTimer, serviceIn } from "./key-work.ts";
+import { dropReply, findOpenAnswers } from "./open-answers.ts";
+import { isAwaited } from "./promise-owners.ts";
+
+/** At the end of the turn in which the key has ended, and of each turn that has changed its work since. */
+export function settleEnded(turn: ActiveTurn, work: KeyWork, name: string, service: object, dropped: number[]): void {
+  const { state } = turn;
+  const timers = work.timers.of(name).filter(([, timer]) => ownerOfTimer(state, timer) === service);
+  for (const [id, timer] of timers) if (timer.service === service) state.timers.delete(id);
+  const entry = state.ended?.get(service);
+  if (canStillRun(state, work, name, service)) {
+    if (entry !== undefined) return;
+    noteEnded(state, service, name, false);
+    noteOpenAnswers(turn, work, name, service);
+    return;
+  }
+  const { events, deferredReplies } = findOpenAnswers(turn.state, work, name, service);
+  const error = new MaceKenError("MK_CANCELLED", `the key ${formatName(name)} has ended, so it can no longer answer`, {
+    remedy: "Resolve or reject the events and deferred replies of a key before it calls this.turn.end().",
+  });
+  for (const reply of deferredReplies) reply.reject(error);
+  // A loop that catches the error and waits for a new event would otherwise run for ever.
+  if (events.length > 0 && entry?.hasRejected !== true) {
+    for (const event of events) event.reject(error);
+    noteEnded(state, service, name, true);
+    return;
+  }
+  for (const event of events) if (event.promise !== undefined) dropSuspended(turn, callsAbove(event.promise), error);
+  for (const [id] of timers) state.timers.delete(id);
+  for (const [call, reply] of work.calls.of(name))
+    if (ownerOfReply(state, reply) === service) dropReply(state, call, dropped);
+  state.ended?.delete(service);
+}
+
+function noteEnded(state: NodeState, service: object, name: string, hasRejected: boolean): void {
+  if (state.ended === undefined) touch(state).ended = new Map();
+  state.ended!.set(service, { name, hasRejected });
+}
+
+/** Whether an input will come that runs code of the key. */
+function canStillRun(state: NodeState, work: KeyWork, name: string, service: object): boolean {
+  for (const [, timer] of work.timers.of(name)) {
+    const promise = timer.service;
+    // The time limit of an `exclusive` group has no outcome, and only cancels.
+    if (!(promise instanceof TimedPromise) || promise.outcome === undefined) continue;
+    if (ownerOfTimer(state, timer) === service && isAwaited(promise)) return true;
+  }
+  for (const [, reply] of work.calls.of(name)) {
+    if (ownerOfReply(state, reply) !== service || (reply instanceof EventState && reply.outcome === null)) continue;
+    if (reply.promise === undefined || isAwaited(reply.promise)) return true;
+  }
+  if (work.local.of(name).some(([, message]) => "target" in message && message.target === service)) return true;
+  return work.dead.of(name).some(([, { input }]) => isHeldLetter(input) && ownerOfLetter(state, input) === service);
+}
+
+function noteOpenAnswers(turn: ActiveTurn, work: KeyWork, name: string, service: object): void {
+  const { events, deferredReplies } = findOpenAnswers(turn.state, work, name, service);
+  const hasCaller = events.some(({ promise }) => promise !== undefined && callsAbove(promise).length > 0);
+  if (!hasCaller && deferredReplies.length === 0) return;
+  turn.outputs.note({
+    level: "info",
+    message: `the key ${formatName(name)} has ended while a caller waits for it. Its other calls go on, and may still answer; when they are over, the caller gets MK_CANCELLED`,
+    fields: undefined,
+  });
+}
+
+/** The ended keys in which a handler still waits, and that `ended` does not list because a release before 0.4.0 has ended them. */
+export function* endedOfOldReleases(state: NodeState): Iterable<[service: object, name: string]> {
+  for (const { promise, what } of state.suspended ?? []) {
+    const service = (promise.source as { readonly $this?: unknown } | null)?.$this;
+    if (isUnlisted(state, service) && findService(state, serviceIn(what)) === undefined)
+      yield [service, serviceIn(what)];
+  }
+}
+
+/** In the first turn of a process. Releases before 0.4.0 also kept the timers of ended keys until they were due. */
+export function adoptEndedOfOldReleases(state: NodeState): void {
+  for (const [id, { service }] of state.timers) if (isUnlisted(state, service)) state.timers.delete(id);
+  for (const [service, name] of [...endedOfOldReleases(state)]) noteEnded(state, service, name, false);
+}
+
+function isUnlisted(state: NodeState, service: unknown): service is object {
+  return (
+    service instanceof Service && nameOfService(state, service) === undefined && state.ended?.has(service) !== true
+  );
+}

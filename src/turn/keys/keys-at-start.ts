@@ -1,0 +1,62 @@
+/** What the first turn of a process does for keys, before and after the hooks of the program (birth-and-restart.ts). */
+import { hasAsyncWork } from "../../async/ready-jobs.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import type { Kinds } from "../../service/kinds.ts";
+import { methodOf } from "../../service/service-class.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import type { StoredKind } from "../state/key-tables.ts";
+import type { NodeState } from "../state/node-state.ts";
+import { adoptEndedOfOldReleases } from "./ending.ts";
+import type { KeyedServices } from "./keyed-services.ts";
+import { adoptPromises } from "./promise-owners.ts";
+import { hasUpkeep, isUpkeepScheduled, scheduleUpkeep } from "./upkeep.ts";
+
+/** Before any code of the program runs. */
+export function beginKeys(turn: ActiveTurn, keys: KeyedServices, isBirth: boolean): void {
+  const { state } = turn;
+  storeKinds(state, keys.kinds);
+  // An older release would change keys without their rows.
+  if (keys.kinds.lists.size > 0 && state.minFormat === undefined) touch(state).minFormat = "kinds";
+  keys.lists.rebuild.declare(turn, isBirth);
+  if (isBirth) return;
+  adoptEndedOfOldReleases(state);
+  keys.owner = undefined;
+}
+
+function storeKinds(state: NodeState, { all }: Kinds): void {
+  const now = new Map<string, StoredKind>();
+  for (const { name, path, wasUnnamed } of all.values()) now.set(name, { path, wasUnnamed });
+  if (JSON.stringify([...now]) === JSON.stringify([...(state.kinds ?? [])])) return;
+  if (now.size === 0) delete touch(state).kinds;
+  else touch(state).kinds = now;
+}
+
+/** The first turn is about to change keys outside of turns of their own, so their rows are computed again. */
+export function rebuildAfterChanges(turn: ActiveTurn, keys: KeyedServices, why: "upgraded" | "calls"): void {
+  for (const list of keys.kinds.lists.values()) {
+    if (why === "upgraded" && methodOf(list.kind.type.prototype, "upgraded") === undefined) continue;
+    const reason = why === "upgraded" ? "its class has `upgraded`" : "the upgrade has continued suspended calls";
+    const { rebuild } = turn.state.lists!.get(list.id)!;
+    const hasJustBegun = rebuild?.after === "" && rebuild.ahead.size === 0;
+    if (!hasJustBegun) keys.lists.rebuild.begin(turn, list, reason);
+  }
+}
+
+/** Runs a hook of one key, with the functions that it makes ready, so that the work which they start belongs to that key. */
+export function runAsKey(turn: ActiveTurn, keys: KeyedServices, service: object, hook: () => void): void {
+  if (hasAsyncWork()) turn.work.run();
+  keys.owner = service;
+  hook();
+  if (hasAsyncWork()) turn.work.run();
+  keys.owner = undefined;
+}
+
+/** After the turn's messages were put into the tables. Errors: MK_LIST_FAILED. */
+export function finishKeys(turn: ActiveTurn, keys: KeyedServices): void {
+  const { state } = turn;
+  adoptPromises(state);
+  keys.finish(turn);
+  keys.settleAllEnded(turn);
+  keys.lists.rebuild.checkSamples(turn);
+  if (hasUpkeep(state, keys.indexes) && !isUpkeepScheduled(state)) scheduleUpkeep(turn);
+}

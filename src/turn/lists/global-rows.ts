@@ -1,0 +1,82 @@
+/**
+ * Global lists in a node in parts. Each part stores the rows of its own keys, and replicates them to part 0, where the named
+ * services read them. Rows travel as messages of the turn that changed them, so they arrive once and in order (K3, K4).
+ *
+ * A part that rebuilds a list sends `begin`, all its rows, and `end`. Part 0 asks for that whenever it starts without a copy that fits
+ * its own function. So no order of deployments, ways back and restores leaves a copy wrong for good.
+ */
+import { MethodAddress } from "../../base/address.ts";
+import { nameOfPart } from "../../base/part.ts";
+import { upkeepService } from "../../base/service-key.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import type { ListCopy, StoredList, StoredRows } from "../state/key-tables.ts";
+import type { NodeState } from "../state/node-state.ts";
+
+/** What another part says to part 0 about the list `id`. */
+export type CopyMessage =
+  | readonly [method: "begin", id: string, part: number, source: string]
+  | readonly [method: "rows", id: string, part: number, name: string, rows: StoredRows | undefined]
+  | readonly [method: "end", id: string, part: number];
+
+/** Whether this part sends the rows of the list to part 0. */
+export function isReplicated({ part }: NodeState, { isGlobal }: StoredList): boolean {
+  return isGlobal && part !== undefined && part.index > 0;
+}
+
+export function sendToFirstPart(turn: ActiveTurn, [method, ...args]: CopyMessage): void {
+  void turn.send(new MethodAddress(`${turn.ownNode}/${upkeepService}`, method), args);
+}
+
+/** In part 0. A message about a list that it does not have is dropped, because it asks again when it gets the list. */
+export function receiveCopy({ state, outputs }: ActiveTurn, message: CopyMessage): void {
+  const [method, id, part] = message;
+  const copies = state.lists?.get(id)?.copies;
+  if (method === "begin") {
+    copies?.set(part, { source: message[3], isComplete: false, rows: new Map() });
+    return;
+  }
+  const copy = copies?.get(part);
+  if (copy === undefined) return;
+  if (method === "end") {
+    touch(copy).isComplete = true;
+    outputs.endsPostponement = true;
+  } else if (message[4] === undefined) copy.rows.delete(message[3]);
+  else copy.rows.set(message[3], message[4]);
+}
+
+/** The numbers of the parts whose rows of the list this part collects. */
+function otherParts({ part }: NodeState, { isGlobal }: StoredList): number[] {
+  if (!isGlobal || part?.index !== 0) return [];
+  return Array.from({ length: part.count - 1 }, (_, at) => at + 1);
+}
+
+/** At birth no part has keys, so every copy is complete. */
+export function startWithEmptyCopies(state: NodeState, list: StoredList): void {
+  const parts = otherParts(state, list);
+  const emptyCopy = (): ListCopy => ({ source: list.source, isComplete: true, rows: new Map() });
+  if (parts.length > 0) list.copies = new Map(parts.map((part) => [part, emptyCopy()]));
+}
+
+/** In the first turn of a process: notes the parts whose copy is missing, or was made by another function. */
+export function planRequests(state: NodeState, list: StoredList): void {
+  const parts = otherParts(state, list).filter((part) => list.copies?.get(part)?.source !== list.source);
+  if (parts.length === 0) return;
+  const written = touch(list);
+  written.copies ??= new Map();
+  written.partsToAsk = parts;
+}
+
+export function sendRequests(turn: ActiveTurn, id: string, list: StoredList): void {
+  for (const part of list.partsToAsk ?? [])
+    void turn.send(new MethodAddress(`${nameOfPart(turn.ownNode, part)}/${upkeepService}`, "resend"), [id]);
+  delete touch(list).partsToAsk;
+}
+
+/** The first part whose rows have not all arrived; undefined if the list is complete. */
+export function incompletePart(state: NodeState, list: StoredList): number | undefined {
+  return otherParts(state, list).find((part) => {
+    const copy = list.copies?.get(part);
+    return copy?.isComplete !== true || copy.source !== list.source;
+  });
+}

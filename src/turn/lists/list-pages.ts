@@ -1,0 +1,85 @@
+/** Reads a page of a group from ordered rows, with keyset pagination: a cursor is the position of the last row that was read. */
+import { MaceKenError } from "../../base/error.ts";
+import { Rejection } from "../../base/rejection.ts";
+import { escapeText, unescapeText } from "../../base/service-key.ts";
+import type { Bounds } from "../../service/list.ts";
+import type { RowSource } from "../running/turn-keys.ts";
+import { afterAll } from "../state/sorted-texts.ts";
+import { encodeOrder, positionOfRow, valueOfRow } from "./row-format.ts";
+import { endOfSequence, terminator } from "./sortable.ts";
+
+const defaultLimit = 100;
+const maxLimit = 1_000;
+
+/** Checked bounds. The texts are relative to the group, so no value of them reaches another group. */
+export interface Range {
+  readonly from: string;
+  readonly below: string;
+  readonly reverse: boolean;
+  readonly limit: number;
+}
+
+interface Page {
+  readonly rows: unknown[];
+  /** The position of the last row, if more rows follow. */
+  readonly last: string | undefined;
+}
+
+/** `id`: of the list. Errors: MK_USAGE, and a Rejection for a cursor that no page has returned. */
+export function rangeOf(id: string, bounds: Bounds<unknown> | undefined): Range {
+  const refuse = (what: string): Error =>
+    new MaceKenError("MK_USAGE", `a page of the list ${id} was asked for with ${what}`, {
+      remedy: `Pass { from, below, reverse, after, limit }, with a limit from 1 to ${maxLimit}.`,
+    });
+  const { from, below, reverse, after, limit, ...others } = bounds ?? {};
+  for (const name in others) throw refuse(`the unknown option ${JSON.stringify(name)}`);
+  const size = limit ?? defaultLimit;
+  if (!Number.isInteger(size) || size < 1 || size > maxLimit) throw refuse(`the limit ${JSON.stringify(size)}`);
+  // JSON turns an argument that was left out into null, so null means no bound.
+  const range: Range = {
+    from: from === undefined || from === null ? "" : encodeOrder(from, refuse),
+    below: below === undefined || below === null ? afterAll : encodeOrder(below, refuse),
+    reverse: Boolean(reverse),
+    limit: size,
+  };
+  return after === undefined || after === null || after === "" ? range : rangeAfter(range, positionOfCursor(id, after));
+}
+
+/** The rest of the range behind a position, in the direction of reading. */
+export function rangeAfter(range: Range, position: string): Range {
+  if (range.reverse) return position < range.below ? { ...range, below: position } : range;
+  // The row at this position goes on with the terminator, and every later row with a greater character.
+  const from = `${position}\x01`;
+  return from > range.from ? { ...range, from } : range;
+}
+
+export function cursorOf(position: string): string {
+  return escapeText(position);
+}
+
+function positionOfCursor(id: string, cursor: unknown): string {
+  const position = typeof cursor === "string" ? unescapeText(cursor) : "";
+  if (position !== "" && endOfSequence(position + terminator, 0) === position.length + 1) return position;
+  // A cursor comes from callers, so a wrong one is no fault of the handler.
+  throw new Rejection(`\`after\` is not a cursor of the list ${id}`);
+}
+
+export function readPage(sources: readonly RowSource[], group: string, { from, below, reverse, limit }: Range): Page {
+  // One more row shows whether there is a next page.
+  const read = (source: RowSource): string[] =>
+    reverse
+      ? source.last(limit + 1, group + from, group + below)
+      : source.first(limit + 1, group + from, group + below);
+  const found = sources.length === 1 ? read(sources[0]!) : merged(sources.flatMap(read), reverse);
+  const rows = found.slice(0, limit).map((row) => valueOfRow(row, group));
+  return { rows, last: found.length > limit ? positionOfRow(found[limit - 1]!, group) : undefined };
+}
+
+function merged(rows: string[], reverse: boolean): string[] {
+  rows.sort();
+  return reverse ? rows.reverse() : rows;
+}
+
+export function countRows(sources: readonly RowSource[], group: string): number {
+  return sources.reduce((sum, source) => sum + source.count(group), 0);
+}

@@ -1,0 +1,153 @@
+/**
+ * The lists of a node, which are secondary indexes of its keys. Decides who may read which rows, and keeps the rows of a key equal to the
+ * functions of its kind: they are written in the key's own turn, so both are in one record (K1).
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { formatName } from "../../base/service-key.ts";
+import { type DeclaredList, type KindKey, type Kinds, prefixBelow } from "../../service/kinds.ts";
+import type { ListDefinition } from "../../service/list.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import { postponeTurn } from "../running/postponing.ts";
+import { listOfNoKind, type RowSource, type TurnLists } from "../running/turn-keys.ts";
+import type { KeyNames } from "../state/key-names.ts";
+import type { TableWatcher } from "../state/table-watcher.ts";
+import { incompletePart } from "./global-rows.ts";
+import { ListGroup } from "./list-group.ts";
+import { ListRebuild } from "./list-rebuild.ts";
+import { areSameRows, computeRows, encodeGroup, type ListedKey } from "./row-format.ts";
+import { RowIndex } from "./row-index.ts";
+import { storedList, StoredLists } from "./stored-lists.ts";
+
+export class Lists implements TurnLists<ActiveTurn> {
+  readonly stored: StoredLists;
+  readonly rebuild: ListRebuild;
+  readonly #kinds: Kinds;
+  /** False on a standby, which has the stored rows but no indexes. */
+  readonly #isIndexed: boolean;
+  /** The rows that the first turn of a process has computed for its readers, by list and owner. */
+  readonly #computed = new WeakMap<ActiveTurn, Map<string, RowIndex>>();
+
+  constructor(kinds: Kinds, names: KeyNames, watcher: TableWatcher, isIndexed: boolean) {
+    this.#kinds = kinds;
+    this.#isIndexed = isIndexed;
+    this.stored = new StoredLists(kinds, names, watcher);
+    this.rebuild = new ListRebuild(this.stored);
+  }
+
+  // ---- writing
+
+  /** At the end of the key's turn. Errors: MK_LIST_FAILED. */
+  update(turn: ActiveTurn, list: DeclaredList, key: ListedKey): void {
+    this.stored.write(turn, list, key.name, computeRows(turn, list, key));
+  }
+
+  remove(turn: ActiveTurn, name: string): void {
+    if (this.#kinds.lists.size === 0) return;
+    for (const list of this.#kinds.keyOf(name)?.kind.lists ?? []) this.stored.write(turn, list, name, undefined);
+  }
+
+  /** Describes the first key whose stored rows are not what the function returns now, in lists that are not being rebuilt. */
+  findDrift(turn: ActiveTurn): string | undefined {
+    for (const list of this.#kinds.lists.values()) {
+      const { rows, rebuild, hasFailed } = storedList(turn.state, list.id);
+      if (rebuild !== undefined || hasFailed === true) continue;
+      for (const name of new Set([...this.stored.names.all(list.kind), ...rows.keys()])) {
+        const key = this.stored.keyOf(turn.state, name);
+        if (areSameRows(key && computeRows(turn, list, key), rows.get(name))) continue;
+        return `the list ${list.id} has other rows for ${formatName(name)} than its function returns`;
+      }
+    }
+    return undefined;
+  }
+
+  // ---- reading
+
+  open(turn: ActiveTurn, definition: ListDefinition, group: readonly unknown[]): ListGroup {
+    const reader = this.#readerOf(turn);
+    const list = this.#listFor(definition, reader);
+    const owner = list.isGlobal ? undefined : (reader as KindKey).params[0];
+    const refuse = (what: string): Error =>
+      new MaceKenError("MK_USAGE", `the list ${list.id} was asked for ${what}`, {
+        remedy: "Pass the values that the list's function returns as `group`.",
+      });
+    return new ListGroup(list.id, owner, encodeGroup(owner, group, refuse));
+  }
+
+  #readerOf(turn: ActiveTurn): Reader {
+    const keys = turn.keys!;
+    const name = keys.owner === null || keys.owner === undefined ? turn.constructing : turn.knownName(keys.owner);
+    if (name === undefined || !keys.isKeyed(name)) return "named";
+    return this.#kinds.keyOf(name) ?? "unnamed";
+  }
+
+  /** Subclasses inherit lists, so several kinds may have the same one. */
+  #listFor(definition: ListDefinition, reader: Reader): DeclaredList {
+    const declared = [...this.#kinds.lists.values()].filter((list) => list.definition === definition);
+    const readable = declared.filter((list) => mayRead(reader, list));
+    if (readable.length === 1) return readable[0]!;
+    if (readable.length > 1)
+      throw refused(
+        `${readable.map(({ id }) => id).join(" and ")} are the same list`,
+        "Declare the list in each class.",
+      );
+    const [list] = declared;
+    if (list === undefined) throw listOfNoKind();
+    const who =
+      reader === "named" ? "a named service" : reader === "unnamed" ? "a key" : `a key of ${reader.kind.path}`;
+    if (list.isGlobal)
+      throw refused(
+        `${who} cannot read the global list ${list.id}`,
+        "Read it in a named service, and call that service.",
+      );
+    throw refused(
+      `${who} cannot read the list ${list.id}, which belongs to each key of ${list.kind.owner!.path}`,
+      "Call the owner, or declare a second list with { global: true } and read that in a named service.",
+    );
+  }
+
+  sources(turn: ActiveTurn, id: string, owner: string | undefined): readonly RowSource[] {
+    if (turn.pureCode !== undefined)
+      throw refused(`${turn.pureCode} cannot read the list ${id}`, "Read the list in a handler.");
+    const list = this.#kinds.lists.get(id);
+    // A suspended call may still hold a group of an earlier version of the app.
+    if (list === undefined || list.isGlobal !== (owner === undefined))
+      throw refused(`the list ${id} no longer exists as it was when its group was chosen`, "Call the handler again.");
+    if (!this.#isIndexed) throw postponeTurn(turn, `a standby cannot read the list ${id}`);
+    const stored = storedList(turn.state, id);
+    const copies = Array.from(stored.copies?.values() ?? [], ({ rows }) => this.stored.indexOf(rows));
+    const prefix = owner === undefined ? "" : prefixBelow(list.kind, owner);
+    const isDone = this.rebuild.requireDone(turn.state, list, prefix);
+    // The first turn of a process cannot wait, because the rebuild comes after it.
+    if (turn.sender.kind === "birth")
+      return [isDone ? this.stored.indexOf(stored.rows) : this.#computeNow(turn, list, prefix), ...copies];
+    if (!isDone) throw postponeTurn(turn, `the list ${id} is being rebuilt, because ${stored.rebuild!.reason}`);
+    const part = incompletePart(turn.state, stored);
+    if (part !== undefined) throw postponeTurn(turn, `the list ${id} waits for the rows of part ${part}`);
+    return [this.stored.indexOf(stored.rows), ...copies];
+  }
+
+  #computeNow(turn: ActiveTurn, list: DeclaredList, prefix: string): RowIndex {
+    const computed = this.#computed.get(turn) ?? new Map<string, RowIndex>();
+    this.#computed.set(turn, computed);
+    const known = computed.get(`${list.id} ${prefix}`);
+    if (known !== undefined) return known;
+    const index = new RowIndex();
+    for (const name of this.stored.names.page(list.kind, Infinity, prefix))
+      index.add(name, computeRows(turn, list, this.stored.keyOf(turn.state, name)!) ?? []);
+    computed.set(`${list.id} ${prefix}`, index);
+    return index;
+  }
+}
+
+/** Who reads a list: the key of a kind, a key of `keyed(make)`, or a named service. */
+type Reader = KindKey | "unnamed" | "named";
+
+/** The rule is the same in a node in one piece as in parts, so dividing a node breaks no program. */
+function mayRead(reader: Reader, { isGlobal, kind }: DeclaredList): boolean {
+  if (isGlobal) return reader === "named";
+  return typeof reader === "object" && (reader.kind.owner ?? reader.kind) === kind.owner;
+}
+
+function refused(message: string, remedy: string): MaceKenError {
+  return new MaceKenError("MK_LIST_REFUSED", message, { remedy });
+}

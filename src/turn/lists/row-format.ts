@@ -1,0 +1,177 @@
+/**
+ * Runs the function of a list for one key, and writes each row as one text that sorts into its place:
+ *
+ *   [owner] group… END   order parameter… [duplicate] END   the row as a message value, a character for each byte
+ *
+ * The first sequence is the *group*, and the second the *position* (sortable.ts). The state and the index in memory share these texts,
+ * so a row costs no objects, and a changed row is found by comparing texts.
+ */
+import { AssertionFailure } from "../../base/assert.ts";
+import { MaceKenError, nameAndMessageOf, stackOf } from "../../base/error.ts";
+import { formatName } from "../../base/service-key.ts";
+import { readMessageValue } from "../../codec/message-reader.ts";
+import { writeMessageValue } from "../../codec/message-writer.ts";
+import { Reader } from "../../codec/reader.ts";
+import { Writer } from "../../codec/writer.ts";
+import { whileReading } from "../../heap/changes/barrier.ts";
+import type { DeclaredList } from "../../service/kinds.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import { refuseThenable } from "../running/call-handler.ts";
+import type { StoredRows } from "../state/key-tables.ts";
+import { encodeSortable, endOfSequence, terminator } from "./sortable.ts";
+import { listFunction } from "../running/turn-keys.ts";
+
+const maxRowBytes = 4096;
+const maxRowsPerKey = 1_000;
+/** The limit for the group and the order of a row together, in UTF-16 code units. */
+const maxSortLength = 4096;
+
+/** A key whose rows are computed. */
+export interface ListedKey {
+  readonly name: string;
+  readonly params: readonly string[];
+  readonly service: object;
+}
+
+const scratch = new Writer(2 * maxRowBytes);
+const rowBytes = new Uint8Array(maxRowBytes);
+
+/** The key's rows in a list; undefined if it has none. Errors: MK_LIST_FAILED. */
+export function computeRows(turn: ActiveTurn, list: DeclaredList, key: ListedKey): StoredRows | undefined {
+  const { pureCode } = turn;
+  turn.pureCode = listFunction;
+  try {
+    return whileReading(list.id, () => encodeRows(list, key.params, list.definition.entry(key.service)));
+  } catch (error) {
+    if (error instanceof AssertionFailure) throw error;
+    throw listFailure(list, key.name, error);
+  } finally {
+    turn.pureCode = pureCode;
+  }
+}
+
+/** What is wrong with the value that the function has returned. */
+class InvalidRow extends Error {}
+
+function listFailure(list: DeclaredList, name: string, cause: unknown): MaceKenError {
+  const hasWritten = cause instanceof MaceKenError && cause.code === "MK_READ_ONLY";
+  const why = hasWritten
+    ? `may only read, and ${cause.message.slice(cause.message.indexOf(", and ") + 6)}`
+    : cause instanceof InvalidRow
+      ? cause.message
+      : `threw ${nameAndMessageOf(cause)}`;
+  const error = listFailed(list, name, why, cause);
+  // The stack shows the line of the program's function.
+  const calls = cause instanceof InvalidRow ? undefined : /\n {4}at [^]*/.exec(stackOf(cause) ?? "")?.[0];
+  if (calls !== undefined) error.stack = nameAndMessageOf(error) + calls;
+  return error;
+}
+
+/** `why` continues the sentence "the function …". */
+export function listFailed(list: DeclaredList, name: string, why: string, cause?: unknown): MaceKenError {
+  return new MaceKenError("MK_LIST_FAILED", `for ${formatName(name)}, the function of the list ${list.id} ${why}`, {
+    details: { list: list.id },
+    ...(cause === undefined ? {} : { cause }),
+  });
+}
+
+function encodeRows(list: DeclaredList, params: readonly string[], returned: unknown): StoredRows | undefined {
+  if (returned === undefined || returned === null) return undefined;
+  refuseThenable(returned, list.id);
+  const listed: readonly unknown[] = Array.isArray(returned) ? returned : [returned];
+  if (listed.length > maxRowsPerKey)
+    throw new InvalidRow(`returned ${listed.length} rows; the limit for one key is ${maxRowsPerKey}`);
+  const owner = list.isGlobal ? undefined : params[0];
+  const keyText = encodeAll(list.isGlobal ? params : params.slice(1));
+  // Rows of one key with the same group and order are numbered, so that each has a position of its own.
+  const duplicates = listed.length > 1 ? new Map<string, number>() : undefined;
+  const rows = listed.map((each) => {
+    const { group, order, row } = checkedRow(each);
+    const sortText = encodeGroup(owner, group, invalidSortable) + encodeOrder(order, invalidSortable);
+    if (sortText.length > maxSortLength + (owner?.length ?? 0))
+      throw new InvalidRow(`returned a group and an order of more than ${maxSortLength} characters`);
+    const duplicate = duplicates?.get(sortText) ?? 0;
+    duplicates?.set(sortText, duplicate + 1);
+    // Joining makes one flat string, where `+` would keep all pieces in memory.
+    return [sortText, keyText, duplicate === 0 ? "" : encodeSortable(duplicate), terminator, encodeValue(row)].join("");
+  });
+  return rows.length > 1 ? rows : rows[0];
+}
+
+function checkedRow(listed: unknown): {
+  readonly group: readonly unknown[];
+  readonly order: unknown;
+  readonly row: unknown;
+} {
+  if (typeof listed !== "object" || listed === null || !("row" in listed))
+    throw new InvalidRow("returned something other than { group, order, row }, an array of these, or undefined");
+  const { group = [], order, row, ...others } = listed as { group?: unknown; order?: unknown; row: unknown };
+  for (const name in others) throw new InvalidRow(`returned the unknown field ${JSON.stringify(name)} beside \`row\``);
+  if (!Array.isArray(group)) throw new InvalidRow("returned a group that is not an array");
+  return { group, order, row };
+}
+
+function invalidSortable(what: string): Error {
+  return new InvalidRow(`returned ${what}`);
+}
+
+/** `refuse` makes the error for a value that cannot be sorted, from a description of it. */
+export function encodeGroup(
+  owner: string | undefined,
+  group: readonly unknown[],
+  refuse: (what: string) => Error,
+): string {
+  let text = owner === undefined ? "" : encodeSortable(owner)!;
+  for (const value of group) text += encodeOrRefuse(value, "a group with", refuse);
+  return text + terminator;
+}
+
+export function encodeOrder(order: unknown, refuse: (what: string) => Error): string {
+  return encodeOrRefuse(order, "an order that is", refuse);
+}
+
+function encodeOrRefuse(value: unknown, where: string, refuse: (what: string) => Error): string {
+  const text = encodeSortable(value);
+  if (text !== undefined) return text;
+  if (value instanceof Date) throw refuse(`${where} a Date; use its getTime()`);
+  const what = typeof value === "number" ? "NaN" : typeof value === "object" ? "an object" : `a ${typeof value}`;
+  throw refuse(`${where} ${what}; only null, booleans, numbers and texts can be sorted`);
+}
+
+function encodeAll(params: readonly string[]): string {
+  return params.map(encodeSortable).join("");
+}
+
+function encodeValue(row: unknown): string {
+  scratch.reset();
+  writeMessageValue(scratch, row, "row");
+  if (scratch.length > maxRowBytes)
+    throw new InvalidRow(`returned a row of ${scratch.length} bytes; the limit is ${maxRowBytes}`);
+  return String.fromCharCode.apply(null, scratch.view() as unknown as number[]);
+}
+
+/** The group with which a row begins. */
+export function groupOfRow(row: string): string {
+  return row.slice(0, endOfSequence(row, 0));
+}
+
+/** The position of a row of this group, without its terminator. */
+export function positionOfRow(row: string, group: string): string {
+  return row.slice(group.length, endOfSequence(row, group.length) - 1);
+}
+
+/** A new copy of the value in a row of this group. */
+export function valueOfRow(row: string, group: string): unknown {
+  const start = endOfSequence(row, group.length);
+  for (let at = start; at < row.length; at++) rowBytes[at - start] = row.charCodeAt(at);
+  return readMessageValue(new Reader(rowBytes, 0, row.length - start));
+}
+
+export function rowsIn(rows: StoredRows | undefined): readonly string[] {
+  return rows === undefined ? [] : typeof rows === "string" ? [rows] : rows;
+}
+
+export function areSameRows(a: StoredRows | undefined, b: StoredRows | undefined): boolean {
+  if (typeof a !== "object" || typeof b !== "object") return a === b;
+  return a.length === b.length && a.every((row, at) => row === b[at]);
+}

@@ -1,0 +1,38 @@
+/** The rows of one table in order, with the size of each group. It is an index in memory, which each start builds from the stored rows. */
+import type { RowSource } from "../running/turn-keys.ts";
+import type { StoredRows } from "../state/key-tables.ts";
+import { SortedTexts } from "../state/sorted-texts.ts";
+import type { TableIndex } from "../state/table-watcher.ts";
+import { groupOfRow, rowsIn } from "./row-format.ts";
+
+export class RowIndex implements TableIndex<string, StoredRows>, RowSource {
+  readonly #rows = new SortedTexts();
+  readonly #counts = new Map<string, number>();
+
+  add(_name: string, rows: StoredRows): void {
+    for (const row of rowsIn(rows)) if (this.#rows.add(row)) this.#addToCount(row, 1);
+  }
+
+  remove(_name: string, rows: StoredRows): void {
+    for (const row of rowsIn(rows)) if (this.#rows.delete(row)) this.#addToCount(row, -1);
+  }
+
+  #addToCount(row: string, change: number): void {
+    const group = groupOfRow(row);
+    const count = this.count(group) + change;
+    if (count === 0) this.#counts.delete(group);
+    else this.#counts.set(group, count);
+  }
+
+  count(group: string): number {
+    return this.#counts.get(group) ?? 0;
+  }
+
+  first(limit: number, from: string, below: string): string[] {
+    return this.#rows.first(limit, from, below);
+  }
+
+  last(limit: number, from: string, below: string): string[] {
+    return this.#rows.last(limit, from, below);
+  }
+}

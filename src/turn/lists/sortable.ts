@@ -1,0 +1,46 @@
+/**
+ * Writes values as texts that sort as the values do: null, false, true, numbers, texts. No encoded value is the beginning of another,
+ * so a sequence of them sorts by its first value, then by its second, and so on. Stored rows depend on this format.
+ */
+
+const tag = { null: "\x01", false: "\x02", true: "\x03", number: "\x04", text: "\x05" } as const;
+
+/** Ends a text, and a sequence of values. It sorts before every value. */
+export const terminator = "\0";
+
+const numberBytes = new DataView(new ArrayBuffer(8));
+
+/** Undefined for a value that cannot be sorted. Undefined itself counts as null, because JSON and optional fields mix the two. */
+export function encodeSortable(value: unknown): string | undefined {
+  if (typeof value === "string") return tag.text + withoutTerminators(value) + terminator;
+  if (typeof value === "number") return Number.isNaN(value) ? undefined : tag.number + encodeNumber(value);
+  if (typeof value === "boolean") return value ? tag.true : tag.false;
+  return value === null || value === undefined ? tag.null : undefined;
+}
+
+function withoutTerminators(text: string): string {
+  if (!text.includes("\0") && !text.includes("\x01")) return text;
+  return text.replaceAll("\x01", "\x01\x02").replaceAll("\0", "\x01\x01");
+}
+
+/** The bytes of a double sort as numbers do once the sign bit of a positive one, or every bit of a negative one, is flipped. */
+function encodeNumber(value: number): string {
+  // Adding 0 turns -0 into 0.
+  numberBytes.setFloat64(0, value + 0);
+  const codes: number[] = [];
+  for (let i = 0; i < 8; i++) codes.push(numberBytes.getUint8(i) ^ (value < 0 ? 0xff : i === 0 ? 0x80 : 0));
+  return String.fromCharCode(...codes);
+}
+
+/** The index behind the terminator of the sequence that begins at `start`; -1 if the text has no such sequence there. */
+export function endOfSequence(text: string, start: number): number {
+  let at = start;
+  while (at >= 0 && at < text.length) {
+    const next = text[at++]!;
+    if (next === terminator) return at;
+    if (next > tag.text) return -1;
+    if (next === tag.number) at += 8;
+    else if (next === tag.text) at = text.includes(terminator, at) ? text.indexOf(terminator, at) + 1 : -1;
+  }
+  return -1;
+}

@@ -1,0 +1,60 @@
+/** The stored rows of a node's lists: writes those of a key, and has the indexes from which they are read. */
+import type { DeclaredList, Kinds } from "../../service/kinds.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import type { KeyNames } from "../state/key-names.ts";
+import type { RowTable, StoredList, StoredRows } from "../state/key-tables.ts";
+import type { NodeState } from "../state/node-state.ts";
+import type { TableWatcher } from "../state/table-watcher.ts";
+import { isReplicated, sendToFirstPart } from "./global-rows.ts";
+import { areSameRows, type ListedKey } from "./row-format.ts";
+import { RowIndex } from "./row-index.ts";
+
+export class StoredLists {
+  readonly kinds: Kinds;
+  readonly names: KeyNames;
+  readonly #watcher: TableWatcher;
+
+  constructor(kinds: Kinds, names: KeyNames, watcher: TableWatcher) {
+    this.kinds = kinds;
+    this.names = names;
+    this.#watcher = watcher;
+  }
+
+  /** Builds the indexes of the tables that have none yet, so that no turn has to index a large table. */
+  indexAll({ lists }: NodeState): void {
+    for (const { rows, copies } of lists?.values() ?? []) {
+      this.indexOf(rows);
+      for (const copy of copies?.values() ?? []) this.indexOf(copy.rows);
+    }
+  }
+
+  /** The rows of the table as they were after the last commit. */
+  indexOf(rows: RowTable): RowIndex {
+    const known = this.#watcher.indexOf(rows) as RowIndex | undefined;
+    if (known !== undefined) return known;
+    const index = new RowIndex();
+    this.#watcher.watch(rows, index);
+    return index;
+  }
+
+  /** Undefined if the key no longer exists. */
+  keyOf({ keyed }: NodeState, name: string): ListedKey | undefined {
+    const service = keyed!.get(name);
+    return service && { name, params: this.kinds.keyOf(name)!.params, service };
+  }
+
+  /** Stores the rows of a key if they differ. `resends`: part 0 gets them in any case. */
+  write(turn: ActiveTurn, { id }: DeclaredList, name: string, rows: StoredRows | undefined, resends = false): void {
+    const list = storedList(turn.state, id);
+    const isChanged = !areSameRows(list.rows.get(name), rows);
+    if (isChanged && rows === undefined) list.rows.delete(name);
+    else if (isChanged) list.rows.set(name, rows!);
+    if (isReplicated(turn.state, list) && (isChanged || (resends && rows !== undefined)))
+      sendToFirstPart(turn, ["rows", id, turn.state.part!.index, name, rows]);
+  }
+}
+
+/** The first turn of each process stores every list of the app. */
+export function storedList({ lists }: NodeState, id: string): StoredList {
+  return lists!.get(id)!;
+}

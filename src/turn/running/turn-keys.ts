@@ -1,0 +1,70 @@
+/** What the running turn asks of the keys of its node. keys/keyed-services.ts and lists/lists.ts implement it. */
+import type { DurablePromise } from "../../async/durable-promise.ts";
+import type { Kinds } from "../../service/kinds.ts";
+import type { ListDefinition } from "../../service/list.ts";
+import { MaceKenError } from "../../base/error.ts";
+
+/** The keyed service that the turn has made. The heap does not notice changes of new objects. */
+export interface NewService {
+  readonly isChanged: boolean;
+  /** The service, and everything that can be reached from it. */
+  readonly content: readonly unknown[];
+}
+
+export interface Owned {
+  owner?: object | null;
+}
+
+/** `Turn` is the class of the running turn. */
+export interface TurnKeys<Turn> {
+  readonly kinds: Kinds;
+  /**
+   * The keyed service to which new work belongs. Null while a named service runs. Undefined where the first turn of a process runs code
+   * of any service, such as the initialisers of new fields.
+   */
+  readonly owner: object | null | undefined;
+  /** Whether the turn ends or erases a key. */
+  readonly hasRemovals: boolean;
+  readonly lists: TurnLists<Turn>;
+  isKeyed(name: string): boolean;
+  /** Stores in a new promise or deferred reply which key it belongs to. */
+  assignOwner(work: Owned): void;
+  /** The keyed service that the turn has made, if any. */
+  newService(): NewService | undefined;
+  /** What a message of the node to itself must say about the key that sends it. `isOwn`: it was sent with `this.turn.send`. */
+  describeSender(turn: Turn, receiver: string, isOwn: boolean): { sentBy?: string; target?: object } | undefined;
+  end(service: object): void;
+  erase(name: string): void;
+  /** Call it before an operator's turn lets this call run. Returns false if its key is being erased. */
+  enterCall(turn: Turn, call: DurablePromise): boolean;
+}
+
+export interface TurnLists<Turn> {
+  /** Returns the group for the program. Errors: MK_LIST_REFUSED. */
+  open(turn: Turn, list: ListDefinition, group: readonly unknown[]): object;
+  /** The rows from which a group is read: those of this part, and in part 0 those of the others. Postpones the turn during a rebuild. */
+  sources(turn: Turn, id: string, owner: string | undefined): readonly RowSource[];
+}
+
+/** Rows in order, as lists/row-format.ts writes them. */
+export interface RowSource {
+  count(group: string): number;
+  first(limit: number, from: string, below: string): string[];
+  last(limit: number, from: string, below: string): string[];
+}
+
+/** Errors: MK_LIST_REFUSED in an app without keys. */
+export function listsOf<Turn>({ keys }: { readonly keys: TurnKeys<Turn> | undefined }): TurnLists<Turn> {
+  if (keys === undefined) throw listOfNoKind();
+  return keys.lists;
+}
+
+export function listOfNoKind(): MaceKenError {
+  return new MaceKenError("MK_LIST_REFUSED", "a list was read that belongs to no kind of this node's app", {
+    remedy:
+      'Put the list into `static readonly lists` of a class, and declare that class with keyed("things/:id", Thing).',
+  });
+}
+
+/** What `pureCode` of the turn says while the function of a list runs. */
+export const listFunction = "the function of a list";

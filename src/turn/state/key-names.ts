@@ -1,0 +1,41 @@
+/** The stored names of the keys of each kind, in order: an index for erasing, for rebuilding lists, and for operators. */
+import type { KindDefinition, Kinds } from "../../service/kinds.ts";
+import { afterAll, SortedTexts } from "./sorted-texts.ts";
+import type { TableIndex } from "./table-watcher.ts";
+
+export class KeyNames implements TableIndex<string, object> {
+  readonly #kinds: Kinds;
+  readonly #byKind = new Map<KindDefinition, SortedTexts>();
+
+  constructor(kinds: Kinds) {
+    this.#kinds = kinds;
+    for (const kind of kinds.all.values()) this.#byKind.set(kind, new SortedTexts());
+  }
+
+  add(name: string): void {
+    this.#treeOf(name)?.add(name);
+  }
+
+  remove(name: string): void {
+    this.#treeOf(name)?.delete(name);
+  }
+
+  #treeOf(name: string): SortedTexts | undefined {
+    const key = this.#kinds.keyOf(name);
+    return key && this.#byKind.get(key.kind);
+  }
+
+  count(kind: KindDefinition): number {
+    return this.#byKind.get(kind)!.size;
+  }
+
+  all(kind: KindDefinition): Iterable<string> {
+    return this.#byKind.get(kind)!;
+  }
+
+  /** The first names that begin with `prefix` and sort behind `after`. */
+  page(kind: KindDefinition, limit: number, prefix = "", after = ""): string[] {
+    const from = after < prefix ? prefix : `${after}\0`;
+    return this.#byKind.get(kind)!.first(limit, from, prefix + afterAll);
+  }
+}

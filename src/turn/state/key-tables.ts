@@ -1,0 +1,57 @@
+/**
+ * What a node stores about its keys, beside their services: kinds, keys that have ended, erasures under way, and the rows of
+ * lists. Only types. All are plain data in optional fields of the state (node-state.ts); keys/ and lists/ write them.
+ */
+
+/** A kind as the app declared it at the last start, for tools that read the data without the app. */
+export interface StoredKind {
+  readonly path: string;
+  readonly wasUnnamed: boolean;
+}
+
+/** A key that has called `end()`, while calls still go on in it. */
+export interface EndedKey {
+  readonly name: string;
+  /** Its events were rejected once. A call that waits for yet another event is ended without running again. */
+  hasRejected: boolean;
+}
+
+/** The rows that one key has in one list, each as a sortable text (lists/row-format.ts). */
+export type StoredRows = string | readonly string[];
+
+/** Rows by the stored name of their key. */
+export type RowTable = Map<string, StoredRows>;
+
+export interface StoredList {
+  /** A hash of the text of the list's function. */
+  source: string;
+  readonly isGlobal: boolean;
+  /** The rows of the keys that this part has. */
+  readonly rows: RowTable;
+  /** Given while the rows of some keys may be missing or outdated. */
+  rebuild?: Rebuild;
+  /** The function threw for a key during the last rebuild, so the next start tries again. */
+  hasFailed?: true;
+  /** In part 0, for a global list: the rows of the other parts, by their number. */
+  copies?: Map<number, ListCopy>;
+  /** In part 0: these parts have yet to be asked for their rows. */
+  partsToAsk?: readonly number[];
+}
+
+export interface Rebuild {
+  /** For people: why the list is rebuilt. */
+  readonly reason: string;
+  /** The keys up to this stored name are done. Empty before the first step. */
+  after: string;
+  /** The same for owners that readers have moved to the front, by the prefix of their keys' names. */
+  readonly ahead: Map<string, string>;
+}
+
+/** What part 0 has got of another part's rows. */
+export interface ListCopy {
+  /** The `source` of the list in that part. */
+  readonly source: string;
+  /** False while that part rebuilds the list. */
+  isComplete: boolean;
+  readonly rows: RowTable;
+}

@@ -1,0 +1,51 @@
+/** An ordered set of strings, compared by their code units, in a B+ tree of sorted-btree. It is an index in memory, and is never stored. */
+import btree from "sorted-btree";
+
+/** Sorts after every string that goes on with a character of a name or with a tag of lists/sortable.ts. */
+export const afterAll = "\uffff";
+
+function compare(a: string, b: string): number {
+  return a < b ? -1 : a === b ? 0 : 1;
+}
+
+export class SortedTexts {
+  readonly #tree = new btree.default<string, undefined>(undefined, compare);
+
+  get size(): number {
+    return this.#tree.size;
+  }
+
+  /** Returns whether the text is new. */
+  add(text: string): boolean {
+    return this.#tree.set(text, undefined);
+  }
+
+  /** Returns whether the text was there. */
+  delete(text: string): boolean {
+    return this.#tree.delete(text);
+  }
+
+  /** The first texts with `from <= text < below`. */
+  first(limit: number, from: string, below: string): string[] {
+    const found: string[] = [];
+    for (const [text] of this.#tree.entries(from, [])) {
+      if (found.length === limit || text >= below) break;
+      found.push(text);
+    }
+    return found;
+  }
+
+  /** The last texts with `from <= text < below`, the greatest first. */
+  last(limit: number, from: string, below: string): string[] {
+    const found: string[] = [];
+    for (const [text] of this.#tree.entriesReversed(below, [], true)) {
+      if (found.length === limit || text < from) break;
+      found.push(text);
+    }
+    return found;
+  }
+
+  [Symbol.iterator](): Iterator<string> {
+    return this.#tree.keys();
+  }
+}

@@ -1,0 +1,90 @@
+/**
+ * Keeps indexes in memory in step with tables of the state. The heap knows which entries of a Map or Set a turn has changed, so
+ * code that writes to a table needs to know of no index. An index changes only after a commit, so it needs no undo.
+ */
+import { assert } from "../../base/assert.ts";
+import { KeyedChanges } from "../../heap/changes/keyed-changes.ts";
+import type { Heap } from "../../heap/heap.ts";
+import { isPersistent } from "../../heap/objects/mark.ts";
+
+export type WatchedTable<K, V> = ReadonlyMap<K, V> | ReadonlySet<K & V>;
+
+export interface TableIndex<K, V> {
+  /** May be called for an entry that the index already has. */
+  add(key: K, value: V): void;
+  /** May be called for an entry that the index never had. */
+  remove(key: K, value: V): void;
+}
+
+/** The changes of one table in one turn. */
+interface Changed {
+  readonly table: WatchedTable<unknown, unknown>;
+  readonly index: TableIndex<unknown, unknown>;
+  readonly keys: readonly unknown[];
+  readonly oldValues: readonly unknown[];
+}
+
+export class TableWatcher {
+  readonly #heap: Heap;
+  readonly #indexes = new WeakMap<object, TableIndex<unknown, unknown>>();
+  #changed: readonly Changed[] = [];
+
+  constructor(heap: Heap) {
+    this.#heap = heap;
+  }
+
+  indexOf(table: object): TableIndex<unknown, unknown> | undefined {
+    return this.#indexes.get(table);
+  }
+
+  /** Fills the index with the table's entries, and keeps it in step if the table is stored already. */
+  watch<K, V>(table: WatchedTable<K, V>, index: TableIndex<K, V>): void {
+    for (const [key, value] of table.entries()) index.add(key, value);
+    if (!isPersistent(table)) return;
+    this.#indexes.set(table, index as TableIndex<unknown, unknown>);
+    // Readers use the index, so the order of the table does not matter, and undoing a delete is cheap.
+    this.#heap.declareUnordered(table);
+  }
+
+  /** The keys that the open turn has set or deleted in the table. */
+  changedKeys<K>(table: WatchedTable<K, unknown>): Iterable<K> {
+    if (!isPersistent(table)) return table.keys();
+    return (this.#collect().find((changed) => changed.table === table)?.keys ?? []) as readonly K[];
+  }
+
+  /** Call it right before a commit, which forgets the changes. */
+  willCommit(): void {
+    this.#changed = this.#collect();
+  }
+
+  didCommit(): void {
+    for (const { table, index, keys, oldValues } of this.#changed) {
+      const isSet = table instanceof Set;
+      // The heap has a symbol in place of the old value of a new key.
+      for (let i = 0; i < keys.length; i++)
+        if (typeof oldValues[i] !== "symbol") index.remove(keys[i], isSet ? keys[i] : oldValues[i]);
+      for (const key of keys)
+        if (table.has(key)) index.add(key, isSet ? key : (table as ReadonlyMap<unknown, unknown>).get(key));
+    }
+    this.#changed = [];
+  }
+
+  #collect(): Changed[] {
+    const { count, objects, befores } = this.#heap.dirty;
+    const found: Changed[] = [];
+    for (let i = 0; i < count; i++) {
+      const changes = befores[i];
+      if (!(changes instanceof KeyedChanges)) continue;
+      const index = this.#indexes.get(objects[i]!);
+      if (index === undefined) continue;
+      assert(changes.copy === undefined, "an indexed table changes entry by entry");
+      found.push({
+        table: objects[i] as WatchedTable<unknown, unknown>,
+        index,
+        keys: changes.keys,
+        oldValues: changes.undoValues,
+      });
+    }
+    return found;
+  }
+}
