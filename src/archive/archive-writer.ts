@@ -105,7 +105,7 @@ export class ArchiveWriter {
       const snapshot = (await store.list(folder, "snapshot-")).map(snapshotObjectOf).at(-1);
       const since = pieces.filter(({ turn }) => turn > (snapshot?.turn ?? 0));
       const answers = (await store.list(folder, "answers-")).map((object) => answersObjectOf(object).number);
-      const highest = answers.reduce((most, number) => Math.max(most, number), 0);
+      const highest = answers.reduce((highest, number) => Math.max(highest, number), 0);
       return new OpenLine(this.#ports, folder, salt, log, {
         group: end.last,
         turn: end.turn,

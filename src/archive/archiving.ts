@@ -28,7 +28,7 @@ export interface ArchiveOptions {
 }
 
 /** Each eighth of it takes a snapshot. */
-const leastKeepMs = 3_600_000;
+const minKeepMs = 3_600_000;
 /** How long a node that stops waits for its archive. The rest is archived after the next start. */
 const lastMs = 2_000;
 
@@ -57,7 +57,7 @@ export class Archiving {
     this.#location = openStore(archive).shown;
     this.#also = also;
     this.#keepMs = keep === undefined ? undefined : millisecondsOf(keep);
-    if (this.#keepMs !== undefined && !(this.#keepMs >= leastKeepMs && this.#keepMs < Infinity))
+    if (this.#keepMs !== undefined && !(this.#keepMs >= minKeepMs && this.#keepMs < Infinity))
       throw new MaceKenError(
         "MK_USAGE",
         `keepArchive is a time such as "30 d", an hour at least, not ${JSON.stringify(keep)}`,

@@ -52,14 +52,14 @@ interface ReadGroup extends Moment {
 }
 
 /** So much log may follow a snapshot in the archive, and so many times the size of the snapshot. */
-const leastBetweenSnapshotsBytes = 64 * 1024 * 1024;
+const minBytesBetweenSnapshots = 64 * 1024 * 1024;
 const betweenSnapshotsFactor = 4;
 /** A restore takes as long for a small piece as for one of this size. */
-const leastPieceBytes = 32 * 1024;
+const minPieceBytes = 32 * 1024;
 
 /** What a piece of the log costs a restore, in bytes. */
 export function costOf(pieceBytes: number): number {
-  return Math.max(leastPieceBytes, pieceBytes);
+  return Math.max(minPieceBytes, pieceBytes);
 }
 
 /** With a limit of age, there are so many snapshots within it, because the log between two is removed as a whole. */
@@ -94,7 +94,7 @@ export class OpenLine {
   /** By the clock of this machine, which need not be node time. */
   #lastSnapshotMs: number;
   #sinceSnapshotBytes: number;
-  #betweenSnapshotsBytes = leastBetweenSnapshotsBytes;
+  #betweenSnapshotsBytes = minBytesBetweenSnapshots;
   /** A snapshot is to be copied as soon as the archive has the turns that it shows. */
   #isAwaited = false;
 
@@ -239,7 +239,7 @@ export class OpenLine {
     this.#copy ??= await this.#beginCopy();
     if (this.#copy === undefined) return this.isPieceDue(false);
     if (!(await this.#copy.copy(this.#ports.store, this.#folder))) return true;
-    this.#betweenSnapshotsBytes = Math.max(leastBetweenSnapshotsBytes, betweenSnapshotsFactor * this.#copy.totalBytes);
+    this.#betweenSnapshotsBytes = Math.max(minBytesBetweenSnapshots, betweenSnapshotsFactor * this.#copy.totalBytes);
     this.#copy = undefined;
     this.hasSnapshot = true;
     this.#tell();

@@ -2,7 +2,7 @@
  * Finds out which stretches of a node's parts belong together. A restore gives each part a new incarnation. Growing does that too, except
  * for part 0, whose next stretch says that the node has grown. Reads no object.
  */
-import { mostParts, nameOfPart } from "../base/part.ts";
+import { maxParts, nameOfPart } from "../base/part.ts";
 import { isSameIncarnation, type Stretch } from "./stretches.ts";
 
 /** The time from one birth, restore or growth of a node to the next. */
@@ -15,7 +15,7 @@ export interface Period {
 
 /** The oldest first. `stretches`: those of the whole archive. */
 export function periodsOf(stretches: readonly Stretch[], node: string): Period[] {
-  const [own = [], ...others] = Array.from({ length: mostParts }, (_, index) =>
+  const [own = [], ...others] = Array.from({ length: maxParts }, (_, index) =>
     splitIntoPeriods(stretches.filter((each) => each.node === nameOfPart(node, index))),
   );
   const periods: Period[] = [];

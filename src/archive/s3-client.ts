@@ -55,10 +55,10 @@ export const usualPatienceMs: readonly number[] = [20_000, 40_000, 60_000];
 /** So much of an answer is progress, and so much of a request is expected to leave in a second. */
 const stepBytes = 64 * 1024;
 /** A page of a list has 1,000 names of at most 1,024 bytes. */
-const mostTextBytes = 16 * 2 ** 20;
+const maxTextBytes = 16 * 2 ** 20;
 /** For an object whose length is announced, and for another. */
-const mostObjectBytes = 2 ** 31;
-const mostUnannouncedBytes = 256 * 2 ** 20;
+const maxObjectBytes = 2 ** 31;
+const maxUnannouncedBytes = 256 * 2 ** 20;
 
 interface Response {
   readonly statusCode: number;
@@ -121,15 +121,15 @@ export class BoundedRequest {
 
   #count(response: Response, isObject: boolean): void {
     const announced = Number(response.headers["content-length"] ?? 0);
-    const mostForObject = announced > 0 ? mostObjectBytes : mostUnannouncedBytes;
-    const mostBytes = isObject && response.statusCode < 300 ? mostForObject : mostTextBytes;
+    const objectLimitBytes = announced > 0 ? maxObjectBytes : maxUnannouncedBytes;
+    const maxBytes = isObject && response.statusCode < 300 ? objectLimitBytes : maxTextBytes;
     let bytes = 0;
     const counted = new Transform({
       transform: (piece: Buffer, _, done) => {
         if ((bytes % stepBytes) + piece.length >= stepBytes) this.#timer.refresh();
         bytes += piece.length;
-        if (Math.max(bytes, announced) <= mostBytes) return done(null, piece);
-        done(this.#end(`an answer of the store has more than ${mostBytes / 2 ** 20} MiB`, false));
+        if (Math.max(bytes, announced) <= maxBytes) return done(null, piece);
+        done(this.#end(`an answer of the store has more than ${maxBytes / 2 ** 20} MiB`, false));
       },
     });
     response.body = pipeline(response.body, counted, (error) => {

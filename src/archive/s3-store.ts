@@ -8,7 +8,7 @@ import { type ObjectStore, type StoredObject, archiveUnavailable } from "./objec
 import { BoundedRequest, type LoadedS3, loadS3, pathOfS3Client, usualPatienceMs } from "./s3-client.ts";
 
 /** With 1,000 objects each, thirty years of a busy node. */
-const mostPages = 100_000;
+const maxPages = 100_000;
 
 export class S3Store implements ObjectStore {
   readonly shown: string;
@@ -111,7 +111,7 @@ export class S3Store implements ObjectStore {
       yield page;
       const { IsTruncated, NextContinuationToken: token } = page;
       if (!(IsTruncated ?? token)) return;
-      if (!token || tokens.has(token) || tokens.size === mostPages)
+      if (!token || tokens.has(token) || tokens.size === maxPages)
         throw archiveUnavailable(this.shown, undefined, "the store's list of objects does not come to its end");
       tokens.add(token);
       input = { ...input, ContinuationToken: token };

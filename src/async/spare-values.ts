@@ -7,9 +7,9 @@ import { refAddress } from "../codec/ref-value.ts";
 import { runningHeap } from "../heap/changes/barrier.ts";
 import { shapeIn } from "../heap/objects/mark.ts";
 
-const textMax = 100;
+const maxTextLength = 100;
 /** How many values an object may consist of, with itself and those inside it. */
-const valuesMax = 20;
+const maxValues = 20;
 
 /** What came with the message that is being handled: nothing but its handler refers to it. */
 let arrived: readonly unknown[] | undefined = [];
@@ -27,7 +27,7 @@ export function spareValue(frame: object, value: unknown): unknown {
     const persists = heap === undefined ? arrived.includes(value) : heap === runningHeap();
     if (!persists) return frame;
   }
-  return roomAfter(value, valuesMax) >= 0 ? value : frame;
+  return roomAfter(value, maxValues) >= 0 ? value : frame;
 }
 
 /**
@@ -38,7 +38,7 @@ function roomAfter(value: unknown, room: number): number {
   if (room <= 0) return -1;
   switch (typeof value) {
     case "string":
-      return value.length <= textMax ? room - 1 : -1;
+      return value.length <= maxTextLength ? room - 1 : -1;
     case "number":
     case "boolean":
     case "undefined":

@@ -68,14 +68,14 @@ recogniseCopies(MaceKenError, "MaceKenError", "code");
  * characters.
  */
 export function messageOf(thrown: unknown): string {
-  return cut(wordsOf(thrown, []), messageMax);
+  return cut(wordsOf(thrown, []), maxMessageLength);
 }
 
-const messageMax = 4000;
-const stackMax = 16_000;
+const maxMessageLength = 4000;
+const maxStackLength = 16_000;
 /** The maximum number of errors that are described: in total, and among those that one AggregateError joins. */
-const reasonsMax = 16;
-const joinedMax = 5;
+const maxReasons = 16;
+const maxJoinedErrors = 5;
 
 /**
  * `told` has the errors that were visited, so that cycles end. `said` has the texts so far, because a message often
@@ -84,8 +84,8 @@ const joinedMax = 5;
 function wordsOf(thrown: unknown, told: unknown[], said: string[] = []): string {
   if (typeof thrown === "bigint") return bigintText(thrown);
   if ((typeof thrown !== "object" && typeof thrown !== "function") || thrown === null)
-    return news(cut(String(thrown), messageMax), said);
-  if (told.includes(thrown) || told.length >= reasonsMax) return "";
+    return news(cut(String(thrown), maxMessageLength), said);
+  if (told.includes(thrown) || told.length >= maxReasons) return "";
   told.push(thrown);
   const own = textOf(thrown, "message") ?? "";
   const parts = [news(own, said)];
@@ -108,7 +108,7 @@ function news(text: string, said: string[]): string {
 function joinedBy(thrown: object): unknown[] {
   const errors = propertyOf(thrown, "errors");
   try {
-    return Array.isArray(errors) ? errors.slice(0, joinedMax) : [];
+    return Array.isArray(errors) ? errors.slice(0, maxJoinedErrors) : [];
   } catch {
     return [];
   }
@@ -122,7 +122,7 @@ function dataOf(thrown: object): string | undefined {
       const value: unknown = Object.getOwnPropertyDescriptor(thrown, key)?.value;
       if (typeof value === "string") parts.push(`${key}: ${JSON.stringify(cut(value, 100))}`);
       else if (typeof value === "number" || typeof value === "boolean") parts.push(`${key}: ${value}`);
-      if (parts.length === joinedMax) break;
+      if (parts.length === maxJoinedErrors) break;
     }
     return parts.length === 0 ? undefined : `{ ${parts.join(", ")} }`;
   } catch {
@@ -167,7 +167,7 @@ export function stackOf(thrown: unknown): string | undefined {
   // The engine's stack begins with the error's own message only.
   const calls = callsIn(stack);
   const text = whole === own || calls === "" ? stack : `${nameAndMessageOf(thrown)}${calls}`;
-  return cut(`${text}${stacksBelow(thrown as Error, [thrown])}`, stackMax);
+  return cut(`${text}${stacksBelow(thrown as Error, [thrown])}`, maxStackLength);
 }
 
 /** What follows the message in a stack, with the line break before it; empty if it has no calls. */
@@ -185,7 +185,7 @@ export function callsOf(stack: string): string[] {
 function stacksBelow(thrown: object, told: unknown[]): string {
   let text = "";
   for (const each of [...joinedBy(thrown), propertyOf(thrown, "cause")]) {
-    if (!isError(each) || told.includes(each) || told.length >= reasonsMax) continue;
+    if (!isError(each) || told.includes(each) || told.length >= maxReasons) continue;
     told.push(each);
     const calls = callsIn(ownStackOf(each) ?? "");
     if (calls !== "") text += `\n${causedBy}${cut(firstLine(nameAndMessageOf(each)), 200)}${calls}`;

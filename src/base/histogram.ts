@@ -23,22 +23,22 @@ export class Histogram {
 }
 
 /** Limits the cardinality: further names share the histogram "others". */
-const mostNames = 200;
+const maxNames = 200;
 
 /** A histogram for each name. */
 export class Histograms {
   readonly byName = new Map<string, Histogram>();
-  readonly #most: number;
+  readonly #maxNames: number;
 
   /** Pass Infinity if the set of names is known to be small. */
-  constructor(most = mostNames) {
-    this.#most = most;
+  constructor(max = maxNames) {
+    this.#maxNames = max;
   }
 
   of(name: string): Histogram {
     let found = this.byName.get(name);
     if (found !== undefined) return found;
-    const own = this.byName.size < this.#most ? name : "others";
+    const own = this.byName.size < this.#maxNames ? name : "others";
     found = this.byName.get(own) ?? new Histogram();
     this.byName.set(own, found);
     return found;

@@ -6,7 +6,7 @@ export function nearestName(given: string, names: Iterable<string>): string | un
   let looked = 0;
   for (const name of names) {
     looked++;
-    if (looked > mostNames) break;
+    if (looked > maxNames) break;
     if (Math.abs(name.length - given.length) > Math.max(1, Math.floor(name.length / 3))) continue;
     const distance = editDistance(given.toLowerCase(), name.toLowerCase());
     if (best === undefined || distance < best.distance) best = { name, distance };
@@ -15,7 +15,7 @@ export function nearestName(given: string, names: Iterable<string>): string | un
 }
 
 /** The maximum number of names that are compared, because a Map may have millions of keys. */
-const mostNames = 10_000;
+const maxNames = 10_000;
 
 /** Computes the Damerau-Levenshtein distance, in which two swapped neighbouring letters count as one edit. */
 function editDistance(a: string, b: string): number {

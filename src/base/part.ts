@@ -20,7 +20,7 @@ export interface NodePart {
   readonly count: number;
 }
 
-export const mostParts = 64;
+export const maxParts = 64;
 
 /**
  * Which part of a node has a key, from 0: for a load balancer that sends each request to the right process at once. It never changes. Throws MK_USAGE
@@ -67,10 +67,10 @@ export function otherParts({ node, index, count }: NodePart): string[] {
 export function demandPartCount(count: unknown, label: string): number {
   if (Number.isInteger(count)) {
     const number = count as number;
-    if (number >= 1 && number <= mostParts && (number & (number - 1)) === 0) return number;
+    if (number >= 1 && number <= maxParts && (number & (number - 1)) === 0) return number;
   }
   const given = typeof count === "number" ? count : JSON.stringify(count);
-  throw new MaceKenError("MK_USAGE", `${label} is 1, 2, 4, 8, 16, 32 or ${mostParts}, not ${given}`, {
+  throw new MaceKenError("MK_USAGE", `${label} is 1, 2, 4, 8, 16, 32 or ${maxParts}, not ${given}`, {
     remedy: "Take a power of two, so that each part can be divided later. One part for each core is enough.",
   });
 }

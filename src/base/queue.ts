@@ -36,9 +36,9 @@ export class Queue<T> {
     return this.#segments[Math.floor(place / segmentItems)]?.[place % segmentItems];
   }
 
-  /** Yields up to `most` items from the front, without removing them. */
-  *first(most: number): Iterable<T> {
-    for (let i = 0; i < most && i < this.#length; i++) yield this.at(i)!;
+  /** Yields up to `max` items from the front, without removing them. */
+  *first(max: number): Iterable<T> {
+    for (let i = 0; i < max && i < this.#length; i++) yield this.at(i)!;
   }
 
   shift(): T | undefined {

@@ -13,7 +13,7 @@ const silentMs = 25_000;
 /** The node begins its answer at once. If nothing comes for so long, something on the way may collect whole answers. */
 const collectedMs = 4_000;
 /** A browser has six connections to a server with HTTP/1.1, for all its windows. Two are left for calls. */
-const mostStreams = 4;
+const maxStreams = 4;
 
 export interface PageListening {
   question(...asked: HeardQuestion["asked"]): HeardQuestion;
@@ -139,7 +139,7 @@ export function listeningOf(requests: Requests): PageListening {
   /** Listens with one of the browser's places for an open request, or else polls. */
   const inPlace = (mine: AbortController, place = 0): Promise<number> => {
     const locks = page.document && page.navigator.locks;
-    const mayStream = Date.now() > pollsUntilMs && place < mostStreams;
+    const mayStream = Date.now() > pollsUntilMs && place < maxStreams;
     if (!locks || !mayStream) return listen(mine, mayStream && page.document?.hasFocus() !== false);
     return locks.request(`maceken ${place}`, { ifAvailable: true }, (lock) =>
       lock ? listen(mine, true) : inPlace(mine, place + 1),

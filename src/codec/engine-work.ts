@@ -9,7 +9,7 @@ export const slowPatterns = "regular expressions that take very long to be made"
 export const crowded = "a Map or Set whose numbers would all fall into one place of its hash table";
 
 /** The limit for the time that all patterns of a message take to be made, roughly, in microseconds. */
-export const patternMicrosecondsMax = 1_000_000;
+export const maxPatternMicroseconds = 1_000_000;
 
 /** Sets of whole strings. The engine writes them out as alternatives each time they are named. */
 const sequences = /\\p\{(?:RGI_|Basic_Emoji|Emoji_Keycap)/g;
@@ -32,7 +32,7 @@ function count(text: string, pattern: RegExp): number {
  */
 const uncheckedKeys = 1000;
 /** How many comparisons with earlier keys are allowed while a collection is filled: they take less than a second. */
-const comparisonsMax = 100_000_000;
+const maxComparisons = 100_000_000;
 
 /**
  * Whether the engine would take very long to put these keys into one Map or Set. It hashes strings and objects with a secret, but
@@ -47,7 +47,7 @@ export function areCrowded(keys: Iterable<unknown>, size: number): boolean {
   for (const key of keys) {
     if (typeof key !== "number" && typeof key !== "bigint") continue;
     comparisons += places[hashOf(key) & mask]!++;
-    if (comparisons > comparisonsMax) return true;
+    if (comparisons > maxComparisons) return true;
   }
   return false;
 }

@@ -3,7 +3,7 @@
  * are shared by several places. It is measured where a message is written, and again where it is read. Cycles do not
  * count: code that follows them without checking runs out of stack at once.
  */
-import { patternMicroseconds, patternMicrosecondsMax } from "./engine-work.ts";
+import { patternMicroseconds, maxPatternMicroseconds } from "./engine-work.ts";
 
 /**
  * An array of holes takes a few bytes whatever its length. A message may have as many holes as it has bytes, plus this
@@ -14,12 +14,12 @@ export const freeHoles = 100_000;
  * If shared values were written out at each place, a message may become this many times as long as its bytes plus
  * `freeBytes`.
  */
-const longestPerByte = 1000;
+const maxExpansionPerByte = 1000;
 const freeBytes = 10_000;
 /**
  * Each reference to an earlier container at most doubles the length, so up to this many references need no counting.
  */
-const uncountedReferences = Math.floor(Math.log2(longestPerByte));
+const uncountedReferences = Math.floor(Math.log2(maxExpansionPerByte));
 
 export interface Excess {
   /** The number of the container that causes it. */
@@ -31,7 +31,7 @@ export interface Excess {
 export class MessageExtent {
   #holes = 0;
   /** The array with the most holes. */
-  #most = { ordinal: 0, holes: 0 };
+  #sparsest = { ordinal: 0, holes: 0 };
   /**
    * For each container, by its ordinal: where its content begins, and how many containers had been announced by then.
    */
@@ -75,7 +75,7 @@ export class MessageExtent {
     this.#hasCounted = true;
     this.#holes += count;
     this.#extras.set(this.#current, count);
-    if (count > this.#most.holes) this.#most = { ordinal: this.#current, holes: count };
+    if (count > this.#sparsest.holes) this.#sparsest = { ordinal: this.#current, holes: count };
   }
 
   /** The container is a view of this many bytes of a buffer. The rest of the buffer is not visited through it. */
@@ -92,25 +92,25 @@ export class MessageExtent {
   hasTimeFor(source: string, flags: string): boolean {
     this.#hasCounted = true;
     this.#patternMicroseconds += patternMicroseconds(source, flags);
-    return this.#patternMicroseconds <= patternMicrosecondsMax;
+    return this.#patternMicroseconds <= maxPatternMicroseconds;
   }
 
   /** Returns what is too much in a message of `count` containers between these bytes; undefined if nothing is. */
   excess(count: number, start: number, end: number): Excess | undefined {
     if (!this.#hasCounted) return undefined;
     const bytes = end - start + this.#spare;
-    const holesMax = bytes + freeHoles;
-    if (this.#holes > holesMax) {
-      const { ordinal, holes } = this.#most;
-      return { ordinal, what: `an array with ${holes} holes, where a message of its length may have ${holesMax}` };
+    const maxHoles = bytes + freeHoles;
+    if (this.#holes > maxHoles) {
+      const { ordinal, holes } = this.#sparsest;
+      return { ordinal, what: `an array with ${holes} holes, where a message of its length may have ${maxHoles}` };
     }
     const references = this.#sources.length;
     if (references === 0 || (references <= uncountedReferences && this.#extras.size === 0)) return undefined;
-    const ordinal = this.#longerThan(longestPerByte * (bytes + freeBytes), count, end);
+    const ordinal = this.#longerThan(maxExpansionPerByte * (bytes + freeBytes), count, end);
     if (ordinal === undefined) return undefined;
     return {
       ordinal,
-      what: `a value that would be ${longestPerByte} times as long as its message if what it shares were written out at each place`,
+      what: `a value that would be ${maxExpansionPerByte} times as long as its message if what it shares were written out at each place`,
     };
   }
 
@@ -118,7 +118,7 @@ export class MessageExtent {
    * Finds a container that is longer than this when shared values are written out. One that leads to a cycle has no
    * such length, and is skipped.
    */
-  #longerThan(lengthMax: number, count: number, end: number): number | undefined {
+  #longerThan(maxLength: number, count: number, end: number): number | undefined {
     const starts = this.#starts;
     const announced = this.#announced;
     const sources = this.#sources;
@@ -153,7 +153,7 @@ export class MessageExtent {
     for (let at = 0; at < known.length; at++) {
       const child = known[at]!;
       const length = lengths[child]!;
-      if (length > lengthMax) return child;
+      if (length > maxLength) return child;
       if (parents[child]! >= 0) add(parents[child]!, length);
       for (let i = last[child]!; i >= 0; i = before[i]!) add(sources[i]!, length);
     }
@@ -162,15 +162,15 @@ export class MessageExtent {
 
   /** Prepares for the next message. */
   reset(): void {
-    if (this.#starts.length > keptMax) this.#starts.length = this.#announced.length = 0;
+    if (this.#starts.length > maxKept) this.#starts.length = this.#announced.length = 0;
     if (!this.#hasCounted) return;
     this.#hasCounted = false;
     this.#sources.length = this.#targets.length = 0;
     this.#extras.clear();
-    this.#most = { ordinal: 0, holes: 0 };
+    this.#sparsest = { ordinal: 0, holes: 0 };
     this.#holes = this.#patternMicroseconds = 0;
   }
 }
 
 /** Arrays with more entries are not kept: one message with many containers must not take memory for all later ones. */
-const keptMax = 1024;
+const maxKept = 1024;

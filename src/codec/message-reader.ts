@@ -232,10 +232,10 @@ function* everySecond(values: readonly unknown[]): Iterable<unknown> {
  * How many errors of a message get a stack. A stack takes a hundred times the memory and time of the rest of an error,
  * and only says where the message was read.
  */
-const stacksMax = 16;
+const maxStacks = 16;
 
 function withFewStacks<T extends Error>(make: () => T): T {
-  if (++errorCount <= stacksMax) return make();
+  if (++errorCount <= maxStacks) return make();
   const engine = Error as unknown as { stackTraceLimit?: number };
   const limit = engine.stackTraceLimit;
   engine.stackTraceLimit = 0;
@@ -325,7 +325,7 @@ const containerReaders: Record<number, () => unknown> = {
       if (make === undefined) return reader.fail("unknown error class");
       const error = Object.create(make.prototype) as Error;
       Object.defineProperty(error, "stack", {
-        value: ++errorCount <= stacksMax ? new Error().stack : "Error",
+        value: ++errorCount <= maxStacks ? new Error().stack : "Error",
         writable: true,
         enumerable: false,
         configurable: true,

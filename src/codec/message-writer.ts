@@ -22,7 +22,7 @@ import { CodecFailure, codecOf, correctCodec, encodeValue, type ValueCodec } fro
 import { childrenOfValue, describePath } from "./value-path.ts";
 import type { Writer } from "./writer.ts";
 
-const linearSearchMax = 12;
+const maxLinearSearch = 12;
 
 /**
  * The containers of the message being written, in the order of their announcement, and which of them are arrays without
@@ -148,7 +148,7 @@ function announce(value: object, isDenseArray: boolean): void {
   containers.push(value);
   dense.push(isDenseArray);
   if (ordinals !== undefined) ordinals.set(value, containers.length - 1);
-  else if (containers.length > linearSearchMax) ordinals = new Map(containers.map((container, i) => [container, i]));
+  else if (containers.length > maxLinearSearch) ordinals = new Map(containers.map((container, i) => [container, i]));
 }
 
 function writeSlot(writer: Writer, value: unknown): boolean {

@@ -8,7 +8,7 @@ import { writeAscii } from "./ascii.ts";
 
 /** From this length on, calling the engine's encoder is faster. */
 const longUnits = 64;
-export const longestUintBytes = 8;
+export const maxUintBytes = 8;
 const scratch = new DataView(new ArrayBuffer(8));
 const scratchBytes = new Uint8Array(scratch.buffer);
 
@@ -85,7 +85,7 @@ export class Writer {
   /** A non-negative safe integer, 7 bits a byte, least significant first. */
   uint(value: number): void {
     const { length } = this;
-    if (length + longestUintBytes > this.#capacity) this.#grow(length + longestUintBytes);
+    if (length + maxUintBytes > this.#capacity) this.#grow(length + maxUintBytes);
     if (value < 0x80) {
       this.bytes[length] = value;
       this.length = length + 1;

@@ -64,7 +64,7 @@ async function search(node: string, word: string, overview: Overview): Promise<N
 }
 
 /** Of the nodes without an address. */
-const mostShown = 20;
+const maxShown = 20;
 
 export function FindView({ word, overview }: { readonly word: string; readonly overview: Overview }) {
   /** Undefined while a node is being asked. */
@@ -95,7 +95,7 @@ export function FindView({ word, overview }: { readonly word: string; readonly o
     if (typed === word) setRound(round + 1);
     else location.hash = `#find?${new URLSearchParams({ word: typed })}`;
   };
-  const hidden = new Set([...results.values()].filter((result) => result?.status === "no address").slice(mostShown));
+  const hidden = new Set([...results.values()].filter((result) => result?.status === "no address").slice(maxShown));
   return (
     <>
       <h2>Find on all nodes</h2>

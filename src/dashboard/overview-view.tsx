@@ -5,10 +5,10 @@ import { MachineList, PartList } from "./node-parts.tsx";
 import { Table } from "./parts.tsx";
 import { PeerDashboard } from "./peer-dashboard.tsx";
 import { Plot } from "./plot.tsx";
-import { added, beforeLast, countOf, mean, most, rate, together } from "./samples.ts";
+import { added, beforeLast, countOf, mean, p99, rate, together } from "./samples.ts";
 import { bytesText, counted, figure, secondsText, shown, spanText } from "./words.ts";
 
-const mostHandlers = 20;
+const maxHandlers = 20;
 
 /** `isOld`: the node does not answer, so nobody knows that nothing is wrong. */
 export function OverviewView({ samples, isOld }: { readonly samples: readonly Overview[]; readonly isOld: boolean }) {
@@ -176,8 +176,8 @@ function Handlers({ samples }: { readonly samples: readonly Overview[] }) {
         name="Handlers"
         heads={["Handler", " Per second now", " Turns", " On average", " 99 % within", " Share of time"]}
       >
-        {all.slice(0, mostHandlers).map((times) => {
-          const slowest = most(times)!;
+        {all.slice(0, maxHandlers).map((times) => {
+          const slowest = p99(times)!;
           return (
             <tr key={times.name}>
               <th scope="row">
@@ -195,8 +195,7 @@ function Handlers({ samples }: { readonly samples: readonly Overview[] }) {
         })}
       </Table>
       <p class="soft">
-        Since the process started{all.length > mostHandlers && `; ${all.length - mostHandlers} more handlers take less`}
-        .
+        Since the process started{all.length > maxHandlers && `; ${all.length - maxHandlers} more handlers take less`}.
       </p>
     </section>
   );

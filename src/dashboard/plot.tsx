@@ -11,12 +11,12 @@ export interface Line {
 }
 
 const height = 130;
-const leastSeconds = 60;
+const minSeconds = 60;
 
 /** The first values stand at the right, so that the line does not change its scale with each. */
 function rangeOf(from: number | null, to: number | null): [number, number] {
   const end = to ?? Date.now() / 1_000;
-  return [Math.min(from ?? end, end - leastSeconds), end];
+  return [Math.min(from ?? end, end - minSeconds), end];
 }
 
 export function Plot({
@@ -91,7 +91,7 @@ export function Plot({
   useEffect(() => {
     const end = Date.now() / 1_000;
     // Without two values there is no time for the axis.
-    if (times.length < 2) plot.current?.setData([[end - leastSeconds, end], ...lines.map(() => [null, null])]);
+    if (times.length < 2) plot.current?.setData([[end - minSeconds, end], ...lines.map(() => [null, null])]);
     else plot.current?.setData([[...times], ...lines.map(({ values }) => [...values])]);
   }, [times]);
   const course = lines.flatMap(({ name, values }) => {

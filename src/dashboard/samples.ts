@@ -2,7 +2,7 @@
 import { histogramBounds } from "../base/histogram.ts";
 import type { Overview, TimesOf } from "../node/operators/dashboard-data.ts";
 
-const mostSamples = 300;
+const maxSamples = 300;
 /** Live figures are of this time. */
 const lateMs = 10_000;
 
@@ -10,7 +10,7 @@ const lateMs = 10_000;
 export function withSample(samples: readonly Overview[], next: Overview): readonly Overview[] {
   const last = samples.at(-1);
   if (last === undefined || next.uptimeMs < last.uptimeMs || processesOf(next) !== processesOf(last)) return [next];
-  return next.atMs === last.atMs ? samples : [...samples, next].slice(-mostSamples);
+  return next.atMs === last.atMs ? samples : [...samples, next].slice(-maxSamples);
 }
 
 function processesOf({ parts = [] }: Overview): string {
@@ -44,7 +44,7 @@ export function together(all: readonly TimesOf[]): TimesOf {
 }
 
 /** The time in seconds within which 99 % were done, to the nearest class; undefined for none. */
-export function most({ counts }: Pick<TimesOf, "counts">): number | undefined {
+export function p99({ counts }: Pick<TimesOf, "counts">): number | undefined {
   const all = countOf({ counts });
   if (all === 0) return undefined;
   let left = all * 0.99;

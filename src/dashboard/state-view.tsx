@@ -157,10 +157,10 @@ function Parts({
 }
 
 /** Small ones need no figures. */
-const leastCounted = 20;
+const minMeasuredSize = 20;
 
 function sizeText({ objects = 0, bytes = 0 }: Sized): string {
-  return objects < leastCounted ? "" : `${counted(objects, "object")}, ${bytesText(bytes)}`;
+  return objects < minMeasuredSize ? "" : `${counted(objects, "object")}, ${bytesText(bytes)}`;
 }
 
 function Node({

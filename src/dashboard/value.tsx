@@ -60,15 +60,15 @@ function simpleText(view: View): string {
 export function previewText(view: ContainerView): string {
   const parts = partsIn(view);
   const names = view.$ === "array" || view.$ === "set";
-  const some = parts.slice(0, mostPreviewed).map(({ name, view: part }) => {
+  const some = parts.slice(0, maxPreviewed).map(({ name, view: part }) => {
     const text = simpleText(part);
-    return `${names ? "" : `${name}: `}${text.length > longestPreview ? `${text.slice(0, longestPreview)}…` : text}`;
+    return `${names ? "" : `${name}: `}${text.length > maxPreviewLength ? `${text.slice(0, maxPreviewLength)}…` : text}`;
   });
   return some.join(", ") + (view.size > some.length ? ", …" : "");
 }
 
-const mostPreviewed = 5;
-const longestPreview = 40;
+const maxPreviewed = 5;
+const maxPreviewLength = 40;
 
 export function Value({ view }: { readonly view: View }) {
   if (isContainer(view))

@@ -15,7 +15,7 @@ import { shown, spanText, timeText } from "./words.ts";
 import { Value } from "./value.tsx";
 
 const everyMs = 5_000;
-const longestLetter = 200;
+const maxLetterLength = 200;
 
 /** As commands take it. */
 function idInPart(id: number): string {
@@ -311,7 +311,7 @@ export function DeadView() {
                 {idInPart(id)}
               </th>
               <td class="what">
-                <code>{shown(letterText({ what, args }, longestLetter))}</code>
+                <code>{shown(letterText({ what, args }, maxLetterLength))}</code>
                 <div class="soft">
                   {timeText(at)}
                   {peer !== undefined && `, ${shown(peer)}`}

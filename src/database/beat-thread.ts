@@ -104,7 +104,7 @@ const askMs = 10_000;
 /**
  * The main thread waits at most this long for a crash note to be written. After a timeout it writes none for `pauseMs`.
  */
-const mostWaitMs = 500;
+const maxWaitMs = 500;
 const pauseMs = 5_000;
 
 /**
@@ -211,7 +211,7 @@ export class BeatThread {
     if (this.isStopped || ports.nowMs() < this.#silentUntilMs) return;
     const isKept = waits ? new Int32Array(new SharedArrayBuffer(4)) : undefined;
     this.#thread.postMessage({ running, isKept });
-    if (isKept !== undefined && Atomics.wait(isKept, 0, 0, mostWaitMs) === "timed-out")
+    if (isKept !== undefined && Atomics.wait(isKept, 0, 0, maxWaitMs) === "timed-out")
       this.#silentUntilMs = ports.nowMs() + pauseMs;
   }
 

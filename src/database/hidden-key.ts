@@ -7,18 +7,18 @@ import type { FilePiece } from "./commit-plan.ts";
 import type { DatabaseSession } from "./session.ts";
 
 const beginning = Buffer.from("-----BEGIN ");
-const mostBytes = 16 * 1024;
+const maxBytes = 16 * 1024;
 
 export function isKey({ position, bytes }: FilePiece): boolean {
-  return position === 0 && bytes.length <= mostBytes && bytes.subarray(0, beginning.length).equals(beginning);
+  return position === 0 && bytes.length <= maxBytes && bytes.subarray(0, beginning.length).equals(beginning);
 }
 
 const makePad = `SELECT set_config('maceken.pad', string_agg(encode(sha256(uuid_send(gen_random_uuid()) || uuid_send(gen_random_uuid())), 'hex'), ''), false) AS pad
   FROM generate_series(0, $1::int / 32)`;
 
 /** Returns the bytes to send instead of `key` in the next statement of this session. */
-export async function padded(session: DatabaseSession, key: Buffer, mostMs: number): Promise<Buffer> {
-  const { rows } = await session.query(makePad, [key.length], mostMs);
+export async function padded(session: DatabaseSession, key: Buffer, timeoutMs: number): Promise<Buffer> {
+  const { rows } = await session.query(makePad, [key.length], timeoutMs);
   const pad = Buffer.from(rows[0]!["pad"] as string, "hex");
   return Buffer.from(key.map((byte, at) => byte ^ pad[at]!));
 }

@@ -13,7 +13,7 @@ const ownShare = 0.8;
 
 export class Lease {
   readonly #ports: DatabasePorts;
-  readonly #mostMs: number;
+  readonly #maxMs: number;
   readonly #stopBeats: () => void;
   /** When the last acknowledged heartbeat was sent. */
   #sentAt: BothClocks;
@@ -41,7 +41,7 @@ export class Lease {
   ) {
     this.#ports = ports;
     this.#sentAt = claimed;
-    this.#mostMs = leaseMs * ownShare;
+    this.#maxMs = leaseMs * ownShare;
     this.#stopBeats = startBeats({
       proved: (sent) => {
         this.hasBeaten = true;
@@ -77,7 +77,7 @@ export class Lease {
     // The clocks are read first, so that a suspension at this point cannot extend the lease.
     const steadyNowMs = this.#ports.nowMs();
     const wallNowMs = this.#ports.wallMs();
-    const leftMs = this.#mostMs - this.silentMs;
+    const leftMs = this.#maxMs - this.silentMs;
     this.#steadyEndMs = steadyNowMs + leftMs;
     this.#wallEndMs = wallNowMs + leftMs;
     if (this.#isInTime()) for (const action of this.#waiting.splice(0)) action();

@@ -20,7 +20,7 @@ import { isCareful } from "./tables.ts";
 
 /** The timeout of the first attempt, and the maximum to which it grows. Each retry uses a new connection. */
 const firstMs = 2_000;
-const longestMs = 30_000;
+const maxTimeoutMs = 30_000;
 /** A large commit gets more time, as for a slow network. A lost server is noticed all the same. */
 const bytesPerMs = 1_000;
 const shortestPauseMs = 25;
@@ -98,16 +98,16 @@ export class PostgresStore implements FileStore {
     const seq = this.#seq + 1;
     let isInDoubt = false;
     let pauseMs = shortestPauseMs;
-    for (let mostMs = firstMs; !this.#isOver; mostMs = Math.min(mostMs * 2, longestMs)) {
+    for (let timeoutMs = firstMs; !this.#isOver; timeoutMs = Math.min(timeoutMs * 2, maxTimeoutMs)) {
       try {
         this.#session ??= await this.#connect();
         if (isInDoubt) {
-          const isDone = await this.#isDone(this.#session, seq, mostMs);
+          const isDone = await this.#isDone(this.#session, seq, timeoutMs);
           if (isDone === undefined) return true;
           if (isDone) break;
         }
         isInDoubt = true;
-        if (await this.#try(this.#session, seq, plan, mostMs)) break;
+        if (await this.#try(this.#session, seq, plan, timeoutMs)) break;
       } catch (error) {
         if (!isOutage(error)) throw unavailable(error, this.#url);
         this.trouble = troubleOf(error);
@@ -138,24 +138,24 @@ export class PostgresStore implements FileStore {
   }
 
   /** Returns true if the commit is certainly durable. False means that the outcome is unknown. */
-  async #try(session: DatabaseSession, seq: number, plan: CommitPlan, mostMs: number): Promise<boolean> {
+  async #try(session: DatabaseSession, seq: number, plan: CommitPlan, timeoutMs: number): Promise<boolean> {
     const { node, owner } = this.#own;
     const values: unknown[] = [node, owner, seq];
     const key = plan.named.length === 0 ? undefined : plan.pieces.find(isKey);
-    const hidden = key === undefined ? undefined : { key, sent: await padded(session, key.bytes, mostMs) };
+    const hidden = key === undefined ? undefined : { key, sent: await padded(session, key.bytes, timeoutMs) };
     const { text, name } = statementOf(this.#append, plan, values, hidden);
     const sendingMs = Math.floor(plan.pieces.reduce((sum, { bytes }) => sum + bytes.length, 0) / bytesPerMs);
-    const { count, isCertain } = await session.write(text, values, mostMs + sendingMs, name);
+    const { count, isCertain } = await session.write(text, values, timeoutMs + sendingMs, name);
     return count === 1 && isCertain;
   }
 
   /** Returns whether the commit with this number is durable, or undefined if there is another owner. */
-  async #isDone(session: DatabaseSession, seq: number, mostMs: number): Promise<boolean | undefined> {
+  async #isDone(session: DatabaseSession, seq: number, timeoutMs: number): Promise<boolean | undefined> {
     const { node, owner } = this.#own;
-    const { rows, isCertain } = await session.write(this.#ask, [node, owner], mostMs);
+    const { rows, isCertain } = await session.write(this.#ask, [node, owner], timeoutMs);
     const [row] = rows;
     if (row === undefined) {
-      if ((await session.query(noteSetBack, [node, this.#own.epoch], mostMs)).count > 0)
+      if ((await session.query(noteSetBack, [node, this.#own.epoch], timeoutMs)).count > 0)
         throw rolledBack(node, this.#url);
       return undefined;
     }
@@ -166,7 +166,7 @@ export class PostgresStore implements FileStore {
     await session.query(
       "UPDATE maceken_nodes SET lost = $3 WHERE node = $1 AND owner = $2",
       [node, owner, seq - 1],
-      mostMs,
+      timeoutMs,
     );
     throw rolledBack(node, this.#url);
   }

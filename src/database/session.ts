@@ -183,27 +183,27 @@ export class DatabaseSession {
    * Runs a statement that changes something, and reports whether it is durable. The commit may be on one machine only
    * if the server has warned, or if its settings have changed during a long wait.
    */
-  async write(text: string, values: unknown[], mostMs: number, name?: string): Promise<Written> {
+  async write(text: string, values: unknown[], timeoutMs: number, name?: string): Promise<Written> {
     const sentMs = this.ports.nowMs();
-    const { rows, count } = await this.query(text, values, mostMs, name);
+    const { rows, count } = await this.query(text, values, timeoutMs, name);
     if (this.#isWarned) return { rows, count, isCertain: false };
     const tookMs = this.ports.nowMs() - sentMs;
     if (!this.#url.needsReplica || tookMs < quickMs) return { rows, count, isCertain: true };
-    const same = await this.query(isUnchanged, [tookMs + quickMs], mostMs);
+    const same = await this.query(isUnchanged, [tookMs + quickMs], timeoutMs);
     return { rows, count, isCertain: same.rows[0]!["is_unchanged"] === true };
   }
 
   /**
-   * Runs a statement, and rejects after `mostMs` of silence, or sooner if the server is lost. The statement's outcome
+   * Runs a statement, and rejects after `timeoutMs` of silence, or sooner if the server is lost. The statement's outcome
    * is unknown then. If the text has several statements, the result is that of the last.
    */
-  async query(text: string, values: unknown[], mostMs: number, name?: string): Promise<QueryAnswer> {
+  async query(text: string, values: unknown[], timeoutMs: number, name?: string): Promise<QueryAnswer> {
     this.#isWarned = false;
     let cancel = (): void => {};
     const late = new Promise<never>((_, reject) => {
-      const firstMs = Math.min(slowMs, mostMs);
+      const firstMs = Math.min(slowMs, timeoutMs);
       cancel = this.ports.after(firstMs, () => {
-        cancel = this.#watch(firstMs, mostMs, reject);
+        cancel = this.#watch(firstMs, timeoutMs, reject);
       });
     });
     try {
@@ -217,7 +217,7 @@ export class DatabaseSession {
   }
 
   /** Watches a statement that has taken `waitedMs`. Returns a function that ends the watch. */
-  #watch(waitedMs: number, mostMs: number, giveUp: (error: Error) => void): () => void {
+  #watch(waitedMs: number, timeoutMs: number, giveUp: (error: Error) => void): () => void {
     const bytesRead = (): number | undefined => this.#client.connection?.stream.bytesRead;
     let read = bytesRead();
     let silentMs = waitedMs;
@@ -231,7 +231,7 @@ export class DatabaseSession {
         silentMs = 0;
         misses = 0;
       }
-      if (silentMs >= mostMs || waitedMs >= arrivingFactor * mostMs)
+      if (silentMs >= timeoutMs || waitedMs >= arrivingFactor * timeoutMs)
         return giveUp(new Error(`the database has not answered for ${waitedMs} ms${why === "" ? "" : `: ${why}`}`));
       if (silentMs > 0 && !isAsking && this.#backend !== undefined) {
         isAsking = true;
@@ -244,7 +244,7 @@ export class DatabaseSession {
           else if (found !== "unreachable") why = found.why;
         });
       }
-      const nextMs = Math.min(slowMs, mostMs - silentMs);
+      const nextMs = Math.min(slowMs, timeoutMs - silentMs);
       silentMs += nextMs;
       waitedMs += nextMs;
       cancel = this.ports.after(nextMs, look);

@@ -6,7 +6,7 @@ import type { LogUrl } from "./log-url.ts";
 import { withSession } from "./claim.ts";
 import type { DatabaseSession } from "./session.ts";
 
-const mostMs = 60_000;
+const timeoutMs = 60_000;
 /**
  * The sweeper removes a little at a time and pauses, because commits reach the replica only after the deletions before
  * them.
@@ -39,7 +39,7 @@ export class Sweeper {
    */
   sweepAll(): void {
     this.#work(async (session) => {
-      const { rows } = await session.query(nameless, [this.#node], mostMs);
+      const { rows } = await session.query(nameless, [this.#node], timeoutMs);
       this.#dead.push(...rows.map(({ file }) => file as string));
     });
   }
@@ -51,7 +51,7 @@ export class Sweeper {
     const dead = this.#dead;
     this.#dead = [];
     this.#work(async (session) => {
-      while ((await session.query(removeSome, [this.#node, dead], mostMs)).count > 0)
+      while ((await session.query(removeSome, [this.#node, dead], timeoutMs)).count > 0)
         await this.#url.ports.delay(pauseMs);
     });
   }

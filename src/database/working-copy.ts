@@ -14,12 +14,12 @@ export interface LaidOut {
 
 /** A query scans twice as many pieces as the last answer had, within these bounds. */
 const firstPieces = 32;
-const mostPieces = 4096;
+const maxPieces = 4096;
 /** An answer ends with the piece that reaches this size. Pieces have 256 KiB at most. */
 const portionBytes = 4 * 1024 * 1024;
 const answerMs = 10_000;
 /** This bound is higher than the number of pieces in any commit. */
-const mostParts = 2 ** 31 - 1;
+const maxParts = 2 ** 31 - 1;
 
 /**
  * Reads the names of all files, and the next pieces of their content in the order in which they were written. A single
@@ -47,7 +47,7 @@ export class FileCopy implements LaidOut {
   readonly #sizes = new Map<string, number>();
   /** The last piece that was written. */
   #last: readonly unknown[] = [0, 0];
-  #most = firstPieces;
+  #maxPieces = firstPieces;
   ids: ReadonlyMap<string, string> = new Map();
 
   /**
@@ -60,7 +60,7 @@ export class FileCopy implements LaidOut {
     if (known === undefined) return;
     this.ids = known.ids;
     for (const [name, file] of known.ids) this.#sizes.set(file, known.sizes.get(name)!);
-    this.#last = [known.seq, mostParts];
+    this.#last = [known.seq, maxParts];
   }
 
   get sizes(): ReadonlyMap<string, number> {
@@ -70,7 +70,7 @@ export class FileCopy implements LaidOut {
   /** Brings the files to the state of the last commit, or of one during the call. Errors: MK_DIRECTORY_UNUSABLE. */
   async update(session: DatabaseSession): Promise<void> {
     for (;;) {
-      const asked = this.#most;
+      const asked = this.#maxPieces;
       const values = [this.#node, ...this.#last, asked, portionBytes];
       const { rows } = await session.query(text, values, answerMs, "maceken_pieces");
       const pieces = rows.filter(({ name }) => name === null);
@@ -82,7 +82,7 @@ export class FileCopy implements LaidOut {
       } catch (error) {
         throw unusable(this.#directory, messageOf(error), error);
       }
-      this.#most = Math.min(mostPieces, Math.max(firstPieces, 2 * pieces.length));
+      this.#maxPieces = Math.min(maxPieces, Math.max(firstPieces, 2 * pieces.length));
       if (pieces.length < asked && bytes < portionBytes) return;
     }
   }

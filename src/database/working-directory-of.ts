@@ -8,14 +8,14 @@ import { dirname, isAbsolute, join } from "node:path";
 import { workingNames } from "./working-directory.ts";
 
 /** Only the first descriptors are examined, because a node opens its log before it has many connections. */
-const mostOpenFiles = 1_000;
+const maxOpenFiles = 1_000;
 
 /** Returns the directories in which the process may work on this log, as paths that are valid in this process. */
 export function workingDirectoriesOf(pid: number, logId: string): string[] {
   const name = new RegExp(`/maceken-\\d+-${logId}(?:-\\d+)?$`);
   // The open files are examined too, because a program may have set TMPDIR after its start.
   const open = orNone(() => readdirSync(`/proc/${pid}/fd`))
-    .slice(0, mostOpenFiles)
+    .slice(0, maxOpenFiles)
     .flatMap((fd) => orNone(() => [dirname(readlinkSync(`/proc/${pid}/fd/${fd}`))]));
   const all = new Set([...open, ...inTemporaryDirectory(pid, logId)].filter((path) => name.test(path)));
   return [...all].flatMap((path) => orNone(() => [fromHere(pid, path)]));

@@ -9,12 +9,12 @@ import { MaceKenError, messageOf } from "../base/error.ts";
 import { isLockFile } from "../log/disk/data-directory.ts";
 
 /** At most this many processes on one machine can own or follow a node. */
-export const mostWorkingDirectories = 16;
+export const maxWorkingDirectories = 16;
 
 /** Returns all names that a user's working directories for this log may have. */
 export function workingNames(logId: string, user = process.getuid?.()): string[] {
   const first = `maceken-${user ?? "log"}-${logId}`;
-  return Array.from({ length: mostWorkingDirectories }, (_, number) => (number === 0 ? first : `${first}-${number}`));
+  return Array.from({ length: maxWorkingDirectories }, (_, number) => (number === 0 ? first : `${first}-${number}`));
 }
 
 /**

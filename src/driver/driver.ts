@@ -23,7 +23,7 @@ import { defaultSnapshotPolicy, isSnapshotDue, type SnapshotPolicy } from "../lo
 import type { TurnLog } from "../log/writing/turn-log.ts";
 import { Callers } from "./callers.ts";
 import type { OutsideRequest } from "./passed-frames.ts";
-import { mostRequestNumber, PassedRequests } from "./passed-requests.ts";
+import { maxRequestNumber, PassedRequests } from "./passed-requests.ts";
 import type { DrivenNode, DriverPorts, Scheduled } from "./ports.ts";
 import { RollingAudit } from "./rolling-audit.ts";
 import { SnapshotTaking } from "./snapshot-taking.ts";
@@ -98,7 +98,7 @@ export class Driver {
     this.#ports = ports;
     // Deferred answers of an earlier process contain the numbers of its requests, so two processes must not use the
     // same ones.
-    this.#callers = new Callers(1 + Math.floor((ports.random() * mostRequestNumber) / 2));
+    this.#callers = new Callers(1 + Math.floor((ports.random() * maxRequestNumber) / 2));
     this.#snapshotPolicy = ports.snapshots ?? defaultSnapshotPolicy;
   }
 
@@ -427,11 +427,11 @@ export class Driver {
   }
 
   #setAlarm(afterMs: number): void {
-    const { scheduler, longestAlarmMs = usualAlarmMs } = this.#ports;
+    const { scheduler, longestAlarmMs: maxAlarmMs = usualAlarmMs } = this.#ports;
     scheduler.cancel(this.#alarm);
     // An early tick only sets the next alarm. It also notices that the machine was suspended, which Node's timers do
     // not count.
-    this.#alarm = scheduler.after(Math.min(afterMs, longestAlarmMs), () => this.step({ kind: "tick" }));
+    this.#alarm = scheduler.after(Math.min(afterMs, maxAlarmMs), () => this.step({ kind: "tick" }));
   }
 
   #queueTick(): void {

@@ -9,7 +9,7 @@
  * that is suspected of hanging (part-contact.ts): requests wait here, for it or for the process that replaces it.
  */
 import { MaceKenError } from "../base/error.ts";
-import { mostParts, nameOfPart, type NodePart } from "../base/part.ts";
+import { maxParts, nameOfPart, type NodePart } from "../base/part.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { DecodeError, ExcessError, Reader } from "../codec/reader.ts";
 import { Writer } from "../codec/writer.ts";
@@ -40,7 +40,7 @@ const absentPartAdvice = {
 };
 
 /** The numbers of a part's own requests stay below this, so that its index fits beside them. */
-export const mostRequestNumber = 2 ** 53 / mostParts;
+export const maxRequestNumber = 2 ** 53 / maxParts;
 
 export interface PassingPorts extends PartPorts {
   readonly kernel: Kernel;
@@ -264,11 +264,11 @@ export class PassedRequests {
    * must be durable.
    */
   answer(number: number, outcome: Outcome<unknown>): void {
-    const index = -number % mostParts;
+    const index = -number % maxParts;
     const link = this.#links[index];
     // The node has been divided since it stored the request.
     if (link === undefined || index === this.#part.index) return;
-    const own = (-number - index) / mostParts;
+    const own = (-number - index) / maxParts;
     if (link.line !== undefined && link.line.phase !== "greeting") return this.#sendAnswer(link.line, own, outcome);
     link.answers.push([own, outcome]);
     this.#watchAbsence(link);
@@ -287,7 +287,7 @@ export class PassedRequests {
   #take(line: Line, number: number, reader: Reader): void {
     const { link } = line;
     const { kernel, acceptsJson } = this.#ports;
-    const request = readRequest(reader, -(number * mostParts + link.index), acceptsJson);
+    const request = readRequest(reader, -(number * maxParts + link.index), acceptsJson);
     // The other part runs a version of the app with other named services.
     if (this.otherPartOf(request.service) !== undefined)
       return this.#sendAnswer(line, number, heldBackOutcome(request, "the parts of the node are being upgraded"));

@@ -16,7 +16,7 @@ const pauseMs = 1;
 /**
  * At most this many blocks are written before the snapshot: an application may send messages as fast as they move out.
  */
-const mostSpilledBlocks = 128;
+const maxSpilledBlocks = 128;
 /** How long to wait for the turn that logs untracked writes. No turn runs while the disk is full, for example. */
 const patchTimeoutMs = 10_000;
 
@@ -69,7 +69,7 @@ export class SnapshotTaking {
   #spillMessages(): void {
     this.#ports.spillMessages();
     this.#spilledBlocks++;
-    if (this.#ports.kernel.view.hasMessagesToSpill && this.#spilledBlocks < mostSpilledBlocks)
+    if (this.#ports.kernel.view.hasMessagesToSpill && this.#spilledBlocks < maxSpilledBlocks)
       this.#ports.scheduler.nextRound(() => this.#next(() => this.#spillMessages()));
     else if (!this.#ports.isStopped()) this.#begin();
   }

@@ -24,16 +24,16 @@ type Copy = (part: unknown) => unknown;
 
 /**
  * Objects that the heap could not store, such as functions and sockets, stay what they are, and so do all parts after
- * `mostObjects`. Throws what a getter or the `encode` of persistent(…) throws.
+ * `maxObjects`. Throws what a getter or the `encode` of persistent(…) throws.
  */
-export function ownCopy<T>(value: T, mostObjects = Infinity): T {
+export function ownCopy<T>(value: T, maxObjects = Infinity): T {
   if (typeof value !== "object" || value === null) return value;
   const copies = new Map<object, object>();
   const copy: Copy = (part) => {
     if (typeof part !== "object" || part === null) return part;
     let known = copies.get(part);
     if (known === undefined) {
-      known = copies.size < mostObjects ? begin(part, copy) : part;
+      known = copies.size < maxObjects ? begin(part, copy) : part;
       copies.set(part, known);
     }
     return known;

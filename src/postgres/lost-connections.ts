@@ -39,7 +39,7 @@ const silentSeconds = 4;
 /** How long a machine may take to accept a connection, and a server to begin a session. */
 const machineSeconds = 5;
 const serverSeconds = 10;
-const leastBytesPerSecond = 100_000;
+const minBytesPerSecond = 100_000;
 const keepAliveMs = 5_000;
 
 const ignore = (): void => {};
@@ -102,7 +102,7 @@ export class LostConnections {
     if (silence === undefined || !isUnchanged(silence)) {
       const { bytesRead: read, bytesWritten: written } = socket;
       const sent = client.readyForQuery === true ? 0 : written - (silence?.written ?? 0);
-      silence = { client, socket, read, written, seconds: -Math.min(600, Math.floor(sent / leastBytesPerSecond)) };
+      silence = { client, socket, read, written, seconds: -Math.min(600, Math.floor(sent / minBytesPerSecond)) };
       this.#silences.set(client, silence);
     } else if (client.readyForQuery !== true) {
       // For an answer that is cut off halfway, which the server takes for work.

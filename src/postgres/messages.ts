@@ -63,8 +63,8 @@ export function postgresMessages(
   { pollMs = 500 }: { readonly pollMs?: Duration | undefined } = {},
 ): DatabaseEffects {
   surviveLostConnections(pool);
-  const longestMs = millisecondsOf(pollMs);
-  if (!(longestMs >= 1))
+  const maxPollMs = millisecondsOf(pollMs);
+  if (!(maxPollMs >= 1))
     throw new MaceKenError("MK_USAGE", `\`pollMs\` must be 1 ms or more, not ${JSON.stringify(pollMs)}`, {
       remedy: durationRemedy,
     });
@@ -75,7 +75,7 @@ export function postgresMessages(
         throw outage(error, "maceken_messages", messagesTable);
       });
       if (rows.length > 0) return rows.map(messageOf);
-      await delay(Math.min(pauseMs, longestMs), undefined, { signal, ref: false });
+      await delay(Math.min(pauseMs, maxPollMs), undefined, { signal, ref: false });
     }
   };
   return { readMessages: hookEffect(effect(read), { judge }) };

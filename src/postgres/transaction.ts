@@ -31,12 +31,12 @@ export const effectsTable = `CREATE TABLE maceken_effects (
 );`;
 
 /** An index of PostgreSQL takes no more. */
-const longestKey = 1000;
+const maxKeyLength = 1000;
 /** So many old keys one transaction removes. */
-const mostRemoved = 100;
+const maxRemoved = 100;
 /** So often an effect may lose its connection in the program's part, for no reason that names the program, before its tries count. */
 const freeLosses = 10;
-const mostLosers = 10_000;
+const maxLosers = 10_000;
 
 /** `never[]` in the constraint, because `unknown[]` would make `count = 1` unknown. */
 type BehindClient<F> = F extends (client: never, ...args: infer A) => unknown ? A : never;
@@ -82,7 +82,7 @@ export function transaction<C extends PostgresClient, F extends (client: C, ...a
   /** How often that has happened, by key. */
   const losses = new Map<string, number>();
   const losesAlways = (key: string): boolean => {
-    if (losses.size === mostLosers) losses.clear();
+    if (losses.size === maxLosers) losses.clear();
     losses.set(key, (losses.get(key) ?? 0) + 1);
     return losses.get(key)! > freeLosses;
   };
@@ -103,7 +103,7 @@ export function transaction<C extends PostgresClient, F extends (client: C, ...a
       const written = readMessageValue(new Reader(writer.view()));
       if (loss() !== undefined) throw loss();
       part = "commit";
-      removed.push(...old.splice(0, mostRemoved));
+      removed.push(...old.splice(0, maxRemoved));
       await commit(client, key, Buffer.from(writer.view()).toString("hex"), removed);
       losses.delete(key);
       return written;
@@ -161,8 +161,8 @@ function keyLiteral(effect: string, idempotencyKey: string): string {
     /[^ -~]|['\\%]/g,
     (unit) => `%${unit.charCodeAt(0).toString(16)};`,
   );
-  if (key.length <= longestKey) return `'${key}'`;
-  throw new MaceKenError("MK_USAGE", `the idempotency key of ${effect} has more than ${longestKey} characters`);
+  if (key.length <= maxKeyLength) return `'${key}'`;
+  throw new MaceKenError("MK_USAGE", `the idempotency key of ${effect} has more than ${maxKeyLength} characters`);
 }
 
 /** Returns the result if the key is known. If another transaction is about to write it, waits for its end. */

@@ -10,7 +10,7 @@ export const protocolVersion = 3;
 const magic = 0x4e4b434d; // "MCKN"
 
 /** The lowest limit for messages that a node may have. With a lower limit, an error message would not fit. */
-export const leastMaxMessageBytes = 300;
+export const minMessageLimitBytes = 300;
 
 export const frameType = { hello: 1, message: 2, acknowledgement: 3, ping: 4, pong: 5, goodbye: 6, rest: 7 } as const;
 

@@ -6,7 +6,7 @@
 import { isName } from "../base/address.ts";
 import { MaceKenError } from "../base/error.ts";
 import { endingIncarnation, type Channel } from "./channel.ts";
-import { leastMaxMessageBytes, type Hello } from "./frame.ts";
+import { minMessageLimitBytes, type Hello } from "./frame.ts";
 import { beginningOf, isLater } from "./incarnation.ts";
 
 /**
@@ -21,10 +21,10 @@ export function checkGreeting(
 ): void {
   if (!isName(hello.node) || hello.incarnation === "" || hello.incarnation === endingIncarnation)
     throw new MaceKenError("MK_FRAME_MALFORMED", "the handshake does not contain a valid name");
-  if (hello.maxMessageBytes < leastMaxMessageBytes)
+  if (hello.maxMessageBytes < minMessageLimitBytes)
     throw new MaceKenError(
       "MK_FRAME_MALFORMED",
-      `the handshake limits messages to ${hello.maxMessageBytes} bytes; the least is ${leastMaxMessageBytes}`,
+      `the handshake limits messages to ${hello.maxMessageBytes} bytes; the least is ${minMessageLimitBytes}`,
     );
   if (proved) {
     // Incarnations are random, so no other node has the same: this is the node's own greeting, sent back to it.

@@ -6,9 +6,9 @@
  */
 
 /** The maximum number of traces for one channel. Further messages begin new traces at the receiver. */
-const most = 10_000;
+const max = 10_000;
 
-export const longestTrace = 100;
+export const maxTraceLength = 100;
 /** The length that W3C Trace Context asks every implementation to propagate. */
 export const maxTraceStateLength = 512;
 
@@ -26,7 +26,7 @@ export class MessageTraces {
   readonly #byNumber = new Map<number, string>();
 
   set(number: number, trace: string): void {
-    if (this.#byNumber.size < most) this.#byNumber.set(number, trace);
+    if (this.#byNumber.size < max) this.#byNumber.set(number, trace);
   }
 
   /** Adds the `tracestate` to a trace that has just come. */

@@ -80,7 +80,7 @@ const usual: EffectPolicy = {
 };
 
 /** Of the platform: a longer one rings at once. */
-const longestTimerMs = 2 ** 31 - 1;
+const maxTimerMs = 2 ** 31 - 1;
 
 /** Of the effects that any copy of maceken in this process has made. */
 const policies = sharedState("effects", () => new WeakMap<object, EffectPolicy>());
@@ -159,7 +159,7 @@ export function hookEffect<F extends object>(made: F, hooks: EffectHooks): F {
 function demandPolicy(options: EffectOptions): EffectPolicy {
   const { tries, concurrency, timeoutMs, spacingMs, retryDelayMs, maxRetryDelayMs } = options;
   const firstMs = length("retryDelayMs", retryDelayMs);
-  const mostMs = Math.min(length("maxRetryDelayMs", maxRetryDelayMs) ?? 10_000, longestTimerMs);
+  const maxMs = Math.min(length("maxRetryDelayMs", maxRetryDelayMs) ?? 10_000, maxTimerMs);
   return {
     tries: count("tries", tries) ?? usual.tries,
     concurrency: count("concurrency", concurrency) ?? usual.concurrency,
@@ -167,7 +167,7 @@ function demandPolicy(options: EffectOptions): EffectPolicy {
     timeoutMs: length("timeoutMs", timeoutMs) ?? usual.timeoutMs,
     spacingMs: length("spacingMs", spacingMs) ?? usual.spacingMs,
     pauseAfter: (failed) =>
-      Math.min(firstMs === undefined ? usual.pauseAfter(failed) : firstMs * 2 ** (failed - 1), mostMs),
+      Math.min(firstMs === undefined ? usual.pauseAfter(failed) : firstMs * 2 ** (failed - 1), maxMs),
   };
 }
 

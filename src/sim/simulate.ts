@@ -296,7 +296,7 @@ function planOf(definition: WorldDefinition, seed: number, options: SimulateOpti
     parts: members.filter(({ part }) => part !== undefined).map(({ name }) => name),
     kinds: options.faults ?? maskedFaults,
     horizonMs,
-    most: options.maxFaults ?? maxFaults,
+    maxFaults: options.maxFaults ?? maxFaults,
   });
   const all = [...faults, ...(options.schedule ?? [])];
   return {
@@ -366,7 +366,7 @@ async function explain(
   };
 }
 
-const mostTries = 200;
+const maxTries = 200;
 
 /**
  * Makes a failing run smaller: leaves out kinds of faults, single faults and calls, as long as `fails` reports the same
@@ -376,7 +376,7 @@ async function shrink(plan: RunPlan, fails: (smaller: RunPlan) => Promise<boolea
   let tries = 0;
   let best = plan;
   const attempt = async (smaller: RunPlan): Promise<void> => {
-    if (tries++ < mostTries && (await fails(smaller))) best = smaller;
+    if (tries++ < maxTries && (await fails(smaller))) best = smaller;
   };
   for (const kind of new Set(plan.faults.map((fault) => fault.kind)))
     await attempt({ ...best, faults: best.faults.filter((fault) => fault.kind !== kind) });

@@ -38,7 +38,7 @@ import type { SimulatedProcess, Tampering } from "./machines/simulated-process.t
 import { Timeline, type TraceLine } from "./time/timeline.ts";
 import { TurnHistory } from "./judges/turn-history.ts";
 import { installTraps } from "./time/turn-traps.ts";
-import { drawClock, mostDrift, type WorldSettings } from "./machines/world-settings.ts";
+import { drawClock, maxDrift, type WorldSettings } from "./machines/world-settings.ts";
 import { type ClientCall, everythingEnds, type WorldDefinition } from "./world/world-definition.ts";
 
 export interface Violation {
@@ -86,12 +86,12 @@ export interface Seen {
 /** Work that is still pending after this time at the end of a run is stuck. */
 const graceMs = 10_000;
 /** TCP needs half a minute to find out that a connection is open at one end only. */
-const leastSettleMs = 60_000;
+const minSettleMs = 60_000;
 const lookEveryMs = 20;
 const lookPeriodicEveryMs = 500;
 const effectMs = 50;
 /** One effect in so many outlasts the next timer of its node, if that is near enough for the run to go on after it. */
-const slowEffects = { oneIn: 8, mostMs: 35_000 } as const;
+const slowEffects = { oneIn: 8, maxMs: 35_000 } as const;
 /**
  * How long periodic timers get to settle what is still open. Each fires in each round. Some rounds come late, when everything has
  * expired.
@@ -304,7 +304,7 @@ export class World {
     if (settings.slowsEffects !== true || this.timeline.nowMs >= settings.horizonMs) return 0;
     if (choices.choose(slowEffects.oneIn, "slow effect") > 0) return 0;
     const ms = nextTimer([machine])?.inMs ?? Infinity;
-    return ms > slowEffects.mostMs ? 0 : ms * (1 + mostDrift);
+    return ms > slowEffects.maxMs ? 0 : ms * (1 + maxDrift);
   }
 
   #pending(timersWithinMs: number): Pending {
@@ -358,7 +358,7 @@ export class World {
     this.injection.heal();
     this.#options.logs?.heal();
     const begunMs = timeline.nowMs;
-    const endsAt = begunMs + Math.max(this.#options.settleMs, leastSettleMs);
+    const endsAt = begunMs + Math.max(this.#options.settleMs, minSettleMs);
     let isPeriodic = false;
     let earliestEndAt = 0;
     let stuck: Pending | undefined;
@@ -444,7 +444,7 @@ export class World {
       const dueMs = untilPeriodicTimersMs(machines.values());
       if (dueMs === undefined || (round > ahead.lateRound && history.executed > lastTurn)) break;
       if (round === 1) timeline.note("", "from now on all nodes pause until their periodic timers are due");
-      const ms = round % ahead.lateEvery === ahead.lateRound ? ahead.lateMs : dueMs * (1 + mostDrift);
+      const ms = round % ahead.lateEvery === ahead.lateRound ? ahead.lateMs : dueMs * (1 + maxDrift);
       for (const machine of machines.values()) machine.reached()?.stall(ms);
       await this.#runUntil(timeline.nowMs + ms);
       const untilMs = timeline.nowMs + graceMs;

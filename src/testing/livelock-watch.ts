@@ -14,7 +14,7 @@ import type { NodeState } from "../turn/state/node-state.ts";
 /** Less than the five seconds after which Vitest and Jest give up. */
 const noticeAfterNs = 3_000_000_000n;
 /** With fewer turns, a slow fake or a large state has taken the time. */
-const leastTurns = 500;
+const minTurns = 500;
 
 export class LivelockWatch {
   readonly #limit: TurnLimit;
@@ -59,7 +59,7 @@ export class LivelockWatch {
 
   #noticeLongWait(nowMs: number): void {
     const wait = (this.#wait ??= { turns: 0, sinceNs: sharedClockNs(), sinceMs: nowMs });
-    if (++wait.turns < leastTurns || sharedClockNs() - wait.sinceNs < noticeAfterNs) return;
+    if (++wait.turns < minTurns || sharedClockNs() - wait.sinceNs < noticeAfterNs) return;
     this.#maySpeak = false;
     const time = nowMs === wait.sinceMs ? "no time has" : `${span(nowMs - wait.sinceMs)} of its time have`;
     // Test runners keep what `console` prints until the test has ended.

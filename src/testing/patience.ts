@@ -5,13 +5,13 @@
 import { clearInterval, setInterval } from "../base/timers-node.ts";
 
 const tickMs = 50;
-const mostTicks = 20;
+const maxTicks = 20;
 
 /** `clearInterval` or `clearTimeout` ends it before. */
 export function afterPatience(then: () => void): NodeJS.Timeout {
   let ticks = 0;
   const timer = setInterval(() => {
-    if (++ticks < mostTicks) return;
+    if (++ticks < maxTicks) return;
     clearInterval(timer);
     then();
   }, tickMs);

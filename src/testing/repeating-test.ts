@@ -22,19 +22,19 @@ interface Step {
 
 type Ask = Readonly<Record<string, (...args: readonly unknown[]) => Promise<unknown>>>;
 
-const mostSeeds = 20;
+const maxSeeds = 20;
 const ignore = (): void => {};
 
-/** `file`: the module of the world. `options`: those of the simulation that found it. `mostMs`: how long it looks for a test with `startSystem`. */
+/** `file`: the module of the world. `options`: those of the simulation that found it. `maxMs`: how long it looks for a test with `startSystem`. */
 export async function repeatingTest(
   definition: WorldDefinition,
   violation: SimulationViolation,
   file: string,
   options: Pick<SimulateOptions, "faults" | "faultyMs" | "settleMs">,
-  mostMs = 5_000,
+  maxMs = 5_000,
 ): Promise<string> {
   const steps = isWatched(definition, violation) ? stepsOf(definition, violation) : undefined;
-  const found = steps && (await findSeed(definition, violation, steps, mostMs));
+  const found = steps && (await findSeed(definition, violation, steps, maxMs));
   const world = JSON.stringify(`./${basename(file)}`);
   const title = JSON.stringify(violation.property);
   if (steps === undefined || found === undefined) {
@@ -178,13 +178,13 @@ async function findSeed(
   definition: WorldDefinition,
   violation: SimulationViolation,
   steps: readonly Step[],
-  mostMs: number,
+  maxMs: number,
 ): Promise<Found | undefined> {
-  const until = performance.now() + mostMs;
+  const until = performance.now() + maxMs;
   const faults = steps.some(({ kind }) => kind === "fault") ? [false, true] : [false];
   for (const hasFaults of faults)
     for (const hasPauses of [false, true])
-      for (let seed = 1; seed <= mostSeeds && performance.now() < until; seed++) {
+      for (let seed = 1; seed <= maxSeeds && performance.now() < until; seed++) {
         const way = { seed, hasPauses, hasFaults };
         if (await fails(definition, violation, stepsIn(way, steps), way)) return way;
       }

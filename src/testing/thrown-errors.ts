@@ -4,7 +4,7 @@
  */
 import { messageOf } from "../base/error.ts";
 
-const mostKept = 1_000;
+const maxKept = 1_000;
 
 export class ThrownErrors {
   readonly #thrown: { readonly message: string; readonly error: unknown }[] = [];
@@ -12,7 +12,7 @@ export class ThrownErrors {
   readonly #told = new Set<unknown>();
 
   add(error: unknown): void {
-    if (this.#thrown.length === mostKept) this.#thrown.shift();
+    if (this.#thrown.length === maxKept) this.#thrown.shift();
     this.#thrown.push({ message: messageOf(error), error });
   }
 

@@ -10,15 +10,15 @@ export interface ConnectionBounds {
   readonly peers: number;
 }
 
-const mostConnections = 10_000;
-const leastConnections = 8;
+const maxConnections = 10_000;
+const minConnections = 8;
 /** File descriptors kept for the node itself. Without connections it has about 40 open. */
 const ownFiles = 64;
 
 /** Divides the descriptors that the node does not need itself: three quarters for HTTP, one quarter for peers. */
 export function boundsFor(openFiles: number): ConnectionBounds {
   const quarters = (count: number): number =>
-    Math.min(mostConnections, Math.max(leastConnections, Math.floor(((openFiles - ownFiles) * count) / 4)));
+    Math.min(maxConnections, Math.max(minConnections, Math.floor(((openFiles - ownFiles) * count) / 4)));
   return { http: quarters(3), peers: quarters(1) };
 }
 

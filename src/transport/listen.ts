@@ -12,7 +12,7 @@ import { showHostPort } from "./addresses.ts";
 const notHere: ReadonlySet<string> = new Set(["EADDRNOTAVAIL", "EAFNOSUPPORT"]);
 
 /** The system frees the sockets of a process that was killed one after another: the lock of a directory perhaps before a port. */
-const mostTries = 100;
+const maxTries = 100;
 const betweenTriesMs = 10;
 
 export interface Listening {
@@ -53,7 +53,7 @@ async function onceFree<T>(bind: () => Promise<T>): Promise<T> {
     try {
       return await bind();
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE" || tries === mostTries) throw error;
+      if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE" || tries === maxTries) throw error;
     }
     await delay(betweenTriesMs);
   }

@@ -8,7 +8,7 @@ import { errorCodes, type ErrorCode } from "#maceken/base/error-codes.js";
 import { MaceKenError } from "#maceken/base/error.js";
 import { Rejection } from "#maceken/base/rejection.js";
 import { releasedCodes } from "#maceken/codec/coded-error.js";
-import { leastMaxMessageBytes } from "#maceken/protocol/frame.js";
+import { minMessageLimitBytes } from "#maceken/protocol/frame.js";
 import {
   copyArguments,
   encodeArguments,
@@ -67,6 +67,6 @@ test("a shortened error fits into the shortest message that a node may take, wha
       outcomePayload(2 ** 52, { ok: false, error }, "x").length,
       failurePayload("…".repeat(20), error).length,
     ];
-    assert.ok(Math.max(...lengths) <= leastMaxMessageBytes, `${code}: ${lengths.join(" and ")} bytes`);
+    assert.ok(Math.max(...lengths) <= minMessageLimitBytes, `${code}: ${lengths.join(" and ")} bytes`);
   }
 });

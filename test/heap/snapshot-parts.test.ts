@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import { describe, it, test } from "node:test";
 import { HeapSnapshot } from "#maceken/heap/images/heap-snapshot.js";
-import { largeMin } from "#maceken/heap/images/large-image.js";
+import { minLargeSize } from "#maceken/heap/images/large-image.js";
 import { exactText } from "../lib/exact.ts";
 import { generator, type Draw } from "../lib/random.ts";
 import { HeapHarness, type Root } from "../lib/heap-harness.ts";
@@ -36,7 +36,7 @@ class Stack extends Array<unknown> {
   top = 0;
 }
 
-const large = largeMin.elements + 20;
+const large = minLargeSize.elements + 20;
 const numbers = (count: number): unknown[] => Array.from({ length: count }, (_, i) => i);
 
 function makeWorld(random: Draw): Root {
@@ -50,7 +50,7 @@ function makeWorld(random: Draw): Root {
   // Large ones that refer to each other and to themselves.
   map.set("members", members).set("map", map);
   members.add(map);
-  const buffer = new ArrayBuffer(largeMin.bytes + 4096);
+  const buffer = new ArrayBuffer(minLargeSize.bytes + 4096);
   const array = [...numbers(large), ...objects.slice(0, 50), map];
   return {
     here: {
@@ -381,7 +381,7 @@ describe("a snapshot of large objects", () => {
     map: new Map(numbers(large).map((i) => [i, i])),
     set: new Set(numbers(large)),
     array: numbers(large),
-    bytes: new Uint8Array(largeMin.bytes + 1),
+    bytes: new Uint8Array(minLargeSize.bytes + 1),
     owned: Object.assign(new Map(numbers(large).map((i) => [i, i])), { name: "owned" }),
   });
 

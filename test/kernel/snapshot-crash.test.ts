@@ -6,17 +6,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
-import { largeMin } from "#maceken/heap/images/large-image.js";
+import { minLargeSize } from "#maceken/heap/images/large-image.js";
 import { exactText } from "../lib/exact.ts";
 import { directory, LoggedHeap } from "./logged-heap.ts";
 
 const segmentBytes = 8 * 1024;
-const size = largeMin.elements + 10;
+const size = minLargeSize.elements + 10;
 
 const makeRoot = () => ({
   map: new Map<unknown, unknown>(Array.from({ length: size }, (_, i) => [i, i % 50 === 0 ? { i } : i])),
   array: Array.from({ length: size }, (_, i): unknown => i),
-  bytes: new Uint8Array(largeMin.bytes + 1),
+  bytes: new Uint8Array(minLargeSize.bytes + 1),
   moved: {} as object,
   count: 0,
 });

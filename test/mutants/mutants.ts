@@ -569,9 +569,9 @@ export const ofReplicatedLogs: readonly Mutant[] = [
     name: "select-believed",
     file: "database/postgres-store.js",
     invariant: "K1",
-    find: "const { rows, isCertain } = await session.write(this.#ask, [node, owner], mostMs);",
+    find: "const { rows, isCertain } = await session.write(this.#ask, [node, owner], timeoutMs);",
     replace:
-      'const isCertain = true, { rows } = await session.query(`SELECT ${this.#ask.split(" RETURNING ")[1]} FROM maceken_nodes WHERE node = $1 AND owner = $2`, [node, owner], mostMs);',
+      'const isCertain = true, { rows } = await session.query(`SELECT ${this.#ask.split(" RETURNING ")[1]} FROM maceken_nodes WHERE node = $1 AND owner = $2`, [node, owner], timeoutMs);',
     why: "after an unknown outcome, a commit counts as durable because it is visible",
   },
   {

@@ -65,7 +65,7 @@ export async function deployedRun(seed: number, trace?: (line: TraceLine) => voi
   const run: World = new World(talkers(count), {
     choices,
     settings,
-    plan: [...drawPlan(choices, { nodes: [...parts, "shop"], parts, kinds, horizonMs, most: 10 }), ...moves],
+    plan: [...drawPlan(choices, { nodes: [...parts, "shop"], parts, kinds, horizonMs, maxFaults: 10 }), ...moves],
     faultyUntilMs: horizonMs + 3_000,
     settleMs: 130_000,
     // It knows neither these requests nor two versions.

@@ -347,7 +347,7 @@ test("a run whose choices were recorded is replayed without its seed", async () 
     nodes: [...definition.nodes.keys()],
     kinds: maskedFaults,
     horizonMs: 2_000,
-    most: 10,
+    maxFaults: 10,
   });
   const run = async (choices: ChoiceSource): Promise<World> => {
     const run = new World(definition, { choices, settings, plan, settleMs: 60_000, checksReference: true });

@@ -58,11 +58,11 @@ export class Chance {
   /** `place` is the line of the program that draws the number. */
   random(place: ProgramPlace | undefined): number {
     let numbers = place && coveringNumbers(place);
-    const most = this.#isClose ? limits.close : limits.usual;
+    const max = this.#isClose ? limits.close : limits.usual;
     const fits = ({ length }: readonly number[]): boolean =>
       length === 2
         ? this.#combinations < limits.combinations
-        : length <= most.numbers && this.#combinations * length <= most.combinations;
+        : length <= max.numbers && this.#combinations * length <= max.combinations;
     if (numbers === undefined || !fits(numbers)) {
       this.#notes.gap("chance", undefined, place?.name);
       numbers = this.#isClose && fits(spread) ? spread : fits(usual) ? usual : usual.slice(0, 1);

@@ -16,10 +16,10 @@ import { whoWaitsFor } from "../../turn/running/who-waits.ts";
 import { canonicalForm } from "./canonical-form.ts";
 
 /** The maximum number of lines for one turn. Further changes are only counted. */
-const mostLines = 40;
+const maxLines = 40;
 const shownWidth = 80;
 /** The items of longer arrays are compared only by index. */
-const mostCompared = 100;
+const maxCompared = 100;
 
 export function stateDifference(before: NodeState, after: NodeState): string[] {
   const lines: string[] = [];
@@ -28,7 +28,7 @@ export function stateDifference(before: NodeState, after: NodeState): string[] {
   for (const name of new Set([...(before.keyed?.keys() ?? []), ...(after.keyed?.keys() ?? [])]))
     compare(name, before.keyed?.get(name), after.keyed?.get(name), lines, seen);
   compareLists(pendingOf(before), pendingOf(after), lines);
-  return lines.length <= mostLines ? lines : [...lines.slice(0, mostLines), `and ${lines.length - mostLines} more`];
+  return lines.length <= maxLines ? lines : [...lines.slice(0, maxLines), `and ${lines.length - maxLines} more`];
 }
 
 function compare(path: string, before: unknown, after: unknown, lines: string[], seen: Map<object, Set<object>>): void {
@@ -59,7 +59,7 @@ function compare(path: string, before: unknown, after: unknown, lines: string[],
 function compareLengths(path: string, before: unknown[], after: unknown[], lines: string[]): boolean {
   const [short, long] = before.length < after.length ? [before, after] : [after, before];
   const more = long.length - short.length;
-  if (more === 0 || long.length > mostCompared) return false;
+  if (more === 0 || long.length > maxCompared) return false;
   let at = 0;
   while (at < short.length && isSame(short[at], long[at])) at++;
   if (at === short.length) return false;

@@ -11,7 +11,7 @@ import { nextTime } from "../../turn/state/timetable.ts";
 /** A timer is far from due if another timer can fire more than this many times before it. */
 const horizon = 10;
 /** If a node has more timers than this, only the order in which they were set is kept. */
-const mostTimers = 24;
+const maxTimers = 24;
 /** Times are whole milliseconds. `x < c` is kept as `x <= c - strict`. */
 const strict = 0.5;
 
@@ -20,8 +20,8 @@ export interface TimerChange {
   /** The timer's index before the turn, or -1 if the turn has set it. */
   readonly from: number;
   /** The minimum time from one firing to the next, or 0 if the timer fires once. The next field is the maximum. */
-  readonly least: number;
-  readonly most: number;
+  readonly min: number;
+  readonly max: number;
   /** The delay of a timer that the turn has set. It is undefined for a time of day. */
   readonly delay: number | undefined;
   /** Of timers that are due together, the one with the lowest rank fires first. */
@@ -94,8 +94,8 @@ export class TimerOrders {
   /** Returns the zone after a turn. `fired` is the index of the timer that started the turn, or -1. */
   after(before: TimerOrder, fired: number, changes: readonly TimerChange[]): TimerOrder {
     let key = `${fired}`;
-    for (const { from, least, most, delay, rank } of changes)
-      key += from < 0 ? ` ${delay} ${least} ${most} ${rank},` : ` ${from} ${rank},`;
+    for (const { from, min, max, delay, rank } of changes)
+      key += from < 0 ? ` ${delay} ${min} ${max} ${rank},` : ` ${from} ${rank},`;
     let after = before.next.get(key);
     if (after === undefined) {
       after = this.#after(before, fired, changes);
@@ -105,16 +105,16 @@ export class TimerOrders {
   }
 
   #after(before: TimerOrder, fired: number, changes: readonly TimerChange[]): TimerOrder {
-    const startOf = ({ from, delay, most }: TimerChange, at: number): number =>
-      from >= 0 ? before.timers[from]!.start : most !== 0 && delay === most ? -1 : -2 - at;
+    const startOf = ({ from, delay, max }: TimerChange, at: number): number =>
+      from >= 0 ? before.timers[from]!.start : max !== 0 && delay === max ? -1 : -2 - at;
     const starts = changes.map(startOf);
-    const timers = changes.map(({ from, least, most, delay, rank }, at) => ({
+    const timers = changes.map(({ from, min, max, delay, rank }, at) => ({
       rank,
-      span: from >= 0 && from !== fired ? before.timers[from]!.span : from >= 0 ? most : (delay ?? most),
-      period: least === most ? most : Infinity,
+      span: from >= 0 && from !== fired ? before.timers[from]!.span : from >= 0 ? max : (delay ?? max),
+      period: min === max ? max : Infinity,
       start: starts.indexOf(starts[at]!),
     }));
-    if (changes.length > mostTimers || before.bounds.length === 0)
+    if (changes.length > maxTimers || before.bounds.length === 0)
       return this.#intern(timers, changes.length === 0 ? [0] : []);
     // The matrix has a row for now, for each timer before the turn, and for each timer after it.
     const old = before.timers.length + 1;
@@ -124,30 +124,30 @@ export class TimerOrders {
       const column = at % size;
       return row < old && column < old ? before.bounds[row * old + column]! : row === column ? 0 : Infinity;
     });
-    const atMost = (time: number, other: number, by: number): void => {
+    const constrain = (time: number, other: number, by: number): void => {
       all[time * size + other] = Math.min(all[time * size + other]!, by);
     };
     if (fired >= 0) {
-      atMost(fired + 1, 0, 0);
+      constrain(fired + 1, 0, 0);
       for (const other of before.timers.keys())
-        if (other !== fired) atMost(fired + 1, other + 1, tie(before.timers, fired, other));
+        if (other !== fired) constrain(fired + 1, other + 1, tie(before.timers, fired, other));
     }
-    for (const [at, { from, least, most, delay }] of changes.entries()) {
+    for (const [at, { from, min, max, delay }] of changes.entries()) {
       const time = old + at;
       if (from !== fired && from >= 0) {
-        atMost(time, from + 1, 0);
-        atMost(from + 1, time, 0);
+        constrain(time, from + 1, 0);
+        constrain(from + 1, time, 0);
         continue;
       }
-      atMost(time, 0, from < 0 ? (delay ?? most) : most);
-      atMost(0, time, from < 0 && delay !== undefined ? -delay : -strict);
+      constrain(time, 0, from < 0 ? (delay ?? max) : max);
+      constrain(0, time, from < 0 && delay !== undefined ? -delay : -strict);
       if (from < 0) continue;
       // Missed periods are coalesced, so the timer is next due at one of its own times. That is also a time of each
       // timer in phase with it whose period divides its own.
-      atMost(from + 1, time, -least);
+      constrain(from + 1, time, -min);
       const { start, period } = before.timers[from]!;
       for (const [other, each] of before.timers.entries())
-        if (each.start === start && period % each.period === 0) atMost(other + 1, time, 0);
+        if (each.start === start && period % each.period === 0) constrain(other + 1, time, 0);
     }
     close(all, size);
     const kept = [0, ...changes.map((_, at) => old + at)];
@@ -195,14 +195,14 @@ function close(bounds: number[], size: number): void {
 
 /** Describes how a turn at the time `now` has changed the timers that had these ids. */
 export function timerChanges(before: readonly number[], timers: readonly TimerState[], now: number): TimerChange[] {
-  const places = before.length > mostTimers ? new Map(before.map((id, at) => [id, at])) : undefined;
+  const places = before.length > maxTimers ? new Map(before.map((id, at) => [id, at])) : undefined;
   return timers.map((timer) => {
-    const [least, most] = periodsOf(timer, now);
+    const [min, max] = periodsOf(timer, now);
     let rank = 0;
-    if (timers.length <= mostTimers) for (const { id } of timers) if (id < timer.id) rank++;
+    if (timers.length <= maxTimers) for (const { id } of timers) if (id < timer.id) rank++;
     const from = places === undefined ? before.indexOf(timer.id) : (places.get(timer.id) ?? -1);
     const delay = timer.timetable?.cron === undefined ? Math.ceil(timer.dueAt - now) : undefined;
-    return { from, least, most, delay, rank };
+    return { from, min, max, delay, rank };
   });
 }
 
@@ -210,7 +210,7 @@ export function timerChanges(before: readonly number[], timers: readonly TimerSt
 const samples = 32;
 const periodsOfSchedules = new Map<string, readonly [number, number]>();
 
-function periodsOf({ periodMs, timetable }: TimerState, now: number): readonly [least: number, most: number] {
+function periodsOf({ periodMs, timetable }: TimerState, now: number): readonly [min: number, max: number] {
   const cron = timetable?.cron;
   if (cron === undefined) return [Math.ceil(periodMs), Math.ceil(periodMs)];
   let periods = periodsOfSchedules.get(cron);

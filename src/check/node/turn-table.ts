@@ -57,7 +57,7 @@ export interface TurnParts {
   /** Whether the world says how this effect ends. */
   isDeclared(effect: string): boolean;
   /** How many restarts of one node may change its state. */
-  readonly mostRestarts: number;
+  readonly maxRestarts: number;
 }
 
 const hourMs = 3_600_000;
@@ -132,7 +132,7 @@ export class TurnTable {
   #restarts(state: number, effects: readonly TurnEffect[]): readonly TurnEffect[] {
     const states = this.#states;
     return effects.filter(({ to, failure }) => {
-      if (states.moment(to).restarts <= this.#parts.mostRestarts) return to !== state || failure !== undefined;
+      if (states.moment(to).restarts <= this.#parts.maxRestarts) return to !== state || failure !== undefined;
       noteRestartHooks(states, state);
       return false;
     });

@@ -14,7 +14,7 @@ import { isPersistent } from "../../heap/objects/mark.ts";
 import { setOwn } from "../../heap/objects/own-properties.ts";
 
 /** A value that contains more objects than this is opaque. */
-const mostObjects = 10_000;
+const maxObjects = 10_000;
 
 export interface KeptVolatile {
   readonly name: string;
@@ -58,7 +58,7 @@ export function isOpaque(value: unknown): boolean {
 export function holdsOpaque(value: unknown): boolean {
   const values = new Set([value]);
   for (const each of values) {
-    if (isOpaque(each) || values.size > mostObjects) return true;
+    if (isOpaque(each) || values.size > maxObjects) return true;
     if (typeof each !== "object" || each === null || isPersistent(each) || refAddress(each) !== undefined) continue;
     for (const [, child] of childrenOfObject(each)) if (Object(child) === child) values.add(child);
   }

@@ -12,7 +12,7 @@ import { backwards } from "./liveness.ts";
 import type { Found } from "./trace-walk.ts";
 
 /** The graph takes about 100 bytes a state, so it is not built for larger searches. */
-const mostStates = 300_000;
+const maxStates = 300_000;
 
 interface Repeatable {
   readonly from: number;
@@ -82,7 +82,7 @@ export class EndlessWaits {
       for (const [client, states] of waits.entries())
         if (clients.states.isWaiting(state[layout.client(client)]!)) states.add(number);
     };
-    this.#search = new BreadthFirst(model, { violation, isExpanded }, { maxStates: mostStates }, this.#graph);
+    this.#search = new BreadthFirst(model, { violation, isExpanded }, { maxStates }, this.#graph);
   }
 
   run(states: number): SearchEnd | undefined {

@@ -12,7 +12,7 @@ const walkSteps = 400;
 const pumpSteps = 40;
 /** This many states of a walk are weighed. */
 const samples = 8;
-const mostNamed = 3;
+const maxNamed = 3;
 
 /** Returns the periodic timers without which the world would end, or none if it seems to end anyway. */
 export function endlessTimers(
@@ -133,5 +133,5 @@ export function growthAfter(model: AppModel, from: Int32Array, leadsOn: (state: 
       words.replace(/\(.*\)| gets .* from/, (part) => (part.startsWith("(") ? "" : " gets an answer from")),
     ),
   );
-  return { grows: grows.slice(0, mostNamed), repeats: [...repeats].slice(0, mostNamed) };
+  return { grows: grows.slice(0, maxNamed), repeats: [...repeats].slice(0, maxNamed) };
 }

@@ -34,7 +34,7 @@ export class RandomWalk {
   steps = 0;
   walks = 0;
   /** The number of steps in the longest walk. */
-  longest = 0;
+  maxSteps = 0;
   /** What is wrong in the last state of the current walk, which ends there. */
   violation: string | undefined;
   readonly #model: Model;
@@ -101,7 +101,7 @@ export class RandomWalk {
       return;
     }
     this.steps++;
-    this.longest = Math.max(this.longest, this.#taken);
+    this.maxSteps = Math.max(this.maxSteps, this.#taken);
     this.violation = judge?.(this.#state);
     this.#look();
   }

@@ -17,7 +17,7 @@ interface Path {
 }
 
 /** All attempts together take at most this many steps. */
-const mostSteps = 50_000;
+const maxSteps = 50_000;
 
 /**
  * `ends` says whether a step from one state to the next is the violation. `leadsOn` says whether anything may follow a
@@ -74,7 +74,7 @@ export function shorterWalk(
   let best: Path = { states, taken };
   for (let size = (taken.length + 1) >> 1; size > 0; ) {
     const { length } = best.taken;
-    for (let at = best.taken.length - size; at > -size && steps < mostSteps; at -= size) {
+    for (let at = best.taken.length - size; at > -size && steps < maxSteps; at -= size) {
       const from = Math.max(0, at);
       best = attempt([...best.taken.slice(0, from), ...best.taken.slice(at + size)]) ?? best;
     }

@@ -12,7 +12,7 @@ import { type Source, sourceBits } from "../tables/model.ts";
  * Only this many sources can sleep, and further ones are always awake. The next bit of a word says that the state was
  * expanded.
  */
-const mostSources = 30;
+const maxSources = 30;
 const expandedBit = 1 << 30;
 
 export class SleepSets {
@@ -88,7 +88,7 @@ export class SleepSets {
   #enter(source: Source): number {
     const process = this.#processOf(source);
     // A source whose actions commute with nothing never sleeps.
-    const bit = process < 0 || this.#bits.size >= mostSources ? 0 : 1 << this.#bits.size;
+    const bit = process < 0 || this.#bits.size >= maxSources ? 0 : 1 << this.#bits.size;
     this.#bits.set(source, bit);
     this.#ofProcess.set(process, (this.#ofProcess.get(process) ?? 0) | bit);
     return bit;

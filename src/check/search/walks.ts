@@ -77,10 +77,10 @@ class WalkPaths {
     this.#count++;
   }
 
-  /** The properties for which the walk has waited during at least its last `least` states. */
-  unmet(least: number): Unmet[] {
+  /** The properties for which the walk has waited during at least its last `min` states. */
+  unmet(min: number): Unmet[] {
     return this.#properties.flatMap((property, index) =>
-      this.#since[index]! >= 0 && this.#count - this.#since[index]! >= least
+      this.#since[index]! >= 0 && this.#count - this.#since[index]! >= min
         ? [{ property, since: this.#since[index]! }]
         : [],
     );
@@ -179,7 +179,7 @@ export class Walks {
   }
 
   figures(): SearchFigures {
-    return { states: 0, transitions: this.#walk.steps, depth: this.#walk.longest, waiting: 0, bytesPerState: 0 };
+    return { states: 0, transitions: this.#walk.steps, depth: this.#walk.maxSteps, waiting: 0, bytesPerState: 0 };
   }
 
   found(): Found | undefined {

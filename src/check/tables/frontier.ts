@@ -3,7 +3,7 @@
  * queue grows by whole pieces, so that growing copies nothing.
  */
 import { assert } from "../../base/assert.ts";
-import { mostPacked, pack, unpack } from "./packed-state.ts";
+import { maxPackedLength, pack, unpack } from "./packed-state.ts";
 
 const pieceLength = 1 << 16;
 /** Each state is preceded by three integers: its number and the two halves of its fingerprint. */
@@ -16,7 +16,7 @@ export class Frontier {
   high = 0;
   readonly #width: number;
   /** The maximum number of integers that one entry takes. */
-  readonly #most: number;
+  readonly #maxPackedLength: number;
   /** The last integers of a piece may be unused. */
   readonly #pieces: Int32Array[] = [];
   readonly #spare: Int32Array[] = [];
@@ -29,16 +29,16 @@ export class Frontier {
   /** `width` is the number of integers in a state. */
   constructor(width: number) {
     this.#width = width;
-    this.#most = headLength + mostPacked(width);
+    this.#maxPackedLength = headLength + maxPackedLength(width);
   }
 
   get #pieceLength(): number {
-    return Math.max(pieceLength, this.#most);
+    return Math.max(pieceLength, this.#maxPackedLength);
   }
 
   /** Adds a copy of the state that begins at `rows[from]`. */
   push(rows: Int32Array, from: number, number: number, low: number, high: number): void {
-    if (this.#pieces.length === 0 || this.#end + this.#most > this.#pieceLength) {
+    if (this.#pieces.length === 0 || this.#end + this.#maxPackedLength > this.#pieceLength) {
       if (this.#pieces.length > 0) this.#filled.push(this.#end);
       this.#pieces.push(this.#spare.pop() ?? new Int32Array(this.#pieceLength));
       this.#end = 0;

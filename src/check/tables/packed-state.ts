@@ -4,7 +4,7 @@
  */
 
 /** The maximum number of integers that a state of `width` integers takes when it is packed. */
-export function mostPacked(width: number): number {
+export function maxPackedLength(width: number): number {
   return width + ((width + 31) >>> 5);
 }
 

@@ -152,13 +152,13 @@ const rules: Readonly<Record<GapKind, GapRule>> = {
 export const gapKinds = Object.keys(rules) as readonly GapKind[];
 
 /** Names or places beyond this number are only counted. */
-const mostListed = 6;
+const maxListed = 6;
 
 export function gapOf(kind: GapKind, names: Iterable<string>, places: Iterable<string>): CheckGap {
   const all = [...names];
-  const more = all.length > mostListed ? ` and ${all.length - mostListed} more` : "";
+  const more = all.length > maxListed ? ` and ${all.length - maxListed} more` : "";
   const { what, remedy } = rules[kind];
-  return { kind, what: what(all.slice(0, mostListed).join(", ") + more), places: [...places], remedy };
+  return { kind, what: what(all.slice(0, maxListed).join(", ") + more), places: [...places], remedy };
 }
 
 export function wantsCloser(gaps: readonly CheckGap[], closer: NonNullable<GapRule["closer"]>): boolean {

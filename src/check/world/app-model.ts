@@ -30,7 +30,7 @@ import { TimerOrders } from "../node/timer-order.ts";
 import { ModelLosses, type LossKind } from "./model-losses.ts";
 
 /** A world with more initial states than this is refused. */
-const mostInitial = 100_000;
+const maxInitialStates = 100_000;
 
 /** How often a periodic timer that is bounded fires, and how many times as often while other timers wait for it. */
 const usualFirings = 2;
@@ -186,7 +186,7 @@ export class AppModel implements Model {
       nodeNumber: (name) => names.indexOf(name),
       outcomesOf: (name, args) => definition.outcomesOf(name, args),
       isDeclared: (name) => Object.hasOwn(definition.effects, name),
-      mostRestarts: crashes,
+      maxRestarts: crashes,
     };
     this.nodes = Array.from(this.members.values(), ({ name, app, part }) => {
       const orders = new TimerOrders(refined.exactTimers === true);
@@ -218,9 +218,9 @@ export class AppModel implements Model {
   /** The initial states: one for each combination of births. */
   #beginnings(): Int32Array[] {
     const count = this.births.reduce((product, births) => product * births.length, 1);
-    if (count > mostInitial)
+    if (count > maxInitialStates)
       throw invalidWorld(`its nodes draw by chance when they are born, which makes ${count} initial states`, {
-        remedy: `Let fewer of them draw: at most ${mostInitial} initial states can be explored.`,
+        remedy: `Let fewer of them draw: at most ${maxInitialStates} initial states can be explored.`,
       });
     return Array.from({ length: count }, (_, index) => this.#beginning(index));
   }

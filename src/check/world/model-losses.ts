@@ -31,16 +31,16 @@ export class ModelLosses {
   readonly #model: LosingModel;
   readonly #losesDisks: boolean;
   /** The maximum number of losses of all nodes together. */
-  readonly #most: number;
+  readonly #maxLosses: number;
 
-  constructor(model: LosingModel, losesDisks: boolean, most: number) {
+  constructor(model: LosingModel, losesDisks: boolean, max: number) {
     this.#model = model;
     this.#losesDisks = losesDisks;
-    this.#most = losesDisks || model.layout.hasBackup ? most : 0;
+    this.#maxLosses = losesDisks || model.layout.hasBackup ? max : 0;
   }
 
   mayHappen(state: Int32Array): boolean {
-    return state[this.#model.layout.losses]! < this.#most;
+    return state[this.#model.layout.losses]! < this.#maxLosses;
   }
 
   /** Yields the losses that can happen next. */

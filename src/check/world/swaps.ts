@@ -6,7 +6,7 @@ import type { ClientCall, WorldDefinition } from "../../sim/world/world-definiti
 import { invalidWorld } from "../../sim/world/world-mistakes.ts";
 
 /** Only this many calls of a client that is a generator are examined. */
-const mostCalls = 16;
+const maxCalls = 16;
 
 /** A swap exchanges two nodes with their clients, or two clients. It is its own inverse. */
 export interface Swap {
@@ -112,7 +112,7 @@ function likelyCalls(definition: WorldDefinition, client: string): readonly Clie
   if (!definition.programs.has(client)) return definition.clients.get(client)!;
   const calls: ClientCall[] = [];
   try {
-    while (calls.length < mostCalls) {
+    while (calls.length < maxCalls) {
       const call = definition.nextCall(
         client,
         calls.map(() => ({ ok: true, value: undefined })),

@@ -14,8 +14,8 @@ import type { Swap } from "./swaps.ts";
 import { SymmetryProof } from "./symmetry-proof.ts";
 
 /** The limit is the number of permutations of six members. */
-const mostExchanges = 720;
-const mostPassed = 100_000;
+const maxExchanges = 720;
+const maxPassed = 100_000;
 
 /** An exchange is a permutation that is composed of swaps. */
 interface Exchange {
@@ -71,8 +71,8 @@ export class Symmetry implements ModelSymmetry {
           all.push({ places: after, next: [] });
         }
         next.push(numbers.get(key)!);
-        if (all.length > mostExchanges)
-          throw invalidWorld(`the members of \`symmetric\` can be swapped in more than ${mostExchanges} ways`, {
+        if (all.length > maxExchanges)
+          throw invalidWorld(`the members of \`symmetric\` can be swapped in more than ${maxExchanges} ways`, {
             remedy: "Name fewer of them.",
           });
       }
@@ -110,12 +110,11 @@ export class Symmetry implements ModelSymmetry {
     const prints = this.#prints;
     prints.set(this.#expandedPrints);
     this.#addChanges(prints, rows, from);
-    let least = 0;
+    let min = 0;
     for (let at = 2; at < prints.length; at += 2)
-      if (prints[at]! < prints[least]! || (prints[at] === prints[least] && prints[at + 1]! < prints[least + 1]!))
-        least = at;
-    this.low = prints[least]!;
-    this.high = prints[least + 1]!;
+      if (prints[at]! < prints[min]! || (prints[at] === prints[min] && prints[at + 1]! < prints[min + 1]!)) min = at;
+    this.low = prints[min]!;
+    this.high = prints[min + 1]!;
   }
 
   /** Updates the fingerprints of the expanded state's images to those of another state's images. */
@@ -151,7 +150,7 @@ export class Symmetry implements ModelSymmetry {
       for (let at = 0; at < filled.length; at++) image[places[filled[at]!]!] = rows[at]![exchange]!;
       if (!test(image)) return false;
     }
-    if (this.#passed.size >= mostPassed) this.#passed.clear();
+    if (this.#passed.size >= maxPassed) this.#passed.clear();
     if (read !== undefined) this.#passed.add(this.#keyOf(state, read));
     return true;
   }

@@ -14,7 +14,7 @@ export interface ReportFacts {
 
 /** Below this number, bytes per state mean nothing, because the checker's tables have a minimum size. */
 const fewStates = 10_000;
-const mostPlaces = 6;
+const maxLocations = 6;
 
 /**
  * The chance that two of this many states have the same 64-bit fingerprint, so that one of them was skipped: n squared
@@ -102,8 +102,8 @@ function endInWords(result: CheckResult, { definition, options }: ReportFacts): 
 function gapsInWords({ gaps, closer }: CheckResult): string {
   if (gaps.length === 0) return "";
   const lines = gaps.map(({ what, places, remedy }) => {
-    const more = places.length > mostPlaces ? ` and ${places.length - mostPlaces} more` : "";
-    const where = places.length === 0 ? "" : ` (${places.slice(0, mostPlaces).join(", ")}${more})`;
+    const more = places.length > maxLocations ? ` and ${places.length - maxLocations} more` : "";
+    const where = places.length === 0 ? "" : ` (${places.slice(0, maxLocations).join(", ")}${more})`;
     return `  ${what}${where}\n    ${remedy}\n`;
   });
   const looked =

@@ -55,7 +55,7 @@ export const command: CommandSpec = {
     "max-depth": { type: "string", value: "N", help: "go no further than this many turns from the initial state" },
     "max-seconds": {
       type: "number",
-      least: 0,
+      min: 0,
       unit: "s",
       value: "TIME",
       help: "stop after this time, such as 90 or 5min",
@@ -232,7 +232,7 @@ function exitOf({ verdict }: CheckResult, isStrict: boolean): number {
 
 function countOf(input: CommandInput, name: string): number | undefined {
   const text = input.values[name];
-  return text === undefined ? undefined : wholeNumber(command, `--${name}`, text, { least: 0 });
+  return text === undefined ? undefined : wholeNumber(command, `--${name}`, text, { min: 0 });
 }
 
 function optionsOf(input: CommandInput): CheckOptions {

@@ -10,16 +10,14 @@ import type { LoadedApp } from "../command/load-world.ts";
 
 const properties = [noHandlerThrows, everythingEnds, asIfOneAtATime];
 /** How many values of one argument are shown. */
-const mostShown = 6;
+const maxShown = 6;
 
 const block = (title: string, lines: readonly string[]): string =>
   lines.length === 0 ? "" : `${title}\n${lines.map((line) => `  ${line}\n`).join("")}`;
 
 function choices(values: readonly unknown[]): string {
   const all = [...new Set(values.map((each) => valuesInWords([each])))];
-  return [...all.slice(0, mostShown), ...(all.length > mostShown ? [`${all.length - mostShown} more`] : [])].join(
-    " | ",
-  );
+  return [...all.slice(0, maxShown), ...(all.length > maxShown ? [`${all.length - maxShown} more`] : [])].join(" | ");
 }
 
 /** A line for each message, with the values that each argument had. */
@@ -63,7 +61,7 @@ export function reportOfSearch(
     return `${made}\n${block(`no violation found: ${endInWords(search)}`, properties)}${block("not fully explored:", gaps)}${search.bounds}\n--print-world writes a world to which you can add your own calls and properties\n`;
   const { setup } = finding!.scenario;
   const before =
-    setup.length > mostShown
+    setup.length > maxShown
       ? [...setup.slice(0, 3).map(formatClientCall), `and ${setup.length - 3} more calls`]
       : setup.map(formatClientCall);
   return [

@@ -29,10 +29,10 @@ export const command: CommandSpec = {
     `Exit code ${exitCode.incomplete}: nothing was violated, but a \`sometimes\` property was never reached.`,
   arguments: [{ name: "FILE", help: "the world's module, TypeScript or JavaScript" }],
   options: {
-    seed: { type: "number", least: 0, anyNotation: true, value: "N", help: "first seed; default 1" },
+    seed: { type: "number", min: 0, anyNotation: true, value: "N", help: "first seed; default 1" },
     seeds: {
       type: "number",
-      least: 0,
+      min: 0,
       anyNotation: true,
       value: "M",
       help: "number of seeds to run; default 100, or 1 with --verbose",
@@ -47,7 +47,7 @@ export const command: CommandSpec = {
     "faulty-ms": {
       type: "number",
       unit: "ms",
-      least: 0,
+      min: 0,
       anyNotation: true,
       value: "TIME",
       help: "how long faults occur, in simulated time; default: depends on the seed",
@@ -55,7 +55,7 @@ export const command: CommandSpec = {
     "settle-ms": {
       type: "number",
       unit: "ms",
-      least: 0,
+      min: 0,
       anyNotation: true,
       value: "TIME",
       help: "time allowed afterwards to finish all pending work; default 130s; a bare number is milliseconds",

@@ -13,9 +13,9 @@ export interface ArgumentSpec {
 }
 
 export interface OptionSpec {
-  /** "number" is a whole number from `least` to `most`, or else a duration or size if the option has a `unit`. */
+  /** "number" is a whole number from `min` to `max`, or else a duration or size if the option has a `unit`. */
   readonly type: "string" | "boolean" | "number";
-  /** The unit of a bare number, of `least` and `most`, and of the result, which may then be a fraction. */
+  /** The unit of a bare number, of `min` and `max`, and of the result, which may then be a fraction. */
   readonly unit?: "ms" | "s" | "MB";
   /** A bare number may also be written as `1e6` or `0xff`. */
   readonly anyNotation?: boolean;
@@ -32,8 +32,8 @@ export interface OptionSpec {
   readonly required?: boolean;
   readonly choices?: readonly string[];
   /** Default 1. */
-  readonly least?: number;
-  readonly most?: number;
+  readonly min?: number;
+  readonly max?: number;
 }
 
 export interface CommandSpec {

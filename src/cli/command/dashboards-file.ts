@@ -6,7 +6,7 @@ import { createReadStream } from "node:fs";
 import { isName } from "../../base/address.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { tokenProblem } from "../../node/http/admin-token.ts";
-import { dashboardAddress, mostNodes, type NodeDashboard } from "../../node/operators/find-client.ts";
+import { dashboardAddress, maxNodes, type NodeDashboard } from "../../node/operators/find-client.ts";
 
 /** Its name beside the data directories of `maceken dev`. */
 export const devDashboardsName = "dashboards.txt";
@@ -45,7 +45,7 @@ export async function readDashboards(path: string): Promise<NodeDashboard[]> {
     if (found.has(node)) throw wrong(`${at}an earlier line names the same node`);
     found.set(node, { node, address, ...(token === undefined ? {} : { token }) });
   }
-  if (found.size === 0 || found.size > mostNodes) throw wrong(` must name 1 to ${mostNodes} nodes`);
+  if (found.size === 0 || found.size > maxNodes) throw wrong(` must name 1 to ${maxNodes} nodes`);
   return [...found.values()];
 }
 

@@ -99,19 +99,19 @@ function takePositionals(
   lists: Record<string, readonly string[]>,
 ): Record<string, string | undefined> {
   const taken: Record<string, string | undefined> = {};
-  let most = spec.arguments.length;
+  let max = spec.arguments.length;
   spec.arguments.forEach((argument, i) => {
     const value = positionals[i];
     if (value === undefined && argument.optional !== true) throw usage(spec, `${argument.name} is missing`);
     if (argument.multiple === true) {
       lists[argument.name] = positionals.slice(i);
-      most = Infinity;
+      max = Infinity;
       return;
     }
     if (value !== undefined) assertChoice(spec, argument.name, value, argument.choices);
     taken[argument.name] = value;
   });
-  const extra = positionals[most];
+  const extra = positionals[max];
   if (extra !== undefined) throw usage(spec, `unexpected argument ${JSON.stringify(extra)}`);
   return taken;
 }
@@ -136,11 +136,11 @@ export function wholeNumber(
   spec: { readonly name: string },
   what: string,
   text: string,
-  { least = 1, most, anyNotation }: Pick<OptionSpec, "least" | "most" | "anyNotation"> = {},
+  { min = 1, max, anyNotation }: Pick<OptionSpec, "min" | "max" | "anyNotation"> = {},
 ): number {
   const value = numberIn(text, anyNotation);
-  if (Number.isSafeInteger(value) && value >= least && value <= (most ?? value)) return value;
-  throw usage(spec, `${what} must be a whole number${rangeText(least, most)}, not ${JSON.stringify(text)}`);
+  if (Number.isSafeInteger(value) && value >= min && value <= (max ?? value)) return value;
+  throw usage(spec, `${what} must be a whole number${rangeText(min, max)}, not ${JSON.stringify(text)}`);
 }
 
 function rangeText(min: number, max: number | undefined): string {
@@ -155,12 +155,12 @@ const unitReaders = {
 } as const;
 
 function numberOf(spec: CommandSpec, what: string, text: string, option: OptionSpec): number {
-  const { unit, least = 1, most } = option;
+  const { unit, min = 1, max } = option;
   if (unit === undefined || !Number.isNaN(numberIn(text, option.anyNotation)))
     return wholeNumber(spec, what, text, option);
   const value = unitReaders[unit](text);
-  if ((value > 0 || value === least) && value <= (most ?? Number.MAX_SAFE_INTEGER)) return value;
-  const range = rangeText(least, most);
+  if ((value > 0 || value === min) && value <= (max ?? Number.MAX_SAFE_INTEGER)) return value;
+  const range = rangeText(min, max);
   throw new MaceKenError("MK_USAGE", `${what} must be a whole number${range}, not ${JSON.stringify(text)}`, {
     remedy: `That number is in ${unit}, and another unit may be named. ${unit === "MB" ? sizeRemedy : unitRemedy}`,
   });

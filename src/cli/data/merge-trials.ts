@@ -1,5 +1,5 @@
 /** Merges the results of trying an upgrade on each part of a node into one result for the node. */
-import { firstValue, leastValue, merged, type MergeRules } from "../../observe/state/merged.ts";
+import { firstValue, minOf, merged, type MergeRules } from "../../observe/state/merged.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
 
 /** How many examples are kept for each kind of change. */
@@ -10,7 +10,7 @@ export function mergeTrials(parts: readonly UpgradeTrial[]): UpgradeTrial {
   if (parts.length === 1) return parts[0]!;
   const first = <T>(lists: (readonly T[])[]): T[] => lists.flat().slice(0, maxExamples);
   return merged(parts, {
-    fromVersion: leastValue,
+    fromVersion: minOf,
     toVersion: firstValue,
     upgradedBefore: firstValue,
     error: firstValue,

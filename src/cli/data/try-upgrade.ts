@@ -142,7 +142,7 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean,
   const record = effects.find((effect) => effect.kind === "append")?.bytes;
   const readTurns = (first: number, tried?: { turn: number; record: Uint8Array }): TurnsRead =>
     turnsInWords(disk, directory, manifest, first, {
-      mostAlike: maxAlikeChanged,
+      maxPerShape: maxAlikeChanged,
       ...(tried && { tried }),
     });
   const { turnNumber } = upgrade;

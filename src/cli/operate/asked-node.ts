@@ -161,7 +161,7 @@ export class AskedNode {
   ids(command: CommandSpec, texts: readonly string[], min: number): ChosenIds {
     const { whole, parts } = this;
     const all = texts.map((text): Numbered => {
-      if (whole === undefined) return { id: wholeNumber(command, "ID", text, { least: min }) };
+      if (whole === undefined) return { id: wholeNumber(command, "ID", text, { min }) };
       const [, part, id] = /^(\d+)\/(\d+)$/.exec(text) ?? [];
       if (part === undefined)
         throw usage(
@@ -169,8 +169,8 @@ export class AskedNode {
           `each part of ${whole.name} has its own numbers, so an ID is PART/NUMBER as \`ls\` shows it, such as 1/17, not ${JSON.stringify(text)}`,
         );
       return {
-        part: wholeNumber(command, "the part of an ID", part, { least: 0, most: parts.length - 1 }),
-        id: wholeNumber(command, "ID", id!, { least: min }),
+        part: wholeNumber(command, "the part of an ID", part, { min: 0, max: parts.length - 1 }),
+        id: wholeNumber(command, "ID", id!, { min }),
       };
     });
     const of = ({ index }: AskedPart): number[] => all.filter(({ part }) => part === index).map(({ id }) => id);

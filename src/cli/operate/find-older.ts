@@ -2,7 +2,7 @@
 import type { DeadLetterReport } from "../../node/operators/dead-letters.ts";
 import type { PeersFound } from "../../node/operators/dashboard-data.ts";
 import {
-  mostNodes,
+  maxNodes,
   NotSearched,
   otherNode,
   type DashboardLine,
@@ -80,7 +80,7 @@ export async function findInOlder(line: DashboardLine, word: string): Promise<No
     list<EffectReport>("effects ls", "effects", ({ what, service }) => [what, service], effectHit),
     list<DeadLetterReport>("dead ls", "letters", ({ what, args, error }) => [what, args, error], letterHit),
     part("peers", async () => {
-      for (let page = 0; page < maxPages && peers.length < mostNodes; page++) {
+      for (let page = 0; page < maxPages && peers.length < maxNodes; page++) {
         const found = await ask<PeersFound>({ command: "peers find", skip: peers.length });
         peers.push(...found.peers.map((peer) => peer.name));
         if (peers.length >= found.count) return;

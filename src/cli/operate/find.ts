@@ -45,7 +45,7 @@ export const command: CommandSpec = {
       type: "number",
       unit: "s",
       value: "TIME",
-      most: 600,
+      max: 600,
       help: `how long each node may take, such as 30s; default ${defaultFindMs / 1000} seconds`,
     },
     json: { type: "boolean", help: "print JSON" },

@@ -47,7 +47,7 @@ export const command: CommandSpec = {
       value: "TURN|TIME",
       help: "ask the state after this turn, or at this time, as long as `maceken log` shows it",
     },
-    skip: { type: "number", value: "N", least: 0, help: "leave out the first N items" },
+    skip: { type: "number", value: "N", min: 0, help: "leave out the first N items" },
     limit: { type: "number", value: "N", help: "show at most N items; default 100 for a table, otherwise all" },
     csv: { type: "boolean", help: "print CSV; texts that a spreadsheet would run begin with an apostrophe" },
     json: { type: "boolean", help: "print JSON: dates, bigints and refs as texts" },

@@ -55,11 +55,11 @@ async function run(input: CommandInput): Promise<number> {
   return input.flags["strict"] === true && warnings.length > 0 ? exitCode.appFailed : exitCode.ok;
 }
 
-const mostListed = 10;
+const maxListed = 10;
 
 function listOf(files: readonly string[]): string {
-  const more = files.length - mostListed;
-  return files.slice(0, mostListed).join(", ") + (more > 0 ? ` and ${more} more` : "");
+  const more = files.length - maxListed;
+  return files.slice(0, maxListed).join(", ") + (more > 0 ? ` and ${more} more` : "");
 }
 
 function unusable(message: string): MaceKenError {

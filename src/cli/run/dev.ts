@@ -21,7 +21,7 @@ import { stopRequested } from "./stop-request.ts";
 const defaultHttpPort = 8080;
 const defaultPeerPort = 7101;
 const defaultPagePort = 3000;
-const mostPort = 65_535;
+const maxPort = 65_535;
 const colours = ["cyan", "magenta", "green", "yellow", "blue"] as const;
 
 export const command: CommandSpec = {
@@ -46,14 +46,14 @@ export const command: CommandSpec = {
     http: {
       type: "number",
       value: "PORT",
-      most: mostPort,
+      max: maxPort,
       help: `the first node's port for HTTP; the others get the next free ones. Default ${defaultHttpPort}`,
     },
     listen: {
       type: "number",
       value: "PORT",
-      least: 1,
-      most: mostPort,
+      min: 1,
+      max: maxPort,
       help: `the same for the ports on which the nodes reach each other, and then for their dashboards. Default ${defaultPeerPort}`,
     },
     page: {
@@ -217,7 +217,7 @@ function coloured(text: string, i: number): string {
 async function freePorts(first: number, count: number, planned: readonly number[]): Promise<number[]> {
   const ports: number[] = [];
   for (let port = first; ports.length < count; port++) {
-    if (port > mostPort) throw usage(command, `not enough ports are free from ${first} on`);
+    if (port > maxPort) throw usage(command, `not enough ports are free from ${first} on`);
     if (planned.includes(port)) continue;
     if ((await isFree(port, "127.0.0.1")) && (await isFree(port, "::1"))) ports.push(port);
   }

@@ -18,7 +18,7 @@ import { runNode } from "./run-node.ts";
 import { stopRequested } from "./stop-request.ts";
 
 const megabyte = 1024 * 1024;
-const mostMegabytes = 9_999_999;
+const maxMegabytes = 9_999_999;
 
 export const command: CommandSpec = {
   name: "run",
@@ -46,7 +46,7 @@ export const command: CommandSpec = {
     },
     parts: {
       type: "number",
-      most: 64,
+      max: 64,
       value: "N",
       help: "divide the keys among N processes: 2, 4, 8 … 64; fixed at the first start; default 1",
     },
@@ -84,8 +84,8 @@ export const command: CommandSpec = {
     },
     "http-keep-alive-ms": {
       type: "number",
-      least: 0,
-      most: 2 ** 31 - 1,
+      min: 0,
+      max: 2 ** 31 - 1,
       unit: "ms",
       value: "TIME",
       help: "how long to keep idle HTTP connections open; default 620s, 0 means for ever",
@@ -104,22 +104,22 @@ export const command: CommandSpec = {
     },
     "outbox-quota": {
       type: "number",
-      most: mostMegabytes,
+      max: maxMegabytes,
       unit: "MB",
       value: "SIZE",
       help: "limit for messages that wait for one peer; default 1GB",
     },
     "answers-quota": {
       type: "number",
-      most: mostMegabytes,
+      max: maxMegabytes,
       unit: "MB",
       value: "SIZE",
       help: "disk space for answers that are kept for idempotency keys; default 4GB",
     },
     "history-quota": {
       type: "number",
-      least: 0,
-      most: mostMegabytes,
+      min: 0,
+      max: maxMegabytes,
       unit: "MB",
       value: "SIZE",
       help: "space for the turns that `maceken log` shows; default what the log leaves, 0 for data of 0.2",
@@ -131,23 +131,23 @@ export const command: CommandSpec = {
     },
     "max-message": {
       type: "number",
-      most: mostMegabytes,
+      max: maxMegabytes,
       unit: "MB",
       value: "SIZE",
       help: "longest message between nodes; default 16MB; of two nodes, the lower limit applies",
     },
     "max-turn-ms": {
       type: "number",
-      least: 0,
-      most: 2 ** 31 - 1,
+      min: 0,
+      max: 2 ** 31 - 1,
       unit: "ms",
       value: "TIME",
       help: "end the process (exit code 9) when a turn runs longer than this; default 30s, 0 means never",
     },
     wait: {
       type: "number",
-      least: 0,
-      most: 86_400,
+      min: 0,
+      max: 86_400,
       otherwise: 60,
       unit: "s",
       value: "[TIME]",

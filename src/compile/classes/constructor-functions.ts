@@ -12,7 +12,7 @@ import { bare, isFunction, type Node } from "../text/ast.ts";
 const uses = /\bnew\s+([\w$]+)|(?<![\w$])([\w$]+)\s*\.\s*prototype\b|\bObject\.create\(\s*([\w$]+)\s*[,)]/g;
 
 /** Names in a text with longer lines than this come from a minifier, and change with each build. */
-const lineMax = 500;
+const maxLineLength = 500;
 
 export class ConstructorFunctions {
   readonly #functions = new Set<string>();
@@ -21,7 +21,7 @@ export class ConstructorFunctions {
   readonly #wrappers = new Set<Node>();
 
   constructor(code: string) {
-    if (code.length > lineMax * (code.split("\n").length + 1)) return;
+    if (code.length > maxLineLength * (code.split("\n").length + 1)) return;
     for (const [, constructed, extended, copied] of code.matchAll(uses)) {
       if (copied !== undefined) this.#prototypes.add(copied);
       else this.#functions.add((constructed ?? extended)!);

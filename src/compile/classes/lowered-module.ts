@@ -11,7 +11,7 @@ import { localNames } from "../text/scopes.ts";
 const helperPackages = /^(?:tslib|@swc\/helpers|@babel\/runtime|@oxc-project\/runtime)(?:$|\/)/;
 
 /** Helpers call few others. A function that calls more is none. */
-const callsMost = 8;
+const maxHelperCalls = 8;
 
 interface Facts {
   /** Functions by the variables that hold them, also after a detour over a property with a computed name. */
@@ -71,7 +71,7 @@ export class LoweredModule {
     if (imported !== undefined) return importedName.test(`${imported} ${String(callee["property"]?.name ?? "")}`);
     const seen = new Set<string>();
     const leadsThere = (called: Node): boolean => {
-      if (called.type !== "Identifier" || seen.has(called["name"]) || seen.size > callsMost) return false;
+      if (called.type !== "Identifier" || seen.has(called["name"]) || seen.size > maxHelperCalls) return false;
       seen.add(called["name"]);
       return this.#functionsNamed(called).some(({ body }) => contains(body, isTypical) || contains(body, callsIt));
     };
@@ -87,7 +87,7 @@ export class LoweredModule {
     const found: Node[] = [];
     for (const each of this.#functionsNamed(callee)) {
       const parameter: unknown = each["params"][at]?.name;
-      if (parameter === undefined || seen.has(each) || seen.size > callsMost) continue;
+      if (parameter === undefined || seen.has(each) || seen.size > maxHelperCalls) continue;
       seen.add(each);
       for (const call of each["expression"] === true ? [bare(each["body"])] : expressionsOf(each["body"].body)) {
         if (call.type !== "CallExpression") continue;

@@ -118,13 +118,13 @@ export class CompileCache {
   }
 }
 
-/** If there are more than `most`, keeps the newest half of that number. */
-function removeOldest(directory: string, names: readonly string[], most: number): void {
-  if (names.length <= most) return;
+/** If there are more than `max`, keeps the newest half of that number. */
+function removeOldest(directory: string, names: readonly string[], max: number): void {
+  if (names.length <= max) return;
   const byAge = names
     .map((name) => ({ path: join(directory, name), at: modified(join(directory, name)) }))
     .sort((a, b) => a.at - b.at);
-  for (const { path } of byAge.slice(0, byAge.length - most / 2)) remove(path);
+  for (const { path } of byAge.slice(0, byAge.length - max / 2)) remove(path);
 }
 
 /**

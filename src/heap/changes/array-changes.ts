@@ -9,15 +9,15 @@ import { isIndex } from "../objects/own-properties.ts";
  * Arrays up to this length are kept whole as soon as more than a few elements change: that is cheaper than recording
  * each change.
  */
-const smallArrayMax = 32;
+const maxSmallArrayLength = 32;
 /** Up to this many kept elements are searched one by one. */
-const searchedMax = 4;
+const maxSearched = 4;
 
 const noIndexes: number[] = [];
 const noValues: unknown[] = [];
 
 /** At most this many values are passed as arguments of one call, because they must fit on the stack. */
-const argumentsMax = 10_000;
+const maxArguments = 10_000;
 
 export class ArrayChanges {
   readonly array: unknown[];
@@ -92,7 +92,7 @@ export class ArrayChanges {
 
   /** If more elements change, all are kept. */
   get #maxKept(): number {
-    return this.length <= smallArrayMax ? searchedMax : 64 + (this.length >>> 4);
+    return this.length <= maxSmallArrayLength ? maxSearched : 64 + (this.length >>> 4);
   }
 
   #keep(index: number): void {
@@ -108,7 +108,7 @@ export class ArrayChanges {
     this.oldIndexes.push(index);
     this.oldValues.push(value);
     if (this.#places !== undefined) this.#places.set(index, count);
-    else if (count >= searchedMax) this.#places = new Map(this.oldIndexes.map((old, place) => [old, place]));
+    else if (count >= maxSearched) this.#places = new Map(this.oldIndexes.map((old, place) => [old, place]));
   }
 
   #isKept(index: number): boolean {
@@ -131,8 +131,8 @@ export class ArrayChanges {
       restoreElements(array, whole, this.mayBeSparse);
       return;
     }
-    for (let end = this.front.length; end > 0; end -= argumentsMax)
-      array.unshift(...this.front.slice(Math.max(0, end - argumentsMax), end));
+    for (let end = this.front.length; end > 0; end -= maxArguments)
+      array.unshift(...this.front.slice(Math.max(0, end - maxArguments), end));
     for (const place of this.placesInOrder) {
       const index = this.oldIndexes[place]!;
       // Elements are written one after the other, because a gap would make the array sparse for the engine.

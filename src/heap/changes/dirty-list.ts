@@ -10,7 +10,7 @@ import { restoreBefore } from "./before-image.ts";
 import { KeyedChanges } from "./keyed-changes.ts";
 
 /** Longer arrays are not kept for the next turn, so that one large turn does not hold memory for ever. */
-const keptMax = 1024;
+const maxKept = 1024;
 
 export class DirtyList {
   count = 0;
@@ -58,7 +58,7 @@ export class DirtyList {
       objects[i] = befores[i] = nothing;
     }
     this.count = 0;
-    if (count > keptMax) this.objects.length = this.befores.length = this.shapes.length = 0;
+    if (count > maxKept) this.objects.length = this.befores.length = this.shapes.length = 0;
   }
 }
 

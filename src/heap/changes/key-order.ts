@@ -7,7 +7,7 @@
  */
 
 /** For collections up to this size, the order is listed when a turn deletes from them, and forgotten after the turn. */
-export const smallCollectionMax = 32;
+export const maxSmallCollectionSize = 32;
 
 export class KeyOrder {
   keys: unknown[];

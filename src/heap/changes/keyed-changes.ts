@@ -7,7 +7,7 @@
  */
 import { appended, none } from "../../base/short-list.ts";
 import type { OwnBefore } from "../objects/own-before.ts";
-import { forgetOrder, KeyOrder, retainedOrder, retainOrder, smallCollectionMax } from "./key-order.ts";
+import { forgetOrder, KeyOrder, retainedOrder, retainOrder, maxSmallCollectionSize } from "./key-order.ts";
 
 /** `insert` is the `set` of a new key, which comes after all others. The log has it as a `set`. */
 export const operation = { set: 0, delete: 1, clear: 2, insert: 3 } as const;
@@ -24,7 +24,7 @@ export function isSameKey(a: unknown, b: unknown): boolean {
 
 const absent: unique symbol = Symbol("absent");
 /** Up to this many operations are searched one by one for the last one of a key. */
-const searchedMax = 8;
+const maxSearched = 8;
 
 export abstract class KeyedChanges {
   /** For the log. Values are read when the record is written, so several sets of a key in a row need only one entry. */
@@ -84,7 +84,7 @@ export abstract class KeyedChanges {
     const operations = (this.operations = appended(this.operations, kind));
     const keys = (this.keys = appended(this.keys, key));
     if (this.#lastOfKey !== undefined) this.#lastOfKey.set(key, kind);
-    else if (operations.length - this.#from > searchedMax) {
+    else if (operations.length - this.#from > maxSearched) {
       this.#lastOfKey = new Map();
       for (let i = this.#from; i < operations.length; i++) this.#lastOfKey.set(keys[i], operations[i]!);
     }
@@ -133,7 +133,7 @@ export abstract class KeyedChanges {
     this.order = new KeyOrder(keys);
     // Nothing was deleted so far, so the keys that the turn inserted are at the end.
     this.#orderLength = keys.length - this.#inserted;
-    if (keys.length > smallCollectionMax) retainOrder(this.collection, this.order);
+    if (keys.length > maxSmallCollectionSize) retainOrder(this.collection, this.order);
   }
 
   /** Whether undo removes and inserts again keys that the turn did not touch. */
@@ -175,7 +175,7 @@ export abstract class KeyedChanges {
     if (order === undefined) return;
     order.stale += this.#deleted;
     const live = order.keys.length - order.stale;
-    if (this.copy !== undefined || live <= smallCollectionMax) forgetOrder(this.collection);
+    if (this.copy !== undefined || live <= maxSmallCollectionSize) forgetOrder(this.collection);
     else if (order.stale > live) {
       order.keys = this.orderedKeys();
       order.stale = 0;

@@ -247,7 +247,7 @@ function findFrozen(): FrozenData {
 }
 
 /** Larger tables are stored like other data. */
-const partsMax = 10_000;
+const maxComponents = 10_000;
 
 interface Part {
   readonly name: string;
@@ -259,7 +259,7 @@ interface Part {
 function addFrozen(root: string, value: object, { names, objects }: FrozenData): void {
   const parts = new Map<object, Part>();
   const queue: [string, object][] = [[root, value]];
-  for (let i = 0; i < queue.length && parts.size < partsMax; i++) {
+  for (let i = 0; i < queue.length && parts.size < maxComponents; i++) {
     const [name, object] = queue[i]!;
     if (parts.has(object)) continue;
     const part: Part = { name, children: [], isFixed: isFrozenData(object) };

@@ -49,7 +49,7 @@ const skippedFrom = 100_000;
 /** Looking at this many of their elements takes as long as checking an object. */
 const elementsAtOnce = 20;
 /** At most this many fields of each object are remembered. */
-const fieldsMax = 2_000;
+const maxFields = 2_000;
 
 export class HeapAudit extends ImageWriter<AuditedHeap> {
   readonly #root: () => object;
@@ -234,7 +234,7 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
     const before = fields.get(object);
     const now: unknown[] = [];
     for (const [label, value] of this.#childrenOf(object)) {
-      if (now.length >= 2 * fieldsMax) break;
+      if (now.length >= 2 * maxFields) break;
       now.push(label, value);
     }
     fields.set(object, now);

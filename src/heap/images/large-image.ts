@@ -23,11 +23,11 @@ export interface PartsWatch {
 }
 
 /** An object above these limits is written in parts. */
-export const largeMin = { elements: 1024, bytes: 64 * 1024 } as const;
+export const minLargeSize = { elements: 1024, bytes: 64 * 1024 } as const;
 
 export function isLarge(object: object, shape: Shape): boolean {
   if (shape.kind === "denseArray" && !isFixed(shape)) return false;
-  return sizeOf(object, shape) > (shape.kind === "arrayBuffer" ? largeMin.bytes : largeMin.elements);
+  return sizeOf(object, shape) > (shape.kind === "arrayBuffer" ? minLargeSize.bytes : minLargeSize.elements);
 }
 
 /** The number of entries, elements or bytes; 0 for a kind that cannot be written in parts. */

@@ -35,7 +35,7 @@ import {
 import { shapeOf, usualShapeOf } from "./storable-shape.ts";
 
 /** Longer arrays are not kept for the next patch, so that one large patch does not hold memory for ever. */
-const keptMax = 1024;
+const maxKept = 1024;
 const nothing = {};
 
 /** The writer between patches, so that the bytes of a large patch are not kept in memory. */
@@ -115,7 +115,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
     this.writer = noWriter;
     this.#snapshot = undefined;
     for (let i = 0; i < this.#madeCount; i++) this.#made[i] = nothing;
-    if (this.#madeCount > keptMax) this.#made.length = this.#madeShapes.length = 0;
+    if (this.#madeCount > maxKept) this.#made.length = this.#madeShapes.length = 0;
     this.#madeCount = 0;
   }
 

@@ -167,13 +167,13 @@ function isOdd(object: object, { record }: Shape): boolean {
  * Typed arrays with more elements than this are not searched for other properties, because the engine would list every
  * index.
  */
-const searchedMax = 10_000;
+const maxSearched = 10_000;
 
 /** Whether a typed array has only elements. Also false if only a list of its property names could show that. */
 function hasOnlyElements(view: Uint8Array): boolean {
   if (view instanceof DataView) return false;
   const length = viewLength(view);
-  if (length > searchedMax) return true;
+  if (length > maxSearched) return true;
   // Listing values is a hundred times faster than listing names. Properties missing there were noted
   // (unusual-objects.ts).
   return length > 0 && unusualness(view) === undefined && Object.values(view).length === length;

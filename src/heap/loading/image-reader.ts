@@ -14,7 +14,7 @@ import { entryFlag } from "../images/heap-snapshot.ts";
 import { setKeyCount } from "../objects/key-counts.ts";
 import { nativeSetPrototypeOf, type Properties, restoreKeys, setOwn } from "../objects/own-properties.ts";
 import { RepeatedStrings } from "../objects/repeated-strings.ts";
-import { readShapeDefinition, shapeNumbersMax } from "../objects/shape-format.ts";
+import { readShapeDefinition, maxShapeNumbers } from "../objects/shape-format.ts";
 import { isFixed, type Kind, type Shape, type ShapeTable } from "../objects/shapes.ts";
 import {
   isAppended,
@@ -156,7 +156,7 @@ export class ImageReader {
   #readShape(reader: Reader): Shape {
     const head = reader.uint();
     const number = Math.floor(head / 2);
-    if (number > shapeNumbersMax) reader.fail("shape number out of range");
+    if (number > maxShapeNumbers) reader.fail("shape number out of range");
     if (head % 2 === 1) {
       const shape = this.#shapes.define(number, readShapeDefinition(reader, this.classes.resolve));
       this.hasEncoded ||= shape.record?.info?.codec !== undefined;

@@ -7,10 +7,10 @@
  */
 const pageIds = 32_768;
 /** A list of this length takes as much memory as the bitmap. */
-const listMax = pageIds / 16;
+const maxListLength = pageIds / 16;
 
 interface Page {
-  /** A sorted list of `count` places, or a bitmap if `count` is above `listMax`. */
+  /** A sorted list of `count` places, or a bitmap if `count` is above `maxListLength`. */
   places: Uint16Array;
   count: number;
 }
@@ -30,7 +30,7 @@ export class IdSet {
     const page = this.#page(Math.floor(id / pageIds));
     if (page === undefined) return false;
     const place = id % pageIds;
-    if (page.count > listMax) return ((page.places[place >>> 4]! >>> (place & 15)) & 1) === 1;
+    if (page.count > maxListLength) return ((page.places[place >>> 4]! >>> (place & 15)) & 1) === 1;
     const at = findPlace(page, place);
     return at < page.count && page.places[at] === place;
   }
@@ -44,7 +44,7 @@ export class IdSet {
       this.#pages.set(number, page);
       this.#last = page;
     }
-    const isNew = page.count > listMax ? setBit(page, id % pageIds) : insert(page, id % pageIds);
+    const isNew = page.count > maxListLength ? setBit(page, id % pageIds) : insert(page, id % pageIds);
     if (isNew) this.#size++;
     return isNew;
   }
@@ -76,7 +76,7 @@ function insert(page: Page, place: number): boolean {
   const { places, count } = page;
   const at = findPlace(page, place);
   if (at < count && places[at] === place) return false;
-  if (count === listMax) {
+  if (count === maxListLength) {
     toBitmap(page);
     return setBit(page, place);
   }

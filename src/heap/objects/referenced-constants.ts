@@ -29,7 +29,7 @@ interface Reference {
 }
 
 /** Further constants are stored like other objects: each needs a shape of its own. */
-const mostConstants = 2_000;
+const maxConstants = 2_000;
 
 /** Marks static and single instances, so that the barrier notices when a turn changes one. It is no heap's shape. */
 export const constantShape = new Shape(undefined as never, 0, { kind: "object" });
@@ -63,7 +63,7 @@ export class ReferencedConstants {
     // Asking a proxy would run code of the program.
     if (unusualness(object) !== undefined) return undefined;
     const isInstance = isConstantInstance(object);
-    if ((!isInstance && Object.isExtensible(object)) || this.#references.size >= mostConstants) return undefined;
+    if ((!isInstance && Object.isExtensible(object)) || this.#references.size >= maxConstants) return undefined;
     const shape = isInstance ? this.#instanceShape(object) : this.#frozenShape(object);
     if (shape === undefined) return undefined;
     const reference = { id: 0, shape };

@@ -7,7 +7,7 @@ import { constantOfClasses, constantOfKeys } from "./constant-definition.ts";
 import type { Integrity, Kind, Shape, ShapeDefinition, StoredClass } from "./shapes.ts";
 
 /** Shapes are numbered below this in any log: a larger number is damage, not a table to grow. */
-export const shapeNumbersMax = 10_000_000;
+export const maxShapeNumbers = 10_000_000;
 
 /**
  * The kinds that a defined shape can have. A built-in or dictionary has one if it belongs to a class, has own

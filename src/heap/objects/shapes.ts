@@ -219,11 +219,11 @@ export function hasKeys(object: object, keys: readonly string[]): boolean {
 }
 
 /**
- * Plain objects with more keys than this, or that would need more than `shapesMax` shapes, have their keys in each
+ * Plain objects with more keys than this, or that would need more than `maxShapes` shapes, have their keys in each
  * image.
  */
-const keysMax = 40;
-const shapesMax = 20_000;
+const maxKeys = 40;
+const maxShapes = 20_000;
 
 /**
  * Whether the shape is one of the fixed kinds, which need no definition: its images hold the content proper and nothing
@@ -241,7 +241,7 @@ interface Slot {
 }
 
 /** Up to this many recent shapes of a class are tried before an object's keys are listed. */
-const recentMax = 8;
+const maxRecent = 8;
 
 /** Finds or makes the shape for an object's keys, and numbers it for the log. Each heap has one table. */
 export class ShapeTable {
@@ -295,11 +295,11 @@ export class ShapeTable {
     )
       return last;
     const mayBeDictionary = kind === "object" || kind === "nullObject";
-    if (mayBeDictionary && keys.length > keysMax && attributes === "") return undefined;
+    if (mayBeDictionary && keys.length > maxKeys && attributes === "") return undefined;
     const text = slotText(kind, keys, integrity, attributes);
     let shape = slot.byKeys.get(text);
     if (shape === undefined) {
-      if (mayBeDictionary && this.#shapes.length >= shapesMax) return undefined;
+      if (mayBeDictionary && this.#shapes.length >= maxShapes) return undefined;
       if (record !== undefined && !this.#hasMinifiedNames) demandLastingNames(record);
       const twin = record === undefined || record.isStored ? undefined : noteOfTwin(record);
       if (twin !== undefined) this.#heap.note({ message: twin });
@@ -376,7 +376,7 @@ export class ShapeTable {
     if (recent === undefined) this.#recent.set(prototype, [shape]);
     else if (!recent.includes(shape)) {
       recent.unshift(shape);
-      if (recent.length > recentMax) recent.pop();
+      if (recent.length > maxRecent) recent.pop();
     }
   }
 

@@ -41,7 +41,7 @@ export type GreetingAnswer = "open" | "close" | "wait" | "postpone";
  * How many times a peer without a configured address may connect before its published key is known. After that it is
  * refused, and is given the reason.
  */
-const mostUnplaced = 100;
+const maxUndiscoveredDials = 100;
 
 export class Introductions {
   readonly #kernel: IntroductionPorts;
@@ -109,7 +109,7 @@ export class Introductions {
       pinned,
       configured,
       dialled: dialled !== undefined,
-      dials: peering.dials.has(peer) && (this.#unplaced.get(peer) ?? 0) <= mostUnplaced,
+      dials: peering.dials.has(peer) && (this.#unplaced.get(peer) ?? 0) <= maxUndiscoveredDials,
       acceptsAny: peering.acceptsAny && !this.isPart(peer),
     });
   }

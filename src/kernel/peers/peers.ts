@@ -23,7 +23,7 @@ import {
   traceStateFrame,
   type Hello,
 } from "../../protocol/frame.ts";
-import { longestTrace } from "../../protocol/message-traces.ts";
+import { maxTraceLength } from "../../protocol/message-traces.ts";
 import { frameOverheadBytes, Session } from "../../protocol/session.ts";
 import { fateAt, withFate } from "../../turn/state/payload.ts";
 import { Dialling } from "./dialling.ts";
@@ -308,7 +308,8 @@ export class Peers {
         const number = reader.uint();
         const trace = reader.string();
         reader.expectEnd();
-        if (number === channel.received + 1 && trace.length <= longestTrace) channel.traces.received.set(number, trace);
+        if (number === channel.received + 1 && trace.length <= maxTraceLength)
+          channel.traces.received.set(number, trace);
         return;
       }
       case traceStateFrame: {

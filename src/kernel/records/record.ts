@@ -259,7 +259,7 @@ export function readChannel(reader: Reader, make: (peer: string) => Channel): Ch
 }
 
 /** No program has this many methods. Names of system turns, of which there may be any number, must not fill memory. */
-const mostNames = 4096;
+const maxNames = 4096;
 
 /**
  * Encodes the labels of records: the name itself the first time, then only its number. A snapshot does not contain the
@@ -281,7 +281,7 @@ export class RecordNames {
       writer.uint(known + 1);
       return;
     }
-    if (this.#numbers.size === mostNames) this.beginAnew();
+    if (this.#numbers.size === maxNames) this.beginAnew();
     // 0 means that a new name follows, with its number. Number 0 starts the numbering again.
     writer.uint(0);
     writer.uint(this.#numbers.size);

@@ -252,8 +252,8 @@ export function countEqual(list: readonly string[]): string[] {
   return [...counts].map(([each, count]) => (count === 1 ? each : `${each} (${count} times)`));
 }
 
-const most = 20;
+const max = 20;
 
 function shortList(list: readonly string[]): string {
-  return list.length <= most ? list.join("; ") : `${list.slice(0, most).join("; ")}; and ${list.length - most} more`;
+  return list.length <= max ? list.join("; ") : `${list.slice(0, max).join("; ")}; and ${list.length - max} more`;
 }

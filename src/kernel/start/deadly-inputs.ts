@@ -178,7 +178,7 @@ function nameOf({ input, channel }: NextTurn): string | undefined {
     case "request": {
       const { request } = input;
       // The caller has chosen these names, so they may be long or contain line breaks.
-      const what = `request ${request.service}.${request.method}`.slice(0, longestWords).replaceAll("\n", " ");
+      const what = `request ${request.service}.${request.method}`.slice(0, maxDescriptionLength).replaceAll("\n", " ");
       const { origin } = request;
       if (origin.kind === "external" && origin.key !== null)
         return `${what}, Idempotency-Key with digest ${digestOfKey(origin.key)}`;
@@ -188,4 +188,4 @@ function nameOf({ input, channel }: NextTurn): string | undefined {
   }
 }
 
-const longestWords = 200;
+const maxDescriptionLength = 200;

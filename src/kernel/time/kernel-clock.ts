@@ -26,7 +26,7 @@ const toleratedMs = 2_000;
 /** Node time follows a wall clock that was set once nobody has set it again for this long. */
 const settledMs = 10_000;
 /** If node time is further ahead than this, it stays ahead, because slewing would take too long. */
-const mostLostMs = 24 * 3_600_000;
+const maxLostMs = 24 * 3_600_000;
 /**
  * A machine without a good hardware clock gets the correct time within this period after its start. If the clock is set
  * forward in that period, it was behind from the start on.
@@ -147,7 +147,7 @@ export class KernelClock {
     this.now = this.#base = this.now + ms;
     this.skew -= ms;
     this.#since = this.#monotonicMs;
-    this.#aheadMs = behindMs < 0 && -behindMs <= mostLostMs ? -behindMs : 0;
+    this.#aheadMs = behindMs < 0 && -behindMs <= maxLostMs ? -behindMs : 0;
     this.#agreedLead = this.#lead;
     this.#isDoubted = false;
     this.#jumps = withJump(this.#jumps, this.now, ms);

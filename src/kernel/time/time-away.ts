@@ -22,7 +22,7 @@ const slowedBy = 20;
 const apartMs = 10_000;
 /** Uptime may be too high by this much. */
 const grainMs = 20;
-const mostJumps = 16;
+const maxJumps = 16;
 
 /** How much of its lead node time has lost, this long after the lead began. */
 export function lostAfter(elapsedMs: number, aheadMs: number): number {
@@ -76,7 +76,7 @@ export function awayFor(
 export function withJump(jumps: readonly Jump[], now: number, ms: number): readonly Jump[] {
   if (ms <= 0) return jumps;
   const more: Jump[] = [...jumps, [now, ms]];
-  if (more.length <= mostJumps) return more;
+  if (more.length <= maxJumps) return more;
   // Merge the two oldest, as if the first had happened together with the second. Older times then only seem more
   // recent.
   const [[, first], [at, second], ...others] = more as [Jump, Jump, ...Jump[]];

@@ -129,8 +129,8 @@ export function deadlyNote(attempt: Attempt, deaths: number): Note {
  * Reports at a start that this attempt counts as the cause of the last crash. `deaths` is how often it had crashed the
  * process before.
  */
-export function deathNote(attempt: Attempt, deaths: number, most: number): Note {
+export function deathNote(attempt: Attempt, deaths: number, max: number): Note {
   const times = deaths + 1;
-  const message = `the process ended while ${attempt.handler} ran (${attempt.input}): ${times} of ${most} times`;
+  const message = `the process ended while ${attempt.handler} ran (${attempt.input}): ${times} of ${max} times`;
   return { level: "warn", message, fields: { ...attempt, times } };
 }

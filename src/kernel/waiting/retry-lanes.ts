@@ -29,7 +29,7 @@ type AsideInput = Exclude<TurnInput, { kind: "request" | "outcome" | "system" | 
 /**
  * The maximum number of a node's inputs that may be aside. When there are more, peers' messages stay in their channels.
  */
-const mostAside = 10_000;
+const maxInputsAside = 10_000;
 
 export interface RetryPorts {
   state(): NodeState;
@@ -65,7 +65,7 @@ export class RetryLanes {
   }
 
   get isFull(): boolean {
-    return this.#length >= mostAside || this.#bytes >= this.#ports.maxBytes;
+    return this.#length >= maxInputsAside || this.#bytes >= this.#ports.maxBytes;
   }
 
   lanes(): Lane[] {

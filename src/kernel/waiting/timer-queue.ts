@@ -44,9 +44,9 @@ export class TimerQueue {
   }
 
   /** Returns the first entries in order, without removing them. */
-  first(most: number): Entry[] {
+  first(max: number): Entry[] {
     const found: Entry[] = [];
-    while (found.length < most && this.#entries.length > 0) found.push(this.shift()!);
+    while (found.length < max && this.#entries.length > 0) found.push(this.shift()!);
     for (const { dueAt, id } of found) this.add(dueAt, id);
     return found;
   }

@@ -111,12 +111,12 @@ export function nearestOf<T>(places: readonly Place<T>[], key: Key): Place<T> | 
 function inserted<T>(
   side: readonly Place<T>[],
   place: Place<T>,
-  most: number,
+  max: number,
   isNearer: (key: Key, than: Key) => boolean,
 ): readonly Place<T>[] | undefined {
   if (side.some(({ key }) => key === place.key)) return undefined;
   const at = side.findIndex(({ key }) => isNearer(place.key, key));
   const index = at < 0 ? side.length : at;
-  if (index >= most) return undefined;
-  return [...side.slice(0, index), place, ...side.slice(index)].slice(0, most);
+  if (index >= max) return undefined;
+  return [...side.slice(0, index), place, ...side.slice(index)].slice(0, max);
 }

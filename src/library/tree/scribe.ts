@@ -90,7 +90,7 @@ interface Outgoing {
 
 const fromPeers = { from: "peers" } as const;
 /** How many messages of one sender to a group go to the root together, at most. */
-const mostAtOnce = 100;
+const maxBatchSize = 100;
 
 /**
  * Sends messages to groups of nodes: Scribe (Castro, Druschel, Kermarrec and Rowstron, 2002).
@@ -334,7 +334,7 @@ export class Scribe extends WatchingNode<ScribeApi> implements OverlayUser, Scri
     const outgoing = this.#outgoing.get(name);
     if (outgoing === undefined) return;
     outgoing.nextTry?.cancel();
-    const messages = outgoing.messages.slice(0, mostAtOnce);
+    const messages = outgoing.messages.slice(0, maxBatchSize);
     this.turn.when(
       this.#overlay.ask(this.service, keyOf(name), { group: name, messages } satisfies Batch),
       this.#onSent,

@@ -28,19 +28,19 @@ interface KeptFile {
   release(): void;
 }
 
-const mostKeptBytes = 256 * 1024 * 1024;
+const maxKeptBytes = 256 * 1024 * 1024;
 
 export class KeptForArchive {
   progress: ArchiveProgress = { group: 0, files: 0, turn: 0, waitingSinceMs: null, trouble: null };
   /** The log is open, or closed. */
   onOpen: () => void = () => {};
   onClose: () => void = () => {};
-  readonly #mostBytes: number;
+  readonly #maxBytes: number;
   #kept: KeptFile[] = [];
   #keptBytes = 0;
 
-  constructor(mostBytes = mostKeptBytes) {
-    this.#mostBytes = mostBytes;
+  constructor(maxBytes = maxKeptBytes) {
+    this.#maxBytes = maxBytes;
   }
 
   get keptBytes(): number {
@@ -51,7 +51,7 @@ export class KeptForArchive {
   add(kept: KeptFile): void {
     this.#kept.push(kept);
     this.#keptBytes += kept.bytes;
-    this.#look(this.#keptBytes > this.#mostBytes);
+    this.#look(this.#keptBytes > this.#maxBytes);
   }
 
   reached(progress: ArchiveProgress): void {

@@ -21,7 +21,7 @@ import { isExhausted } from "./disk.ts";
  * error.
  */
 const maxPathBytes = process.platform === "linux" ? 107 : 103;
-const longestNameBytes = 44;
+const maxNameBytes = 44;
 /**
  * How often a process tries. Processes that start at the same instant see each other, and all withdraw; the first one
  * that comes back alone gets the lock.
@@ -177,7 +177,7 @@ function processSpace(): string {
  * none.
  */
 async function withShortPath<T>(directory: string, action: (short: string | undefined) => Promise<T>): Promise<T> {
-  const isShort = (path: string): boolean => Buffer.byteLength(path) + 1 + longestNameBytes <= maxPathBytes;
+  const isShort = (path: string): boolean => Buffer.byteLength(path) + 1 + maxNameBytes <= maxPathBytes;
   if (isShort(directory)) return action(directory);
   if (process.platform === "linux") {
     const fd = openSync(directory, "r");

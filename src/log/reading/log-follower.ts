@@ -160,10 +160,10 @@ export class LogFollower {
     }
   }
 
-  #read({ name }: NumberedFile, mostBytes: number): Uint8Array {
+  #read({ name }: NumberedFile, maxBytes: number): Uint8Array {
     return withLogErrors(() =>
       withFile(this.#disk, pathIn(this.#directory, name), "read", (file) => {
-        const bytes = new Uint8Array(Math.max(0, Math.min(mostBytes, this.#disk.size(file) - this.#position)));
+        const bytes = new Uint8Array(Math.max(0, Math.min(maxBytes, this.#disk.size(file) - this.#position)));
         return bytes.subarray(0, this.#disk.read(file, this.#position, bytes));
       }),
     );

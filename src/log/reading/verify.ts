@@ -58,13 +58,13 @@ export interface GroupReport extends Frame {
  * The files of a running node come and go. So if something looks wrong, and files have changed since, it is checked
  * again, at most this many times in all.
  */
-const mostTries = 10;
+const maxTries = 10;
 
 /** `born`: as in the manifest. */
 export function verifyLog(disk: Disk, directory: string, salt = 0, born = false): LogReport {
   for (let tries = 1; ; tries++) {
     const before = namesIn(disk, directory);
-    const isSettled = (): boolean => tries === mostTries || namesIn(disk, directory) === before;
+    const isSettled = (): boolean => tries === maxTries || namesIn(disk, directory) === before;
     try {
       const found = verifyOnce(disk, directory, salt);
       const report = born && found.lastTurn === 0 ? { ...found, problem: found.problem ?? emptyAfterBirth() } : found;

@@ -19,9 +19,9 @@ export interface NeededSpace {
 
 const mebibyte = 1024 * 1024;
 /** A process that begins without a copy of a log in a database has to fetch its history too. */
-const mostSpareElsewhereBytes = 32 * mebibyte;
+const maxRemoteHistoryBytes = 32 * mebibyte;
 /** A smaller file counts as this much, which bounds their number. */
-const leastFileBytes = 64 * 1024;
+const minFileBytes = 64 * 1024;
 
 export interface HistoryPorts {
   readonly directory: string;
@@ -35,7 +35,7 @@ interface KeptFile extends PastFile {
   readonly sizeBytes: number;
 }
 
-const weightOf = ({ sizeBytes }: KeptFile): number => Math.max(leastFileBytes, sizeBytes);
+const weightOf = ({ sizeBytes }: KeptFile): number => Math.max(minFileBytes, sizeBytes);
 
 export class History {
   readonly #disk: Disk;
@@ -107,7 +107,7 @@ export class History {
     if (quota !== "spare") return quota;
     const { liveBytes, snapshotBytes, isTakingSnapshot } = needed();
     const spareBytes = (isTakingSnapshot ? 3 : 4) * snapshotBytes + 48 * mebibyte - liveBytes;
-    return this.#disk.isInOrder ? Math.min(spareBytes, mostSpareElsewhereBytes) : spareBytes;
+    return this.#disk.isInOrder ? Math.min(spareBytes, maxRemoteHistoryBytes) : spareBytes;
   }
 
   #pathOf(name: string): string {

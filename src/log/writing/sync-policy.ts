@@ -34,7 +34,7 @@ const estimateCeilingMs = 2;
  * After so many blocking syncs one goes to the pool, to find out whether the thread has other work by now. This is rare
  * enough not to determine the slowest one in a hundred.
  */
-const blockedAtMost = 150;
+const maxBlockingSyncs = 150;
 
 /** After a single sync that took longer than this, the next one goes to the pool. */
 const stallMs = 20;
@@ -59,7 +59,10 @@ export class AdaptiveSyncPolicy implements SyncPolicy {
 
   chooseBlocking(groupBytes: number): boolean {
     return (
-      this.#wouldWait && this.#blocked < blockedAtMost && groupBytes <= this.#maxBytes && this.estimateMs < this.#maxMs
+      this.#wouldWait &&
+      this.#blocked < maxBlockingSyncs &&
+      groupBytes <= this.#maxBytes &&
+      this.estimateMs < this.#maxMs
     );
   }
 
@@ -83,7 +86,7 @@ const groupsBetweenChoices = 32;
 /** Groups that differ by this factor are evened out sooner. They come from callers who all begin at once. */
 const unevenShare = 4;
 /** A group costs the thread, and peers that get its messages, some time of their own: for a shorter sync, another one is not worth it. */
-const leastSyncMs = 0.3;
+const minSyncMs = 0.3;
 
 /**
  * Decides how the turns that are under way are divided into groups. Callers wait for the answers of one group and then
@@ -122,6 +125,6 @@ export class GroupTiming {
     if (pending < this.#half || pending >= this.#all) return false;
     // Only once for each group.
     this.#half = Infinity;
-    return this.#syncMs > leastSyncMs && clock.nowMs() - this.#durableMs > this.#syncMs / 2;
+    return this.#syncMs > minSyncMs && clock.nowMs() - this.#durableMs > this.#syncMs / 2;
   }
 }

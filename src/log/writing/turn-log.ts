@@ -301,8 +301,8 @@ export class TurnLog {
     try {
       const spareBytes = this.#disk.spareBytes(directory);
       this.#mayLoseRoom = spareBytes < Infinity;
-      const least = this.segmentBytes * (this.#lacking.has("spare") ? spareSegmentsAgain : spareSegments);
-      this.#report("spare", spareBytes < least ? new DiskError("ENOSPC", "write", directory) : null);
+      const min = this.segmentBytes * (this.#lacking.has("spare") ? spareSegmentsAgain : spareSegments);
+      this.#report("spare", spareBytes < min ? new DiskError("ENOSPC", "write", directory) : null);
     } catch (error) {
       // A disk that cannot report its free space may still have enough.
       if (!(error instanceof DiskError)) throw error;

@@ -13,8 +13,8 @@ import { subscribe } from "node:diagnostics_channel";
 export const effectsHeader = "maceken-effects";
 
 /** A circle that is longer than this is not recognised. */
-const mostKeys = 32;
-const longestHeader = 4_000;
+const maxKeys = 32;
+const maxHeaderLength = 4_000;
 
 interface Asking {
   readonly keys: readonly string[];
@@ -32,7 +32,7 @@ export async function whileAsking<T>(
   call: () => Promise<T>,
   asked: () => void,
 ): Promise<T> {
-  const context = { keys: [key, ...above].slice(0, mostKeys), hasAsked: false };
+  const context = { keys: [key, ...above].slice(0, maxKeys), hasAsked: false };
   listenToFetch();
   running++;
   try {
@@ -53,7 +53,7 @@ export function askingEffects(): string | undefined {
 
 /** Reads the header. Anybody may send it: a key that is not known means nothing. */
 export function effectsIn(header: unknown): string | undefined {
-  return typeof header === "string" && header.length <= longestHeader ? header : undefined;
+  return typeof header === "string" && header.length <= maxHeaderLength ? header : undefined;
 }
 
 interface FetchRequest {

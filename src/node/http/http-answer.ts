@@ -123,9 +123,9 @@ function shortened(error: Rejection | MaceKenError): Rejection | MaceKenError {
  * How many steps it may take to look at an answer. An object that occurs in several places is written out in each, so a
  * few objects can be an endless text.
  */
-const stepsMax = 50_000_000;
+const maxSteps = 50_000_000;
 /** JSON writes `null` for each empty place of an array, and a few bytes can describe billions of them. */
-const emptyPlacesMax = 10_000;
+const maxHoles = 10_000;
 
 /** Of the value that is looked at: the objects that contain it, from the root on. Empty between calls. */
 const ancestors: object[] = [];
@@ -136,7 +136,7 @@ let stepsLeft = 0;
  * path; undefined if nothing. Such an answer must not be sent as if nothing were missing.
  */
 export function findLoss(value: unknown, maxDepth: number): string | undefined {
-  stepsLeft = stepsMax;
+  stepsLeft = maxSteps;
   const loss = typeof value === "object" && value !== null ? lossOfObject(value, maxDepth) : lossOfPrimitive(value);
   if (ancestors.length > 0) ancestors.length = 0;
   return loss === undefined ? undefined : `answer${loss}`;
@@ -159,7 +159,7 @@ function lossOfObject(value: object, maxDepth: number): string | undefined {
   const keys = Object.keys(value);
   if (isArray && keys.length !== value.length) {
     if (keys.length > value.length || !isIndex(keys.at(-1))) return ` has the property ${JSON.stringify(keys.at(-1))}`;
-    if (value.length - keys.length > emptyPlacesMax) return ` has ${value.length - keys.length} empty places`;
+    if (value.length - keys.length > maxHoles) return ` has ${value.length - keys.length} empty places`;
   }
   if ((stepsLeft -= keys.length + ancestors.length) < 0) return " has too many parts";
   ancestors.push(value);

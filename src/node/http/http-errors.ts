@@ -52,7 +52,7 @@ export function errorBody(error: Rejection | MaceKenError): string {
   return JSON.stringify({ code, message: error.message, remedy: rejectionRemedy, details });
 }
 
-const mostHoles = 10_000;
+const maxHoles = 10_000;
 
 /**
  * The JSON value that is nearest to `value`, or null if there is none. For the details of errors: sending an error must
@@ -64,7 +64,7 @@ export function nearestJson(value: unknown): unknown {
     const text = JSON.stringify(value, (_, part: unknown) => {
       if (typeof part === "bigint") return String(part);
       // A few bytes can describe an array with millions of holes, and JSON would write out each of them.
-      if (Array.isArray(part) && part.length > Object.keys(part).length + mostHoles) return null;
+      if (Array.isArray(part) && part.length > Object.keys(part).length + maxHoles) return null;
       if (part instanceof Map) return [...part];
       if (part instanceof Set) return [...part];
       return part instanceof Error ? { name: part.name, message: part.message } : part;

@@ -35,7 +35,7 @@ export const waitingParameter = "maceken-waiting=report";
  * The maximum length of a session's id. It is short, because the node keeps the id of every client session, and there
  * may be many.
  */
-const sessionIdMax = 64;
+const maxSessionIdLength = 64;
 
 export type ClientSession = NonNullable<ExternalRequest["session"]>;
 
@@ -91,7 +91,7 @@ export function parseSession(text: string): ClientSession {
   const session = { id: id ?? "", number: wholeNumber(number), acknowledged: wholeNumber(acknowledged) };
   const fits =
     session.id.length > 0 &&
-    session.id.length <= sessionIdMax &&
+    session.id.length <= maxSessionIdLength &&
     isPrintable(session.id) &&
     session.number > session.acknowledged;
   if (!fits || session.acknowledged < 0 || rest.length > 0) {

@@ -4,7 +4,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 
-const longest = 255;
+const maxKeyLength = 255;
 const quote = 0x22;
 
 /**
@@ -14,17 +14,20 @@ const quote = 0x22;
  */
 export function idempotencyKeyOf(sent: string, isKnown?: (key: string) => boolean): string {
   const key = sent.charCodeAt(0) === quote ? withoutQuotes(sent) : sent;
-  if (key.length === 0 || key.length > longest || !isPrintable(key))
-    throw new MaceKenError("MK_HTTP_BAD_REQUEST", `an Idempotency-Key has 1 to ${longest} printable ASCII characters`);
+  if (key.length === 0 || key.length > maxKeyLength || !isPrintable(key))
+    throw new MaceKenError(
+      "MK_HTTP_BAD_REQUEST",
+      `an Idempotency-Key has 1 to ${maxKeyLength} printable ASCII characters`,
+    );
   return isKnown === undefined ? key : ([sent, key, withQuotes(key)].find(isKnown) ?? key);
 }
 
 /** Checks a key that a program gives. Errors: MK_USAGE. */
 export function demandKey(key: string): string {
-  if (typeof key === "string" && key.length > 0 && key.length <= longest && isPrintable(key)) return key;
+  if (typeof key === "string" && key.length > 0 && key.length <= maxKeyLength && isPrintable(key)) return key;
   throw new MaceKenError(
     "MK_USAGE",
-    `an \`idempotencyKey\` has 1 to ${longest} printable ASCII characters, unlike ${JSON.stringify(key)}`,
+    `an \`idempotencyKey\` has 1 to ${maxKeyLength} printable ASCII characters, unlike ${JSON.stringify(key)}`,
   );
 }
 

@@ -65,7 +65,7 @@ function hasByteOrderMark(body: Buffer): boolean {
 }
 
 const byteOrderMarkBytes = 3;
-const longestShown = 50;
+const maxShownLength = 50;
 
 function wouldChange({ text, value, path: [argument, ...path] }: ChangedNumber): MaceKenError {
   const place = path.map((step) => (typeof step === "number" ? `[${step}]` : fieldText(shortened(step)))).join("");
@@ -77,7 +77,7 @@ function wouldChange({ text, value, path: [argument, ...path] }: ChangedNumber):
 }
 
 function shortened(text: string): string {
-  return text.length > longestShown ? `${text.slice(0, longestShown)}…` : text;
+  return text.length > maxShownLength ? `${text.slice(0, maxShownLength)}…` : text;
 }
 
 function bad(message: string): MaceKenError {
@@ -112,14 +112,14 @@ const elementBytes = 8;
 export const worstFactor = 23;
 
 /**
- * Whether the parsed body would take more than `mostBytes`: three bytes of text can become an object of about sixty.
+ * Whether the parsed body would take more than `maxBytes`: three bytes of text can become an object of about sixty.
  * Never returns false for a body that does. Reads only as much of the text as necessary, because reading megabytes
  * takes milliseconds.
  */
-export function isTooHeavy(body: Uint8Array, mostBytes: number): boolean {
-  if (body.length * worstFactor <= mostBytes) return false;
+export function isTooHeavy(body: Uint8Array, maxBytes: number): boolean {
+  if (body.length * worstFactor <= maxBytes) return false;
   let weight = body.length;
-  for (let i = 0; i < body.length && weight <= mostBytes; i++) {
+  for (let i = 0; i < body.length && weight <= maxBytes; i++) {
     const byte = body[i];
     if (byte === 0x22) {
       weight += stringBytes;
@@ -128,7 +128,7 @@ export function isTooHeavy(body: Uint8Array, mostBytes: number): boolean {
     else if (byte === 0x5b) weight += listBytes;
     else if (byte === 0x2c) weight += elementBytes;
   }
-  return weight > mostBytes;
+  return weight > maxBytes;
 }
 
 export interface ChangedNumber {

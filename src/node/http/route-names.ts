@@ -11,8 +11,8 @@ export type ActiveRoute = () =>
   | undefined;
 
 /** A framework may have parameters in the path of a mount. Further paths, and longer ones, share one name. */
-const mostPrefixes = 4;
-const longestPrefix = 100;
+const maxPrefixes = 4;
+const maxPrefixLength = 100;
 const anyPrefix = "/*";
 
 export class RouteNames {
@@ -50,7 +50,7 @@ export class RouteNames {
     if (prefix === "") return "";
     if (prefix.toLowerCase() === this.#basePath?.toLowerCase()) return this.#basePath;
     if (known !== undefined && known !== "/" && before(path) === "") return known;
-    if (this.#prefixes.size < mostPrefixes && prefix.length <= longestPrefix) this.#prefixes.add(prefix);
+    if (this.#prefixes.size < maxPrefixes && prefix.length <= maxPrefixLength) this.#prefixes.add(prefix);
     return this.#prefixes.has(prefix) ? prefix : anyPrefix;
   }
 }

@@ -4,7 +4,7 @@ import type { Caller } from "../../kernel/contract/kernel-input.ts";
 import { copyValue } from "../../turn/state/payload.ts";
 
 /** A node keeps the id with each key. Longer ones, such as tokens, are kept as a digest. */
-const longestId = 64;
+const maxIdLength = 64;
 
 /** A copy that can be stored with the request. Errors: MK_USAGE if it has no `id`, MK_VALUE_NOT_SENDABLE. */
 export function callerOf(user: unknown): Caller {
@@ -14,7 +14,7 @@ export function callerOf(user: unknown): Caller {
       "MK_USAGE",
       `a user is a text that is not empty, or an object with such a text as \`id\`${typeof id === "number" ? ": write String(id) for a number" : ""}`,
     );
-  return { user: copyValue(user, "the user"), id: id.length <= longestId ? id : `sha256 ${digestOf(id)}` };
+  return { user: copyValue(user, "the user"), id: id.length <= maxIdLength ? id : `sha256 ${digestOf(id)}` };
 }
 
 export function digestOf(text: string): string {

@@ -56,7 +56,7 @@ export class LiveListener implements QuestionListener {
   readonly #sinceMs = performance.now();
   readonly #untilMs: number;
   readonly #shownTurn: number | undefined;
-  #leastTurn: number;
+  #minTurn: number;
   #untold: number;
   #sentMs = this.#sinceMs;
   #unreadBytes = 0;
@@ -69,7 +69,7 @@ export class LiveListener implements QuestionListener {
     this.#exchange = exchange;
     this.#lastRun = ports.questions.runs;
     this.#shownTurn = shownTurn;
-    this.#leastTurn = turn;
+    this.#minTurn = turn;
     this.#untilMs = this.#sinceMs + (kind === "poll" ? pollMs : lifeMs());
     this.#untold = questions.length;
     this.#places = questions.map(({ asking, version }) => {
@@ -97,7 +97,7 @@ export class LiveListener implements QuestionListener {
   }
 
   #isCurrent({ asked }: Place): boolean {
-    return asked.run > this.#lastRun && asked.turn >= this.#leastTurn;
+    return asked.run > this.#lastRun && asked.turn >= this.#minTurn;
   }
 
   readonly #send = (): void => {
@@ -163,8 +163,8 @@ export class LiveListener implements QuestionListener {
     if (nowMs > this.#untilMs || (isShort && isBehind && nowMs - this.#sentMs > 2_000)) return this.end();
     if (!isBehind && this.#stream !== undefined && nowMs - this.#sentMs > beatMs)
       this.#ports.questions.quick.add(this.#beat, true);
-    const givesUp = this.#leastTurn > 0 && nowMs - this.#sinceMs > catchUpMs;
-    if (givesUp) this.#leastTurn = 0;
+    const givesUp = this.#minTurn > 0 && nowMs - this.#sinceMs > catchUpMs;
+    if (givesUp) this.#minTurn = 0;
     if (givesUp || this.#waitsForMemory) this.#sendSoon();
   }
 

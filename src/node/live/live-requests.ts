@@ -21,9 +21,9 @@ import { Listeners } from "./listeners.ts";
 import { liveAnswer, type LiveAnswer } from "./live-answer.ts";
 import { Tickets } from "./tickets.ts";
 
-const mostQuestions = 100;
+const maxQuestions = 100;
 /** The body is read before anybody is authenticated. */
-const mostBodyBytes = 64 * 1024;
+const maxBodyBytes = 64 * 1024;
 
 interface PageQuestion extends Target {
   readonly args: string;
@@ -72,8 +72,8 @@ export class LiveRequests implements LiveHandler {
     const listen = async (list: readonly unknown[]): Promise<void> => {
       this.#demandReady();
       if (list.length === 0) throw new MaceKenError("MK_HTTP_BAD_REQUEST", "the list of live questions is empty");
-      if (list.length > mostQuestions)
-        throw new MaceKenError("MK_TOO_LARGE", `a page listens to at most ${mostQuestions} questions`, {
+      if (list.length > maxQuestions)
+        throw new MaceKenError("MK_TOO_LARGE", `a page listens to at most ${maxQuestions} questions`, {
           remedy: "Let one question answer for many things.",
         });
       const checked = list.map((each) => this.#checked(each));
@@ -81,7 +81,7 @@ export class LiveRequests implements LiveHandler {
       this.#demandReady();
       this.#begin(exchange, query.has("poll") ? "poll" : "page", questions, Number(query.get("turn")));
     };
-    edge.readList(exchange, mostBodyBytes, (list) => {
+    edge.readList(exchange, maxBodyBytes, (list) => {
       listen(list).catch((error: unknown) => exchange.answer(edge.refusal(error)));
     });
   }

@@ -17,7 +17,7 @@ export class PacedWork {
   /** The part of the time that it may take. */
   share: number;
   spentMs = 0;
-  readonly #mostSavedMs: number;
+  readonly #burstMs: number;
   readonly #urgent = new Set<PacedJob>();
   readonly #usual = new Set<PacedJob>();
   #savedMs: number;
@@ -25,9 +25,9 @@ export class PacedWork {
   #isScheduled = false;
   #tookUrgent = false;
 
-  constructor(share: number, mostSavedMs: number) {
+  constructor(share: number, burstMs: number) {
     this.share = share;
-    this.#savedMs = this.#mostSavedMs = mostSavedMs;
+    this.#savedMs = this.#burstMs = burstMs;
   }
 
   /** A job that waits already keeps its place. Urgent jobs get every second place. */
@@ -49,8 +49,8 @@ export class PacedWork {
 
   #save(): void {
     const nowMs = performance.now();
-    if (this.#savedMs < this.#mostSavedMs)
-      this.#savedMs = Math.min(this.#mostSavedMs, this.#savedMs + (nowMs - this.#savedAtMs) * this.share);
+    if (this.#savedMs < this.#burstMs)
+      this.#savedMs = Math.min(this.#burstMs, this.#savedMs + (nowMs - this.#savedAtMs) * this.share);
     this.#savedAtMs = nowMs;
   }
 

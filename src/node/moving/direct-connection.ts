@@ -15,7 +15,7 @@ import { maxAddresses, ownAddresses } from "../places/own-addresses.ts";
 
 /** The connect timeout. The old process still serves its clients while it waits. */
 const connectMs = 3_000;
-const mostConnections = 16;
+const maxConnections = 16;
 
 /** The port and the addresses at which the process that asks for the node can be reached. */
 export interface MeetingPoint {
@@ -51,7 +51,7 @@ export async function listenDirectly(
     },
     () => {},
   );
-  server.maxConnections = mostConnections;
+  server.maxConnections = maxConnections;
   await new Promise<void>((resolve, reject) =>
     server.once("error", reject).listen({ port: 0, exclusive: true }, resolve),
   );

@@ -23,11 +23,11 @@ export class LineChannel<Sent extends object, Received extends object> {
     socket.once("close", () => this.#wake());
   }
 
-  /** Resolves when something has arrived or the channel has closed, at the latest after `mostMs`. */
-  news(mostMs?: number): Promise<void> {
+  /** Resolves when something has arrived or the channel has closed, at the latest after `timeoutMs`. */
+  news(timeoutMs?: number): Promise<void> {
     return new Promise((resolve) => {
       this.#waiting.push(resolve);
-      if (mostMs !== undefined) setTimeout(resolve, mostMs).unref();
+      if (timeoutMs !== undefined) setTimeout(resolve, timeoutMs).unref();
     });
   }
 

@@ -118,9 +118,9 @@ export class OwnerLine {
   }
 
   /** Resolves after this time, or when the owner has sent a message. Errors: MK_TAKE_OVER_REFUSED. */
-  async pause(mostMs: number): Promise<void> {
+  async pause(timeoutMs: number): Promise<void> {
     await new Promise<void>((resolve) => {
-      const timer = setTimeout(resolve, this.#phase === "ended" ? 0 : mostMs);
+      const timer = setTimeout(resolve, this.#phase === "ended" ? 0 : timeoutMs);
       this.#wake = () => {
         clearTimeout(timer);
         resolve();

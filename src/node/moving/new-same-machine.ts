@@ -44,7 +44,7 @@ const answerMs = 15_000;
  * The rounds are limited, because the old process may write faster than this one reads. The rest is then read while
  * clients wait.
  */
-const mostRounds = 50;
+const maxRounds = 50;
 /** How long to wait for the lock of a process that has ended. */
 const endedMs = 1_000;
 /** How often a part of a deployment searches for the old process, if there is none. */
@@ -153,8 +153,8 @@ export class TakeOver implements Predecessor {
     else this.#heard.push(message);
   }
 
-  async #next<K extends "read" | "ended" | "listen">(say: K, mostMs: number): Promise<Extract<FromOld, { say: K }>> {
-    const untilMs = performance.now() + mostMs;
+  async #next<K extends "read" | "ended" | "listen">(say: K, timeoutMs: number): Promise<Extract<FromOld, { say: K }>> {
+    const untilMs = performance.now() + timeoutMs;
     for (;;) {
       const message = this.#heard.shift();
       if (message === undefined) {
@@ -277,7 +277,7 @@ export class TakeOver implements Predecessor {
 
 /** Reads what the old process has written, until little is left. */
 async function catchUp(follower: KernelFollower): Promise<void> {
-  for (let round = 0, tookMs = Infinity; tookMs > caughtUpMs && round < mostRounds; round++) {
+  for (let round = 0, tookMs = Infinity; tookMs > caughtUpMs && round < maxRounds; round++) {
     follower.prepare();
     await delay(0);
     const beganMs = performance.now();

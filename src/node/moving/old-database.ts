@@ -23,7 +23,7 @@ const lastRequestsMs = 5_000;
 
 /** The processes that have asked for a node lately and could not be reached. */
 const notReached = new Set<string>();
-const mostNotReached = 16;
+const maxUnreachable = 16;
 
 /**
  * `by` is the owner ID of the process that asks for the log, and `at` the address that it has sent. If that process
@@ -33,7 +33,7 @@ const mostNotReached = 16;
 export async function handOverElsewhere(node: OldNode, by: string, at: unknown): Promise<void> {
   const socket = await connectDirectly(node.directory, by, at);
   if (socket === undefined && !notReached.has(by)) {
-    if (notReached.size === mostNotReached) notReached.clear();
+    if (notReached.size === maxUnreachable) notReached.clear();
     notReached.add(by);
     return;
   }

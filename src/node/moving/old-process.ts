@@ -16,21 +16,21 @@ import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { OwnedLog } from "../../database/owned-log.ts";
 import { waitUntil } from "../process/node-time.ts";
 
-const mostInAMinute = 10;
+const maxPerMinute = 10;
 const minuteMs = 60_000;
 /** On a busy machine, another part may need more than half a second for a turn and its sync. */
-const longestPassedMs = 2_000;
-const longestDrainMs = 5_000;
+const forwardedTimeoutMs = 2_000;
+const drainTimeoutMs = 5_000;
 const arrivalRounds = 5;
 /** How long the new process may take for its first record, in addition to the time that it needed in the rehearsal. */
 const patienceMs = 5_000;
 /** How long clients of this process may wait for answers of the new one. */
-const longestAnswerMs = 60_000;
+const answerTimeoutMs = 60_000;
 /**
  * This process takes no snapshots while the new one reads the log. The log may grow by this much in that time, or by
  * `growthFactor` times the size of the last snapshot.
  */
-const leastGrowthBytes = 1024 * 1024 * 1024;
+const minGrowthBytes = 1024 * 1024 * 1024;
 const growthFactor = 4;
 const betweenLooksMs = 1_000;
 
@@ -70,7 +70,7 @@ export interface NewProcess {
 /** Reserves the node for one handover, until its channel closes. Errors: MK_TAKE_OVER_REFUSED, MK_TAKE_OVER_FAILED. */
 export function reserve(node: OldNode): void {
   const { length } = recentOf(node);
-  if (length >= mostInAMinute)
+  if (length >= maxPerMinute)
     throw new MaceKenError(
       "MK_TAKE_OVER_REFUSED",
       `${length} processes took over this node in the last minute, or failed to do so at the end`,
@@ -112,8 +112,8 @@ export class HandOver {
     await new Promise<void>((done) => driver.snapshot(done));
     if (!this.#channel.isOpen) return;
     const { snapshotBytes = 0 } = driver.log ?? {};
-    const mostBytes = driver.logBytes + Math.max(leastGrowthBytes, growthFactor * snapshotBytes);
-    this.#looking = setInterval(() => this.#look(mostBytes), betweenLooksMs).unref();
+    const maxBytes = driver.logBytes + Math.max(minGrowthBytes, growthFactor * snapshotBytes);
+    this.#looking = setInterval(() => this.#look(maxBytes), betweenLooksMs).unref();
     this.#channel.send({
       say: "read",
       bytes: driver.logBytes + snapshotBytes,
@@ -123,9 +123,9 @@ export class HandOver {
   }
 
   /** Aborts the handover if the log has grown too much, because the new process may be suspended or too slow. */
-  #look(mostBytes: number): void {
+  #look(maxBytes: number): void {
     const { driver, options } = this.#node;
-    if (this.#phase !== "serving" || driver.logBytes <= mostBytes) return;
+    if (this.#phase !== "serving" || driver.logBytes <= maxBytes) return;
     const why = "the log has grown too much while the new process was reading it";
     options.onNote({ level: "warn", message: `another process does not take over: ${why}` });
     this.#channel.send({ say: "busy", why });
@@ -152,12 +152,12 @@ export class HandOver {
     const { kernel, driver } = this.#node;
     this.#phase = "ending";
     const http = await this.#node.http.loaded;
-    const untilMs = performance.now() + longestDrainMs;
+    const untilMs = performance.now() + drainTimeoutMs;
     http?.pause();
     driver.leave();
     // Other parts answer within this time, unless a call is suspended. The answer to such a call comes through the new
     // process.
-    const passedUntilMs = performance.now() + longestPassedMs;
+    const passedUntilMs = performance.now() + forwardedTimeoutMs;
     const waitsForParts = (): boolean => driver.forwarding?.awaitsAnswer === true && performance.now() < passedUntilMs;
     // A request that has begun to arrive is usually complete after a few rounds of the event loop.
     for (let round = 0; round < arrivalRounds || kernel.view.waitingRequests > 0 || waitsForParts(); round++) {
@@ -252,7 +252,7 @@ export class HandOver {
     this.#node.moved();
     this.#decided();
     const given = this.#other.give(await this.#node.http.loaded, successor);
-    await waitUntil(() => driver.unanswered === 0 || !this.#channel.isOpen, longestAnswerMs);
+    await waitUntil(() => driver.unanswered === 0 || !this.#channel.isOpen, answerTimeoutMs);
     // The remaining callers get an error, because no more answers come and their connections would keep this process
     // alive.
     if (driver.unanswered > 0) driver.stop();

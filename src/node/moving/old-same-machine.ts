@@ -17,7 +17,7 @@ const shortLogBytes = 8 * 1024 * 1024;
 /** How long to wait for a snapshot. Without it, the new process has more to read. */
 const snapshotMs = 10_000;
 /** The operating system limits how many sockets may be in transit. */
-const mostOnTheirWay = 32;
+const maxInFlight = 32;
 
 /** Answers the command of a process that wants to take over the node. Errors: MK_TAKE_OVER_REFUSED, MK_TAKE_OVER_FAILED. */
 export function beginHandOver(node: OldNode): Conversation {
@@ -41,7 +41,7 @@ class NewProcessHere implements NewProcess {
   }
 
   /** Resolves when at most this many connections are on their way, or when the other process is gone. */
-  async #atMost(connections: number): Promise<void> {
+  async #drainTo(connections: number): Promise<void> {
     while (this.#onTheirWay > connections && this.channel.isOpen) await this.channel.news();
   }
 
@@ -73,9 +73,9 @@ class NewProcessHere implements NewProcess {
     await http?.give(successor, async (port, listener, connection) => {
       await this.channel.sendHandle({ say: "connection", port, listener }, connection);
       this.#onTheirWay++;
-      await this.#atMost(mostOnTheirWay - 1);
+      await this.#drainTo(maxInFlight - 1);
     });
     // Connections that the other process has not received yet would be lost when this end of the channel closes.
-    await this.#atMost(0);
+    await this.#drainTo(0);
   }
 }

@@ -128,7 +128,7 @@ class Operations {
 
   /** By HTTP method. `what`: such as `orders.place`. */
   of(what: string, { args, answer, readOnly = false }: MessageEntry, service?: string): object {
-    const { schema, least } = this.#arguments(what, args);
+    const { schema, minItems } = this.#arguments(what, args);
     const answered = { [json]: { schema: this.#answer(what, answer) } };
     const head = (id: string, summary: string): object => {
       const operationId = unusedName(id, this.#ids);
@@ -147,7 +147,7 @@ class Operations {
     const query = {
       name: "args",
       in: "query",
-      required: least > 0,
+      required: minItems > 0,
       description: "The arguments, as a JSON array.",
       schema: text,
     };
@@ -162,18 +162,18 @@ class Operations {
     return { post, get };
   }
 
-  /** `least`: how many must be given. */
-  #arguments(what: string, args: MessageEntry["args"]): { readonly schema: JsonSchema; readonly least: number } {
-    if (args === undefined) return { schema: { type: "array", items: {} }, least: 0 };
+  /** `minItems`: how many must be given. */
+  #arguments(what: string, args: MessageEntry["args"]): { readonly schema: JsonSchema; readonly minItems: number } {
+    if (args === undefined) return { schema: { type: "array", items: {} }, minItems: 0 };
     const all = args.map((schema, i) => this.schemas.of(schema, "argument", `${what} argument ${i + 1}`));
-    const least = args.findLastIndex((schema) => complaintOf(schema, undefined) !== undefined) + 1;
+    const minItems = args.findLastIndex((schema) => complaintOf(schema, undefined) !== undefined) + 1;
     // One tuple for each length, because generators take all elements of a tuple for required.
     const tuples: JsonSchema[] = [];
-    for (let length = least; length <= all.length; length++) {
+    for (let length = minItems; length <= all.length; length++) {
       const items = length === 0 ? { items: {} } : { prefixItems: all.slice(0, length), minItems: length };
       tuples.push({ type: "array", ...items, maxItems: length });
     }
-    return { schema: tuples.length === 1 ? tuples[0]! : { anyOf: tuples }, least };
+    return { schema: tuples.length === 1 ? tuples[0]! : { anyOf: tuples }, minItems };
   }
 
   #answer(what: string, answer: StandardSchemaV1 | undefined): JsonSchema {

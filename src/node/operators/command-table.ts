@@ -8,7 +8,7 @@ import { idOf } from "../../heap/objects/mark.ts";
 import { deferredReport } from "../../observe/state/deferred.ts";
 import { effectReport, effectsByStep } from "../../observe/state/effects.ts";
 import { inspectState } from "../../observe/state/inspect.ts";
-import { leastValue, merged, type MergeRules } from "../../observe/state/merged.ts";
+import { minOf, merged, type MergeRules } from "../../observe/state/merged.ts";
 import { peerReports } from "../../observe/state/peers.ts";
 import { suspendedCallReport } from "../../observe/state/suspended.ts";
 import { isOfProgram, timerReport } from "../../observe/state/timers.ts";
@@ -65,7 +65,7 @@ export const commandTable = {
     arguments: inspectArguments,
     answer({ kernel, limits, process }, { path, depth, items, skip = 0, pending = true }) {
       const bounds = { ...(depth === undefined ? {} : { depth }), ...(items === undefined ? {} : { items }), skip };
-      const measuring = { heap: kernel.heap, mostObjects: limits.maxMeasured };
+      const measuring = { heap: kernel.heap, maxObjects: limits.maxMeasured };
       return inspectState(kernel.state, path, { ...bounds, isLive: process !== undefined }, measuring, pending);
     },
     merge: (answers, { items }) => mergeInspections(answers, items),
@@ -195,7 +195,7 @@ function letterCommand(action: "retry" | "drop"): WriteRow<LetterChoice, Promise
     // A request that names no letters must not mean all of them.
     isValid: ({ ids, peer, all }) => [ids, peer, all].filter((given) => given !== undefined).length === 1,
     answer: (node, choice) => operateOnLetters(node, action, choice),
-    merge: (answers) => addUp(answers, { upTo: leastValue }),
+    merge: (answers) => addUp(answers, { upTo: minOf }),
   });
 }
 

@@ -48,7 +48,7 @@ export function hitTitle({ kind, id, part }: Hit): string {
   return id === undefined ? hitTitles[kind] : `${hitTitles[kind]} ${part === undefined ? "" : `${part}/`}${id}`;
 }
 
-export const mostNodes = 1_000;
+export const maxNodes = 1_000;
 export const defaultFindMs = 15_000;
 /** The limit for all answers of one node together. */
 const maxBytes = 4 * 1024 * 1024;
@@ -228,8 +228,8 @@ export function unlistedPeers(results: readonly NodeResult[]): string[] {
 function isFindings(given: object): given is NodeFindings {
   const isText = (value: unknown): boolean => typeof value === "string";
   const isKind = (value: unknown): boolean => typeof value === "string" && Object.hasOwn(hitTitles, value);
-  const isList = (list: unknown, fits: (item: never) => boolean, most = 500): boolean =>
-    Array.isArray(list) && list.length <= most && (list as never[]).every(fits);
+  const isList = (list: unknown, fits: (item: never) => boolean, max = 500): boolean =>
+    Array.isArray(list) && list.length <= max && (list as never[]).every(fits);
   const isHit = (hit: Partial<Hit> | null): boolean =>
     isKind(hit?.kind) &&
     isText(hit!.what) &&
@@ -240,6 +240,6 @@ function isFindings(given: object): given is NodeFindings {
     isList(hits, isHit) &&
     isList(more, isKind) &&
     isList(gaps, isText) &&
-    isList(peers, (name: string) => isText(name) && isName(name), mostNodes)
+    isList(peers, (name: string) => isText(name) && isName(name), maxNodes)
   );
 }

@@ -9,7 +9,7 @@ import { readBlock } from "../../log/writing/outbox-blocks.ts";
 import { demandDirectory, type DirectoryState } from "../../observe/log/read-directory.ts";
 import { turnsInWords } from "../../observe/log/read-turns.ts";
 import type { TurnInWords } from "../../observe/log/turn-words.ts";
-import { Hits, mostOfKind, placeHit, type Hit } from "../../observe/state/hits.ts";
+import { Hits, maxPerKind, placeHit, type Hit } from "../../observe/state/hits.ts";
 import { searchState } from "../../observe/state/search-state.ts";
 import { matchingWord, type Matches } from "../../observe/words/word-match.ts";
 import { LoadedBlock, type StoredBlock } from "../../protocol/outbox-block.ts";
@@ -44,7 +44,7 @@ export function findStored(
 ): Hits {
   const matches = matchingWord(word);
   const hits = new Hits();
-  for (const place of searchState(kernel.view.state, matches, mostOfKind + 1).found) hits.add(placeHit(place));
+  for (const place of searchState(kernel.view.state, matches, maxPerKind + 1).found) hits.add(placeHit(place));
   if (kernel.view.executed < durable)
     hits.gaps.push(`The state is large, and was searched as it was after turn ${kernel.view.executed} of ${durable}.`);
   const disk = new NodeDisk();
@@ -84,8 +84,8 @@ export function findStored(
     const hit = turnHit(turn, matches);
     if (hit !== undefined) found.push(hit);
   }
-  for (const hit of found.slice(-mostOfKind)) hits.add(hit);
-  if (found.length > mostOfKind) hits.haveMore("turn");
+  for (const hit of found.slice(-maxPerKind)) hits.add(hit);
+  if (found.length > maxPerKind) hits.haveMore("turn");
   return hits;
 }
 

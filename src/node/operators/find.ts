@@ -4,7 +4,7 @@ import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
 import { Hits, type Findings } from "../../observe/state/hits.ts";
 import { matchingWord } from "../../observe/words/word-match.ts";
 import { peerNames } from "./attention.ts";
-import { mostNodes, type NodeFindings } from "./find-client.ts";
+import { maxNodes, type NodeFindings } from "./find-client.ts";
 import type { StoredQuestion } from "./find-stored.ts";
 import { findWaiting, type Searched } from "./find-waiting.ts";
 import { inSlices } from "./slices.ts";
@@ -37,7 +37,7 @@ export class Finder {
       const peers: string[] = [];
       for (const name of peerNames(kernel)) {
         peers.push(name);
-        if (peers.length === mostNodes) break;
+        if (peers.length === maxNodes) break;
       }
       return { node: kernel.options.name, peers, ...all };
     } finally {

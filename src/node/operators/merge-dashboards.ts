@@ -3,7 +3,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { indexOfPart, nameOfPart, type NodePart } from "../../base/part.ts";
 import { wallMs } from "../../base/timers-node.ts";
 import { Hits } from "../../observe/state/hits.ts";
-import { firstValue, leastValue, merged } from "../../observe/state/merged.ts";
+import { firstValue, minOf, merged } from "../../observe/state/merged.ts";
 import { causeWords, missedParts, mixedVersions, partsInWords } from "../../observe/state/missing-parts.ts";
 import type { Machine } from "../places/machines-table.ts";
 import type { MergedNode, PartAnswer } from "./command-row.ts";
@@ -59,8 +59,8 @@ export async function mergeOverviews(answered: readonly PartAnswer<Overview>[], 
   const { partView: _, ...whole } = merged(
     answers.filter((answer) => answer !== undefined),
     {
-      version: leastValue,
-      uptimeMs: leastValue,
+      version: minOf,
+      uptimeMs: minOf,
       turnTimes: timesByName,
       syncTimes: addedTimes,
       dashboards: firstValue,

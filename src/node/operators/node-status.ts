@@ -1,6 +1,6 @@
 /** The answer to the command `status`: a node's figures, and the totals of its parts. */
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import { firstValue, leastValue, merged } from "../../observe/state/merged.ts";
+import { firstValue, minOf, merged } from "../../observe/state/merged.ts";
 import type { PartView } from "../../observe/state/missing-parts.ts";
 import { isOwnPart } from "../../observe/state/own-parts.ts";
 import { peerReports } from "../../observe/state/peers.ts";
@@ -34,7 +34,7 @@ export function mergeStatus(
   { name, count }: MergedNode,
 ): NodeStatus {
   const all = answers.map(({ answer }) => answer);
-  const rules = { name: () => name, version: leastValue, uptimeMs: leastValue, pid: firstValue, address: firstValue };
+  const rules = { name: () => name, version: minOf, uptimeMs: minOf, pid: firstValue, address: firstValue };
   const { part: _, missingParts: __, seesOtherVersion: ___, ...totals } = merged<NodeStatus>(all, rules);
   const ofPart0 = answers.find(({ part }) => part === 0)?.answer;
   // Scripts wait for this field after a start, so it is there only when one parent has all parts.

@@ -41,8 +41,8 @@ export const nodeScheduler: Scheduler = {
   pause: (delayMs, action) => void setTimeout(action, delayMs),
 };
 
-/** Waits until `isDone`, but at most for `mostMs`. */
-export async function waitUntil(isDone: () => boolean | Promise<boolean>, mostMs: number, everyMs = 5): Promise<void> {
-  const untilMs = performance.now() + mostMs;
+/** Waits until `isDone`, but at most for `maxMs`. */
+export async function waitUntil(isDone: () => boolean | Promise<boolean>, maxMs: number, everyMs = 5): Promise<void> {
+  const untilMs = performance.now() + maxMs;
   while (!(await isDone()) && performance.now() < untilMs) await delay(everyMs);
 }

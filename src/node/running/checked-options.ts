@@ -7,7 +7,7 @@ import { indexOfPart, nameOfPart, type NodePart, otherParts, parsePart } from ".
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { KernelLimits, KernelOptions, Peering } from "../../kernel/contract/kernel-options.ts";
 import { notesToStderr, warningsToStderr } from "../../observe/words/notes.ts";
-import { leastMaxMessageBytes } from "../../protocol/frame.ts";
+import { minMessageLimitBytes } from "../../protocol/frame.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { sizeInBytes, type Size, sizeRemedy } from "../../service/size.ts";
 import type { HostPort } from "../../transport/transport.ts";
@@ -203,7 +203,7 @@ function limitsOf({
   const given = Object.entries({
     outboxQuotaBytes: sizeOf(outboxQuotaBytes, "outboxQuotaBytes", 1),
     answersQuotaBytes: sizeOf(answersQuotaBytes, "answersQuotaBytes", 1),
-    maxMessageBytes: sizeOf(maxMessageBytes, "maxMessageBytes", leastMaxMessageBytes),
+    maxMessageBytes: sizeOf(maxMessageBytes, "maxMessageBytes", minMessageLimitBytes),
   }).filter(([, bytes]) => bytes !== undefined);
   const idempotencyKeepMs = keepAnswers === undefined ? undefined : millisecondsOf(keepAnswers);
   if (idempotencyKeepMs !== undefined && !(idempotencyKeepMs > 0 && idempotencyKeepMs < Infinity))

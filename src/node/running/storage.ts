@@ -181,7 +181,7 @@ async function openDatabase(
 export async function lockWorkingDirectory(
   found: FoundDatabase,
 ): Promise<{ readonly lock: RenewableLock; readonly found: FoundDatabase }> {
-  const { mostWorkingDirectories, workingDirectory } = await import("../../database/working-directory.ts");
+  const { maxWorkingDirectories, workingDirectory } = await import("../../database/working-directory.ts");
   for (let number = 0; ; number++) {
     const directory = workingDirectory(found.id, number);
     const lock = new RenewableLock(directory);
@@ -190,7 +190,7 @@ export async function lockWorkingDirectory(
       return { lock, found: { ...found, directory } };
     } catch (error) {
       const isLocked = error instanceof MaceKenError && error.code === "MK_DIRECTORY_LOCKED";
-      if (!isLocked || number + 1 === mostWorkingDirectories) throw error;
+      if (!isLocked || number + 1 === maxWorkingDirectories) throw error;
     }
   }
 }

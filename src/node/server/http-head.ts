@@ -24,7 +24,7 @@ const single = new Map(
     name,
   ]),
 );
-const longestSingle = Math.max(...Array.from(single.keys(), ({ length }) => length));
+const maxSingleNameLength = Math.max(...Array.from(single.keys(), ({ length }) => length));
 
 const asks = "100-continue";
 const absolute = /^(https?):\/\/([^/?]*)/i;
@@ -89,7 +89,7 @@ function faultOfHeaders(request: CheckedHead): HeadFault | undefined {
   const { rawHeaders, headers, httpVersion } = request;
   const seen: string[] = [];
   for (let i = 0; i < rawHeaders.length; i += 2) {
-    if (rawHeaders[i]!.length > longestSingle) continue;
+    if (rawHeaders[i]!.length > maxSingleNameLength) continue;
     const name = rawHeaders[i]!.toLowerCase();
     if (!single.has(name)) continue;
     if (seen.includes(name)) return fault(400, `a request can have only one ${single.get(name)}`);

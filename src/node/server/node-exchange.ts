@@ -19,7 +19,7 @@ import {
 import { faultOf, hostOf, originOf } from "./http-head.ts";
 
 /** Longer texts are sent as bytes: Node joins a text with the head, and a string can have at most 2^29 characters. */
-const longestText = 2 ** 28;
+const maxTextLength = 2 ** 28;
 /** Shorter answers are passed to the operating system immediately. */
 export const longBodyBytes = 64 * 1024;
 /** How long to wait for the end of a request that was answered before its end. */
@@ -107,7 +107,7 @@ export class NodeExchange implements HttpExchange {
   answer({ status, headers, body: given }: HttpAnswer, isEarly = false): void {
     const response = this.#response;
     this.#share?.give(this.#bodyBytes);
-    const body = given.length > longestText ? Buffer.from(given) : given;
+    const body = given.length > maxTextLength ? Buffer.from(given) : given;
     const head = [...headers];
     if (status !== 204 && status !== 304)
       head.push("content-length", String(typeof body === "string" ? Buffer.byteLength(body) : body.length));

@@ -28,7 +28,7 @@ export interface SlowTurn {
   readonly atMs: number;
 }
 
-const mostLately = 100;
+const maxRecent = 100;
 
 export interface StopwatchOptions {
   /** 0 means no warnings. */
@@ -134,7 +134,7 @@ export class TurnStopwatch implements TurnWatch {
     }
     // Call `onNote` later: a turn is still on the stack, and the callback may do anything.
     const ms = Math.round(tookMs);
-    if (this.lately.length === mostLately) this.lately.shift();
+    if (this.lately.length === maxRecent) this.lately.shift();
     this.lately.push({ handler, ms, atMs: wallMs() });
     setImmediate(note, {
       level: "warn",

@@ -21,7 +21,7 @@ export interface TurnsRead {
 
 export interface TurnsAsked {
   /** Of more objects of a shape in one turn, the changes are left out. */
-  readonly mostAlike?: number;
+  readonly maxPerShape?: number;
   /** A turn that is not in the log, because it was only tried; with its record. Later turns are left out. */
   readonly tried?: { readonly turn: number; readonly record: Uint8Array };
 }
@@ -31,7 +31,7 @@ export function turnsInWords(
   directory: string,
   manifest: Manifest,
   first: number,
-  { mostAlike, tried }: TurnsAsked = {},
+  { maxPerShape, tried }: TurnsAsked = {},
 ): TurnsRead {
   const kernel = kernelWithoutApp(manifest);
   const loader = new KernelLoader(kernel);
@@ -42,7 +42,7 @@ export function turnsInWords(
   const words = new TurnWords(
     (index) => kernel.view.channels.at(index)?.peer,
     (turn) => void (turn.turn >= first && told.push(turn)),
-    mostAlike,
+    maxPerShape,
   );
   let watching = false;
   const watch = (): void => {

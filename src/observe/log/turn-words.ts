@@ -68,8 +68,8 @@ export class TurnWords extends PatchWords implements LogWatch {
   #state: NodeState | undefined;
 
   /** `peerAt` returns the peer of a channel that a snapshot introduced: later records do not name it. */
-  constructor(peerAt: (index: number) => string | undefined, tell: (turn: TurnInWords) => void, mostAlike?: number) {
-    super(mostAlike);
+  constructor(peerAt: (index: number) => string | undefined, tell: (turn: TurnInWords) => void, maxPerShape?: number) {
+    super(maxPerShape);
     this.#peerAt = peerAt;
     this.#tell = tell;
   }

@@ -18,7 +18,7 @@ interface Place {
 }
 
 /** Longer paths are cut at their beginning. */
-const mostSteps = 24;
+const maxSteps = 24;
 
 export class GraphPaths {
   readonly #places = new Map<object, Place>();
@@ -51,10 +51,10 @@ export class GraphPaths {
     if (known === undefined || !this.#isAnchored(child)) this.#places.set(child, { container, step });
   }
 
-  /** Whether the known places lead from the object to a name. Assumed to be so after `mostSteps` steps. */
+  /** Whether the known places lead from the object to a name. Assumed to be so after `maxSteps` steps. */
   #isAnchored(object: object): boolean {
     let at = object;
-    for (let steps = 0; steps < mostSteps; steps++) {
+    for (let steps = 0; steps < maxSteps; steps++) {
       if (this.#names.has(at)) return true;
       const place = this.#places.get(at);
       if (place === undefined || !isAt(place, at)) return false;
@@ -72,7 +72,7 @@ export class GraphPaths {
       if (name !== undefined) return name + steps.reverse().join("");
       const place = this.#places.get(at);
       if (place === undefined || !isAt(place, at)) return `(${classNameOf(at) ?? "object"})${steps.reverse().join("")}`;
-      if (steps.length === mostSteps) return `…${steps.reverse().join("")}`;
+      if (steps.length === maxSteps) return `…${steps.reverse().join("")}`;
       steps.push(stepText(place.step));
       at = place.container;
     }

@@ -26,9 +26,9 @@ export interface Findings {
   readonly gaps: readonly string[];
 }
 
-export const mostOfKind = 20;
-const mostLines = 8;
-const longestLine = 300;
+export const maxPerKind = 20;
+const maxLines = 8;
+const maxLineLength = 300;
 
 /** Collects the first hits of each kind. */
 export class Hits implements Findings {
@@ -37,8 +37,8 @@ export class Hits implements Findings {
   readonly gaps: string[] = [];
 
   add({ what, about, ...rest }: Hit): void {
-    if (this.hits.filter(({ kind }) => kind === rest.kind).length >= mostOfKind) this.haveMore(rest.kind);
-    else this.hits.push({ ...rest, what: cut(what), about: about.slice(0, mostLines).map(cut) });
+    if (this.hits.filter(({ kind }) => kind === rest.kind).length >= maxPerKind) this.haveMore(rest.kind);
+    else this.hits.push({ ...rest, what: cut(what), about: about.slice(0, maxLines).map(cut) });
   }
 
   addAll({ hits, more, gaps }: Findings): void {
@@ -58,7 +58,7 @@ export class Hits implements Findings {
 }
 
 function cut(text: string): string {
-  return text.length > longestLine ? `${text.slice(0, longestLine)}…` : text;
+  return text.length > maxLineLength ? `${text.slice(0, maxLineLength)}…` : text;
 }
 
 export function placeHit({ path, text, within }: FoundPlace): Hit {

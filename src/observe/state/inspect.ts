@@ -34,7 +34,7 @@ export interface Inspection {
 export interface Measuring {
   readonly heap: KernelView["heap"];
   /** Measuring stops after this many objects, so that it does not block a running node for long. */
-  readonly mostObjects: number;
+  readonly maxObjects: number;
 }
 
 /** Without a path: the services, one level deep, and what is pending if that is wanted. Errors: MK_PATH_UNKNOWN. */
@@ -103,7 +103,7 @@ function measured(
   roots: readonly object[],
   parts: Map<object, Sized>,
 ): { measured?: boolean } {
-  return measuring === undefined ? {} : { measured: measureParts(measuring.heap, roots, parts, measuring.mostObjects) };
+  return measuring === undefined ? {} : { measured: measureParts(measuring.heap, roots, parts, measuring.maxObjects) };
 }
 
 interface Step {
@@ -115,16 +115,16 @@ interface Step {
 const stepPattern = /\.(#?[\p{ID_Start}$_][\p{ID_Continue}$]*)|\[(\d+)\]|\[("(?:[^"\\]|\\.)*")\]|\['([^']*)'\]/uy;
 
 /** A node may have a service for each of a million keys. */
-const mostNamed = 1_000;
+const maxNamed = 1_000;
 
 /** The service that the path begins with. Names of services may contain dots, so the longest one that fits is meant. */
 function serviceIn(path: string, state: NodeState): string {
   const fits = Array.from(allServices(state), ([name]) => name).filter(
     (name) => path.startsWith(name) && (path.length === name.length || ".[".includes(path[name.length]!)),
   );
-  const longest = fits.sort((a, b) => b.length - a.length)[0];
-  if (longest !== undefined) return longest;
-  const names = Array.from(allServices(state), ([name]) => name).slice(0, mostNamed);
+  const maxLength = fits.sort((a, b) => b.length - a.length)[0];
+  if (maxLength !== undefined) return maxLength;
+  const names = Array.from(allServices(state), ([name]) => name).slice(0, maxNamed);
   const asked = path.split(/[.[]/)[0]!;
   const near = nearestName(asked, names);
   throw new MaceKenError(
@@ -223,13 +223,13 @@ interface Frame {
 /**
  * Fills in the sizes of `parts`, which are objects at or below `roots`: how many objects each one consists of, and their
  * bytes in a snapshot. An object counts only where it is reached first. Iterative. Returns false if it stopped at
- * `mostObjects`.
+ * `maxObjects`.
  */
 function measureParts(
   heap: KernelView["heap"],
   roots: readonly object[],
   parts: ReadonlyMap<object, Sized>,
-  mostObjects: number,
+  maxObjects: number,
 ): boolean {
   const meter = new ImageMeter(heapToMeasure(heap));
   const seen = new Set<object>();
@@ -238,7 +238,7 @@ function measureParts(
   const enter = (object: object, around: Sized | undefined): void => {
     if (seen.has(object)) return;
     // A collection is measured in one go.
-    if (lengthOf(object) > mostObjects - seen.size) {
+    if (lengthOf(object) > maxObjects - seen.size) {
       isWhole = false;
       return;
     }
@@ -254,7 +254,7 @@ function measureParts(
   };
   for (const root of roots.toReversed()) enter(root, undefined);
   for (let frame = stack.at(-1); frame !== undefined; frame = stack.at(-1)) {
-    if (frame.at < frame.references.length && seen.size < mostObjects) {
+    if (frame.at < frame.references.length && seen.size < maxObjects) {
       enter(frame.references[frame.at++]!, frame.size);
       continue;
     }
@@ -263,7 +263,7 @@ function measureParts(
     frame.into.objects = (frame.into.objects ?? 0) + frame.size.objects!;
     frame.into.bytes = (frame.into.bytes ?? 0) + frame.size.bytes!;
   }
-  return isWhole && seen.size < mostObjects;
+  return isWhole && seen.size < maxObjects;
 }
 
 function lengthOf(object: object): number {

@@ -29,6 +29,6 @@ export function firstValue<V>(values: V[]): V {
   return values[0]!;
 }
 
-export function leastValue(values: number[]): number {
+export function minOf(values: number[]): number {
   return Math.min(...values);
 }

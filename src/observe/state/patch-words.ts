@@ -50,8 +50,8 @@ type TellChange = () => Change;
 type Entry = { readonly kind: KeyedOperation; readonly key: unknown; readonly had: boolean; readonly before: unknown };
 
 /** At most this many changes of one object in one turn are listed one by one. */
-const mostOfOne = 50;
-const mostOfKind = 3;
+const maxPerObject = 50;
+const maxPerKind = 3;
 
 export class PatchWords implements LoaderWatch {
   readonly paths = new GraphPaths();
@@ -62,24 +62,24 @@ export class PatchWords implements LoaderWatch {
    * which the turn has written.
    */
   changed = new Map<string, ChangedObjects>();
-  readonly #mostAlike: number;
+  readonly #maxPerShape: number;
   readonly #alike = new Map<Shape, { count: number; readonly one: object }>();
   readonly #before = new Map<object, unknown>();
   readonly #entries = new Map<object, Entry[]>();
   readonly #made: object[] = [];
 
-  /** `mostAlike`: of more objects of a shape in one patch, the changes are left out. */
-  constructor(mostAlike = Infinity) {
-    this.#mostAlike = mostAlike;
+  /** `maxPerShape`: of more objects of a shape in one patch, the changes are left out. */
+  constructor(maxPerShape = Infinity) {
+    this.#maxPerShape = maxPerShape;
   }
 
   get isSummary(): boolean {
-    return this.#mostAlike < Infinity;
+    return this.#maxPerShape < Infinity;
   }
 
   image(object: object, shape: Shape, made: boolean): void {
     if (made) this.#made.push(object);
-    else if (this.isSummary && this.#countAlike(object, shape) > this.#mostAlike) this.isPart = true;
+    else if (this.isSummary && this.#countAlike(object, shape) > this.#maxPerShape) this.isPart = true;
     else if (!this.#before.has(object)) this.#before.set(object, pictureOf(object));
   }
 
@@ -94,7 +94,7 @@ export class PatchWords implements LoaderWatch {
     let known = this.changed.get(kind);
     if (known === undefined) this.changed.set(kind, (known = { objects: 0, first: [] }));
     known.objects++;
-    known.first.push(...changes.slice(0, mostOfKind - known.first.length));
+    known.first.push(...changes.slice(0, maxPerKind - known.first.length));
   }
 
   entry(collection: object, kind: KeyedOperation, key: unknown): void {
@@ -127,15 +127,15 @@ export class PatchWords implements LoaderWatch {
       if (isTaken(object, entries, before)) continue;
       const first = changes.length;
       let found = 0;
-      for (const tell of this.#changesOf(object, before, entries)) if (++found <= mostOfOne) changes.push(tell());
+      for (const tell of this.#changesOf(object, before, entries)) if (++found <= maxPerObject) changes.push(tell());
       if (found > 0) this.#countChanged(object, changes.slice(first));
       const path = this.paths.of(object);
-      const more = found - mostOfOne;
+      const more = found - maxPerObject;
       if (more > 0) changes.push({ path, what: "content", count: more, text: `${path}: … ${more} more changes` });
     }
     for (const { count, one } of this.#alike.values()) {
       const known = this.changed.get(kindOf(one));
-      if (known !== undefined) known.objects += Math.max(0, count - this.#mostAlike);
+      if (known !== undefined) known.objects += Math.max(0, count - this.#maxPerShape);
     }
     this.#before.clear();
     this.#alike.clear();

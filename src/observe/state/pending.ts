@@ -28,35 +28,35 @@ export interface PendingReport {
   readonly deadLetters: number;
 }
 
-export function pendingOf(state: NodeState, most: number): PendingReport {
-  const suspended = suspendedOf(state, most);
+export function pendingOf(state: NodeState, max: number): PendingReport {
+  const suspended = suspendedOf(state, max);
   return {
-    timers: soonestTimers(state, most),
+    timers: soonestTimers(state, max),
     ...(suspended.count === 0 ? {} : { suspended }),
     waiting: some(
       state.calls,
-      most,
+      max,
       ({ service, method, what }) =>
         service === null ? `a caller, for ${what}` : `${serviceName(service, state)}.${method}, for ${what}`,
       ({ promise }) => promise === undefined,
     ),
-    toItself: some(state.local, most, (message) =>
+    toItself: some(state.local, max, (message) =>
       "request" in message ? requestText(message.request) : `outcome of call ${message.call}: ${say(message.outcome)}`,
     ),
-    deferred: some(state.deferred, most, requestText),
-    effects: some(state.effects, most, ({ name, args }) => `${name}(${sayAll(args)})`),
+    deferred: some(state.deferred, max, requestText),
+    effects: some(state.effects, max, ({ name, args }) => `${name}(${sayAll(args)})`),
     deadLetters: state.dead.size,
   };
 }
 
-function suspendedOf(state: NodeState, most: number): FirstOf {
-  const { calls, count } = suspendedCallReports(state, 0, most);
+function suspendedOf(state: NodeState, max: number): FirstOf {
+  const { calls, count } = suspendedCallReports(state, 0, max);
   return { count, first: calls.map((call) => suspendedCallText(call).trimEnd().replaceAll("\n", "\n  ")) };
 }
 
 function some<T>(
   table: ReadonlyMap<unknown, T>,
-  most: number,
+  max: number,
   tell: (entry: T) => string,
   counts: (entry: T) => boolean = () => true,
 ): FirstOf {
@@ -64,7 +64,7 @@ function some<T>(
   let count = 0;
   for (const entry of table.values()) {
     if (!counts(entry)) continue;
-    if (count < most) first.push(tell(entry));
+    if (count < max) first.push(tell(entry));
     count++;
   }
   return { count, first };

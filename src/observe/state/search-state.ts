@@ -25,11 +25,11 @@ interface Place {
   readonly step: string;
 }
 
-/** The first `most` places whose key or value matches; and whether there are more. */
+/** The first `max` places whose key or value matches; and whether there are more. */
 export function searchState(
   state: NodeState,
   matches: Matches,
-  most: number,
+  max: number,
 ): { readonly found: readonly FoundPlace[]; readonly more: boolean } {
   const found: FoundPlace[] = [];
   const seen = new Set<object>();
@@ -43,10 +43,10 @@ export function searchState(
     if (matches(name)) found.push({ path: name, text: shortly(service) });
     enter(service, undefined, name);
   }
-  for (let at = 0; at < queue.length && found.length <= most; at++) {
+  for (let at = 0; at < queue.length && found.length <= max; at++) {
     const place = queue[at]!;
     for (const [key, value] of containerParts(place.value).each()) {
-      if (found.length > most) break;
+      if (found.length > max) break;
       const name = typeof key === "object" ? key.key : key;
       // A position in a list is no name.
       const isNamed = typeof key !== "number" && matches(name);
@@ -57,7 +57,7 @@ export function searchState(
       if (typeof value === "object" && value !== null) enter(value, place, stepOf(key));
     }
   }
-  return { found: found.slice(0, most), more: found.length > most };
+  return { found: found.slice(0, max), more: found.length > max };
 }
 
 type Key = Parts extends { each(): Iterable<readonly [infer K, unknown]> } ? K : never;

@@ -42,13 +42,13 @@ export interface SuspendedCallReports {
 }
 
 /** At most this many functions of one call, and things it waits for, are listed. */
-const mostOfOne = 20;
+const maxPerCall = 20;
 
-/** The first `most` suspended calls with an ID greater than `after`. */
-export function suspendedCallReports(state: NodeState, after: number, most: number): SuspendedCallReports {
+/** The first `max` suspended calls with an ID greater than `after`. */
+export function suspendedCallReports(state: NodeState, after: number, max: number): SuspendedCallReports {
   const byId = (a: WaitingCall, b: WaitingCall): number => idOf(a.promise) - idOf(b.promise);
-  const { first, count } = firstItems(waitingCalls(state), most, byId, ({ promise }) => idOf(promise) > after);
-  return { calls: first.map((call) => suspendedCallReport(call, state)), count, more: count > most };
+  const { first, count } = firstItems(waitingCalls(state), max, byId, ({ promise }) => idOf(promise) > after);
+  return { calls: first.map((call) => suspendedCallReport(call, state)), count, more: count > max };
 }
 
 export function suspendedCallReport({ promise, call }: WaitingCall, state: NodeState): SuspendedCallReport {
@@ -57,7 +57,7 @@ export function suspendedCallReport({ promise, call }: WaitingCall, state: NodeS
     id: idOf(promise),
     what: call?.what ?? "",
     since: call === undefined ? null : new Date(call.since).toISOString(),
-    waitsFor: sourcesOfCall(promise, frames, state).slice(0, mostOfOne),
+    waitsFor: sourcesOfCall(promise, frames, state).slice(0, maxPerCall),
     functions: frames.map((frame) => {
       const { title, file, line, locals } = describeFrame(frame);
       return {
@@ -86,7 +86,7 @@ function some<T>(items: Iterable<T>): T[] {
   const first: T[] = [];
   for (const item of items) {
     first.push(item);
-    if (first.length === mostOfOne) break;
+    if (first.length === maxPerCall) break;
   }
   return first;
 }

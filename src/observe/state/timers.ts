@@ -24,14 +24,14 @@ export interface TimerReports {
   readonly more: boolean;
 }
 
-/** How many timers there are, and the first `most` in the order in which they are due. */
+/** How many timers there are, and the first `max` in the order in which they are due. */
 export function soonestTimers(
   state: NodeState,
-  most: number,
+  max: number,
 ): { readonly count: number; readonly first: readonly TimerReport[] } {
   const { first, count } = firstItems(
     state.timers.values(),
-    most,
+    max,
     (a, b) => a.dueAt - b.dueAt || a.id - b.id,
     isOfProgram,
   );

@@ -24,8 +24,8 @@ export interface NotePrinterOptions {
 }
 
 /** While more than this is unread, notes are dropped. The first line after that says how many. */
-const mostPendingBytes = 1024 * 1024;
-const longestValue = 500;
+const maxPendingBytes = 1024 * 1024;
+const maxValueLength = 500;
 
 export function notePrinter(output: NoteOutput, options: NotePrinterOptions = {}): (note: Note) => void {
   const now = options.now ?? (() => new Date());
@@ -33,7 +33,7 @@ export function notePrinter(output: NoteOutput, options: NotePrinterOptions = {}
     options.json === true ? jsonLine(note, now(), options.part) : textLine(note, now(), options.part, options.paint);
   let missed = 0;
   return (note) => {
-    if (output.writableLength > mostPendingBytes) {
+    if (output.writableLength > maxPendingBytes) {
       missed++;
       return;
     }
@@ -90,7 +90,7 @@ function timeOfDay(now: Date): string {
 
 function show(value: unknown): string {
   const text = typeof value === "string" ? value : (JSON.stringify(plain(value)) ?? String(value));
-  const short = text.length > longestValue ? `${text.slice(0, longestValue)}…` : text;
+  const short = text.length > maxValueLength ? `${text.slice(0, maxValueLength)}…` : text;
   return typeof value === "string" && /[\s"=]/.test(short) ? visibleText(JSON.stringify(short)) : visibleLine(short);
 }
 

@@ -10,7 +10,7 @@ export interface Long {
 }
 
 /** A value is not cut shorter than this: it would say nothing. */
-const leastShown = 12;
+const minShownLength = 12;
 
 export class Phrase {
   readonly #parts: readonly (string | Long)[];
@@ -38,7 +38,7 @@ export class Phrase {
     lengths.forEach((length, i) => {
       const equal = Math.floor(room / (lengths.length - i));
       if (length <= equal) room -= length;
-      else share = Math.min(share, Math.max(equal, leastShown));
+      else share = Math.min(share, Math.max(equal, minShownLength));
     });
     return cut(flat.map((part) => (typeof part === "string" ? part : cut(part.long, share))).join(""), width);
   }
@@ -65,7 +65,7 @@ function cut(text: string, width: number): string {
   return text.length > width ? `${text.slice(0, width - 1)}…` : text;
 }
 
-const leastArguments = 12;
+const minArgumentsLength = 12;
 
 /**
  * The message of a dead letter: `orders.ship("order-17", { boxes: 3 })`. The arguments are shortened so that the text
@@ -77,5 +77,5 @@ export function letterText(
 ): string {
   const name = visibleLine(what);
   if (args === undefined) return name;
-  return phrase`${name}(${long(visibleLine(args))})`.within(Math.max(width, name.length + 2 + leastArguments));
+  return phrase`${name}(${long(visibleLine(args))})`.within(Math.max(width, name.length + 2 + minArgumentsLength));
 }

@@ -111,8 +111,8 @@ export function say(value: unknown): string {
 }
 
 export function sayAll(values: readonly unknown[]): string {
-  const most = 4;
-  if (values.length <= most) return values.map(say).join(", ");
-  const first = values.slice(0, most - 1);
+  const max = 4;
+  if (values.length <= max) return values.map(say).join(", ");
+  const first = values.slice(0, max - 1);
   return `${first.map(say).join(", ")}, … ${values.length - first.length} more`;
 }

@@ -258,11 +258,12 @@ export function fieldsOf(object: object): [string, unknown][] {
   return fields;
 }
 
-const longestKey = 40;
+const maxKeyLength = 40;
 
 /** A key of a Map as a path shows it. */
 export function keyText(key: unknown): string {
-  if (typeof key === "string") return JSON.stringify(key.length > longestKey ? `${key.slice(0, longestKey)}…` : key);
+  if (typeof key === "string")
+    return JSON.stringify(key.length > maxKeyLength ? `${key.slice(0, maxKeyLength)}…` : key);
   if (typeof key === "object" && key !== null) return `(${classNameOf(key) ?? "object"})`;
   return typeof key === "bigint" ? `${bigintText(key)}n` : String(key);
 }

@@ -4,12 +4,12 @@ import { refAddress } from "../../codec/ref-value.ts";
 
 export type Matches = (value: unknown) => boolean;
 
-const longestWord = 200;
+const maxWordLength = 200;
 
 /** Errors: `code`. */
 export function demandWord(word: unknown, code: "MK_USAGE" | "MK_HTTP_BAD_REQUEST"): string {
-  if (typeof word === "string" && word.trim() !== "" && word.length <= longestWord) return word;
-  throw new MaceKenError(code, `the word to find must have 1 to ${longestWord} characters`, {
+  if (typeof word === "string" && word.trim() !== "" && word.length <= maxWordLength) return word;
+  throw new MaceKenError(code, `the word to find must have 1 to ${maxWordLength} characters`, {
     remedy: "Give a key or a value, such as the number of an order.",
   });
 }

@@ -130,7 +130,7 @@ const weights: Partial<Record<FaultKind, number>> = {
   reset: 3,
   "one-way partition": 2,
 };
-const operationsMost = 120;
+const maxOperations = 120;
 
 export interface PlanOptions {
   readonly nodes: readonly string[];
@@ -138,17 +138,17 @@ export interface PlanOptions {
   readonly parts?: readonly string[];
   readonly kinds: readonly FaultKind[];
   readonly horizonMs: number;
-  readonly most: number;
+  readonly maxFaults: number;
 }
 
 export function drawPlan(
   choices: ChoiceSource,
-  { nodes, parts = [], kinds, horizonMs, most }: PlanOptions,
+  { nodes, parts = [], kinds, horizonMs, maxFaults }: PlanOptions,
 ): PlannedFault[] {
   const usable = kinds.filter((kind) => (kind === "move" ? parts.length > 0 : nodes.length > 1 || !ofLinks.has(kind)));
   const weighted = usable.flatMap((kind) => Array.from({ length: weights[kind] ?? 1 }, () => kind));
   if (weighted.length === 0) return [];
-  const count = choices.choose(most + 1, "plan");
+  const count = choices.choose(maxFaults + 1, "plan");
   const plan = Array.from({ length: count }, () => {
     const kind = oneOf(choices, weighted, "plan");
     return drawFault(choices, kind, kind === "move" ? parts : nodes, horizonMs);
@@ -172,9 +172,9 @@ function drawFault(choices: ChoiceSource, kind: FaultKind, nodes: readonly strin
   const atMs = between(choices, 0, horizonMs, "plan");
   const node = oneOf(choices, nodes, "plan");
   const ms = between(choices, 0, horizonMs / 3, "plan");
-  const whole = (most: number): number => choices.choose(most, "plan");
+  const whole = (maxFaults: number): number => choices.choose(maxFaults, "plan");
   const death = {
-    operations: whole(operationsMost),
+    operations: whole(maxOperations),
     downMs: between(choices, 1, Math.min(5_000, horizonMs / 4), "plan"),
     again: Array.from({ length: chance(choices, 400, "plan") ? 1 + whole(3) : 0 }, () => whole(80)),
   };

@@ -1,7 +1,7 @@
 /** Names the handlers of work that does not end. turn-limit.ts decides when that is a livelock. */
 
-const mostKept = 200;
-const mostNamed = 8;
+const maxKept = 200;
+const maxNamed = 8;
 
 export const livelockRemedy =
   "Let one of these handlers stop, or wait with a timer before it tries again. If the work does end, allow more turns with `maxTurnsInARow`.";
@@ -13,7 +13,7 @@ export class BusyHandlers {
 
   /** `handler`: such as `bank.transfer`. */
   add(node: string, handler: string): void {
-    this.#latest[this.#count++ % mostKept] = `${node}/${handler}`;
+    this.#latest[this.#count++ % maxKept] = `${node}/${handler}`;
   }
 
   /** The most frequent first. */
@@ -21,7 +21,7 @@ export class BusyHandlers {
     const counts = new Map<string, number>();
     for (const name of this.#latest) counts.set(name, (counts.get(name) ?? 0) + 1);
     const names = [...counts.keys()].sort((a, b) => counts.get(b)! - counts.get(a)! || (a < b ? -1 : 1));
-    const more = names.length > mostNamed ? ` and ${names.length - mostNamed} more` : "";
-    return `${names.slice(0, mostNamed).join(", ")}${more}`;
+    const more = names.length > maxNamed ? ` and ${names.length - maxNamed} more` : "";
+    return `${names.slice(0, maxNamed).join(", ")}${more}`;
   }
 }

@@ -13,14 +13,14 @@ const longMs = 100_000;
 const turnsNamed = 100;
 
 export class CirclingMessages {
-  readonly #mostTurns: number;
+  readonly #maxTurns: number;
   readonly #handlers = new BusyHandlers();
   #sinceMs = 0;
   #turns = 0;
   #suspicious = 0;
 
   constructor(nodes: number) {
-    this.#mostTurns = nodes * turnsPerNode;
+    this.#maxTurns = nodes * turnsPerNode;
   }
 
   /** Call it before each turn. Returns the notice, at most once. */
@@ -29,7 +29,7 @@ export class CirclingMessages {
       this.#sinceMs = nowMs;
       this.#turns = 0;
     }
-    if (kind !== "message" || (++this.#turns < this.#mostTurns && nowMs - this.#sinceMs < longMs)) return undefined;
+    if (kind !== "message" || (++this.#turns < this.#maxTurns && nowMs - this.#sinceMs < longMs)) return undefined;
     this.#handlers.add(node, handlerOf(input, state));
     if (++this.#suspicious !== turnsNamed) return undefined;
     return `maceken: a livelock? The nodes have handled ${this.#turns} messages since the last call or timer. These handlers go round: ${this.#handlers.words}. If they are meant to, give simulate \`maxTurnsInARow\`.`;

@@ -24,8 +24,8 @@ const slowestMs = 5_000;
 
 export class DiskFaults {
   readonly #choices: ChoiceSource;
-  readonly #syncLeastMs: number;
-  readonly #syncMostMs: number;
+  readonly #minSyncMs: number;
+  readonly #maxSyncMs: number;
   /** By which factor syncs are slower. */
   slowness = 1;
   /** How many of the next operations of each kind fail. */
@@ -33,17 +33,14 @@ export class DiskFaults {
   /** A fault of the disk has occurred, so a node that stops because of its disk is right. */
   met = false;
 
-  constructor(choices: ChoiceSource, syncLeastMs: number, syncMostMs: number) {
+  constructor(choices: ChoiceSource, minSyncMs: number, maxSyncMs: number) {
     this.#choices = choices;
-    this.#syncLeastMs = syncLeastMs;
-    this.#syncMostMs = syncMostMs;
+    this.#minSyncMs = minSyncMs;
+    this.#maxSyncMs = maxSyncMs;
   }
 
   syncMs(): number {
-    return Math.min(
-      slowestMs,
-      between(this.#choices, this.#syncLeastMs, this.#syncMostMs, "sync time") * this.slowness,
-    );
+    return Math.min(slowestMs, between(this.#choices, this.#minSyncMs, this.#maxSyncMs, "sync time") * this.slowness);
   }
 
   fault(operation: DiskOperation): Fault {

@@ -73,7 +73,7 @@ export interface TapPorts {
 }
 
 /** Virtual time hardly passes in such ticks, so the run would never end. */
-const mostIdleTicks = 1_000;
+const maxIdleTicks = 1_000;
 
 export class KernelTap {
   readonly #kernel: KernelCore;
@@ -133,7 +133,7 @@ export class KernelTap {
       const effects = step(input, time);
       if (kernel.counters.turns > turns) idleTicks = 0;
       else if (input.kind === "tick" && effects.some(({ kind }) => kind === "again"))
-        assert(++idleTicks < mostIdleTicks, "a kernel that asks for one step after another runs a turn");
+        assert(++idleTicks < maxIdleTicks, "a kernel that asks for one step after another runs a turn");
       this.#settle();
       return effects;
     };

@@ -44,13 +44,13 @@ const segmentSizes = [32 * 1024, 128 * 1024];
 export function drawSettings(choices: ChoiceSource, horizonMs: number | undefined): WorldSettings {
   const what = "settings";
   const segmentBytes = oneOf(choices, segmentSizes, what);
-  const syncMostMs = oneOf(choices, [0.05, 0.5, 5], what);
+  const maxSyncMs = oneOf(choices, [0.05, 0.5, 5], what);
   return {
     horizonMs: horizonMs ?? oneOf(choices, [300, 3_000, 30_000], what),
     linkLatencyMs: oneOf(choices, [0.02, 0.5, 20], what),
     linkJitterMs: oneOf(choices, [0.01, 1, 50], what),
-    syncLeastMs: syncMostMs / 5,
-    syncMostMs,
+    syncLeastMs: maxSyncMs / 5,
+    syncMostMs: maxSyncMs,
     windowBytes: oneOf(choices, [200, 64 * 1024], what),
     log: { segmentBytes, firstSegmentBytes: segmentBytes / 4, sliceBytes: 8 * 1024 },
     snapshots: {
@@ -66,7 +66,7 @@ export function drawSettings(choices: ChoiceSource, horizonMs: number | undefine
 }
 
 /** No clock is faster or slower than true time by this share. */
-export const mostDrift = 0.011;
+export const maxDrift = 0.011;
 
 export function drawClock(choices: ChoiceSource): ClockSetting {
   return {

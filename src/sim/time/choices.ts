@@ -45,8 +45,8 @@ export function chance(choices: ChoiceSource, perMille: number, what: string): b
 }
 
 /** A time between the two, in steps of about a millionth of the range: fine enough that ties are rare. */
-export function between(choices: ChoiceSource, leastMs: number, mostMs: number, what: string): number {
-  return leastMs + ((mostMs - leastMs) * choices.choose(1 << 20, what)) / (1 << 20);
+export function between(choices: ChoiceSource, minMs: number, maxMs: number, what: string): number {
+  return minMs + ((maxMs - minMs) * choices.choose(1 << 20, what)) / (1 << 20);
 }
 
 export function oneOf<T>(choices: ChoiceSource, options: readonly T[], what: string): T {

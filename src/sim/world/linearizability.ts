@@ -51,7 +51,7 @@ export interface Explanation {
 }
 
 /** More situations than this are not looked at for one history. */
-const mostTried = 2_000_000;
+const maxConfigurations = 2_000_000;
 
 /** Runs calls on the model, and remembers what each does in each state. */
 export class ModelRun {
@@ -271,7 +271,8 @@ function unexplainedPart(calls: readonly TimedCall[], run: ModelRun): string | u
       const key = `${at} ${explanationKey(from)}`;
       if (tried.has(key)) continue;
       tried.add(key);
-      if (tried.size > mostTried) return `not decided after ${mostTried} attempts: judge a shorter history`;
+      if (tried.size > maxConfigurations)
+        return `not decided after ${maxConfigurations} attempts: judge a shorter history`;
       if (at > furthest) possible.clear();
       furthest = Math.max(furthest, at);
       const result = run.explain(from, id, call, answer);

@@ -6,7 +6,7 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 
-const mostLetters = 60;
+const maxCharacters = 60;
 
 /** `errorLabel` stands in front of the message of an error that has no code. */
 export function outcomeInWords(outcome: Outcome<unknown>, errorLabel = "an error"): string {
@@ -32,7 +32,7 @@ export function valuesInWords(values: readonly unknown[]): string {
   const text = values
     .map((value) => (typeof value === "bigint" ? `${value}n` : (JSON.stringify(value, plain) ?? String(value))))
     .join(", ");
-  return text.length > mostLetters ? `${text.slice(0, mostLetters)}…` : text;
+  return text.length > maxCharacters ? `${text.slice(0, maxCharacters)}…` : text;
 }
 
 function plain(_key: string, value: unknown): unknown {

@@ -11,7 +11,7 @@ import { lengthOfArguments } from "../state/payload.ts";
 import { type TurnInput, requestOf } from "../running/turn-input.ts";
 
 /** What a node keeps for each peer; for all that are not configured together, the same. */
-const most = { letters: 1_000, bytes: 4 * 1024 * 1024 };
+const max = { letters: 1_000, bytes: 4 * 1024 * 1024 };
 
 /** These refusals are decisions of the service. A letter for a key that is gone would also keep data that were to be erased. */
 const decisions: ReadonlySet<string> = new Set(["MK_GUARDED", "MK_ORIGIN_REFUSED", "MK_NO_SUCH_KEY", "MK_ERASED"]);
@@ -31,7 +31,7 @@ export function refusedLetter(
   const share = peer === "" || isListed === undefined || isListed(peer) ? peer : "?";
   const bytes = lengthOfArguments(args) + service.length + method.length;
   const total = turn.state.refused?.get(share);
-  if (!hasRoomForLetter(turn.state, turn.ports) || (total?.letters ?? 0) >= most.letters) return undefined;
-  if ((total?.bytes ?? 0) + bytes > most.bytes) return undefined;
+  if (!hasRoomForLetter(turn.state, turn.ports) || (total?.letters ?? 0) >= max.letters) return undefined;
+  if ((total?.bytes ?? 0) + bytes > max.bytes) return undefined;
   return { error: String(failure), attempts: 1, refused: { share, bytes } };
 }

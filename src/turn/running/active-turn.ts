@@ -95,7 +95,7 @@ const latestDate = 8.64e15;
  * While another system is down, effects wait that nobody else does. Each may have the context of a request, with all that
  * this holds; more of them run without it.
  */
-const mostWithContext = 10_000;
+const maxWithContext = 10_000;
 
 interface PendingEffect {
   readonly state: EffectState;
@@ -372,7 +372,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     state.service = this.knownName(service) ?? classOfService(service).name;
     state.at = this.now;
     if (givenKey !== undefined) state.givenKey = givenKey;
-    if (this.state.effects.size < mostWithContext) keepContext(state, contextToKeep());
+    if (this.state.effects.size < maxWithContext) keepContext(state, contextToKeep());
     this.effects = appended(this.effects, { state, reply });
     return reply as unknown as Reply<unknown>;
   }

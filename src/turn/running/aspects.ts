@@ -8,7 +8,7 @@ import type { Watch } from "../../service/aspect.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { withoutWrites } from "./dispatch.ts";
 
-const roundsMax = 100;
+const maxRounds = 100;
 
 interface Watched {
   readonly service: object;
@@ -55,7 +55,7 @@ export class AspectWatcher {
     if (this.#watched.length === 0 || (this.#heap.dirtyCount === 0 && this.#newborn === undefined)) return;
     for (const each of this.#watched) each.before = each.value;
     this.#changed = true;
-    for (let round = 0; round < roundsMax; round++) {
+    for (let round = 0; round < maxRounds; round++) {
       let quiet = true;
       for (const each of this.#watched) {
         const value = withoutWrites(this.#heap, () => each.watch.select(each.service), "an aspect's selector");
@@ -67,7 +67,7 @@ export class AspectWatcher {
       }
       if (quiet) return;
     }
-    throw new MaceKenError("MK_GUARD_WROTE", `aspects still change the values they watch after ${roundsMax} rounds`, {
+    throw new MaceKenError("MK_GUARD_WROTE", `aspects still change the values they watch after ${maxRounds} rounds`, {
       remedy: "Make sure that the reactions come to an end: an aspect must not always change the value it watches.",
     });
   }

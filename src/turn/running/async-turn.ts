@@ -48,7 +48,7 @@ export interface LostCalls {
 }
 
 /** The limit for the jobs of one turn. So many take a fraction of a second. */
-const jobsMax = 1_000_000;
+const maxJobs = 1_000_000;
 
 /** Thrown inside `turn/` to undo a turn: some of its calls ended in errors that nobody caught. */
 class Uncaught extends Error {
@@ -186,9 +186,9 @@ export class TurnWork {
   /** Runs all jobs that are ready, and those that become ready. Errors: MK_TURN_TOO_LONG. */
   run(): void {
     while (hasReadyJobs()) {
-      this.#jobs += runJobs(jobsMax - this.#jobs);
-      if (this.#jobs >= jobsMax) {
-        throw new MaceKenError("MK_TURN_TOO_LONG", `async functions were resumed ${jobsMax} times in one turn`, {
+      this.#jobs += runJobs(maxJobs - this.#jobs);
+      if (this.#jobs >= maxJobs) {
+        throw new MaceKenError("MK_TURN_TOO_LONG", `async functions were resumed ${maxJobs} times in one turn`, {
           remedy: "Let the loop wait for the next turn now and then: for a reply, or with `await this.turn.sleep(0)`.",
         });
       }

@@ -213,7 +213,7 @@ export function contextOfInput(
   }
 }
 
-const longestWords = 100;
+const maxDescriptionLength = 100;
 /** Caches the label, because V8 finds the same string faster than an equal one. `handlerName` has the figure. */
 let lastRequest = { name: "", words: "" };
 
@@ -228,13 +228,13 @@ export function inWords(input: TurnInput): string | undefined {
       // A request with a key is described by the entry of its key, which names the method.
       if (origin.kind === "external" && input.fingerprint !== undefined) return undefined;
       const name = handlerName(service, method);
-      if (origin.kind !== "external") return name.slice(0, longestWords);
+      if (origin.kind !== "external") return name.slice(0, maxDescriptionLength);
       if (name !== lastRequest.name) lastRequest = { name, words: `request ${name}` };
       return lastRequest.words;
     }
     case "system":
     case "unusable":
-      return input.what.slice(0, longestWords);
+      return input.what.slice(0, maxDescriptionLength);
     case "outcome":
     case "local":
     case "deferred":

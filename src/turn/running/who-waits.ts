@@ -54,12 +54,12 @@ export function waitingFunction(promise: DurablePromise): SuspendedFunction | un
 }
 
 /** So many calls of the node to itself may be between two effects. */
-const mostSteps = 100;
+const maxSteps = 100;
 
 /** The keys of the effects that wait for this one, the latest first. They came with the request from outside. */
 export function effectsAbove({ calls, effects }: NodeState, key: string): readonly string[] {
   let call = effects.get(key)?.call;
-  for (let steps = 0; call !== undefined && steps < mostSteps; steps++) {
+  for (let steps = 0; call !== undefined && steps < maxSteps; steps++) {
     const reply = calls.get(call);
     const origin: Origin | null | undefined =
       reply?.forward ?? (reply?.promise === undefined ? null : originThatWaits(reply.promise));

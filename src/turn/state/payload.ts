@@ -10,7 +10,7 @@ import { KeptBytes } from "../../codec/kept-bytes.ts";
 import { readArguments, readMessageValue } from "../../codec/message-reader.ts";
 import { refuseWhileWriting, writeArguments, writeMessageValue } from "../../codec/message-writer.ts";
 import { DecodeError, ExcessError, Reader } from "../../codec/reader.ts";
-import { longestUintBytes, Writer } from "../../codec/writer.ts";
+import { maxUintBytes, Writer } from "../../codec/writer.ts";
 import type { Sender } from "../../service/turn-context.ts";
 import { byteOf, outcomeByte, outcomeFrom } from "./outcome-bytes.ts";
 
@@ -57,7 +57,7 @@ export function lengthOfArguments(args: readonly unknown[]): number {
  */
 export function beginRequest(writer: Writer, to: MethodAddress, service: string, sender: Sender | undefined): number {
   refuseWhileWriting();
-  writer.leaveRoom(1 + longestUintBytes);
+  writer.leaveRoom(1 + maxUintBytes);
   const callEnd = writer.length;
   if (sender !== undefined) writeMessageValue(writer, sender, "the sender");
   const start = writer.length;

@@ -118,20 +118,20 @@ export function oldestKeyAt({ keys, sessions }: NodeState): number {
 }
 
 /**
- * Runs inside a system turn. Removes keys and unused sessions that are older than `keepMs`, at most `most` of them; a
+ * Runs inside a system turn. Removes keys and unused sessions that are older than `keepMs`, at most `max` of them; a
  * session may be kept for one renewal period longer. Both tables have the oldest entries first. Returns how many
  * entries were removed.
  */
-export function expireKeys(state: NodeState, now: number, keepMs: number, most: number): number {
+export function expireKeys(state: NodeState, now: number, keepMs: number, max: number): number {
   let gone = 0;
   for (const [key, entry] of state.keys) {
-    if (gone >= most || entry.at + keepMs > now) break;
+    if (gone >= max || entry.at + keepMs > now) break;
     if (entry.outcome === null) continue;
     forgetKey(state, key);
     gone++;
   }
   for (const [id, session] of state.sessions) {
-    if (gone >= most || session.at + keepMs + keepMs / renewalsWhileKept > now) break;
+    if (gone >= max || session.at + keepMs + keepMs / renewalsWhileKept > now) break;
     state.sessions.delete(id);
     gone++;
   }

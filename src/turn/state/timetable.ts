@@ -47,14 +47,14 @@ export function nextTime({ cron = "", timeZone = "UTC" }: Timetable, now: number
   const key = `${now} ${timeZone} ${cron}`;
   let time = recent.get(key);
   if (time !== undefined) return time;
-  if (recent.size >= mostRecent) recent.clear();
+  if (recent.size >= maxRecent) recent.clear();
   recent.set(key, (time = findNextTime(cron, timeZone, now)));
   return time;
 }
 
 /** The model checker asks for the same few times again and again. */
 const recent = new Map<string, number>();
-const mostRecent = 64;
+const maxRecent = 64;
 
 function findNextTime(cron: string, timeZone: string, now: number): number {
   let time: number;
@@ -104,7 +104,7 @@ type Zone = (at: number) => number;
 
 /** Making a format takes twenty times as long as using it. Callers may choose the spelling, so few are kept. */
 const zones = new Map<string, Zone>();
-const mostZones = 1_000;
+const maxZones = 1_000;
 
 function zoneOf(timeZone: string): Zone {
   if (timeZone === "UTC") return () => 0;
@@ -115,7 +115,7 @@ function zoneOf(timeZone: string): Zone {
     const [, sign, hours = 0, minutes = 0] = /GMT(?:([+-])(\d+):(\d+))?/.exec(format.format(at))!;
     return (sign === "-" ? -60_000 : 60_000) * (60 * Number(hours) + Number(minutes));
   };
-  if (zones.size >= mostZones) zones.clear();
+  if (zones.size >= maxZones) zones.clear();
   zones.set(timeZone, zone);
   return zone;
 }
