@@ -30,7 +30,7 @@ export const maxParts = 64;
  * const backend = backends[partOf("ann", backends.length)];
  */
 export function partOf(key: string, parts: number): number {
-  demandPartCount(parts, "the number of parts");
+  validatePartCount(parts, "the number of parts");
   if (typeof key !== "string") throw new MaceKenError("MK_USAGE", `a key is a string, not ${typeof key}`);
   return partOfName(nameOfKey(key) ?? key, parts);
 }
@@ -64,7 +64,7 @@ export function otherParts({ node, index, count }: NodePart): string[] {
 }
 
 /** Validates a number of parts. `label` names it in the error message. Errors: MK_USAGE. */
-export function demandPartCount(count: unknown, label: string): number {
+export function validatePartCount(count: unknown, label: string): number {
   if (Number.isInteger(count)) {
     const number = count as number;
     if (number >= 1 && number <= maxParts && (number & (number - 1)) === 0) return number;
@@ -78,7 +78,7 @@ export function demandPartCount(count: unknown, label: string): number {
 /** Returns undefined for "0/1", the node in one piece. Errors: MK_USAGE. */
 export function parsePart(node: string, text: unknown): NodePart | undefined {
   const [, index, count] = (typeof text === "string" ? /^(\d+)\/(\d+)$/.exec(text) : null)?.map(Number) ?? [];
-  if (index === undefined || count === undefined || index >= demandPartCount(count, "the number of parts"))
+  if (index === undefined || count === undefined || index >= validatePartCount(count, "the number of parts"))
     throw new MaceKenError("MK_USAGE", `${JSON.stringify(text)} is not a part`, {
       remedy: 'Write it as "3/8", the fourth of eight parts: they count from 0.',
     });

@@ -9,7 +9,7 @@ import type { KernelEffect } from "../kernel/contract/kernel-effect.ts";
 import { KernelLoader } from "../kernel/kernel-loader.ts";
 import { openDataDirectory, type DataDirectory, type DataDirectoryOptions } from "../log/disk/data-directory.ts";
 import type { Disk } from "../log/disk/disk.ts";
-import { demandAnswerFiles } from "../log/writing/answer-files.ts";
+import { requireAnswerFiles } from "../log/writing/answer-files.ts";
 import { examineTurnLog, type ExaminedLog, type OpenLogOptions } from "../log/reading/recover.ts";
 import { alwaysAsynchronous } from "../log/writing/sync-policy.ts";
 
@@ -45,7 +45,7 @@ export function findLog(
     lastTurn,
     directory,
     begin,
-    demandAnswers: (numbers) => demandAnswerFiles(disk, where.path, numbers),
+    demandAnswers: (numbers) => requireAnswerFiles(disk, where.path, numbers),
     load(loader) {
       for (const chunk of snapshot?.chunks() ?? []) loader.snapshotChunk(chunk);
       for (const { bytes } of records) loader.records(bytes);

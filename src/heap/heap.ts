@@ -10,7 +10,7 @@ import { adviceForStored } from "../codec/value-advice.ts";
 import { shownAs } from "../codec/value-codec.ts";
 import { childrenOfValue, describePath, findPaths } from "../codec/value-path.ts";
 import { Writer } from "../codec/writer.ts";
-import { closeTurn, demandOwnBarrier, noteUndo, openTurn, type RunningHeap, touch } from "./changes/barrier.ts";
+import { closeTurn, requireOwnBarrier, noteUndo, openTurn, type RunningHeap, touch } from "./changes/barrier.ts";
 import { DirtyList } from "./changes/dirty-list.ts";
 import { ReplacedCollections } from "./changes/replaced-collections.ts";
 import { classCount, classOfInstance, takeNewClasses } from "./classes/class-registry.ts";
@@ -27,7 +27,7 @@ import type { UnwrittenParts } from "./images/unwritten-parts.ts";
 import { shapeIn } from "./objects/mark.ts";
 import { markConstants, ReferencedConstants } from "./objects/referenced-constants.ts";
 import { type HeapNote, ShapeTable } from "./objects/shapes.ts";
-import { demandNothingShared, markPrototypes, restoreShared } from "./objects/shared-prototypes.ts";
+import { requireNothingShared, markPrototypes, restoreShared } from "./objects/shared-prototypes.ts";
 
 /**
  * Labels the values directly below the root, such as the services by name. The path to a refused value starts with one.
@@ -75,7 +75,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
   constructor(labels: RootLabels, note: (note: HeapNote) => void = () => {}) {
     this.#labels = labels;
     this.note = note;
-    demandOwnBarrier();
+    requireOwnBarrier();
     heaps++;
     registerConstructors();
     const classes = takeNewClasses();
@@ -254,7 +254,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
    */
   commit(writer: Writer): void {
     assert(this.#open, "a turn is open");
-    demandNothingShared();
+    requireNothingShared();
     if (this.logged.stale.size > 0) for (const object of this.logged.stale) touch(object);
     const start = writer.length;
     const shapesBefore = this.shapes.size;

@@ -13,7 +13,7 @@ import { applyFates, frameInWords, moveInWords } from "../turn/failures/outdated
 import { findOutdatedArguments } from "../turn/failures/outdated-arguments.ts";
 import { hasSameOutline, LastOutline, noteOutline } from "../turn/state/code-outline.ts";
 import { callOf } from "../turn/state/payload.ts";
-import { checkApp, countEqual, demandPart, demandVersion } from "./start/check-app.ts";
+import { checkApp, countEqual, requireSamePart, requireCompatibleVersion } from "./start/check-app.ts";
 import type { Kernel } from "./kernel.ts";
 import { coreOf, type KernelCore } from "./kernel-core.ts";
 import type { KernelEffect, Note } from "./contract/kernel-effect.ts";
@@ -27,7 +27,7 @@ import {
   warningNote,
 } from "./start/upgrade-facts.ts";
 import {
-  demandRecordFormat,
+  requireKnownRecordFormat,
   readChannel,
   readHeadBeginning,
   readRecord,
@@ -48,7 +48,7 @@ export interface LogWatch extends LoaderWatch {
 
 /** Reads the header in the first chunk of a snapshot, which has its turn and the node time of that turn. */
 export function readSnapshotBeginning(reader: Reader): Record<"turn" | "lastId" | "now" | "skew", number> {
-  demandRecordFormat(reader.uint());
+  requireKnownRecordFormat(reader.uint());
   return { turn: reader.uint(), lastId: reader.uint(), now: reader.uint(), skew: reader.f64() };
 }
 
@@ -233,7 +233,7 @@ export class KernelLoader {
   /** Throws MK_VERSION_LOWER if a later version of the app has written what is loaded so far. */
   checkVersion(): void {
     const { app, takesBack } = this.#kernel.options;
-    demandVersion(this.state, app, takesBack === true);
+    requireCompatibleVersion(this.state, app, takesBack === true);
   }
 
   /**
@@ -292,7 +292,7 @@ export class KernelLoader {
       warnings: [],
     };
     this.#look?.(kernel.state);
-    demandPart(this.state, kernel.options.name, kernel.options.part);
+    requireSamePart(this.state, kernel.options.name, kernel.options.part);
     const { lost, resumed, fates, stuck } = checkApp(
       { state: kernel.state, missing: this.#heap.classes.missing, changes },
       kernel.options.app,

@@ -3,7 +3,7 @@
  * because any part answers any request.
  */
 import { MaceKenError } from "../base/error.ts";
-import { demandPartCount } from "../base/part.ts";
+import { validatePartCount } from "../base/part.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
 import { nodeInternals, standFor } from "./node.ts";
 import type { NodeOptions } from "./running/node-options.ts";
@@ -17,7 +17,7 @@ export async function startAllParts<S>(
   earlier: readonly RunningNode[],
   start: Start<S>,
 ): Promise<MaceNode<S>> {
-  const count = demandPartCount(parts, "`parts`");
+  const count = validatePartCount(parts, "`parts`");
   if (options.part !== undefined || (count > 1 && options.takeOver === true))
     throw new MaceKenError("MK_USAGE", `\`parts\` cannot be combined with \`${options.part ? "part" : "takeOver"}\``, {
       remedy:

@@ -135,7 +135,7 @@ export function effect<F extends (context: EffectContext, ...args: never[]) => u
 ): (args: BehindContext<F>, context: EffectContext) => ReturnType<F> {
   const made = (args: BehindContext<F>, context: EffectContext): ReturnType<F> =>
     run(context, ...args) as ReturnType<F>;
-  policies.set(made, { ...demandPolicy(options), defined: new Error() });
+  policies.set(made, { ...validatePolicy(options), defined: new Error() });
   return withFunction(made, run);
 }
 
@@ -156,7 +156,7 @@ export function hookEffect<F extends object>(made: F, hooks: EffectHooks): F {
   return made;
 }
 
-function demandPolicy(options: EffectOptions): EffectPolicy {
+function validatePolicy(options: EffectOptions): EffectPolicy {
   const { tries, concurrency, timeoutMs, spacingMs, retryDelayMs, maxRetryDelayMs } = options;
   const firstMs = length("retryDelayMs", retryDelayMs);
   const maxMs = Math.min(length("maxRetryDelayMs", maxRetryDelayMs) ?? 10_000, maxTimerMs);

@@ -86,15 +86,15 @@ export function ref<T = never>(
   key: string,
 ): Ref<T>;
 export function ref(target: Service | string | (new (...key: never[]) => object), ...key: string[]): Ref<unknown> {
-  if (typeof target === "function") return demandRef(runningTurn(`ref(${target.name}, …)`).addressOfKey(target, key));
-  if (typeof target !== "string") return demandRef(runningTurn("ref(service)").addressOf(target));
-  if (key[0] === undefined) return demandRef(target);
+  if (typeof target === "function") return validateRef(runningTurn(`ref(${target.name}, …)`).addressOfKey(target, key));
+  if (typeof target !== "string") return validateRef(runningTurn("ref(service)").addressOf(target));
+  if (key[0] === undefined) return validateRef(target);
   const name = nameOfKey(key[0]);
   if (name === undefined) throw keyTooLong();
-  return demandRef(`${target}/${name}`);
+  return validateRef(`${target}/${name}`);
 }
 
-function demandRef(address: string): Ref<unknown> {
+function validateRef(address: string): Ref<unknown> {
   const made = refTo(address);
   if (made === undefined) throw new MaceKenError("MK_ADDRESS_INVALID", `${JSON.stringify(address)} is not an address`);
   return made as Ref<unknown>;
@@ -117,7 +117,7 @@ export function peer<N extends object>(node: string): Refs<ServicesOf<N>> {
     {},
     {
       get: (_, service) =>
-        typeof service === "symbol" || service === "then" ? undefined : demandRef(`${node}/${service}`),
+        typeof service === "symbol" || service === "then" ? undefined : validateRef(`${node}/${service}`),
     },
   ) as Refs<ServicesOf<N>>;
 }
@@ -141,7 +141,7 @@ export function peerKeys<N extends object>(node: string): KeyRefs<ServicesOf<N>>
   const refsOf =
     (kind: string) =>
     (...params: unknown[]): Ref<unknown> =>
-      demandRef(`${node}/${nameOfPath([kind, ...(params.length === 0 ? [undefined] : params)])}`);
+      validateRef(`${node}/${nameOfPath([kind, ...(params.length === 0 ? [undefined] : params)])}`);
   return new Proxy(
     {},
     { get: (_, kind) => (typeof kind === "symbol" || kind === "then" ? undefined : refsOf(kind)) },

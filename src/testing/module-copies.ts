@@ -13,7 +13,7 @@ import type { NodeState } from "../turn/state/node-state.ts";
 import { allServices } from "../turn/state/service-table.ts";
 
 /** Errors: MK_UPGRADE_FAILED when a service would stay with the class of another copy of its module. */
-export function demandNewClasses(state: NodeState, app: AppDefinition, node: string): void {
+export function requireNewClasses(state: NodeState, app: AppDefinition, node: string): void {
   const made: Record<string, unknown> = Object.fromEntries(state.services);
   const seen = new Set<unknown>();
   for (const [name, service] of allServices(state)) {

@@ -9,7 +9,7 @@ import type { SubmittedRequest } from "../node/http/http-edge.ts";
 import type { AppDefinition } from "../service/app.ts";
 import { withTraps } from "../sim/time/turn-traps.ts";
 import { findService } from "../turn/state/service-table.ts";
-import { demandNewClasses } from "./module-copies.ts";
+import { requireNewClasses } from "./module-copies.ts";
 import { type PartSettings, PartUnderTest, type SystemPorts } from "./part-under-test.ts";
 import type { FailedWork } from "./system-types.ts";
 
@@ -133,7 +133,7 @@ export class NodeUnderTest {
     return this.#inTurn(async () => {
       await progress.reach({ kind: "idle" });
       for (const { kernel } of parts.map(({ machine }) => machine))
-        if (kernel !== undefined) withTraps(() => demandNewClasses(kernel.view.state, app, name));
+        if (kernel !== undefined) withTraps(() => requireNewClasses(kernel.view.state, app, name));
       // If the first cannot start, nothing has changed yet.
       for (const part of parts.slice(1)) part.rehearse(app);
       for (const part of parts) {

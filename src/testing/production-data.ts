@@ -13,7 +13,7 @@ import { partDirectory, readParts } from "../node/places/parts-directory.ts";
 import { MemoryDisk } from "../sim/machines/memory-disk.ts";
 import { dataPath } from "../sim/machines/simulated-process.ts";
 import { restoredDisk } from "../sim/machines/simulated-machine.ts";
-import { demandOneMoment } from "../sim/world/members.ts";
+import { assertOneMoment } from "../sim/world/members.ts";
 
 export interface ProductionData {
   readonly disk: MemoryDisk;
@@ -37,7 +37,7 @@ export async function productionData(
     data.set(name, await readData(stored === 1 ? path : partDirectory(path, index), `${name}-restored`));
   }
   if (stored > 1)
-    demandOneMoment(
+    assertOneMoment(
       node,
       Array.from({ length: stored }, (_, index) => readDirectory(partDirectory(path, index)).kernel.view),
     );

@@ -6,7 +6,7 @@ import { isName, nodeOfAddress, type Address } from "../base/address.ts";
 import { durationRemedy, millisecondsOf, type Duration } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
 import { nearestName } from "../base/near-names.ts";
-import { demandPartCount, partsDiffer } from "../base/part.ts";
+import { validatePartCount, partsDiffer } from "../base/part.ts";
 import type { Outcome } from "../base/rejection.ts";
 import type { SubmittedRequest } from "../node/http/http-edge.ts";
 import { localClient, type CallOptions } from "../node/clients/local-client.ts";
@@ -256,7 +256,7 @@ export class SystemUnderTest {
   }
 
   async advance(duration: Duration): Promise<void> {
-    const atMs = this.#progress.nowMs + demandMs(duration, "advance");
+    const atMs = this.#progress.nowMs + validateDurationMs(duration, "advance");
     await new TestLine().of(this.#progress.reach({ kind: "time", atMs }));
   }
 
@@ -266,7 +266,7 @@ export class SystemUnderTest {
 
   crash(name: string, { downMs = 1_000, key }: CrashOptions = {}): void {
     const node = this.#node(name);
-    const ms = demandMs(downMs, "downMs");
+    const ms = validateDurationMs(downMs, "downMs");
     for (const part of key === undefined ? node.parts : [node.partOfKey(key)]) part.crash(ms);
   }
 
@@ -292,9 +292,9 @@ export class SystemUnderTest {
 
   async upgrade(name: string, app: unknown): Promise<this> {
     const node = this.#node(name);
-    const definition = demandApp(app, name);
+    const definition = validateApp(app, name);
     await loadRetired(definition);
-    demandParts(
+    validateParts(
       new Map([
         [name, { app: definition, dials: undefined, parts: node.parts.length === 1 ? undefined : node.parts.length }],
       ]),
@@ -381,7 +381,7 @@ function keyOf(name: string, given: ReadonlyMap<string, string>, parts: Readonly
   return simulatedKey(name);
 }
 
-function demandMs(duration: Duration, what: string): number {
+function validateDurationMs(duration: Duration, what: string): number {
   const ms = millisecondsOf(duration);
   if (ms >= 0 && ms < Infinity) return Math.round(ms);
   throw new MaceKenError("MK_USAGE", `\`${what}\` takes a time such as "29 min", not ${JSON.stringify(duration)}`, {
@@ -389,7 +389,7 @@ function demandMs(duration: Duration, what: string): number {
   });
 }
 
-function demandApp(app: unknown, node: string): AppDefinition {
+function validateApp(app: unknown, node: string): AppDefinition {
   if (app instanceof AppDefinition) return app;
   throw notAnApp(app, `what startSystem was given for ${node}`);
 }
@@ -401,7 +401,7 @@ function nodesIn(given: object): GivenNodes["nodes"] {
       throw new MaceKenError("MK_USAGE", `${JSON.stringify(name)} is not a name for a node`, {
         remedy: "Use letters, digits, '.', '_' and '-'.",
       });
-    nodes.set(name, { app: demandApp(app, name), dials: undefined });
+    nodes.set(name, { app: validateApp(app, name), dials: undefined });
   }
   if (nodes.size === 0)
     throw new MaceKenError("MK_USAGE", "a system has at least one node", {
@@ -410,7 +410,7 @@ function nodesIn(given: object): GivenNodes["nodes"] {
   return nodes;
 }
 
-function demandParts(nodes: GivenNodes["nodes"]): void {
+function validateParts(nodes: GivenNodes["nodes"]): void {
   const mistake = mistakeInParts(nodes);
   if (mistake !== undefined) throw new MaceKenError("MK_USAGE", mistake.what, { remedy: mistake.remedy });
 }
@@ -434,13 +434,13 @@ export async function systemOf(given: object, settings: SystemSettings = {}): Pr
   const data = new Map<string, ProductionData>();
   const nodes = new Map<string, DeclaredNode>();
   for (const [name, node] of system.nodes) {
-    const wanted = parts[name] === undefined ? node.parts : demandPartCount(parts[name], `\`parts.${name}\``);
+    const wanted = parts[name] === undefined ? node.parts : validatePartCount(parts[name], `\`parts.${name}\``);
     const stored = from[name] === undefined ? undefined : await productionData(from[name], name, wanted);
     for (const [part, each] of stored ?? []) data.set(part, each);
     const count = stored?.size ?? wanted;
     nodes.set(name, { ...node, parts: count === 1 ? undefined : count });
   }
-  demandParts(nodes);
+  validateParts(nodes);
   const started = new SystemUnderTest({ ...system, nodes }, data, settings, line);
   try {
     await started.begun();

@@ -19,7 +19,7 @@ import { noteOutline } from "./state/code-outline.ts";
 import type { NodeState, RestoredWith } from "./state/node-state.ts";
 import { readPayload } from "./state/payload.ts";
 import { allServices } from "./state/service-table.ts";
-import { demandService } from "./running/service-check.ts";
+import { validateService } from "./running/service-check.ts";
 import type { KeyedServices } from "./keys/keyed-services.ts";
 import { beginKeys, rebuildAfterChanges, runAsKey } from "./keys/keys-at-start.ts";
 import { formatName } from "../base/service-key.ts";
@@ -173,6 +173,6 @@ function construct(turn: ActiveTurn, app: AppDefinition, name: string): void {
   turn.constructing = name;
   const service = app.factories.get(name)!(Object.fromEntries(services));
   turn.constructing = undefined;
-  demandService(name, service, app);
+  validateService(name, service, app);
   services.set(name, service);
 }

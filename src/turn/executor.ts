@@ -15,7 +15,7 @@ import { none } from "../base/short-list.ts";
 import type { Writer } from "../codec/writer.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import type { Heap } from "../heap/heap.ts";
-import { demandNothingShared } from "../heap/objects/shared-prototypes.ts";
+import { requireNothingShared } from "../heap/objects/shared-prototypes.ts";
 import type { AppDefinition } from "../service/app.ts";
 import type { ServiceClass } from "../service/messages.ts";
 import { setRunningTurn, type Sender } from "../service/turn-context.ts";
@@ -490,7 +490,7 @@ export class TurnExecutor {
       return { kind: "read", outputs: turn.outputs };
     }
     if (!mustRecord && this.#heap.dirtyCount === 0 && !turn.hasOutgoing && turn.outputs.isEmpty) {
-      demandNothingShared();
+      requireNothingShared();
       this.#heap.undo();
       this.#noteEnd();
       return { kind: "read", outputs: turn.outputs };

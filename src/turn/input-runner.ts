@@ -19,7 +19,7 @@ import { PutOff } from "./running/async-turn.ts";
 import { callHandler, type HandlerResult, refuseThenable } from "./running/call-handler.ts";
 import { consume } from "./running/consume.ts";
 import { findMethod } from "./running/continuation.ts";
-import { demandReadable, dispatch, guarded, isUnknown, type Dispatch } from "./running/dispatch.ts";
+import { requireReadable, dispatch, guarded, isUnknown, type Dispatch } from "./running/dispatch.ts";
 import { lockGroup } from "./running/exclusive.ts";
 import { hasFailed, keepFailedEffect } from "./failures/failed-effects.ts";
 import type { KeyedServices } from "./keys/keyed-services.ts";
@@ -206,7 +206,7 @@ export class InputRunner {
     const { method, args, sender, origin } = request;
     if (turn.mustRead) return new MaceKenError("MK_HTTP_METHOD", `${address} is in another part`);
     try {
-      demandReadable(request);
+      requireReadable(request);
       const to = new MethodAddress(address, method);
       const reply = turn.send(to, args, sender.kind === "self" ? undefined : sender);
       if (turn.isAnswered(origin)) this.#answer(turn, origin, reply, to.what, false);

@@ -147,7 +147,8 @@ export class TurnTable {
       if (this.#states.reordered >= 0) this.#noteOrder(state, event, laterMs);
       const runs = this.#runs.get(this.#handler) ?? 0;
       this.#runs.set(this.#handler, runs + 1);
-      if (runs < repeated.first || runs % repeated.oneIn === 0) this.#demandSame(state, event, laterMs, effect);
+      if (runs < repeated.first || runs % repeated.oneIn === 0)
+        this.#requireDeterministic(state, event, laterMs, effect);
       effects.push(effect);
     } while (chance.next());
   }
@@ -156,7 +157,7 @@ export class TurnTable {
    * Runs the turn again, in the same state and with the same random numbers. If it does anything else, it depends on something
    * that a search cannot control.
    */
-  #demandSame(state: number, event: NodeEvent, laterMs: number, effect: TurnEffect): void {
+  #requireDeterministic(state: number, event: NodeEvent, laterMs: number, effect: TurnEffect): void {
     const again = this.#effectOf(this.#run(state, event, laterMs), laterMs);
     if (isSame(effect, again)) return;
     const difference = this.#difference(effect, again);

@@ -9,7 +9,7 @@
  */
 import { isOfStates, type WorldDefinition } from "../../sim/world/world-definition.ts";
 import { invalidWorld } from "../../sim/world/world-mistakes.ts";
-import { demandOneMoment, type Member, membersOf, namesOfParts } from "../../sim/world/members.ts";
+import { assertOneMoment, type Member, membersOf, namesOfParts } from "../../sim/world/members.ts";
 import { handlersOf } from "../../sim/world/handlers.ts";
 import { Chance } from "../node/chance.ts";
 import { ClientStates } from "../node/clients.ts";
@@ -145,7 +145,7 @@ export class AppModel implements Model {
         });
     for (const [node, { parts }] of definition.nodes)
       if (parts !== undefined && from.has(node))
-        demandOneMoment(
+        assertOneMoment(
           node,
           namesOfParts(definition.nodes, node).map((name) => from.get(name)!.kernel.view),
         );

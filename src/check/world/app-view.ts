@@ -57,14 +57,14 @@ export class AppView implements WorldView {
   }
 
   service<T>(address: Address): T | undefined {
-    this.#names.demandAddress(address);
+    this.#names.validateAddress(address);
     const service = serviceOfAddress(address);
     const member = memberWith(this.#model.definition.nodes, nodeOfAddress(address), service);
     return this.#find(this.#members.indexOf(member), service) as T | undefined;
   }
 
   services<T>(name: string): readonly T[] {
-    this.#names.demandService(name);
+    this.#names.requireService(name);
     const found: T[] = [];
     for (let number = 0; number < this.#members.length; number++) {
       const service = this.#find(number, name);
@@ -116,7 +116,7 @@ export class AppView implements WorldView {
 
   answers(client: string): readonly Outcome<unknown>[] {
     if (this.looked < looked.answers) this.looked = looked.answers;
-    this.#names.demandClient(client);
+    this.#names.requireClient(client);
     const number = this.#model.clients.names.indexOf(client);
     this.#reads(this.#model.layout.client(number));
     return this.#model.clients.states.answersOf(this.#state[this.#model.layout.client(number)]!);

@@ -17,7 +17,7 @@ import { usage, wholeNumber } from "../command/parse.ts";
 import { progressLine } from "../command/progress-line.ts";
 import { readDirectory, whileRunning } from "../../observe/log/read-directory.ts";
 import { partDirectory, readParts } from "../../node/places/parts-directory.ts";
-import { demandWritable, exportOptions, writeExports, writeTraceFile } from "./trace-output.ts";
+import { requireWritable, exportOptions, writeExports, writeTraceFile } from "./trace-output.ts";
 
 export const command: CommandSpec = {
   name: "check",
@@ -127,7 +127,7 @@ async function run(input: CommandInput): Promise<number> {
   const json = input.flags["json"] === true;
   const options = optionsOf(input);
   countOf(input, "cores");
-  demandWritable(input.values);
+  requireWritable(input.values);
   // Import our own modules first: once the loader's hooks are installed, each import takes longer.
   const { explore } = await import("../../check/explore.ts");
   const { checkApps } = await import("./check-apps.ts");

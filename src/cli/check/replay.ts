@@ -8,12 +8,12 @@ import { readTrace } from "../../check/trace/counterexample.ts";
 import { traceTable } from "../../check/trace/trace-table.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
-import { demandFile } from "../command/load-app.ts";
+import { requireFile } from "../command/load-app.ts";
 import { loadApps, loadWorld } from "../command/load-world.ts";
 import { print, printJson } from "../command/output.ts";
 import { readDirectory } from "../../observe/log/read-directory.ts";
 import { stepThrough } from "./step-through.ts";
-import { demandWritable, exportOptions, writeExports } from "./trace-output.ts";
+import { requireWritable, exportOptions, writeExports } from "./trace-output.ts";
 
 export const command: CommandSpec = {
   name: "replay",
@@ -32,8 +32,8 @@ export const command: CommandSpec = {
 
 async function run(input: CommandInput): Promise<number> {
   const file = input.arguments["TRACE"]!;
-  const trace = readTrace(readFileSync(demandFile(file), "utf8"), file);
-  demandWritable(input.values);
+  const trace = readTrace(readFileSync(requireFile(file), "utf8"), file);
+  requireWritable(input.values);
   const folder = dirname(resolve(file));
   const { replayTrace } = await import("../../check/trace/replay.ts");
   const { worldOfTrace } = await import("../../check/generate/scenario.ts");

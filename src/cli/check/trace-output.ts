@@ -78,7 +78,7 @@ export async function writeExports(
 }
 
 /** Checks the paths of all output files before a search that may take hours. Errors: MK_USAGE. */
-export function demandWritable(values: Readonly<Record<string, string | undefined>>): void {
+export function requireWritable(values: Readonly<Record<string, string | undefined>>): void {
   for (const name of ["trace", ...Object.keys(exportOptions)]) {
     const path = values[name];
     if (path === undefined) continue;

@@ -19,7 +19,7 @@ import { usage } from "./parse.ts";
 const ownFiles = buildUrl.href;
 
 /** Checks that the file exists, before anything else is done, and returns its real path. Errors: MK_FILE_NOT_FOUND. */
-export function demandFile(file: string): string {
+export function requireFile(file: string): string {
   const path = resolve(file);
   if (!existsSync(path)) throw new MaceKenError("MK_FILE_NOT_FOUND", `there is no file ${file}`);
   if (!statSync(path).isFile()) throw new MaceKenError("MK_FILE_NOT_FOUND", `${file} is not a file`);
@@ -39,7 +39,7 @@ export function namedApps(command: { readonly name: string }, texts: readonly st
   const apps: NamedApp[] = [];
   for (const text of texts) {
     const [, given, path = text] = /^([\w.-]+)=(.+)$/.exec(text) ?? [];
-    const file = demandFile(path);
+    const file = requireFile(path);
     const name = given ?? basename(path, extname(path));
     const remedy = `name the node yourself: NAME=${path}`;
     if (!isName(name)) throw usage(command, `${JSON.stringify(name)} is not a name for a node; ${remedy}`);
@@ -64,7 +64,7 @@ export async function loadApp(file: string, options?: LoaderOptions): Promise<Ap
 
 /** The default export of a module, loaded through the compiler. Errors: MK_FILE_NOT_FOUND, MK_FILE_FAILED, MK_COMPILE_FAILED. */
 export async function loadDefault(file: string, options?: LoaderOptions): Promise<unknown> {
-  const path = demandFile(file);
+  const path = requireFile(file);
   // The loader must be installed before the module is imported.
   installRuntime();
   installLoader(options);

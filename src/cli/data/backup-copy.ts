@@ -18,7 +18,7 @@ import { withLogErrors } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import { callControl } from "../../node/operators/control-socket.ts";
 import { partDirectory } from "../../node/places/parts-directory.ts";
-import { demandDirectory, whileRunning } from "../../observe/log/read-directory.ts";
+import { requireDirectory, whileRunning } from "../../observe/log/read-directory.ts";
 import { identityName } from "../../transport/identity-node.ts";
 import type { CommandSpec } from "../command/command.ts";
 import type { NodeLogs } from "../command/each-part.ts";
@@ -102,9 +102,9 @@ interface Original {
   readonly manifest: Manifest;
 }
 
-/** Errors: MK_USAGE, and those of `demandDirectory`. */
+/** Errors: MK_USAGE, and those of `requireDirectory`. */
 function openOriginal(command: CommandSpec, disk: Disk, path: string): Original {
-  const { directory, manifest } = demandDirectory(disk, path);
+  const { directory, manifest } = requireDirectory(disk, path);
   if (manifest.backup !== undefined)
     throw usage(command, `${directory} is itself a backup: copy it like any other directory`);
   if (!manifest.born)

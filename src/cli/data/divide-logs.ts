@@ -14,7 +14,7 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { answersName, blockName } from "../../log/disk/file-names.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { copyFile } from "../../log/reading/copy-directory.ts";
-import { demandAnswerFiles } from "../../log/writing/answer-files.ts";
+import { requireAnswerFiles } from "../../log/writing/answer-files.ts";
 import { writeLoneSnapshot } from "../../log/writing/lone-snapshot.ts";
 import { readBlock } from "../../log/writing/outbox-blocks.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
@@ -95,7 +95,7 @@ export class LogDivider {
           },
         );
       await log.archived?.complete(kernel.view);
-      demandAnswerFiles(this.#disk, log.directory, state.answers?.files.keys() ?? []);
+      requireAnswerFiles(this.#disk, log.directory, state.answers?.files.keys() ?? []);
       onState(kernel, index, loader.nowMs);
       this.#division.learn(state, owners);
       for (const name of state.keyed!.keys()) this.facts.keys[owners.ofName(name)]!++;

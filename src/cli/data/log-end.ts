@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { KernelLoader } from "../../kernel/kernel-loader.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { LogFollower } from "../../log/reading/log-follower.ts";
-import { demandDirectory, demandSound, kernelWithoutApp } from "../../observe/log/read-directory.ts";
+import { requireDirectory, requireIntactLog, kernelWithoutApp } from "../../observe/log/read-directory.ts";
 
 export interface LogEnd {
   /** Equal for a log and its backup, as long as no turn is added to the log. */
@@ -16,8 +16,8 @@ export interface LogEnd {
 /** Errors: those of reading a log. Damage is an error, because it may hide later turns. */
 export function readLogEnd(path: string): LogEnd {
   const disk = new NodeDisk();
-  const { directory, manifest } = demandDirectory(disk, path);
-  demandSound(disk, directory, manifest, path);
+  const { directory, manifest } = requireDirectory(disk, path);
+  requireIntactLog(disk, directory, manifest, path);
   const kernel = kernelWithoutApp(manifest);
   const loader = new KernelLoader(kernel, { skipsHeap: true });
   const log = new LogFollower(disk, directory, manifest.salt);

@@ -10,7 +10,7 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { LogFollower } from "../../log/reading/log-follower.ts";
 import { newestSnapshot } from "../../log/reading/snapshot-reader.ts";
-import { demandDirectory, kernelWithoutApp } from "../../observe/log/read-directory.ts";
+import { requireDirectory, kernelWithoutApp } from "../../observe/log/read-directory.ts";
 import type { Channel } from "../../protocol/channel.ts";
 
 export interface PartsCut {
@@ -33,7 +33,7 @@ class Progress {
   /** Without `canGoBack` no undo log is kept, which saves memory. */
   constructor(path: string, canGoBack: boolean) {
     const disk = new NodeDisk();
-    const { directory, manifest } = demandDirectory(disk, path);
+    const { directory, manifest } = requireDirectory(disk, path);
     // A snapshot shows effects of the turns that ran while it was written.
     const firstTurn = withLogErrors(() => newestSnapshot(disk, directory, manifest.salt))?.end.durableTurn ?? 1;
     const kernel = kernelWithoutApp(manifest);

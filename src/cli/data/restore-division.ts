@@ -11,7 +11,7 @@ import { isName } from "../../base/address.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { indexOfPart, nameOfPart } from "../../base/part.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
-import { demandSound } from "../../observe/log/read-directory.ts";
+import { requireIntactLog } from "../../observe/log/read-directory.ts";
 import type { CommandInput } from "../command/command.ts";
 import { LogDivider } from "./divide-logs.ts";
 import { planGrowth } from "./growth.ts";
@@ -126,7 +126,7 @@ function cutOf(name: string, sources: readonly RestoreSource[]): PartsCut {
         throw sources.length === 1 ? error : inPart(index, error);
       }
   };
-  check(({ directory, manifest }) => demandSound(new NodeDisk(), directory, manifest, directory));
+  check(({ directory, manifest }) => requireIntactLog(new NodeDisk(), directory, manifest, directory));
   const cut = findCut(
     name,
     sources.map(({ directory }) => directory),

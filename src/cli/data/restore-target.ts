@@ -11,7 +11,7 @@ import { join, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { nameOfPart } from "../../base/part.ts";
 import { ensureDirectory, isLockFile, partsName, readManifest } from "../../log/disk/data-directory.ts";
-import { demandUnlocked, type DirectoryLock, lockDirectory } from "../../log/disk/directory-lock-node.ts";
+import { requireUnlocked, type DirectoryLock, lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import type { Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { isLogFile } from "../../log/disk/file-names.ts";
@@ -96,7 +96,7 @@ class DirectoryTarget implements RestoreTarget {
 
   async #check(): Promise<string | undefined> {
     assertWritable(this.#disk, this.#directory);
-    for (const each of this.#lockableDirectories()) await demandUnlocked(each);
+    for (const each of this.#lockableDirectories()) await requireUnlocked(each);
     return this.#pathOfReplaced();
   }
 

@@ -6,7 +6,7 @@
  */
 import { dirname, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
-import { demandPartCount } from "../../base/part.ts";
+import { validatePartCount } from "../../base/part.ts";
 import { type DirectoryLock, lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import { ensureDirectory, writeManifest, readManifest } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
@@ -21,7 +21,7 @@ import { partsAt } from "../command/each-part.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { print, printJson } from "../command/output.ts";
 import { logOption } from "../command/log-option.ts";
-import { demandDirectory } from "../../observe/log/read-directory.ts";
+import { requireDirectory } from "../../observe/log/read-directory.ts";
 import { numberIn, usage } from "../command/parse.ts";
 import { planCopy } from "./restore-plan.ts";
 import { formatRestored, type Restored, type RestoreSource } from "./restore-report.ts";
@@ -117,7 +117,7 @@ async function run(input: CommandInput): Promise<number> {
 
 /** Errors: MK_USAGE. */
 function countOf(text: string | undefined): number | undefined {
-  return text === undefined ? undefined : demandPartCount(numberIn(text) || text, "--parts");
+  return text === undefined ? undefined : validatePartCount(numberIn(text) || text, "--parts");
 }
 
 interface Source {
@@ -165,7 +165,10 @@ async function renewAll(log: string): Promise<string[]> {
 
 /** `found` has the log of each part. `count` is the number of parts that the node is to have. */
 async function restore(input: CommandInput, found: readonly Source[], count = found.length): Promise<number> {
-  const sources = found.map(({ directory, archived }) => ({ ...demandDirectory(new NodeDisk(), directory), archived }));
+  const sources = found.map(({ directory, archived }) => ({
+    ...requireDirectory(new NodeDisk(), directory),
+    archived,
+  }));
   const { manifest } = sources[0]!;
   const target = input.arguments["DIR"] ?? (input.values["log"] === undefined ? undefined : manifest.name);
   if (input.values["log"] !== undefined && target !== manifest.name)

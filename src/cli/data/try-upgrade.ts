@@ -27,7 +27,7 @@ import {
   UpgradeTurn,
 } from "./upgrade-changes.ts";
 import { resumeEntries, type ResumeEntry, type SuspendedFate, suspendedFates } from "./suspended-fates.ts";
-import { demandDirectory, demandSound, loadInto } from "../../observe/log/read-directory.ts";
+import { requireDirectory, requireIntactLog, loadInto } from "../../observe/log/read-directory.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
 
 /** How many entries are listed for each kind of waiting work. */
@@ -85,8 +85,8 @@ export interface UpgradeTrial {
 /** `takesBack`: the app may be older than the data. Throws only if the directory cannot be read. Errors in the app are part of the result. */
 export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean, part?: NodePart): UpgradeTrial {
   const disk = new NodeDisk();
-  const { directory, manifest } = demandDirectory(disk, path);
-  demandSound(disk, directory, manifest, path);
+  const { directory, manifest } = requireDirectory(disk, path);
+  requireIntactLog(disk, directory, manifest, path);
   const kernel = new Kernel({
     name: manifest.name,
     part,

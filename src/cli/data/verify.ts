@@ -9,7 +9,7 @@ import { inPart, type NodeLogs, type PartLog } from "../command/each-part.ts";
 import { withDirectory, withNode } from "../command/log-option.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { print, printError, printJson, table, errorAsJson } from "../command/output.ts";
-import { demandDirectory } from "../../observe/log/read-directory.ts";
+import { requireDirectory } from "../../observe/log/read-directory.ts";
 
 export const command: CommandSpec = {
   name: "verify",
@@ -56,7 +56,7 @@ async function verifyPart({ whole, log }: NodeLogs, { index, place }: PartLog): 
 
 function verifyDirectory(path: string): Verified {
   const disk = new NodeDisk();
-  const { directory, manifest } = demandDirectory(disk, path);
+  const { directory, manifest } = requireDirectory(disk, path);
   return { name: manifest.name, ...verifyLog(disk, directory, manifest.salt, manifest.born) };
 }
 

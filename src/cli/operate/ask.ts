@@ -10,7 +10,7 @@ import { answerFromState } from "../../node/operators/control-commands.ts";
 import { lockOwner, nameOfOwner } from "../../log/disk/directory-lock-node.ts";
 import type { LockOwner } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
-import { demandDirectory, readDirectory, whileRunning } from "../../observe/log/read-directory.ts";
+import { requireDirectory, readDirectory, whileRunning } from "../../observe/log/read-directory.ts";
 import type { LogPlace, StoppedNode } from "../../node/stopped-node.ts";
 import { foreignOwner } from "../../node/operators/directory-owner.ts";
 import { loadApp } from "../command/load-app.ts";
@@ -32,7 +32,7 @@ export async function ask<T>(
   app?: string,
   timeoutMs?: number,
 ): Promise<NodeAnswer<T>> {
-  const { directory } = demandDirectory(new NodeDisk(), path);
+  const { directory } = requireDirectory(new NodeDisk(), path);
   const { answer, holder } = await reach(directory, request, timeoutMs).catch(async (error: unknown) => {
     if (!hasEnded(error)) throw error;
     // The node has just ended, so read its state from disk.
@@ -72,7 +72,7 @@ export function runningField(running: boolean): { readonly running?: false } {
  * either all of them are done or none. Errors: MK_NODE_SILENT, those of `Order`, and those of a start.
  */
 export async function operate<T>(path: string, action: (order: Order) => Promise<T>): Promise<Done<T>> {
-  const { directory } = demandDirectory(new NodeDisk(), path);
+  const { directory } = requireDirectory(new NodeDisk(), path);
   let stopped: StoppedNode | undefined;
   let remote: Send | undefined;
   const order = async (request: ControlRequest): Promise<unknown> => {

@@ -13,7 +13,7 @@ import {
   unlistedPeers,
   type NodeResult,
 } from "../../node/operators/find-client.ts";
-import { demandWord } from "../../observe/words/word-match.ts";
+import { validateWord } from "../../observe/words/word-match.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { devDashboardsName, readDashboards } from "../command/dashboards-file.ts";
 import { exitCode } from "../command/exit-codes.ts";
@@ -55,7 +55,7 @@ export const command: CommandSpec = {
 };
 
 async function run(input: CommandInput): Promise<number> {
-  const word = demandWord(input.arguments["WORD"], "MK_USAGE");
+  const word = validateWord(input.arguments["WORD"], "MK_USAGE");
   const file =
     input.values["nodes"] ?? (withoutLineEnd(process.env["MACEKEN_NODES"] ?? "") || join("data", devDashboardsName));
   const timeoutMs = Math.ceil((input.numbers["timeout"] ?? defaultFindMs / 1000) * 1000);

@@ -18,7 +18,7 @@ import { exitCode } from "../command/exit-codes.ts";
 import { loadApp } from "../command/load-app.ts";
 import { print } from "../command/output.ts";
 import { suggestion } from "../command/parse.ts";
-import { demandDirectory } from "../../observe/log/read-directory.ts";
+import { requireDirectory } from "../../observe/log/read-directory.ts";
 import type { TurnsRead } from "../../observe/log/read-turns.ts";
 
 export const command: CommandSpec = {
@@ -71,7 +71,7 @@ async function run(input: CommandInput, { parts, log, whole }: NodeLogs): Promis
     if (isGroups) throw onlyForOnePart(whole, "--groups");
     if (input.numbers["from"] !== undefined) throw onlyForOnePart(whole, "--from");
   } else {
-    const { directory, manifest } = demandDirectory(new NodeDisk(), parts[0]!.place);
+    const { directory, manifest } = requireDirectory(new NodeDisk(), parts[0]!.place);
     if (isGroups) {
       await printAll(groupLines(groupsOf(new NodeDisk(), directory, manifest.salt), json));
       return exitCode.ok;
@@ -123,7 +123,7 @@ async function printLogs(logs: readonly OpenLog[], wholeName: string | undefined
 
 async function openLog(path: string, { numbers: { from = 1, last } }: CommandInput): Promise<Omit<OpenLog, "index">> {
   const disk = new NodeDisk();
-  const { directory, manifest } = demandDirectory(disk, path);
+  const { directory, manifest } = requireDirectory(disk, path);
   const { turnsInWords } = await import("../../observe/log/read-turns.ts");
   const { lastTurn, problem } = verifyLog(disk, directory, manifest.salt, manifest.born);
   if (problem !== null) throw problem;

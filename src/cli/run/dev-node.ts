@@ -4,7 +4,7 @@
  */
 import type { DevAccess } from "../../node/http/admin-access.ts";
 import { exitCodeOf } from "../command/exit-codes.ts";
-import { demandFile, loadApp } from "../command/load-app.ts";
+import { requireFile, loadApp } from "../command/load-app.ts";
 import { printError } from "../command/output.ts";
 import { parseCommand } from "../command/parse.ts";
 import { describeForDev } from "./dev-description.ts";
@@ -29,7 +29,7 @@ try {
   const [how, ...args] = process.argv.slice(2);
   const { dashboards, onlyIfKeyed } = JSON.parse(how!) as DevAccess & { onlyIfKeyed?: boolean };
   const given = runCommandOf(parseCommand(command, args));
-  const file = demandFile(given.file);
+  const file = requireFile(given.file);
   const isWhole = onlyIfKeyed === true && !(await loadApp(file)).hasKeys;
   const ofDev = { ...given, parts: isWhole ? 1 : given.parts, options: { ...given.options, dev: { dashboards } } };
   const onReady = (ready: ReadyForDev): void => {

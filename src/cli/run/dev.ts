@@ -6,7 +6,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { styleText } from "node:util";
-import { demandPartCount } from "../../base/part.ts";
+import { validatePartCount } from "../../base/part.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { devDashboardsName } from "../command/dashboards-file.ts";
 import { type PageNode, servePage } from "./dev-page.ts";
@@ -114,7 +114,7 @@ function nodesOf(apps: readonly string[], parent: string, parts: readonly string
     if (node !== undefined && !named.some(({ name }) => name === node))
       throw usage(command, `--parts ${text}: there is no node ${node}`);
     if (counts.has(node)) throw usage(command, `--parts was given twice for ${node ?? "all nodes"}`);
-    counts.set(node, demandPartCount(wholeNumber(command, "--parts", count!), "--parts"));
+    counts.set(node, validatePartCount(wholeNumber(command, "--parts", count!), "--parts"));
   }
   return named.map(({ name, file }) => {
     const count = counts.get(name) ?? counts.get(undefined) ?? 1;

@@ -8,7 +8,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import { ensureDirectory, readManifest, refuseStrangers } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
-import { claimParts, demandOwnFolder, partDirectory, readParts } from "../../node/places/parts-directory.ts";
+import { claimParts, requireOwnFolder, partDirectory, readParts } from "../../node/places/parts-directory.ts";
 import { identityName, openIdentity } from "../../transport/identity-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
@@ -70,7 +70,7 @@ export async function nodeKey(path: string): Promise<{ readonly key: string; rea
   // A key that was made before the first start moves to part 0 then.
   if (parts !== undefined) {
     claimParts(given, parts.name, parts.count);
-    demandOwnFolder(given, parts.name, 0);
+    requireOwnFolder(given, parts.name, 0);
   }
   const directory = parts === undefined ? given : partDirectory(given, 0);
   const disk = new NodeDisk();

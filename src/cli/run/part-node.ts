@@ -16,7 +16,7 @@ import { loadRetired } from "../../node/running/retired-modules.ts";
 import { ownProcess, Watchdog } from "../../node/watching/watchdog.ts";
 import { notesToStderr } from "../../observe/words/notes.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
-import { demandFile, loadApp } from "../command/load-app.ts";
+import { requireFile, loadApp } from "../command/load-app.ts";
 import { printError } from "../command/output.ts";
 import { runNode } from "./run-node.ts";
 import { stopRequested } from "./stop-request.ts";
@@ -41,7 +41,7 @@ async function runPart(order: RunOrder): Promise<number> {
     onReady(node) {
       const { key, turn, address } = node;
       const { isNew } = nodeInternals(node);
-      parent.ready({ key, turn, isNew, address, description: describe?.(node, demandFile(file)) });
+      parent.ready({ key, turn, isNew, address, description: describe?.(node, requireFile(file)) });
     },
     // The node goes on until all parts are drained.
     onDrained: () => new Promise(() => void tellParent({ say: "drained" })),

@@ -4,14 +4,14 @@
  */
 import { fileURLToPath } from "node:url";
 import { isName } from "../../base/address.ts";
-import { demandPartCount } from "../../base/part.ts";
+import { validatePartCount } from "../../base/part.ts";
 import type { RunOptions, RunSettings } from "../../cluster/parts/launch.ts";
 import type { MaceNode } from "../../node/clients/mace-node.ts";
 import { notesToStderr } from "../../observe/words/notes.ts";
 import { parseHostPort, parsePeerAddress, showHostPort } from "../../transport/addresses.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
-import { demandFile } from "../command/load-app.ts";
+import { requireFile } from "../command/load-app.ts";
 import { usage } from "../command/parse.ts";
 import { printDrained, printReady } from "../command/ready-line.ts";
 import { runNode } from "./run-node.ts";
@@ -254,12 +254,12 @@ export function runCommandOf(input: CommandInput): RunCommand {
   const { flags, numbers } = input;
   const file = input.arguments["APP"]!;
   const options = optionsOf(input);
-  demandFile(file);
+  requireFile(file);
   const given = {
     file,
     json: flags["json"] === true,
     options,
-    parts: demandPartCount(numbers["parts"] ?? 1, "--parts"),
+    parts: validatePartCount(numbers["parts"] ?? 1, "--parts"),
     hasSpare: flags["spare"] === true,
     isHeld: flags["hold"] === true,
   };

@@ -8,7 +8,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { ControlSocket } from "../../node/operators/control-socket.ts";
-import { claimParts, demandOwnFolder, readParts, unclaimParts } from "../../node/places/parts-directory.ts";
+import { claimParts, requireOwnFolder, readParts, unclaimParts } from "../../node/places/parts-directory.ts";
 import { RenewableLock } from "../../node/process/renewable-lock.ts";
 import type { HttpAddresses, HttpPort } from "../../node/server/node-http.ts";
 import type { Launch, RunOptions } from "../parts/launch.ts";
@@ -103,7 +103,7 @@ export class DirectoryParent {
     const { name, takeOver, durable } = this.#options;
     const directory = this.#directory;
     claimParts(directory, name, processes.count);
-    for (const { index } of processes.slots) demandOwnFolder(directory, name, index);
+    for (const { index } of processes.slots) requireOwnFolder(directory, name, index);
     const former = takeOver === true && durable !== false ? await FormerParent.reach(directory, ports) : undefined;
     if (former === undefined) await this.#takeLock();
     const inherited = await listen(former?.addresses);

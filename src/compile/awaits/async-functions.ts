@@ -178,7 +178,7 @@ class AsyncModule {
     if (isService)
       for (const member of node["body"].body as Node[])
         if (member.type === "MethodDefinition" && member["static"] !== true && !isDurable(member["value"]))
-          this.#demandNoWaitInside(member["value"]);
+          this.#requireNoAwaitInside(member["value"]);
     if (methods.length === 0 || place === undefined) return;
     const definitions = noDefinitions();
     const text = this.#input.code.slice(node.start, node.end);
@@ -200,7 +200,7 @@ class AsyncModule {
    * Refuses async functions that wait inside a synchronous method of a service. The method returns before they have
    * finished waiting, so they would continue outside of turns and be lost at a restart.
    */
-  #demandNoWaitInside(method: Node): void {
+  #requireNoAwaitInside(method: Node): void {
     forEachChild(method, (child) => {
       if (isClass(child) || (child.type === "CallExpression" && isCallOf("durable", child, this.#durable))) return;
       if (isDurable(child) && suspends(child["body"]) && asyncContinuation(child) === undefined)
@@ -208,7 +208,7 @@ class AsyncModule {
           child.start,
           "an async function with `await` is inside a method of a service that is not async",
         );
-      this.#demandNoWaitInside(child);
+      this.#requireNoAwaitInside(child);
     });
   }
 

@@ -67,7 +67,7 @@ export function whileReading<T>(message: string, run: () => T): T {
 }
 
 /** Called before something that leaves a trace although it writes to no object, such as sending a message. */
-export function demandWriting(what: string): void {
+export function requireWritingTurn(what: string): void {
   if (reader !== undefined) throw new MaceKenError("MK_READ_ONLY", `${reader} is declared readOnly, and ${what}`);
 }
 
@@ -127,7 +127,7 @@ export function touch<T>(object: T): T {
     if (shape !== undefined) {
       if (shape.isKeyed) touchWhole(object, shape, beforeIn(object, shape));
       else if (stateOf(object) >= 0) firstTouch(object, shape);
-      else if (reader !== undefined) demandTurn(object, shape);
+      else if (reader !== undefined) requireTurn(object, shape);
     } else if (ArrayBuffer.isView(object)) touchBytes(object, 0, object.byteLength);
     last = object;
   }
@@ -138,7 +138,7 @@ function firstTouch(object: object, known: Shape): object {
   if (known === sharedShape) return object;
   const shape = known === constantShape ? changeConstant(object) : known;
   if (shape === undefined) return object;
-  demandTurn(object, shape);
+  requireTurn(object, shape);
   const before = captureBefore(object, shape);
   setState(object, ~shape.heap.dirty.add(object, before, shape));
   return before;
@@ -167,7 +167,7 @@ function releaseContainers(constants: ReferencedConstants, object: object): void
 function beforeIn(object: object, shape: Shape): object {
   const state = stateOf(object);
   if (state >= 0) return firstTouch(object, shape);
-  if (reader !== undefined) demandTurn(object, shape);
+  if (reader !== undefined) requireTurn(object, shape);
   return shape.heap.dirty.befores[~state]!;
 }
 
@@ -281,10 +281,10 @@ export function changesOf(collection: object): KeyedChanges | undefined {
   return shape === undefined ? undefined : (beforeIn(collection, shape) as KeyedChanges);
 }
 
-function demandTurn(object: object, shape: Shape): void {
+function requireTurn(object: object, shape: Shape): void {
   if (shape.heap === current && reader === undefined) return;
   const name = shape.record?.name ?? (Array.isArray(object) ? "array" : shape.kind);
-  demandWriting(`changed a persistent object (${name})`);
+  requireWritingTurn(`changed a persistent object (${name})`);
   throw new MaceKenError(
     "MK_WRITE_OUTSIDE_TURN",
     current === undefined
@@ -358,7 +358,7 @@ export function touchComputed<T>(object: T, key: unknown): T {
  * Call it before the program's objects are used. Errors: MK_NOT_COMPILED if compiled modules report their changes to
  * another copy of maceken in this process.
  */
-export function demandOwnBarrier(): void {
+export function requireOwnBarrier(): void {
   const { __macekenBarrier: installed } = globalThis as { __macekenBarrier?: { readonly w: unknown } };
   if (installed === undefined || installed.w === touch) return;
   throw new MaceKenError(

@@ -193,7 +193,7 @@ export function isMadeLate(record: ClassRecord, count: number): boolean {
  * program was not compiled. MaceKen's own classes do not count, because they are always registered. Errors:
  * MK_NOT_COMPILED.
  */
-export function demandProgramClasses(): void {
+export function requireProgramClasses(): void {
   if (allClasses().every(({ compiledName }) => /^maceken(?:#|\/library\/)/.test(compiledName)))
     throw new MaceKenError(
       "MK_NOT_COMPILED",

@@ -19,7 +19,7 @@ export function hasLastingNames(record: ClassRecord): boolean {
 }
 
 /** Errors: MK_VALUE_NOT_PERSISTENT. */
-export function demandLastingNames(record: ClassRecord): void {
+export function requireLastingNames(record: ClassRecord): void {
   for (const each of record.chain) {
     const names = minifiedNames(each);
     if (names.length === 0) continue;

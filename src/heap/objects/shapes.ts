@@ -8,7 +8,7 @@ import { isEncoded } from "../../codec/value-codec.ts";
 import type { ClassRecord } from "../classes/class-record.ts";
 import { StandInRecord } from "../classes/class-registry.ts";
 import { hasConstantInstances } from "../classes/constants.ts";
-import { demandLastingNames, hasLastingNames, noteOfTwin } from "../classes/lasting-names.ts";
+import { requireLastingNames, hasLastingNames, noteOfTwin } from "../classes/lasting-names.ts";
 import { classEntryOf, keysOf } from "./constant-definition.ts";
 
 export type Kind =
@@ -300,7 +300,7 @@ export class ShapeTable {
     let shape = slot.byKeys.get(text);
     if (shape === undefined) {
       if (mayBeDictionary && this.#shapes.length >= maxShapes) return undefined;
-      if (record !== undefined && !this.#hasMinifiedNames) demandLastingNames(record);
+      if (record !== undefined && !this.#hasMinifiedNames) requireLastingNames(record);
       const twin = record === undefined || record.isStored ? undefined : noteOfTwin(record);
       if (twin !== undefined) this.#heap.note({ message: twin });
       const made = this.#next({ kind, keys: keys.slice(), integrity, attributes, ...classPartOf(record) });

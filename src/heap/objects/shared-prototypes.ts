@@ -93,7 +93,7 @@ function isData(now: PropertyDescriptor | undefined, before: PropertyDescriptor 
 }
 
 /** Errors: MK_VALUE_NOT_PERSISTENT, if the open turn has put data into a shared object. */
-export function demandNothingShared(): void {
+export function requireNothingShared(): void {
   const found = written.size === 0 ? undefined : restoreShared();
   if (found !== undefined) throw changedShared(found);
 }

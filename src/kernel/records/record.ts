@@ -50,7 +50,7 @@ const flag = {
 const allFlags = 511;
 
 /** Errors: MK_DIRECTORY_FORMAT. */
-export function demandRecordFormat(format: number): void {
+export function requireKnownRecordFormat(format: number): void {
   if (format >= oldestFormat && format <= newestFormat) return;
   const details = { format, expected: newestFormat };
   if (format > newestFormat)
@@ -183,8 +183,8 @@ export function readHeadBeginning(reader: Reader): HeadBeginning {
   const flags = reader.uint();
   // An unknown flag means that the record has a part that this version cannot read.
   const format = (flags & flag.format) !== 0 ? reader.uint() : undefined;
-  if (format !== undefined) demandRecordFormat(format);
-  else if ((flags & ~allFlags) !== 0) demandRecordFormat(newestFormat + 1);
+  if (format !== undefined) requireKnownRecordFormat(format);
+  else if ((flags & ~allFlags) !== 0) requireKnownRecordFormat(newestFormat + 1);
   return { flags, format, turn: reader.uint(), elapsedMs: reader.uint() };
 }
 

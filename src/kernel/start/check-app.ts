@@ -8,7 +8,7 @@ import { isFrameClass } from "../../base/frame-class.ts";
 import { type NodePart, partsDiffer } from "../../base/part.ts";
 import { isContentName, shortTypeName } from "../../codec/value-codec.ts";
 import { findPaths } from "../../codec/value-path.ts";
-import { classOfInstance, demandProgramClasses, StandInRecord } from "../../heap/classes/class-registry.ts";
+import { classOfInstance, requireProgramClasses, StandInRecord } from "../../heap/classes/class-registry.ts";
 import { childrenOfObject } from "../../heap/heap.ts";
 import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { AppDefinition } from "../../service/app.ts";
@@ -53,7 +53,7 @@ export interface StoredData {
  * lost.
  */
 export function checkApp({ state, missing, changes }: StoredData, app: AppDefinition, takesBack: boolean): AppFit {
-  demandVersion(state, app, takesBack);
+  requireCompatibleVersion(state, app, takesBack);
   const isWayBack = app.version < state.version;
   checkServices(state, app, isWayBack);
   if (isWayBack) checkFields(state, app, changes);
@@ -111,7 +111,7 @@ function addHeld(fates: Map<object, FrameFate>, state: NodeState): string[] {
 }
 
 /** Checks that the data belong to `part`, as which they were opened. Errors: MK_PARTS_DIFFER. */
-export function demandPart({ part: stored }: NodeState, name: string, part: NodePart | undefined): void {
+export function requireSamePart({ part: stored }: NodeState, name: string, part: NodePart | undefined): void {
   if (stored?.count !== part?.count) throw partsDiffer(part?.node ?? name, stored?.count ?? 1, part?.count ?? 1);
   if (stored?.index !== part?.index)
     throw new MaceKenError("MK_PARTS_DIFFER", `the data of ${name} are those of part ${stored!.index}`, {
@@ -120,7 +120,7 @@ export function demandPart({ part: stored }: NodeState, name: string, part: Node
 }
 
 /** Refuses an app that is older than the data, unless this is a rollback. Errors: MK_VERSION_LOWER. */
-export function demandVersion(state: NodeState, app: AppDefinition, takesBack: boolean): void {
+export function requireCompatibleVersion(state: NodeState, app: AppDefinition, takesBack: boolean): void {
   if (app.version < state.version && !takesBack)
     throw new MaceKenError(
       "MK_VERSION_LOWER",
@@ -205,7 +205,7 @@ function checkClasses(
     else known.objects++;
   }
   if (found.size === 0) return frames;
-  demandProgramClasses();
+  requireProgramClasses();
   const details = missing
     .filter((record) => found.has(record))
     .map((record) => ({ name: record.compiledName, ...found.get(record)!, candidates: record.candidates }));

@@ -173,7 +173,7 @@ export function ownerByFiles(directory: string): LockOwner {
 }
 
 /** Errors: MK_DIRECTORY_LOCKED. */
-export async function demandUnlocked(directory: string): Promise<void> {
+export async function requireUnlocked(directory: string): Promise<void> {
   const owner = await lockOwner(directory);
   if (owner !== undefined) throw locked(directory, owner);
 }

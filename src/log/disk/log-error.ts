@@ -17,7 +17,7 @@ export function damaged(file: string, offset: number, what: string): MaceKenErro
  * directory of another version is distinguished from a damaged one. `flipped` returns true if the file would be whole
  * with this version's digit: then the digit itself is damaged, and this function throws nothing.
  */
-export function demandLayout(file: string, begins: Uint8Array, magic: number, flipped: () => boolean): void {
+export function requireKnownLayout(file: string, begins: Uint8Array, magic: number, flipped: () => boolean): void {
   const zero = 0x30;
   const ours = magic >>> 24;
   if (begins.length < 4 || (begins[0]! | (begins[1]! << 8) | (begins[2]! << 16)) !== (magic & 0xffffff)) return;

@@ -6,7 +6,7 @@ import { pathIn, type Disk, type DiskFile, withFile } from "../disk/disk.ts";
 import type { Chain } from "./chain.ts";
 import type { LogFiles, NumberedFile } from "../disk/file-names.ts";
 import { frameHeaderBytes, frameMagic, getU32 } from "./group-format.ts";
-import { demandLayout } from "../disk/log-error.ts";
+import { requireKnownLayout } from "../disk/log-error.ts";
 import { SegmentWalk, type Frame, type SegmentText } from "./segment-walk.ts";
 
 export interface ScannedSegment extends NumberedFile {
@@ -54,7 +54,7 @@ export function scanSegments(
   const read = ({ name, number }: NumberedFile): SegmentFrames => {
     const text = readSegment(disk, pathIn(directory, name), buffer);
     buffer = text.bytes;
-    demandSegmentLayout(disk, salt, name, text);
+    requireSegmentLayout(disk, salt, name, text);
     return { sizeBytes: text.sizeBytes, frames: framesOf(new SegmentWalk(disk, salt, number, text)) };
   };
   for (const file of files.segments) {
@@ -108,9 +108,9 @@ export function readSegment(disk: Disk, path: string, buffer: Uint8Array | null)
 }
 
 /** Checks the layout version, which is in the frame at the beginning of each segment. Errors: MK_DIRECTORY_FORMAT. */
-export function demandSegmentLayout(disk: Disk, salt: number, name: string, { bytes, length }: SegmentText): void {
+export function requireSegmentLayout(disk: Disk, salt: number, name: string, { bytes, length }: SegmentText): void {
   if (length < frameHeaderBytes) return;
-  demandLayout(name, bytes, frameMagic, () => disk.crc32(bytes, salt, 8, frameHeaderBytes) === getU32(bytes, 4));
+  requireKnownLayout(name, bytes, frameMagic, () => disk.crc32(bytes, salt, 8, frameHeaderBytes) === getU32(bytes, 4));
 }
 
 const windowBytes = 128 * 1024;

@@ -6,7 +6,7 @@
 import { type Disk, type DiskFile, closeFile, pathIn } from "../disk/disk.ts";
 import { snapshotName, listLogFiles, type LogFiles } from "../disk/file-names.ts";
 import { getU32 } from "../format/group-format.ts";
-import { damaged, demandLayout, withLogErrors } from "../disk/log-error.ts";
+import { damaged, requireKnownLayout, withLogErrors } from "../disk/log-error.ts";
 import {
   beginBytes,
   blocksBytes,
@@ -59,7 +59,7 @@ export class SnapshotReader {
     const file = disk.open(this.#path, "read");
     try {
       this.sizeBytes = disk.size(file);
-      this.#demandLayout(file);
+      this.#requireKnownLayout(file);
       this.position = decodeBegin(this.#piece(file, 0, 0, pieceKinds.begin, beginBytes));
       const endAt = this.sizeBytes - pieceHeaderBytes - endBytes;
       const index = this.#indexAt(file, endAt);
@@ -102,11 +102,11 @@ export class SnapshotReader {
     }
   }
 
-  #demandLayout(file: DiskFile): void {
+  #requireKnownLayout(file: DiskFile): void {
     if (this.sizeBytes < pieceHeaderBytes + beginBytes) return;
     const bytes = this.#read(file, 0, pieceHeaderBytes + beginBytes);
     const header = bytes.subarray(0, pieceHeaderBytes);
-    demandLayout(
+    requireKnownLayout(
       this.#name,
       header,
       pieceMagic,

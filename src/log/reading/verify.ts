@@ -11,7 +11,7 @@ import { frameMagic, getU32 } from "../format/group-format.ts";
 import { withLogErrors, emptyAfterBirth } from "../disk/log-error.ts";
 import { readPiece } from "../format/piece-file.ts";
 import { anchorOf } from "./recover.ts";
-import { demandSegmentLayout, readSegment } from "../format/scan.ts";
+import { requireSegmentLayout, readSegment } from "../format/scan.ts";
 import { SegmentWalk, type Frame } from "../format/segment-walk.ts";
 import { SnapshotReader, newestSnapshot } from "./snapshot-reader.ts";
 
@@ -147,7 +147,7 @@ export function* groupsOf(disk: Disk, directory: string, salt = 0): Generator<Gr
 
 function readInto(report: FileReport, disk: Disk, directory: string, use: number, salt: number, chain: Chain): void {
   const text = readSegment(disk, pathIn(directory, report.name), null);
-  demandSegmentLayout(disk, salt, report.name, text);
+  requireSegmentLayout(disk, salt, report.name, text);
   const walk = new SegmentWalk(disk, salt, use, text);
   for (let frame = walk.next(); frame !== null; frame = walk.next()) {
     if (walk.skippedFrom >= 0)

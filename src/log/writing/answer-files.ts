@@ -102,7 +102,7 @@ export interface NeededAnswers {
  * Checks only that the files exist: an unreadable one concerns only the requests that need its answers. Errors:
  * MK_LOG_DAMAGED.
  */
-export function demandAnswerFiles(disk: Disk, directory: string, numbers: Iterable<number>): void {
+export function requireAnswerFiles(disk: Disk, directory: string, numbers: Iterable<number>): void {
   const there = new Set(withLogErrors(() => listLogFiles(disk, directory)).answers.map(({ number }) => number));
   for (const number of numbers)
     if (!there.has(number)) throw damaged(answersName(number), 0, "answers that are kept are in it, and it is missing");

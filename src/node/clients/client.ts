@@ -13,7 +13,7 @@ import { asMistake, forCaller } from "./call-errors.ts";
 import { CallNumbers } from "./call-numbers.ts";
 import type { Exchange } from "./client-exchange.ts";
 import { encodeArgumentValues, formatSession, sessionHeader } from "../http/http-protocol.ts";
-import { demandKey, keyHeader } from "../http/idempotency-key.ts";
+import { validateIdempotencyKey, keyHeader } from "../http/idempotency-key.ts";
 import { methodProxy } from "./method-proxy.ts";
 import { randomName } from "../process/random-name.ts";
 
@@ -85,7 +85,7 @@ export function client<T>(url: string, options: ClientOptions = {}): Client<T> {
     reportWaiting,
   };
   const { headers, idempotencyKey } = options;
-  if (idempotencyKey !== undefined) demandKey(idempotencyKey);
+  if (idempotencyKey !== undefined) validateIdempotencyKey(idempotencyKey);
   let exchange: Promise<Exchange> | undefined;
   return methodProxy(async function call(method, args) {
     try {

@@ -14,7 +14,7 @@ import { Writer } from "../../codec/writer.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import type { ExternalRequest } from "../../kernel/contract/kernel-input.ts";
 import { askingEffects } from "../effects/asking-effects.ts";
-import { demandKey } from "../http/idempotency-key.ts";
+import { validateIdempotencyKey } from "../http/idempotency-key.ts";
 import type { StatusChooser } from "../http/chosen-status.ts";
 import { forCaller } from "./call-errors.ts";
 import { methodProxy } from "./method-proxy.ts";
@@ -52,7 +52,7 @@ export function localClient(
   activeTrace?: () => string | undefined,
   statusOf?: StatusChooser,
 ): object {
-  const key = idempotencyKey === undefined ? undefined : demandKey(idempotencyKey);
+  const key = idempotencyKey === undefined ? undefined : validateIdempotencyKey(idempotencyKey);
   const known = user === undefined ? undefined : callerOf(user);
   /** Two rounds of promises later, the caller awaits this function, and the engine puts the caller on the stack. */
   async function fail(error: unknown, context: AsyncContext | undefined): Promise<never> {

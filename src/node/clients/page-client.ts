@@ -12,7 +12,7 @@ import { Writer } from "../../codec/writer.ts";
 import type { ClientOptions } from "./client.ts";
 import { methodProxy } from "./method-proxy.ts";
 import { userHeader, valueMediaType } from "../http/http-protocol.ts";
-import { demandKey, keyHeader } from "../http/idempotency-key.ts";
+import { validateIdempotencyKey, keyHeader } from "../http/idempotency-key.ts";
 import { outcomeFrom } from "../../turn/state/outcome-bytes.ts";
 
 export { MaceKenError } from "../../base/error.ts";
@@ -23,7 +23,7 @@ export function client(url: string, options: ClientOptions = {}): object {
   const { headers, idempotencyKey } = options;
   const deadlineMs = optionMs("deadlineMs", options.deadlineMs ?? 30_000);
   const retryDelayMs = optionMs("retryDelayMs", options.retryDelayMs ?? 50);
-  if (idempotencyKey !== undefined) demandKey(idempotencyKey);
+  if (idempotencyKey !== undefined) validateIdempotencyKey(idempotencyKey);
   /** The tag of the user in the latest answer that has named one. */
   let user: string | null = null;
   return methodProxy(async (method, args) => {

@@ -23,7 +23,7 @@ export function idempotencyKeyOf(sent: string, isKnown?: (key: string) => boolea
 }
 
 /** Checks a key that a program gives. Errors: MK_USAGE. */
-export function demandKey(key: string): string {
+export function validateIdempotencyKey(key: string): string {
   if (typeof key === "string" && key.length > 0 && key.length <= maxKeyLength && isPrintable(key)) return key;
   throw new MaceKenError(
     "MK_USAGE",

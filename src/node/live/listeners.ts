@@ -83,7 +83,7 @@ export class Listeners {
     const askings = listening.questions.flatMap(({ asking }) => ("text" in asking ? [] : [asking]));
     const lack = this.#lackOf(askings.map(({ service }) => service));
     if (lack !== undefined) throw new MaceKenError("MK_HELD_BACK", lack);
-    this.#demandRoom(askings);
+    this.#requireCapacity(askings);
     // What begins here serves all listeners, and must not keep the context of the first.
     enterEmptyContext(() => {
       if (this.#open.size === 0) this.#wake();
@@ -103,7 +103,7 @@ export class Listeners {
     return node.turn() + (node.parts?.changes() ?? 0);
   }
 
-  #demandRoom(askings: readonly Asking[]): void {
+  #requireCapacity(askings: readonly Asking[]): void {
     const { maxListeners, maxLiveQuestions } = this.#edge.limits;
     const added = this.#questions.countNew(askings);
     let why: string;

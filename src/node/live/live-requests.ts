@@ -53,7 +53,7 @@ export class LiveRequests implements LiveHandler {
     const { limits } = this.#edge;
     try {
       const question = { ...target, args: JSON.stringify(queriedArguments(exchange.url, limits.maxDepth)) };
-      this.#demandReady();
+      this.#requireReady();
       if (exchange.headers.accept === ticketType) {
         const headers = ["content-type", "application/json", "cache-control", "no-store"];
         const body = JSON.stringify(this.#tickets.for(question));
@@ -70,7 +70,7 @@ export class LiveRequests implements LiveHandler {
     const edge = this.#edge;
     const query = new URLSearchParams(exchange.url.split("?")[1]);
     const listen = async (list: readonly unknown[]): Promise<void> => {
-      this.#demandReady();
+      this.#requireReady();
       if (list.length === 0) throw new MaceKenError("MK_HTTP_BAD_REQUEST", "the list of live questions is empty");
       if (list.length > maxQuestions)
         throw new MaceKenError("MK_TOO_LARGE", `a page listens to at most ${maxQuestions} questions`, {
@@ -78,7 +78,7 @@ export class LiveRequests implements LiveHandler {
         });
       const checked = list.map((each) => this.#checked(each));
       const questions = await Promise.all(checked.map((each) => this.#identified(each, identify)));
-      this.#demandReady();
+      this.#requireReady();
       this.#begin(exchange, query.has("poll") ? "poll" : "page", questions, Number(query.get("turn")));
     };
     edge.readList(exchange, maxBodyBytes, (list) => {
@@ -86,7 +86,7 @@ export class LiveRequests implements LiveHandler {
     });
   }
 
-  #demandReady(): void {
+  #requireReady(): void {
     const why = this.#edge.lack();
     if (why !== undefined) throw new MaceKenError("MK_HELD_BACK", why);
   }

@@ -2,7 +2,7 @@
  * The rows that the dashboard adds to the table of operators' commands (command-table.ts). Only its page sends these
  * commands, so they are loaded with the dashboard and not at a node's start.
  */
-import { demandWord } from "../../observe/words/word-match.ts";
+import { validateWord } from "../../observe/words/word-match.ts";
 import {
   type AnyRow,
   type Check,
@@ -61,7 +61,7 @@ export const figuresTimeoutMs = 3_000;
 /** Throws MK_HTTP_BAD_REQUEST with its own advice for a bad word, because a person has typed it. */
 const searchWord: Check<string> = {
   accepts(value): value is string {
-    demandWord(value, "MK_HTTP_BAD_REQUEST");
+    validateWord(value, "MK_HTTP_BAD_REQUEST");
     return true;
   },
 };

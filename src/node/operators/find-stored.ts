@@ -6,7 +6,7 @@ import { performance } from "node:perf_hooks";
 import { MaceKenError } from "../../base/error.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { readBlock } from "../../log/writing/outbox-blocks.ts";
-import { demandDirectory, type DirectoryState } from "../../observe/log/read-directory.ts";
+import { requireDirectory, type DirectoryState } from "../../observe/log/read-directory.ts";
 import { turnsInWords } from "../../observe/log/read-turns.ts";
 import type { TurnInWords } from "../../observe/log/turn-words.ts";
 import { Hits, maxPerKind, placeHit, type Hit } from "../../observe/state/hits.ts";
@@ -48,7 +48,7 @@ export function findStored(
   if (kernel.view.executed < durable)
     hits.gaps.push(`The state is large, and was searched as it was after turn ${kernel.view.executed} of ${durable}.`);
   const disk = new NodeDisk();
-  const { manifest } = demandDirectory(disk, directory);
+  const { manifest } = requireDirectory(disk, directory);
   const endMs = performance.now() + timeoutMs;
   for (const outbox of outboxes) {
     const isSearched = (stored: StoredBlock): boolean => {

@@ -8,7 +8,12 @@ import { installRuntime } from "../../async/install.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { followFrom } from "../../log/reading/history-start.ts";
-import { demandDirectory, readDirectory, whileRunning, type DirectoryState } from "../../observe/log/read-directory.ts";
+import {
+  requireDirectory,
+  readDirectory,
+  whileRunning,
+  type DirectoryState,
+} from "../../observe/log/read-directory.ts";
 import { turnsInWords } from "../../observe/log/read-turns.ts";
 import { searchState } from "../../observe/state/search-state.ts";
 import type { TurnInWords } from "../../observe/log/turn-words.ts";
@@ -79,7 +84,7 @@ function stateAt(turn: number | undefined): DirectoryState {
 
 function turnsUpTo(upTo: number): TurnsFound {
   const disk = new NodeDisk();
-  const { manifest } = demandDirectory(disk, directory);
+  const { manifest } = requireDirectory(disk, directory);
   const { snapshotTurn } = followFrom(disk, directory, manifest.salt, upTo - 1);
   // Reading a large state for nothing would take long.
   if (snapshotTurn > 0 && snapshotTurn >= upTo) return { turns: [], snapshotTurn };

@@ -91,7 +91,7 @@ export interface DatabasePlacesOptions {
 }
 
 /** Makes the table if it is missing, and finds out whether this role may use it. Errors: MK_DATABASE_TABLE. */
-export async function demandPlaces(session: DatabaseSession, url: LogUrl): Promise<void> {
+export async function ensureDiscoveryTable(session: DatabaseSession, url: LogUrl): Promise<void> {
   try {
     await makeTable(session, "maceken_places", placesTable);
     await session.query(`EXPLAIN ${write}`, ["", "", "", 0, "", ""], answerMs);

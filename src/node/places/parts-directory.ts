@@ -17,7 +17,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { MaceKenError, messageOf } from "../../base/error.ts";
-import { demandPartCount, nameOfPart, partsDiffer } from "../../base/part.ts";
+import { validatePartCount, nameOfPart, partsDiffer } from "../../base/part.ts";
 import { partsName, readManifest, unfinished } from "../../log/disk/data-directory.ts";
 import { lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
@@ -47,7 +47,7 @@ export function readParts(directory: string): StoredParts | undefined {
   try {
     const { name, parts } = JSON.parse(readFileSync(path, "utf8")) as Record<string, unknown>;
     if (typeof name !== "string") throw new Error("it has no name");
-    return { name, count: demandPartCount(parts, "the number of parts") };
+    return { name, count: validatePartCount(parts, "the number of parts") };
   } catch (cause) {
     throw new MaceKenError("MK_DIRECTORY_UNUSABLE", `${path} cannot be read: ${messageOf(cause)}`, {
       cause,
@@ -82,7 +82,7 @@ export function claimParts(directory: string, name: string, count: number): void
  * Refuses a part whose folder is that of another one, or has lost its data: it would begin again, and answer as if its keys were new.
  * Errors: MK_DIRECTORY_OTHER_NODE, MK_LOG_DAMAGED, and those of `readManifest`.
  */
-export function demandOwnFolder(directory: string, node: string, index: number): void {
+export function requireOwnFolder(directory: string, node: string, index: number): void {
   const folder = partDirectory(directory, index);
   const name = nameOfPart(node, index);
   const place = join(directory, "places", name);

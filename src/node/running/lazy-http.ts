@@ -11,7 +11,7 @@ import type { AppDefinition } from "../../service/app.ts";
 import { openApiOptionsOf } from "../../service/http-options.ts";
 import type { MessageEntry } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
-import { demandEntry, entryOf } from "../../turn/running/dispatch.ts";
+import { requireMessageEntry, entryOf } from "../../turn/running/dispatch.ts";
 import type { Dashboard, DashboardOptions } from "../operators/dashboard.ts";
 import type { MessageKind } from "../http/http-edge.ts";
 import { isDev } from "../http/admin-access.ts";
@@ -168,7 +168,7 @@ function missing(kernel: KernelView, { service, method }: Target): MaceKenError 
   const found = kernel.hasState ? serviceLike(kernel, service) : undefined;
   if (found === undefined && (!kernel.hasState || kernel.options.app.perKey !== undefined)) return undefined;
   try {
-    demandEntry({ service, method, sender: { kind: "http" } }, found);
+    requireMessageEntry({ service, method, sender: { kind: "http" } }, found);
     return undefined;
   } catch (error) {
     return error as MaceKenError;

@@ -102,13 +102,13 @@ async function lockOrReach(
   return undefined;
 }
 
-/** Errors: MK_PARTS_DIFFER, and those of `claimParts` and `demandOwnFolder`. */
+/** Errors: MK_PARTS_DIFFER, and those of `claimParts` and `requireOwnFolder`. */
 async function ownDirectory(data: string, part: NodePart | undefined): Promise<string> {
   if (part === undefined && !existsSync(join(data, partsName))) return data;
-  const { claimParts, demandOwnFolder, partDirectory, readParts } = await import("../places/parts-directory.ts");
+  const { claimParts, requireOwnFolder, partDirectory, readParts } = await import("../places/parts-directory.ts");
   if (part === undefined) throw partsDiffer(`the node in ${data}`, readParts(data)!.count, 1);
   claimParts(data, part.node, part.count);
-  demandOwnFolder(data, part.node, part.index);
+  requireOwnFolder(data, part.node, part.index);
   return partDirectory(data, part.index);
 }
 
@@ -130,7 +130,7 @@ async function openDatabase(
   const goesOn = (): boolean => hasSeenOwner === true && waitMs === undefined && signal?.aborted !== true;
   const database = await findDatabase(url, name, waitMs ?? 0, goesOn, async (session, at) => {
     await claimPartsIn(session, at, part?.node ?? name, part?.count ?? 1);
-    if (part !== undefined) await (await import("../places/database-places.ts")).demandPlaces(session, at);
+    if (part !== undefined) await (await import("../places/database-places.ts")).ensureDiscoveryTable(session, at);
   });
   const { lock, found } = await lockWorkingDirectory(database);
   const { directory } = found;

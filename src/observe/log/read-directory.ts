@@ -34,7 +34,10 @@ export interface DirectoryState {
 }
 
 /** Errors: MK_FILE_NOT_FOUND, MK_DIRECTORY_FOREIGN, MK_DIRECTORY_FORMAT, MK_DIRECTORY_UNUSABLE, MK_COPY_UNFINISHED. */
-export function demandDirectory(disk: Disk, path: string): { readonly directory: string; readonly manifest: Manifest } {
+export function requireDirectory(
+  disk: Disk,
+  path: string,
+): { readonly directory: string; readonly manifest: Manifest } {
   const directory = resolve(path);
   const kind = withLogErrors(() => disk.kind(directory));
   if (kind === null) throw new MaceKenError("MK_FILE_NOT_FOUND", `there is no directory ${path}`);
@@ -82,8 +85,8 @@ function mayPass(error: unknown): boolean {
  */
 export function readDirectory(path: string, upTo = Infinity): DirectoryState {
   const disk = new NodeDisk();
-  const { directory, manifest } = demandDirectory(disk, path);
-  demandSound(disk, directory, manifest, path);
+  const { directory, manifest } = requireDirectory(disk, path);
+  requireIntactLog(disk, directory, manifest, path);
   const kernel = kernelWithoutApp(manifest);
   const loader = new KernelLoader(kernel);
   loadInto(loader, disk, directory, manifest.salt, upTo);
@@ -98,7 +101,7 @@ export function readDirectory(path: string, upTo = Infinity): DirectoryState {
 /** The last turn that had run at this node time. Errors: those of `readDirectory`, and MK_USAGE if the log begins later. */
 export function turnAt(path: string, ms: number): number {
   const disk = new NodeDisk();
-  const { directory, manifest } = demandDirectory(disk, path);
+  const { directory, manifest } = requireDirectory(disk, path);
   let log = followFrom(disk, directory, manifest.salt, Infinity);
   let { turn, now } = beginningOf(log);
   while (now > ms) {
@@ -146,7 +149,7 @@ export function kernelWithoutApp(
 }
 
 /** Errors: MK_LOG_DAMAGED, MK_LOG_READ_FAILED, and MK_DIRECTORY_FOREIGN if the node has not had a turn yet. */
-export function demandSound(disk: Disk, directory: string, { salt, born }: Manifest, path: string): void {
+export function requireIntactLog(disk: Disk, directory: string, { salt, born }: Manifest, path: string): void {
   const { problem, lastTurn } = verifyLog(disk, directory, salt, born);
   if (problem !== null) throw problem;
   if (lastTurn === 0) throw neverStarted(path);

@@ -7,7 +7,7 @@ export type Matches = (value: unknown) => boolean;
 const maxWordLength = 200;
 
 /** Errors: `code`. */
-export function demandWord(word: unknown, code: "MK_USAGE" | "MK_HTTP_BAD_REQUEST"): string {
+export function validateWord(word: unknown, code: "MK_USAGE" | "MK_HTTP_BAD_REQUEST"): string {
   if (typeof word === "string" && word.trim() !== "" && word.length <= maxWordLength) return word;
   throw new MaceKenError(code, `the word to find must have 1 to ${maxWordLength} characters`, {
     remedy: "Give a key or a value, such as the number of an order.",

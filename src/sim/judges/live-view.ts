@@ -63,7 +63,7 @@ export class LiveView implements WorldView {
   }
 
   service<T>(address: Address): T | undefined {
-    this.#names.demandAddress(address);
+    this.#names.validateAddress(address);
     const machine = this.#machines.get(memberWith(this.#declared, nodeOfAddress(address), serviceOfAddress(address)));
     if (machine === undefined || machine.hasDeparted) return undefined;
     this.#isEarly ||= machine.kernel === undefined;
@@ -71,7 +71,7 @@ export class LiveView implements WorldView {
   }
 
   services<T>(name: string): readonly T[] {
-    this.#names.demandService(name);
+    this.#names.requireService(name);
     const found: T[] = [];
     for (const [node, { hasDeparted, kernel }] of this.#machines) {
       if (hasDeparted) continue;
@@ -98,7 +98,7 @@ export class LiveView implements WorldView {
   }
 
   answers(client: string): readonly Outcome<unknown>[] {
-    this.#names.demandClient(client);
+    this.#names.requireClient(client);
     return this.#clients.find(({ name }) => name === client)?.answers ?? [];
   }
 

@@ -73,7 +73,7 @@ export function innerParts(members: ReadonlyMap<string, Member>): string[] {
  * `kernels`: the stored parts of one node. A backup of a node at work copies them one after the other, so one may be ahead of
  * another. Errors: MK_PARTS_DIFFER.
  */
-export function demandOneMoment(node: string, kernels: readonly KernelView[]): void {
+export function assertOneMoment(node: string, kernels: readonly KernelView[]): void {
   const isAhead = (one: KernelView, other: KernelView): boolean => {
     const ours = one.channels.get(other.options.name);
     const theirs = other.channels.get(one.options.name);

@@ -3,7 +3,7 @@
  * properties that must hold. Checks the declaration, and runs no node.
  */
 import { isName, nodeOfAddress, serviceOfAddress, type Address } from "../../base/address.ts";
-import { demandPartCount, indexOfPart } from "../../base/part.ts";
+import { validatePartCount, indexOfPart } from "../../base/part.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import { AppDefinition, type App } from "../../service/app.ts";
@@ -377,7 +377,7 @@ export class WorldDefinition {
         if (!names.includes(peer) || peer === name)
           throw invalidWorld(`node ${name} dials ${JSON.stringify(peer)}, which is no other node of this world`);
       if (parts === 1) return [name, { app, dials }];
-      demandPartCount(parts, `\`parts\` of node ${name}`);
+      validatePartCount(parts, `\`parts\` of node ${name}`);
       return [name, { app, dials, parts }];
     });
     if (entries.length === 0) throw invalidWorld("it has no nodes");
@@ -389,7 +389,7 @@ export class WorldDefinition {
     this.programs = new Map(
       clients.flatMap(([client, calls]) => (typeof calls === "function" ? [[client, calls] as const] : [])),
     );
-    for (const [client, calls] of this.clients) for (const made of calls) this.#demandCall(client, made);
+    for (const [client, calls] of this.clients) for (const made of calls) this.#validateCall(client, made);
     this.properties = (options.properties ?? []).map(namedProperty);
     const texts = this.properties.map(({ name }) => name);
     const twice = texts.find((name, index) => texts.indexOf(name) !== index);
@@ -398,10 +398,10 @@ export class WorldDefinition {
     this.constraint = options.constraint && namedReader("the constraint", options.constraint);
     this.symmetric = options.symmetric ?? [];
     this.mayWaitForever = options.mayWaitForever === true;
-    for (const group of this.symmetric) this.#demandGroup(group);
+    for (const group of this.symmetric) this.#validateGroup(group);
   }
 
-  #demandGroup(group: readonly string[]): void {
+  #validateGroup(group: readonly string[]): void {
     const remedy = 'Write groups of nodes and groups of clients: symmetric: [["p1", "p2"], ["ann", "bob"]].';
     if (!Array.isArray(group)) throw invalidWorld("`symmetric` is not a list of groups", { remedy });
     for (const name of group)
@@ -411,7 +411,7 @@ export class WorldDefinition {
       throw invalidWorld(`a group in \`symmetric\` has both nodes and clients: ${group.join(", ")}`, { remedy });
   }
 
-  #demandCall(client: string, made: ClientCall): void {
+  #validateCall(client: string, made: ClientCall): void {
     const { node, service } = made ?? {};
     if (node === undefined || service === undefined)
       throw invalidWorld(`client ${client} has something else than a call`, {
@@ -432,7 +432,7 @@ export class WorldDefinition {
       return made;
     });
     if (next.done === true) return undefined;
-    this.#demandCall(client, next.value);
+    this.#validateCall(client, next.value);
     return next.value;
   }
 
@@ -481,7 +481,7 @@ export class WorldNames {
     this.#definition = definition;
   }
 
-  demandAddress(address: Address): void {
+  validateAddress(address: Address): void {
     if (this.#known.has(address)) return;
     const app = this.#definition.nodes.get(nodeOfAddress(address))?.app;
     if (app === undefined)
@@ -495,14 +495,14 @@ export class WorldNames {
     this.#known.add(address);
   }
 
-  demandService(name: string): void {
+  requireService(name: string): void {
     if (this.#knownServices.has(name)) return;
     if (![...this.#definition.nodes.values()].some(({ app }) => app.has(name)))
       throw invalidWorld(`a property asks for the services ${JSON.stringify(name)}, and no node has one`);
     this.#knownServices.add(name);
   }
 
-  demandClient(name: string): void {
+  requireClient(name: string): void {
     if (!this.#definition.clients.has(name))
       throw invalidWorld(
         `a property asks for the answers of client ${JSON.stringify(name)}, which the world does not have`,

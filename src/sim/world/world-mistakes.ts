@@ -43,12 +43,12 @@ export function namedReader<T>(what: string, read: (view: WorldView) => T): (vie
   return (view) =>
     runDeclared(
       what,
-      () => demandAtOnce(what, read(view)),
+      () => requireSynchronous(what, read(view)),
       () => absentIn(view, read),
     );
 }
 
-function demandAtOnce<T>(what: string, result: T): T {
+function requireSynchronous<T>(what: string, result: T): T {
   if (!(result instanceof Promise)) return result;
   result.catch(() => {});
   throw invalidWorld(`${what} returns a promise`, {

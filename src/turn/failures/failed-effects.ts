@@ -7,7 +7,7 @@ import { Rejection, type Outcome } from "../../base/rejection.ts";
 import { appended } from "../../base/short-list.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { demandRoomForLetter } from "../state/dead-letters.ts";
+import { requireRoomForLetter } from "../state/dead-letters.ts";
 import type { EffectState, NodeState } from "../state/node-state.ts";
 
 /** A rejection is an answer, and no failure. */
@@ -17,7 +17,7 @@ export function hasFailed(outcome: Outcome<unknown>): boolean {
 
 /** Nobody waits for the outcome. Errors: MK_DEAD_LETTERS_FULL; then the outcome must come again. */
 export function keepFailedEffect(turn: ActiveTurn, effect: EffectState, error: Error): void {
-  demandRoomForLetter(turn.state, turn.ports, error);
+  requireRoomForLetter(turn.state, turn.ports, error);
   turn.addLetter(
     { kind: "effect", what: `outside ${effect.name}`, effect },
     `${withoutFalseCalls(String(error))}${callsIn(ownStackOf(error) ?? "")}`,

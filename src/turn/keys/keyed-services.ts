@@ -21,7 +21,7 @@ import type { AspectWatcher } from "../running/aspects.ts";
 import { callHook } from "../running/call-handler.ts";
 import { entryOf, requireEntry } from "../running/dispatch.ts";
 import { postponeTurn } from "../running/postponing.ts";
-import { demandService } from "../running/service-check.ts";
+import { validateService } from "../running/service-check.ts";
 import type { NewService, Owned, TurnKeys } from "../running/turn-keys.ts";
 import type { AwakeServices } from "../running/turn-ports.ts";
 import type { LocalMessage, NodeState, RequestMessage } from "../state/node-state.ts";
@@ -135,7 +135,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     const unowned: Owned[] = [];
     this.#unowned = unowned;
     const service = this.#app.makeKey(name);
-    demandService(`the key ${JSON.stringify(key ?? formatName(name))}`, service, this.#app);
+    validateService(`the key ${JSON.stringify(key ?? formatName(name))}`, service, this.#app);
     this.owner = service;
     this.#unowned = undefined;
     for (const work of unowned) work.owner = service;

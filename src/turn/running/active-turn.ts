@@ -13,7 +13,7 @@ import { readArguments } from "../../codec/message-reader.ts";
 import { writeArguments } from "../../codec/message-writer.ts";
 import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
-import { demandWriting, touch } from "../../heap/changes/barrier.ts";
+import { requireWritingTurn, touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
 import { runningTurn, type RunningTurn, type Outside, type Sender, type Turn } from "../../service/turn-context.ts";
@@ -260,8 +260,8 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     const start = sentBytes.length;
     writeArguments(sentBytes, args, to.argumentsName);
     const end = sentBytes.length;
-    this.#demandSize(node, end - start, what);
-    if (!isLocal) this.#demandRoom(node, end - start, what);
+    this.#validateSize(node, end - start, what);
+    if (!isLocal) this.#requireOutboxRoom(node, end - start, what);
     this.#collect({
       node,
       payload: unfinished,
@@ -320,7 +320,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     return begun;
   }
 
-  #demandSize(node: string, bytes: number, what: string): void {
+  #validateSize(node: string, bytes: number, what: string): void {
     const maxMessageBytes = this.ports.maxMessageBytesTo(node);
     if (bytes > maxMessageBytes) throw tooLarge(what, bytes, maxMessageBytes);
   }
@@ -330,7 +330,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
    * answers would otherwise hold them back from each other. A request from outside has a lower limit than the later
    * turns that it causes.
    */
-  #demandRoom(node: string, bytes: number, what: string): void {
+  #requireOutboxRoom(node: string, bytes: number, what: string): void {
     const room = this.ports.outboxRoomBytes(node, this.origin?.kind === "external");
     // There is room even if everything that the turn sends goes to this node.
     if (this.#sending === undefined && sentBytes.length <= room) return;
@@ -346,7 +346,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   }
 
   #collect(send: PendingSend): void {
-    demandWriting("sent a message");
+    requireWritingTurn("sent a message");
     this.sends = appended(this.sends, send);
     if (!send.isLocal) this.#outgoing = appended(this.#outgoing, send);
   }
@@ -363,7 +363,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   }
 
   outside(service: object, name: string, args: readonly unknown[], givenKey?: string): Reply<unknown> {
-    demandWriting("asked for an effect");
+    requireWritingTurn("asked for an effect");
     if (!this.#host.effectNames.has(name)) throw new MaceKenError("MK_EFFECT_UNKNOWN", `the app has no effect ${name}`);
     const copy = copyArguments(args, `outside ${name}`);
     const reply = this.#traced(new ReplyState(this.#nextCall(this.ports.nodeName), "", `outside ${name}`));
@@ -378,7 +378,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   }
 
   startTimer(service: object, method: string, args: readonly unknown[], dueAt: number, periodMs: number): TimerState {
-    demandWriting("set a timer");
+    requireWritingTurn("set a timer");
     const timer = new TimerState(this.nextId(), service, method, args, Math.min(dueAt, latestDate), periodMs);
     if (periodMs === 0) this.#traced(timer);
     if (service instanceof DurablePromise) this.keys?.assignOwner(service);
@@ -396,7 +396,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   // ---- answers
 
   deferReply(): DeferredState {
-    demandWriting("deferred its answer");
+    requireWritingTurn("deferred its answer");
     if (this.origin === undefined || this.originTaken) {
       // There is no request to answer (in a timer, say), or its reply is deferred already. That is not an error of the
       // service: the reply goes nowhere.
@@ -459,7 +459,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
         if (outcome.ok) {
           if (origin.call === 0) return;
           const payload = outcomePayload(origin.call, outcome, what);
-          this.#demandSize(origin.node, payload.length, `the answer of ${what}`);
+          this.#validateSize(origin.node, payload.length, `the answer of ${what}`);
           this.#outgoing = appended(this.#outgoing, { node: origin.node, payload, trace: undefined });
         } else
           this.#outgoing = appended(this.#outgoing, {

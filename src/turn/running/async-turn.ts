@@ -24,7 +24,7 @@ import { watchCallsAbove } from "./clean-calls.ts";
 import { DeferredState, releaseGroup } from "../state/node-state.ts";
 import { publicError } from "../state/payload.ts";
 import type { ActiveTurn } from "./active-turn.ts";
-import { demandRoomForLetter } from "../state/dead-letters.ts";
+import { requireRoomForLetter } from "../state/dead-letters.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import type { LostCall } from "./turn-input.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
@@ -239,7 +239,7 @@ export class TurnWork {
   /** Nobody else learns of the failure: a dead letter says what the call has left half done. */
   #keep(promise: DurablePromise, error: unknown, what: string, sender: Sender, args?: readonly unknown[]): void {
     if (this.#lost?.hasLetter === true || isCancellation(error)) return;
-    if (this.#turn.comesAgain) demandRoomForLetter(this.#turn.state, this.#turn.ports, error);
+    if (this.#turn.comesAgain) requireRoomForLetter(this.#turn.state, this.#turn.ports, error);
     const letter: LostCall = {
       kind: "call",
       what,

@@ -29,9 +29,9 @@ const plainEntry: MessageEntry = {};
 
 /** `service`: the one that the request is for, if there is one. Throws MaceKenError for what is refused. */
 export function dispatch(state: NodeState, heap: Heap, request: RequestMessage, service: object | undefined): Dispatch {
-  const entry = demandEntry(request, service);
+  const entry = requireMessageEntry(request, service);
   const type = classOfService(service!);
-  demandReadable(request);
+  requireReadable(request);
   const args = validate(entry, request);
   if (entry.guard !== undefined && !holds(heap, entry.guard, service!, request)) {
     switch (entry.otherwise ?? "reject") {
@@ -50,7 +50,7 @@ export function dispatch(state: NodeState, heap: Heap, request: RequestMessage, 
 }
 
 /** Errors: MK_ARGUMENTS_INVALID. */
-export function demandReadable({ service, method, refused }: RequestMessage): void {
+export function requireReadable({ service, method, refused }: RequestMessage): void {
   if (refused !== undefined)
     throw new MaceKenError("MK_ARGUMENTS_INVALID", `the arguments of ${service}.${method} contain ${refused}`);
 }
@@ -62,7 +62,7 @@ export function guarded({ service, method }: Addressed): MaceKenError {
 }
 
 /** The entry of the message that somebody asks for. Throws MaceKenError if there is none for this sender. */
-export function demandEntry(request: Addressed, service: object | undefined): MessageEntry {
+export function requireMessageEntry(request: Addressed, service: object | undefined): MessageEntry {
   if (service === undefined)
     throw new MaceKenError("MK_SERVICE_UNKNOWN", `there is no service ${request.service} on this node`);
   return requireEntry(request, classOfService(service));
@@ -73,7 +73,7 @@ export function requireEntry(request: Addressed, type: ServiceClass): MessageEnt
   const entry = entryOf(type, request.method);
   if (entry === undefined)
     throw new MaceKenError("MK_METHOD_UNKNOWN", `${formatName(request.service)} has no message ${request.method}`);
-  demandOrigin(entry, request);
+  requireAllowedOrigin(entry, request);
   return entry;
 }
 
@@ -103,7 +103,7 @@ export function entryOf(type: ServiceClass, method: string): MessageEntry | unde
   return entry === true ? plainEntry : entry;
 }
 
-function demandOrigin(entry: MessageEntry, request: Addressed): void {
+function requireAllowedOrigin(entry: MessageEntry, request: Addressed): void {
   const from = entry.from ?? "any";
   if (from === "any") return;
   const isPeer = request.sender.kind === "node" || request.sender.kind === "self";

@@ -8,7 +8,7 @@ import { notAService, Service } from "../../service/service.ts";
 import { checkExclusive } from "./exclusive.ts";
 
 /** Errors: MK_SERVICE_INVALID, MK_NOT_COMPILED. */
-export function demandService(name: string, service: unknown, app: AppDefinition): asserts service is object {
+export function validateService(name: string, service: unknown, app: AppDefinition): asserts service is object {
   if (typeof service !== "object" || service === null)
     throw new MaceKenError("MK_SERVICE_INVALID", `the factory of ${name} did not return a service`);
   if (!((service as object) instanceof Service)) throw notAService(name, service);

@@ -29,7 +29,7 @@ import type { SuspendedCall } from "../state/suspended-call.ts";
 import { plan } from "../state/timetable.ts";
 import { Deadline, Sleep, type TimedPromise } from "../state/timed-promises.ts";
 import { keyOfName } from "../../base/service-key.ts";
-import { demandWriting } from "../../heap/changes/barrier.ts";
+import { requireWritingTurn } from "../../heap/changes/barrier.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import { isNamed } from "../state/service-table.ts";
 import { listFunction, type TurnKeys } from "./turn-keys.ts";
@@ -37,7 +37,7 @@ import { listFunction, type TurnKeys } from "./turn-keys.ts";
 const isCall = (waiter: Waiter): waiter is SuspendedCall => "sender" in waiter;
 
 /** Errors: MK_TIMER_PERIOD. */
-function demandDelay(delay: Duration): number {
+function validateDelay(delay: Duration): number {
   const delayMs = millisecondsOf(delay);
   if (!(delayMs >= 0) || delayMs === Infinity)
     throw new MaceKenError(
@@ -143,7 +143,7 @@ export class TurnFacade {
   schedule(continuation: unknown, delay: Duration, ...given: unknown[]): Timer {
     const turn = live();
     const [name, args] = storedContinuation(serviceOf(this), continuation, given, "this.turn.schedule");
-    return turn.startTimer(serviceOf(this), name, args, turn.now + demandDelay(delay), 0);
+    return turn.startTimer(serviceOf(this), name, args, turn.now + validateDelay(delay), 0);
   }
 
   every(continuation: unknown, period: Duration | Schedule, ...given: unknown[]): Timer {
@@ -170,7 +170,7 @@ export class TurnFacade {
   }
 
   sleep(delay: Duration): Sleep {
-    return startSleep(demandDelay(delay));
+    return startSleep(validateDelay(delay));
   }
 
   within(delay: Duration, awaited: unknown): DurablePromise {
@@ -179,7 +179,7 @@ export class TurnFacade {
       throw new MaceKenError("MK_AWAIT_FOREIGN", "this.turn.within was given a plain value", {
         remedy: "Pass something that can be awaited, as in this.turn.within(ms, reply).",
       });
-    const delayMs = demandDelay(delay);
+    const delayMs = validateDelay(delay);
     const deadline = new Deadline(promise, delayMs);
     deadline.begin(setTimer(deadline, delayMs));
     return deadline;
@@ -199,7 +199,7 @@ export class TurnFacade {
   erase(): void {
     const service = serviceOf(this);
     const keys = keysOf(service, "erase");
-    demandWriting("erased its key");
+    requireWritingTurn("erased its key");
     keys.erase(live().serviceName(service));
   }
 

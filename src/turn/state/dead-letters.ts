@@ -47,7 +47,7 @@ export function hasRoomForLetter(
 }
 
 /** Errors: MK_DEAD_LETTERS_FULL; then the input keeps its place, and the turn runs again later. */
-export function demandRoomForLetter(state: LetterTable, limits: LetterLimits, error: unknown): void {
+export function requireRoomForLetter(state: LetterTable, limits: LetterLimits, error: unknown): void {
   if (!hasRoomForLetter(state, limits))
     throw new MaceKenError("MK_DEAD_LETTERS_FULL", `there is no room for one more dead letter: ${messageOf(error)}`);
 }
