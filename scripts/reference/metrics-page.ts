@@ -32,7 +32,7 @@ export function metricsPage(): string {
   return metricsText(kernel, {
     live: { listeners: 0, questions: 0, runs: 0, slowRuns: 0, turnedAway: 0, spentMs: 0, bytes: 0 },
     unanswered: 0,
-    isHeldBack: false,
+    hasBackpressure: false,
     log,
     turnTimes: times,
     pausedEffects: ["sendMail"],
@@ -47,7 +47,7 @@ export function partsPage(): string {
   const parts = { missingParts: [], seesOtherVersion: false, heldMessages: 0 };
   const page = metricsText(newKernel({ node: "carts", index: 3, count: 4 }), {
     unanswered: 0,
-    isHeldBack: false,
+    hasBackpressure: false,
     parts,
   });
   const ofEveryNode = new Set(metricsPage().match(/\b(?:maceken|process)_\w+/g));
@@ -57,5 +57,5 @@ export function partsPage(): string {
 
 /** What a node shows while it is a standby. */
 export function standbyPage(): string {
-  return metricsText(newKernel(), { unanswered: 0, isHeldBack: false, standbyAgeMs: 0 });
+  return metricsText(newKernel(), { unanswered: 0, hasBackpressure: false, standbyAgeMs: 0 });
 }

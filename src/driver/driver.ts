@@ -13,7 +13,7 @@ import type { NodePart } from "../base/part.ts";
 import type { Outcome } from "../base/rejection.ts";
 import {
   type ExternalRequest,
-  heldBackOutcome,
+  backpressureOutcome,
   type KernelInput,
   type Operation,
 } from "../kernel/contract/kernel-input.ts";
@@ -146,7 +146,7 @@ export class Driver {
       },
       take: (request) => {
         const why = this.heldBack;
-        if (why !== undefined) return this.answer(request.request, heldBackOutcome(request, why));
+        if (why !== undefined) return this.answer(request.request, backpressureOutcome(request, why));
         this.#gathered.push(request);
         this.#queueRound();
       },
@@ -176,7 +176,7 @@ export class Driver {
    */
   submit(request: Omit<ExternalRequest, "kind" | "request">, answered: Answered, more = false): void {
     const why = this.heldBack;
-    if (why !== undefined) return answered(heldBackOutcome(request, why));
+    if (why !== undefined) return answered(backpressureOutcome(request, why));
     if (this.#failed) return answered(hasStopped());
     const part = this.#passed?.otherPartOf(request.service);
     if (part !== undefined) return this.#passed!.pass(part, this.#callers.add(answered), request);

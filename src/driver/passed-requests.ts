@@ -13,7 +13,7 @@ import { maxParts, nameOfPart, type NodePart } from "../base/part.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { DecodeError, ExcessError, Reader } from "../codec/reader.ts";
 import { Writer } from "../codec/writer.ts";
-import { type ExternalRequest, heldBackOutcome } from "../kernel/contract/kernel-input.ts";
+import { type ExternalRequest, backpressureOutcome } from "../kernel/contract/kernel-input.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import { passedFrame } from "../protocol/frame.ts";
 import { unreadable } from "../turn/state/payload.ts";
@@ -222,7 +222,7 @@ export class PassedRequests {
   }
 
   #refuse(link: Link, number: number, asked: Asked, why: string, advice?: typeof absentPartAdvice): void {
-    this.#settle(link, number, heldBackOutcome(typeof asked === "string" ? {} : asked, why, advice));
+    this.#settle(link, number, backpressureOutcome(typeof asked === "string" ? {} : asked, why, advice));
   }
 
   #nameOf({ index }: Link): string {
@@ -290,7 +290,7 @@ export class PassedRequests {
     const request = readRequest(reader, -(number * maxParts + link.index), acceptsJson);
     // The other part runs a version of the app with other named services.
     if (this.otherPartOf(request.service) !== undefined)
-      return this.#sendAnswer(line, number, heldBackOutcome(request, "the parts of the node are being upgraded"));
+      return this.#sendAnswer(line, number, backpressureOutcome(request, "the parts of the node are being upgraded"));
     if (request.mustRead === "live") {
       link.shownTurn = Math.min(link.shownTurn, kernel.view.executed);
       this.#isWatched = true;
@@ -431,7 +431,7 @@ export class PassedRequests {
       if (line.link.line === line) this.#sendAnswer(line, number, outcome);
     };
     if (this.#ports.command !== undefined) this.#ports.command(text, answer);
-    else answer(heldBackOutcome({}, "this part takes no commands"));
+    else answer(backpressureOutcome({}, "this part takes no commands"));
   }
 
   #say({ output }: Line, kind: number, number = 0): void {

@@ -25,7 +25,12 @@ import { type Attempt, runOf } from "./contract/crash-note.ts";
 import { DeadlyInputs, nothingRuns, type InputFilter } from "./start/deadly-inputs.ts";
 import { KernelClock } from "./time/kernel-clock.ts";
 import type { KernelEffect, Note } from "./contract/kernel-effect.ts";
-import { type ExternalRequest, heldBackOutcome, type KernelInput, type TimeOfStep } from "./contract/kernel-input.ts";
+import {
+  type ExternalRequest,
+  backpressureOutcome,
+  type KernelInput,
+  type TimeOfStep,
+} from "./contract/kernel-input.ts";
 import {
   defaultLimits,
   outboxLimits,
@@ -431,7 +436,7 @@ export class KernelCore implements KernelView {
     if (this.memory.verdict.isPaused) this.#setMemory(this.memory.check());
     const why = this.heldBack;
     if (why === undefined) this.queue.addRequest(input);
-    else this.#effects.push({ kind: "answer", request: input.request, outcome: heldBackOutcome(input, why) });
+    else this.#effects.push({ kind: "answer", request: input.request, outcome: backpressureOutcome(input, why) });
   }
 
   #endStep(): KernelEffect[] {

@@ -56,7 +56,7 @@ export class Session {
   peerSkips: "unknown" | "yes" | "no" = "unknown";
   #isAsked = false;
   /** The peer is a part of the same node, and is not known to run this version of the app yet: messages wait. */
-  isHeldBack = false;
+  isBlockedByVersion = false;
   /** The contents of the last `fateFrame`, which apply to a message that is still to come. */
   heardFate: { readonly number: number; readonly fate: number } | undefined;
   readonly #fateAt: (payload: Uint8Array) => number;
@@ -99,7 +99,7 @@ export class Session {
 
   /** Called after `open`, if the peer is a part of the same node. */
   introducePart(count: number, version: number): void {
-    this.isHeldBack = true;
+    this.isBlockedByVersion = true;
     this.#frame(() => {
       this.output.u8(partFrame);
       this.output.uint(count);
@@ -128,7 +128,7 @@ export class Session {
       this.#unsaidBytes = 0;
       this.#acknowledge(channel.consumed);
     }
-    if (this.isHeldBack) return false;
+    if (this.isBlockedByVersion) return false;
     if (this.#cursor <= channel.acknowledged) this.#cursor = channel.acknowledged + 1;
     while (this.#cursor <= channel.released && output.length < batchBytes) {
       const payload = channel.outbox.payloadOf(this.#cursor);

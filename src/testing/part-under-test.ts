@@ -258,7 +258,10 @@ export class PartUnderTest {
       kernel: kernel.view,
       submit: (request, answered) => void this.#settings.submit(request).then(answered),
       notReady: () => process.driver?.heldBack,
-      figures: () => ({ unanswered: process.driver!.unanswered, isHeldBack: process.driver!.heldBack !== undefined }),
+      figures: () => ({
+        unanswered: process.driver!.unanswered,
+        hasBackpressure: process.driver!.heldBack !== undefined,
+      }),
       onRefused() {},
     });
   }

@@ -40,14 +40,20 @@ it("a peer is connected, unreachable since it went, and connected again", async 
   const since = new Date(away.since!).getTime();
   assert.ok(since >= wentAt && since < wentAt + 1_000, `unreachable since ${since - wentAt} ms after it went`);
   assert.deepEqual(((await ask(a, "status")) as { unreachablePeers: string[] }).unreachablePeers, ["b"]);
-  assert.match(metricsText(a.kernel, { unanswered: 0, isHeldBack: false }), /^maceken_peer_connected\{peer="b"\} 0$/m);
+  assert.match(
+    metricsText(a.kernel, { unanswered: 0, hasBackpressure: false }),
+    /^maceken_peer_connected\{peer="b"\} 0$/m,
+  );
   a.call("talker.tell", ["b"]);
   assert.equal(((await ask(a, "status")) as { waitingMessages: number }).waitingMessages, 1);
   b.node.staysDown = false;
   test.pass(1_000);
   assert.equal((await reportOf(a, "b"))!.state, "connected");
   assert.equal((await reportOf(a, "b"))!.since, undefined);
-  assert.match(metricsText(a.kernel, { unanswered: 0, isHeldBack: false }), /^maceken_peer_connected\{peer="b"\} 1$/m);
+  assert.match(
+    metricsText(a.kernel, { unanswered: 0, hasBackpressure: false }),
+    /^maceken_peer_connected\{peer="b"\} 1$/m,
+  );
 });
 
 it("a peer that will not be talked with is refused, and says why, on both sides", async () => {

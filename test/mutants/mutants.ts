@@ -662,8 +662,8 @@ export const ofParts: readonly Mutant[] = [
     name: "older-part-gets-messages",
     file: "kernel/peers/peers.js",
     invariant: "liveness",
-    find: "isHeldBack = version < state.version",
-    replace: "isHeldBack = false",
+    find: "isBlockedByVersion = version < state.version",
+    replace: "isBlockedByVersion = false",
     why: "a part gets messages of a newer version of the app, for which it may have no method",
   },
   {

@@ -282,7 +282,7 @@ test("ten thousand peers come in parts, those in trouble first, and turns run me
     effects: { progressOf: () => undefined },
     refuses: () => undefined,
     watch: { lately: [], failing: new FailingHandlers() },
-    figures: () => ({ unanswered: 0, isHeldBack: false }),
+    figures: () => ({ unanswered: 0, hasBackpressure: false }),
     control: async () => null,
     directory: undefined,
   });

@@ -17,7 +17,7 @@ const sample = /^(?:maceken|process)_[a-z_]+(\{[a-z]+="(?:[^"\\\n]|\\.)*"\})? -?
 test("every line is a comment or a sample, every metric is announced once", async () => {
   const kernel = newKernel();
   kernel.channels.getOrCreate("alice");
-  const { contentType, body } = metricsOf(kernel, { unanswered: 3, isHeldBack: false });
+  const { contentType, body } = metricsOf(kernel, { unanswered: 3, hasBackpressure: false });
   assert.match(contentType, /^text\/plain; version=0\.0\.4/);
   assert.ok(body.endsWith("\n"));
   const types = new Map<string, number>();
@@ -36,7 +36,7 @@ test("every line is a comment or a sample, every metric is announced once", asyn
 });
 
 test("the process has its usual metrics, also as a standby, unless the program has added them itself", () => {
-  const figures = { unanswered: 0, isHeldBack: false };
+  const figures = { unanswered: 0, hasBackpressure: false };
   for (const text of [metricsText(newKernel(), figures), metricsText(newKernel(), { ...figures, standbyAgeMs: 1 })]) {
     const valueOf = (name: string): number => Number(new RegExp(`^${name} (.*)$`, "m").exec(text)?.[1]);
     assert.ok(Math.abs(valueOf("process_start_time_seconds") - (Date.now() / 1000 - process.uptime())) < 30);
@@ -58,7 +58,7 @@ test("times are histograms by handler and effect, and further handlers are count
   ok.of('send"Mail').add(2);
   const text = metricsText(newKernel(), {
     unanswered: 0,
-    isHeldBack: false,
+    hasBackpressure: false,
     turnTimes,
     effectTimes: { ok, failed: new Histograms() },
   });
@@ -92,7 +92,7 @@ test("the program's own metrics are read from the state; one that throws is left
   shop.put("a", "packing");
   const state = { services: new Map([["shop", shop]]) } as never;
   const program = programMetrics(definition, state, ({ message }) => notes.push(message));
-  const text = metricsText(newKernel(), { unanswered: 0, isHeldBack: false, program });
+  const text = metricsText(newKernel(), { unanswered: 0, hasBackpressure: false, program });
   assert.equal(
     text.slice(text.indexOf("# TYPE shop")).replace(/^# HELP shop_orders_total \S.*\n/m, "(help)"),
     `# TYPE shop_orders gauge\nshop_orders 1\n(help)# TYPE shop_orders_total counter\nshop_orders_total{kind="pack\\"ing"} 2\nshop_orders_total{kind="sent"} 3\n`,
@@ -126,7 +126,7 @@ test("names are escaped, and ten thousand peers are a bounded page", () => {
   const kernel = newKernel();
   kernel.channels.getOrCreate('ev"il\\\n');
   for (let i = 0; i < 10_000; i++) kernel.channels.getOrCreate(`peer-${i}`);
-  const text = metricsText(kernel, { unanswered: 0, isHeldBack: true });
+  const text = metricsText(kernel, { unanswered: 0, hasBackpressure: true });
   assert.match(text, /peer="ev\\"il\\\\\\n"/);
   assert.match(text, /peer="others"/);
   assert.ok(text.length < 50_000);
@@ -138,7 +138,7 @@ test("strangers do not take the places of peers that the operator has listed", (
   for (let i = 0; i < 200; i++) kernel.channels.getOrCreate(`stranger-${i}`);
   kernel.channels.getOrCreate("stock");
   assert.match(
-    metricsText(kernel, { unanswered: 0, isHeldBack: false }),
+    metricsText(kernel, { unanswered: 0, hasBackpressure: false }),
     /^maceken_peer_connected\{peer="stock"\} 0$/m,
   );
 });
@@ -148,7 +148,7 @@ test("a peer called others and the sum of the others are one line, however many 
     const kernel = newKernel();
     kernel.channels.getOrCreate("others");
     for (let i = 1; i < peers; i++) kernel.channels.getOrCreate(`peer-${i}`);
-    const samples = metricsText(kernel, { unanswered: 0, isHeldBack: false })
+    const samples = metricsText(kernel, { unanswered: 0, hasBackpressure: false })
       .split("\n")
       .filter((line) => line !== "" && !line.startsWith("#"))
       .map((line) => line.slice(0, line.lastIndexOf(" ")));
@@ -163,7 +163,7 @@ test("without descriptors, when Node cannot read the memory of the process, the 
     throw Object.assign(new Error("EMFILE: too many open files, uv_resident_set_memory"), { code: "EMFILE" });
   }) as never;
   try {
-    const text = metricsText(newKernel(), { unanswered: 0, isHeldBack: false });
+    const text = metricsText(newKernel(), { unanswered: 0, hasBackpressure: false });
     assert.match(text, /^maceken_turn_durable 0$/m);
     assert.doesNotMatch(text, /resident/);
   } finally {

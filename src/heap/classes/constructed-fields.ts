@@ -57,7 +57,7 @@ export function undeclaredOf(type: ClassRecord): string[] {
 }
 
 /** Stands behind the name of a field that was new, and that stored objects did not get. */
-const lacking = "?";
+const missingMark = "?";
 
 /**
  * Stands behind the name of a field that its class has lost, and that hid no other member at the last start. Older
@@ -80,7 +80,7 @@ export function constructedFields(
     const { name } = record;
     const names = undeclaredBy(record).map((field) =>
       !constructedBy(record).get(field)!.isSure && (unset.get(name)?.includes(field) || lacksSince(before, name, field))
-        ? field + lacking
+        ? field + missingMark
         : field,
     );
     if (names.length > 0) all.set(name, names);
@@ -104,5 +104,5 @@ export function isLeftSince(before: ConstructedFields | undefined, className: st
 
 /** Whether objects that were stored before the field was new still lack it. */
 export function lacksSince(before: ConstructedFields | undefined, className: string, field: string): boolean {
-  return before?.get(className)?.includes(field + lacking) === true;
+  return before?.get(className)?.includes(field + missingMark) === true;
 }

@@ -61,7 +61,7 @@ export class OutdatedObjects {
 
   readonly #constructed: ConstructedFields | undefined;
   /** How many objects lack fields that only a constructor sets, and need no change otherwise. */
-  readonly #lacking = new Map<Shape, number>();
+  readonly #missingFields = new Map<Shape, number>();
 
   /** `table`: all shapes that the log has defined. `constructed`: what constructors made at the last start, if the state says it. */
   constructor(table: ShapeTable, constructed: ConstructedFields | undefined) {
@@ -77,7 +77,8 @@ export class OutdatedObjects {
   see(object: object, shape: Shape): void {
     if (isOfError(shape) && object instanceof Rejection && lacksCode(object)) this.#uncoded.push(object);
     if (shape.isCurrent && this.#missingIn(shape).added.length === 0 && !hasMoves(shape)) {
-      if (this.#missingIn(shape).unset.length > 0) this.#lacking.set(shape, (this.#lacking.get(shape) ?? 0) + 1);
+      if (this.#missingIn(shape).unset.length > 0)
+        this.#missingFields.set(shape, (this.#missingFields.get(shape) ?? 0) + 1);
       return;
     }
     this.#objects.push(object);
@@ -156,7 +157,7 @@ export class OutdatedObjects {
 
   /** The changes that `bringUpToDate` makes, by class. */
   changes(): ClassChange[] {
-    const counts = new Map<Shape, number>(this.#lacking);
+    const counts = new Map<Shape, number>(this.#missingFields);
     for (const shape of this.#shapes) counts.set(shape, (counts.get(shape) ?? 0) + 1);
     for (const { from, objects } of this.grown) counts.set(from, objects);
     const merged = new Map<string, ClassChange>();

@@ -78,7 +78,7 @@ export interface ExternalRequest {
  * The answer to a request that is refused for now (backpressure). A request with a key may repeat one that has run, and its
  * key has not been looked up, so the answer cannot say that it did not run.
  */
-export function heldBackOutcome(
+export function backpressureOutcome(
   { key, session }: Pick<ExternalRequest, "key" | "session">,
   why: string,
   advice?: { readonly remedy: string },

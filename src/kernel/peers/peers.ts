@@ -340,9 +340,9 @@ export class Peers {
     const { options, state } = this.#kernel;
     if (count !== options.part!.count) throw partsDiffer(session.peer!, count, options.part!.count);
     this.partVersions.set(session.peer!, version);
-    session.isHeldBack = version < state.version;
+    session.isBlockedByVersion = version < state.version;
     this.#touchSession(session);
-    if (session.isHeldBack)
+    if (session.isBlockedByVersion)
       this.#kernel.note({
         level: "info",
         message: `messages for ${session.peer} wait until it runs version ${state.version} of the app`,

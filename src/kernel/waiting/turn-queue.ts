@@ -15,7 +15,7 @@ import { readPayload } from "../../turn/state/payload.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import { DeferredRequests } from "../../turn/running/deferred-requests.ts";
 import { OutcomeQueue } from "./outcome-queue.ts";
-import { type ExternalRequest, heldBackOutcome } from "../contract/kernel-input.ts";
+import { type ExternalRequest, backpressureOutcome } from "../contract/kernel-input.ts";
 import type { ClientRequests } from "../requests/client-requests.ts";
 import type { MemoryVerdict } from "../contract/kernel-options.ts";
 import type { Note } from "../contract/kernel-effect.ts";
@@ -240,7 +240,7 @@ export class TurnQueue {
   #refuseRequests(why: string): void {
     const { queue } = this.#ports.requests;
     for (let request = queue.shift(); request !== undefined; request = queue.shift())
-      this.#ports.answer(request.request, heldBackOutcome(request, why));
+      this.#ports.answer(request.request, backpressureOutcome(request, why));
   }
 
   /**
@@ -398,7 +398,8 @@ export class TurnQueue {
 
   #postponeBehindOthers(request: ExternalRequest): void {
     if (!this.#postponed.isFull) this.#postponed.add(request, this.#ports.now());
-    else this.#ports.answer(request.request, heldBackOutcome(request, "too many requests wait for lists or erasures"));
+    else
+      this.#ports.answer(request.request, backpressureOutcome(request, "too many requests wait for lists or erasures"));
   }
 
   /** Whether this is a request from outside that may wait until its key or list is ready. A live query is asked again anyway. */

@@ -7,7 +7,7 @@ import type { KeptForArchive } from "./kept-for-archive.ts";
 import { closeFile, DiskError, type Disk, type DiskCallback, type DiskFile, sizeOfFile } from "./disk.ts";
 
 /** How a part of the log that works in the background reports trouble. */
-export interface LackReports {
+export interface ShortageReports {
   /** A write or a sync has failed for good: the node must stop. */
   onFailed(error: DiskError): void;
   /** Called with the reason why the part cannot go on at the moment; with null once it can, or need not any more. */

@@ -63,7 +63,7 @@ export function remedyFor(code: string): { readonly remedy?: string } {
 }
 
 /** What the log lacks, in words for operators and for clients whose requests are refused. */
-export function lackInWords({ code }: DiskError): string {
+export function formatShortage({ code }: DiskError): string {
   switch (code) {
     case "EMFILE":
       return "the process has no file descriptors left for the log";

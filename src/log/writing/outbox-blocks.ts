@@ -5,7 +5,7 @@
  * is durable (K1, K6, K8).
  */
 import { closeFile, DiskError, mayPass, pathIn, type Disk, type DiskFile, sizeOfFile } from "../disk/disk.ts";
-import type { DiskWork, LackReports } from "../disk/disk-work.ts";
+import type { DiskWork, ShortageReports } from "../disk/disk-work.ts";
 import { blockName } from "../disk/file-names.ts";
 import { damaged, isExhaustion } from "../disk/log-error.ts";
 import { pieceHeaderBytes } from "../format/snapshot-format.ts";
@@ -18,7 +18,7 @@ interface Kept {
   isDropped: boolean;
 }
 
-export interface OutboxBlocksOptions extends LackReports {
+export interface OutboxBlocksOptions extends ShortageReports {
   readonly directory: string;
   readonly salt: number;
 }

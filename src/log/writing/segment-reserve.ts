@@ -6,7 +6,7 @@
  * space. segments.ts decides which segments are free.
  */
 import { DiskError, mayPass, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
-import type { DiskWork, LackReports } from "../disk/disk-work.ts";
+import type { DiskWork, ShortageReports } from "../disk/disk-work.ts";
 import { segmentName } from "../disk/file-names.ts";
 
 export interface NextSegment {
@@ -17,7 +17,7 @@ export interface NextSegment {
   filledBytes: number;
 }
 
-export interface ReserveOptions extends LackReports {
+export interface ReserveOptions extends ShortageReports {
   readonly directory: string;
   readonly segmentBytes: number;
   readonly sliceBytes: number;

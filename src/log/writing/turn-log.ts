@@ -15,11 +15,11 @@ import { assert } from "../../base/assert.ts";
 import type { MaceKenError } from "../../base/error.ts";
 import type { ArchiveProgress } from "../disk/kept-for-archive.ts";
 import { DiskError, mayPass, pathIn, type Disk } from "../disk/disk.ts";
-import { DiskWork, type LackReports } from "../disk/disk-work.ts";
+import { DiskWork, type ShortageReports } from "../disk/disk-work.ts";
 import { GroupBuffer, GroupWriter, type Flight } from "./group-writer.ts";
 import { GroupTiming, AdaptiveSyncPolicy, type SyncPolicy } from "./sync-policy.ts";
 import { frameHeaderBytes } from "../format/group-format.ts";
-import { isExhaustion, logFailure, lackInWords } from "../disk/log-error.ts";
+import { isExhaustion, logFailure, formatShortage } from "../disk/log-error.ts";
 import { Segments } from "./segments.ts";
 import { History } from "./history.ts";
 import { AnswerFiles } from "./answer-files.ts";
@@ -45,7 +45,7 @@ const spareSegmentsAgain = 5;
  * What can be missing: room for a group that waits to be written, the next segment, a block of messages, or free space
  * on a file system where overwriting takes new space.
  */
-type Lacking = "group" | "segment" | "block" | "spare";
+type ShortageKind = "group" | "segment" | "block" | "spare";
 
 export class TurnLog {
   readonly counters: TurnLogCounters = noCounts();
@@ -59,7 +59,7 @@ export class TurnLog {
   readonly #options: TurnLogOptions;
   readonly #work: DiskWork;
   /** Why the log cannot grow. Such a lack can pass, and durable data are in no danger meanwhile. */
-  readonly #lacking = new Map<Lacking, DiskError>();
+  readonly #shortages = new Map<ShortageKind, DiskError>();
   #letGo: () => void;
   readonly #segments: Segments;
   readonly #history: History | undefined;
@@ -95,7 +95,7 @@ export class TurnLog {
     this.#work = new DiskWork(disk, options.archive, () => this.#writer.lastGroup);
     this.#letGo = start.letGo;
     this.answers = new AnswerFiles(disk, this.#work, options);
-    const reporting = (part: Lacking): LackReports => ({
+    const reporting = (part: ShortageKind): ShortageReports => ({
       onFailed: (error) => this.#fail(error),
       onLacking: (error) => this.#report(part, error),
     });
@@ -174,28 +174,28 @@ export class TurnLog {
    * requests, and call tryReserve now and then.
    */
   get reserved(): boolean {
-    return this.#lacking.size === 0;
+    return this.#shortages.size === 0;
   }
 
   /** The code of the error that made `reserved` false, such as ENOSPC. */
   get reserveErrorCode(): string | null {
-    return this.#firstLack?.code ?? null;
+    return this.#firstShortage?.code ?? null;
   }
 
   /** What is lacking, in words; null when nothing is. */
   get lack(): string | null {
-    return this.reserved ? null : lackInWords(this.#firstLack!);
+    return this.reserved ? null : formatShortage(this.#firstShortage!);
   }
 
-  get #firstLack(): DiskError | undefined {
-    return this.#lacking.values().next().value;
+  get #firstShortage(): DiskError | undefined {
+    return this.#shortages.values().next().value;
   }
 
   /** `error`: why this part lacks something; null if it has what it needs. */
-  #report(part: Lacking, error: DiskError | null): void {
+  #report(part: ShortageKind, error: DiskError | null): void {
     const was = this.reserved;
-    if (error !== null) this.#lacking.set(part, error);
-    else if (!was) this.#lacking.delete(part);
+    if (error !== null) this.#shortages.set(part, error);
+    else if (!was) this.#shortages.delete(part);
     this.#makeRoomAfter(error?.code);
     if (this.reserved !== was) this.#options.onReserved?.(!was);
   }
@@ -287,7 +287,7 @@ export class TurnLog {
   tryReserve(): void {
     if (this.#failure !== null || this.#closed) return;
     this.#lookForSpare();
-    if (this.#lacking.has("group")) this.#startGroups(false, true);
+    if (this.#shortages.has("group")) this.#startGroups(false, true);
     this.blocks.trySyncing();
     this.#segments.prepareNext();
   }
@@ -301,7 +301,7 @@ export class TurnLog {
     try {
       const spareBytes = this.#disk.spareBytes(directory);
       this.#mayLoseRoom = spareBytes < Infinity;
-      const min = this.segmentBytes * (this.#lacking.has("spare") ? spareSegmentsAgain : spareSegments);
+      const min = this.segmentBytes * (this.#shortages.has("spare") ? spareSegmentsAgain : spareSegments);
       this.#report("spare", spareBytes < min ? new DiskError("ENOSPC", "write", directory) : null);
     } catch (error) {
       // A disk that cannot report its free space may still have enough.
@@ -372,7 +372,7 @@ export class TurnLog {
    * recursion.
    */
   #startGroups(mayBlock: boolean, again = false): void {
-    if (this.#lacking.has("group") && !again) return;
+    if (this.#shortages.has("group") && !again) return;
     while (this.#flight === null && this.#pending.entries > 0 && this.#failure === null && !this.#closed) {
       const bytes = this.#pending.frameBytes;
       const flight = this.#writeGroup();

@@ -247,7 +247,7 @@ export class HttpEdge implements HttpHandler {
       limits: this.limits,
       memory: this.memory,
       isKeyed,
-      lack: () => ((ageMs?.() ?? Infinity) < oldestLiveMs ? undefined : notReady()),
+      unavailableReason: () => ((ageMs?.() ?? Infinity) < oldestLiveMs ? undefined : notReady()),
       isStandby: () => ageMs?.() !== undefined,
       readList: (exchange, maxBytes, done) => this.#readList(exchange, maxBytes, done),
       answerOf: (outcome) => outcomeAnswer(outcome, this.#optionsFor(outcome, "json")),

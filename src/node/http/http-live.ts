@@ -76,7 +76,7 @@ export interface LiveParts {
   /** Rises whenever another part may have a new answer. */
   changes(): number;
   /** Why there are no answers from this service now. */
-  lackOf(service: string): string | undefined;
+  whyUnavailable(service: string): string | undefined;
   /** Of any part; empty if it is not known. */
   ticketSecretOf(index: number): string;
 }
@@ -91,7 +91,7 @@ export interface LiveEdge {
   readonly memory: BodyMemory;
   readonly isKeyed: (service: string) => boolean;
   /** Why there are no live answers now. */
-  lack(): string | undefined;
+  unavailableReason(): string | undefined;
   isStandby(): boolean;
   /** Reads a body that is an array, or refuses the request. */
   readList(exchange: HttpExchange, maxBytes: number, done: (list: readonly unknown[]) => void): void;

@@ -81,8 +81,8 @@ export class Listeners {
       return exchange.answer({ ...answer, headers: [...headers, "connection", "close"] });
     }
     const askings = listening.questions.flatMap(({ asking }) => ("text" in asking ? [] : [asking]));
-    const lack = this.#lackOf(askings.map(({ service }) => service));
-    if (lack !== undefined) throw new MaceKenError("MK_HELD_BACK", lack);
+    const unavailableReason = this.#whyUnavailable(askings.map(({ service }) => service));
+    if (unavailableReason !== undefined) throw new MaceKenError("MK_HELD_BACK", unavailableReason);
     this.#requireCapacity(askings);
     // What begins here serves all listeners, and must not keep the context of the first.
     enterEmptyContext(() => {
@@ -92,9 +92,11 @@ export class Listeners {
   }
 
   /** Why one of these services gives no answers, although this process does: its part is away. */
-  #lackOf(services: readonly string[]): string | undefined {
+  #whyUnavailable(services: readonly string[]): string | undefined {
     const { parts } = this.#edge.node;
-    return services.map((service) => parts?.lackOf(service)).find((lack) => lack !== undefined);
+    return services
+      .map((service) => parts?.whyUnavailable(service))
+      .find((unavailableReason) => unavailableReason !== undefined);
   }
 
   /** Rises whenever an answer may have changed. */
@@ -162,7 +164,7 @@ export class Listeners {
   #tick(): void {
     const nowMs = performance.now();
     if (!this.#isLookDue) this.#look();
-    if (this.#edge.lack() === undefined) {
+    if (this.#edge.unavailableReason() === undefined) {
       this.#answeredMs = nowMs;
       this.#questions.askRefused();
     } else if (nowMs - this.#answeredMs > patienceMs) this.endAll();
@@ -174,7 +176,7 @@ export class Listeners {
     this.#isShort = false;
     const hasParts = this.#edge.node.parts !== undefined;
     for (const listener of this.#open)
-      if (hasParts && this.#lackOf(listener.services) !== undefined) listener.end();
+      if (hasParts && this.#whyUnavailable(listener.services) !== undefined) listener.end();
       else listener.check(nowMs, isShort);
   }
 }

@@ -87,7 +87,7 @@ export class LiveRequests implements LiveHandler {
   }
 
   #requireReady(): void {
-    const why = this.#edge.lack();
+    const why = this.#edge.unavailableReason();
     if (why !== undefined) throw new MaceKenError("MK_HELD_BACK", why);
   }
 

@@ -13,7 +13,7 @@ import type { FoundDatabase, OwnedLog } from "../../database/owned-log.ts";
 import type { DatabasePorts } from "../../database/ports.ts";
 import type { FollowerMemory } from "../../driver/follower-memory.ts";
 import { KernelFollower, rehearse } from "../../driver/kernel-follower.ts";
-import { heldBackOutcome } from "../../kernel/contract/kernel-input.ts";
+import { backpressureOutcome } from "../../kernel/contract/kernel-input.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
@@ -348,7 +348,7 @@ export class Standby implements Predecessor {
   // ---- what clients and operators get while it waits
 
   /** Why this process refuses requests. */
-  get lack(): string {
+  get unavailableReason(): string {
     if (this.#owner === undefined) return "the node is not ready";
     return `this process is a standby: ${this.#options.found.node} ${this.#isAbandoned ? "ran" : "runs"} as ${nameOfProcess(this.#owner)}`;
   }
@@ -366,7 +366,7 @@ export class Standby implements Predecessor {
     const beginMs = this.#ports.nowMs();
     const outcome = this.#reads?.answer(request, this.#ports.wallMs());
     this.#pauseAfter(beginMs);
-    return outcome ?? heldBackOutcome(request, this.lack);
+    return outcome ?? backpressureOutcome(request, this.unavailableReason);
   }
 
   /** Call this when the state has been made readable, with the time at which that began. */
@@ -387,7 +387,9 @@ export class Standby implements Predecessor {
   /** Answers an operator's command. */
   async #answer(request: unknown, { executed, options }: KernelView): Promise<unknown> {
     if ((request as { command?: unknown } | null)?.command !== "status")
-      throw new MaceKenError("MK_HELD_BACK", this.lack, { remedy: "Run the command on the machine of that process." });
+      throw new MaceKenError("MK_HELD_BACK", this.unavailableReason, {
+        remedy: "Run the command on the machine of that process.",
+      });
     const { name, app } = options;
     const owner = this.#owner === undefined ? "unknown" : nameOfProcess(this.#owner);
     const ageMs = this.ageMs < Infinity ? this.ageMs : null;

@@ -22,7 +22,7 @@ export interface Successor {
   /** Opens the log. Call this again when the log belongs to this process. `known` is what earlier calls have found. */
   openLog(known?: KnownSegments): FoundLog;
   /**
-   * Opens the HTTP ports, or returns undefined if one is still in use. Requests are refused with `lack` until the node
+   * Opens the HTTP ports, or returns undefined if one is still in use. Requests are refused with `unavailableReason` until the node
    * is ready.
    */
   listen(): Promise<HttpAddresses | undefined>;
@@ -38,7 +38,7 @@ export interface Predecessor {
   /** The times of this node's recent handovers, including this one, in ms since 1970. */
   readonly takenOver: readonly number[];
   /** Why requests are refused while this process waits. */
-  readonly lack?: string;
+  readonly unavailableReason?: string;
   /** Whether this process answers messages that only read while it waits. */
   readonly answersReads?: boolean;
   answerRead?(request: SubmittedRequest): Outcome<unknown>;

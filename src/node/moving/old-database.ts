@@ -68,7 +68,7 @@ class NewProcessElsewhere implements NewProcess {
     this.#node.storage.log!.prepareToLetGo();
   }
 
-  async lackOf(http: HttpAddresses = {}): Promise<string | undefined> {
+  async whyUnavailable(http: HttpAddresses = {}): Promise<string | undefined> {
     const { services: ours } = (await this.#node.http.loaded)?.addresses ?? {};
     if (ours === undefined) return undefined;
     const { services } = this.#seenFromHere(http);

@@ -60,7 +60,7 @@ export interface NewProcess {
   /** Makes the log short enough for the new process to read. */
   prepare(): Promise<void>;
   /** Returns why the new process could not answer the clients of this one at `http`, or undefined if it can. */
-  lackOf(http: HttpAddresses | undefined): Promise<string | undefined>;
+  whyUnavailable(http: HttpAddresses | undefined): Promise<string | undefined>;
   /** Ends a new process that hangs. Nothing that it has made durable is lost. */
   end(): Promise<void>;
   /** Gives the clients to the new process, which has begun. Resolves when they no longer need this process. */
@@ -135,10 +135,10 @@ export class HandOver {
   async #hear(message: FromNew): Promise<void> {
     switch (message.say) {
       case "end": {
-        const lack = await this.#other.lackOf(message.http);
-        if (lack === undefined) return this.#end(message.rehearsedMs);
+        const unavailableReason = await this.#other.whyUnavailable(message.http);
+        if (unavailableReason === undefined) return this.#end(message.rehearsedMs);
         this.#channel.close();
-        return this.#node.giveWay(lack);
+        return this.#node.giveWay(unavailableReason);
       }
       case "begun":
         if (message.takesRequests === true) this.#handRequests();

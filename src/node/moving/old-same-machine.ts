@@ -53,7 +53,7 @@ class NewProcessHere implements NewProcess {
   }
 
   /** The new process can always serve the clients, because it gets their connections. */
-  async lackOf(): Promise<undefined> {}
+  async whyUnavailable(): Promise<undefined> {}
 
   /** Kills the new process, because nothing else frees its lock. */
   async end(): Promise<void> {

@@ -147,7 +147,7 @@ export class OtherParts implements PartPorts, LiveParts {
     return this.#own().driver.forwarding?.changes ?? 0;
   }
 
-  lackOf(service: string): string | undefined {
+  whyUnavailable(service: string): string | undefined {
     const { forwarding } = this.#own().driver;
     const index = forwarding?.otherPartOf(service);
     if (index === undefined) return undefined;

@@ -9,7 +9,7 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { Driver } from "../../driver/driver.ts";
 import { quotedKeys } from "../../turn/state/request-keys.ts";
-import { heldBackOutcome, type Operation } from "../../kernel/contract/kernel-input.ts";
+import { backpressureOutcome, type Operation } from "../../kernel/contract/kernel-input.ts";
 import type { ControlTarget } from "../operators/control-commands.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
@@ -105,14 +105,14 @@ export class RunningNode {
       knownKeys: () => this.#isKeyQuoted,
       notReady: () => {
         if (this.#phase === "moved") return hasMoved;
-        return this.isReady ? driver.heldBack : (old?.lack ?? "the node is not ready");
+        return this.isReady ? driver.heldBack : (old?.unavailableReason ?? "the node is not ready");
       },
       isStandby: () => this.#phase === "starting" && old?.isClose === true,
       ageMs: () => (old?.answersReads === true ? old.ageMs : undefined),
       figures: () => ({
         standbyAgeMs: this.#phase === "starting" ? old?.ageMs : undefined,
         unanswered: driver.unanswered,
-        isHeldBack: driver.heldBack !== undefined,
+        hasBackpressure: driver.heldBack !== undefined,
         slowTurns: watch.slowTurns,
         turnTimes: watch.times,
         effectTimes: effects.times,
@@ -154,7 +154,7 @@ export class RunningNode {
   #ask(request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void, more: boolean): void {
     const { old } = this.storage;
     if (this.#undecided !== undefined) return void this.#undecided.then(() => this.#ask(request, answered, more));
-    if (this.#phase === "moved") return answered(heldBackOutcome(request, hasMoved));
+    if (this.#phase === "moved") return answered(backpressureOutcome(request, hasMoved));
     if (old?.answersReads !== true) return this.driver.submit(request, answered, more);
     this.#parts.watch.stepBegins(performance.now());
     answered(old.answerRead!(request));
@@ -350,7 +350,7 @@ export class RunningNode {
 
 /** The dashboard's answer in a process that does not have the node. The page shows a standby as healthy by its details. */
 function whileStarting(old: NodeStorage["old"], { kernel }: CheckedOptions): MaceKenError {
-  const why = old?.lack ?? "the node is not ready";
+  const why = old?.unavailableReason ?? "the node is not ready";
   if (old?.isHealthyStandby !== true) return new MaceKenError("MK_HELD_BACK", why);
   return new MaceKenError("MK_HELD_BACK", why, {
     details: { standby: kernel.name },

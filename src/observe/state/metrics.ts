@@ -33,7 +33,7 @@ export interface DriverFigures {
   /** On a standby: how old the state is that it knows. It has no other figures, because they are the node's. */
   readonly standbyAgeMs?: number | undefined;
   readonly unanswered: number;
-  readonly isHeldBack: boolean;
+  readonly hasBackpressure: boolean;
   /** Turns that took longer than slowTurnMs. */
   readonly slowTurns?: number;
   readonly log?: TurnLog | null;
@@ -127,7 +127,7 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
   gauge(
     "held_back",
     "1 while requests from clients are refused: all of them, or those that send to a peer for which too many messages wait.",
-    driver.isHeldBack || kernel.outboxes.crowded.size > 0 ? 1 : 0,
+    driver.hasBackpressure || kernel.outboxes.crowded.size > 0 ? 1 : 0,
   );
   gauge(
     "dead_letters",
