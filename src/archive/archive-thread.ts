@@ -28,9 +28,9 @@ export type FromThread =
 export type ToThread = "snapshot taken" | "finish";
 
 /** How often to look at the log: when turns wait for others that go with them, and when there are none. */
-const lookMs = 1_000;
+const pollMs = 1_000;
 const idleMs = 3_000;
-const longestPauseMs = 30_000;
+const maxBackoffMs = 30_000;
 /** A snapshot may have been replaced while it was read, which is no trouble. */
 const harmlessFailures = 3;
 
@@ -91,14 +91,14 @@ for (let failures = 0; ; ) {
     if (progress.trouble !== null) tell({ trouble: null });
     if (goesOn) continue;
     if (wasLast) break;
-    await pause(progress.waitingSinceMs === null ? idleMs : lookMs);
+    await pause(progress.waitingSinceMs === null ? idleMs : pollMs);
   } catch (error) {
     failures++;
     const isAway = error instanceof MaceKenError && error.code === "MK_ARCHIVE_UNAVAILABLE";
     if (isAway || failures > harmlessFailures)
       tell({ trouble: messageOf(error), waitingSinceMs: progress.waitingSinceMs ?? wallMs() });
     if (wasLast && failures > harmlessFailures) break;
-    await pause(Math.min(longestPauseMs, lookMs * 2 ** (failures - 1)));
+    await pause(Math.min(maxBackoffMs, pollMs * 2 ** (failures - 1)));
   }
 }
 // Connections to S3 may still be open.

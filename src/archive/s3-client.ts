@@ -51,7 +51,7 @@ export async function loadS3(path: string, isDirectoryBucket: boolean): Promise<
 }
 
 /** How long each try of a request may go without progress. */
-export const usualPatienceMs: readonly number[] = [20_000, 40_000, 60_000];
+export const defaultTimeoutsMs: readonly number[] = [20_000, 40_000, 60_000];
 /** So much of an answer is progress, and so much of a request is expected to leave in a second. */
 const stepBytes = 64 * 1024;
 /** A page of a list has 1,000 names of at most 1,024 bytes. */
@@ -75,18 +75,18 @@ export class BoundedRequest {
   /** It has hung or was cut off, which the client does not try again by itself. */
   #mayRepeat = false;
 
-  /** Calls `action` once for each of `patienceMs`, at most. `sentBytes`: the size of what it uploads. */
+  /** Calls `action` once for each of `timeoutsMs`, at most. `sentBytes`: the size of what it uploads. */
   static async run<T>(
-    patienceMs: readonly number[],
+    timeoutsMs: readonly number[],
     sentBytes: number,
     action: (request: BoundedRequest) => Promise<T>,
   ): Promise<T> {
     for (let at = 0; ; at++) {
-      const request = new BoundedRequest(patienceMs[at]! + Math.floor(sentBytes / stepBytes) * 1_000);
+      const request = new BoundedRequest(timeoutsMs[at]! + Math.floor(sentBytes / stepBytes) * 1_000);
       try {
         return await Promise.race([action(request), request.#failed]);
       } catch (error) {
-        if (!request.#mayRepeat || at === patienceMs.length - 1) throw error;
+        if (!request.#mayRepeat || at === timeoutsMs.length - 1) throw error;
       } finally {
         clearTimeout(request.#timer);
       }

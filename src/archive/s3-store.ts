@@ -5,7 +5,7 @@ import { createHash, getFips } from "node:crypto";
 import type { ListObjectsV2CommandInput, ListObjectsV2CommandOutput } from "@aws-sdk/client-s3";
 import { nameAndMessageOf } from "../base/error.ts";
 import { type ObjectStore, type StoredObject, archiveUnavailable } from "./object-store.ts";
-import { BoundedRequest, type LoadedS3, loadS3, pathOfS3Client, usualPatienceMs } from "./s3-client.ts";
+import { BoundedRequest, type LoadedS3, loadS3, pathOfS3Client, defaultTimeoutsMs } from "./s3-client.ts";
 
 /** With 1,000 objects each, thirty years of a busy node. */
 const maxPages = 100_000;
@@ -17,15 +17,15 @@ export class S3Store implements ObjectStore {
   readonly #prefix: string;
   /** Such a bucket lists only whole folders, in no order, and knows no MD5. */
   readonly #isDirectoryBucket: boolean;
-  readonly #patienceMs: readonly number[];
+  readonly #timeoutsMs: readonly number[];
   readonly #path = pathOfS3Client();
   #loaded: Promise<LoadedS3> | undefined;
 
-  constructor(bucket: string, prefix: string, patienceMs = usualPatienceMs) {
+  constructor(bucket: string, prefix: string, timeoutsMs = defaultTimeoutsMs) {
     this.#bucket = bucket;
     this.#prefix = prefix === "" ? "" : `${prefix}/`;
     this.#isDirectoryBucket = /--xa?-s3$/.test(bucket);
-    this.#patienceMs = patienceMs;
+    this.#timeoutsMs = timeoutsMs;
     this.shown = `s3://${bucket}/${prefix}`;
   }
 
@@ -125,7 +125,7 @@ export class S3Store implements ObjectStore {
         throw error;
       });
       const loaded = await this.#loaded;
-      return await BoundedRequest.run(this.#patienceMs, sentBytes, (request) => action(loaded, request));
+      return await BoundedRequest.run(this.#timeoutsMs, sentBytes, (request) => action(loaded, request));
     } catch (error) {
       // Its messages rarely say what the name says, such as NoSuchBucket.
       throw archiveUnavailable(this.shown, error, nameAndMessageOf(error));

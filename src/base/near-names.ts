@@ -3,10 +3,10 @@
 /** Returns undefined when no name is similar. */
 export function nearestName(given: string, names: Iterable<string>): string | undefined {
   let best: { readonly name: string; readonly distance: number } | undefined;
-  let looked = 0;
+  let compared = 0;
   for (const name of names) {
-    looked++;
-    if (looked > maxNames) break;
+    compared++;
+    if (compared > maxNames) break;
     if (Math.abs(name.length - given.length) > Math.max(1, Math.floor(name.length / 3))) continue;
     const distance = editDistance(given.toLowerCase(), name.toLowerCase());
     if (best === undefined || distance < best.distance) best = { name, distance };

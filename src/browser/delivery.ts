@@ -6,7 +6,7 @@
 import type { KeptCall } from "./browser-types.ts";
 import { CallError } from "./call-error.ts";
 import { visibleCookies, type Login } from "./login.ts";
-import { isFinal, messagePath, pauseMs, type Requests } from "./requests.ts";
+import { isFinal, messagePath, backoffMs, type Requests } from "./requests.ts";
 
 /** The node forgets a key after a day. A call that is sent later could run twice. */
 export const maxAgeMs = 20 * 3_600_000;
@@ -56,7 +56,7 @@ export async function deliver(requests: Requests, call: Call, delivery: Delivery
   const firstHeaders = asking && (await asking);
   if (after && (await after)) throw unanswered("MK_CLIENT_UNREACHABLE", "kept calls have no answer yet");
 
-  for (let tries = 0; Math.abs(Date.now() - at) < maxAgeMs; await requests.pause(pauseMs(tries++))) {
+  for (let tries = 0; Math.abs(Date.now() - at) < maxAgeMs; await requests.pause(backoffMs(tries++))) {
     const leftMs = untilMs - Date.now();
     if (leftMs <= 0 || kept?.isGone()) break;
     const isSameLogin = login === requests.login;

@@ -6,7 +6,7 @@ import { copiedArguments } from "./arguments.ts";
 import { CallError } from "./call-error.ts";
 import { page } from "./page.ts";
 import { questionOf, type HeardQuestion } from "./question.ts";
-import { isFinal, messagePath, pauseMs, ticketHeaders, type Requests } from "./requests.ts";
+import { isFinal, messagePath, backoffMs, ticketHeaders, type Requests } from "./requests.ts";
 
 /** The node sends something every 10 s. */
 const silentMs = 25_000;
@@ -96,12 +96,12 @@ export function listeningOf(requests: Requests): PageListening {
   /** One request. Returns how long to pause after it. */
   const listen = async (mine: AbortController, isStream: boolean): Promise<number> => {
     let heardMs = Date.now();
-    let patienceMs = silentMs;
+    let timeoutMs = silentMs;
     let untilMs = Infinity;
     // By the wall clock, which goes on while the machine sleeps.
     const watch = setInterval(() => {
-      if (Math.abs(Date.now() - heardMs) > patienceMs) {
-        if (patienceMs === collectedMs) pollsUntilMs = Date.now() + 60_000;
+      if (Math.abs(Date.now() - heardMs) > timeoutMs) {
+        if (timeoutMs === collectedMs) pollsUntilMs = Date.now() + 60_000;
         mine.abort();
       } else if (Date.now() > untilMs) mine.abort(restart);
     }, 1_000);
@@ -114,7 +114,7 @@ export function listeningOf(requests: Requests): PageListening {
       }
       heardMs = Date.now();
       if (asked.length < active.size) untilMs = heardMs + 5_000;
-      if (isStream) patienceMs = collectedMs;
+      if (isStream) timeoutMs = collectedMs;
       const response = await requests.send(
         `-/live?turn=${Math.max(latest, ...waiting.values())}${isStream ? "" : "&poll"}`,
         { accept: "text/event-stream" },
@@ -124,7 +124,7 @@ export function listeningOf(requests: Requests): PageListening {
       const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
       for (let rest = "", piece; (piece = (await reader.read()).value) !== undefined && !mine.signal.aborted; ) {
         heardMs = Date.now();
-        patienceMs = silentMs;
+        timeoutMs = silentMs;
         const lines = (rest + piece).split("\n");
         rest = lines.pop()!;
         for (const line of lines) if (line.startsWith("data: ")) hear(asked, JSON.parse(line.slice(6)));
@@ -162,7 +162,7 @@ export function listeningOf(requests: Requests): PageListening {
           if (isFinal(error) && error.status !== 400) refuse(question, error);
           else question.set({ isFresh: false });
         }
-        ms = pauseMs(isComplete ? 0 : tries++);
+        ms = backoffMs(isComplete ? 0 : tries++);
       }
       if (mine.signal.reason !== restart) await requests.pause(ms);
     }

@@ -90,7 +90,7 @@ const refusalOfProxy = /^4(0[01345]|1[345]|29|31)/;
 export const messagePath = (service: string, method: string): string =>
   `${encodeURIComponent(service.replace(/^\.\.?$/, ""))}/${encodeURIComponent(method)}`;
 
-export const pauseMs = (tries: number): number => Math.min(3_000, 100 * 1.5 ** tries);
+export const backoffMs = (tries: number): number => Math.min(3_000, 100 * 1.5 ** tries);
 
 /** Whether the same request would fail again. Only the node's own errors have a remedy, and an app may give a Rejection any status. */
 export const isFinal = (error: unknown): error is CallError =>

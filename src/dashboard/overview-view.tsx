@@ -96,8 +96,8 @@ function Notice({
 }
 
 /** Between each sample and the one before it. */
-function changes<T>(samples: readonly Overview[], look: (from: Overview, to: Overview) => T): T[] {
-  return samples.slice(1).map((to, i) => look(samples[i]!, to));
+function changes<T>(samples: readonly Overview[], visit: (from: Overview, to: Overview) => T): T[] {
+  return samples.slice(1).map((to, i) => visit(samples[i]!, to));
 }
 
 function Plots({ samples }: { readonly samples: readonly Overview[] }) {

@@ -42,8 +42,8 @@ export function useAnswer<T>(question: Question, everyMs: number, isHeavy = fals
       const beginMs = performance.now();
       if (isFirst || !(document.hidden || updates.arePaused)) await again();
       isFirst = false;
-      const pauseMs = isHeavy ? Math.max(everyMs, 5 * (performance.now() - beginMs)) : everyMs;
-      if (!isOver && everyMs > 0) timer = window.setTimeout(() => void turn(), pauseMs);
+      const pollMs = isHeavy ? Math.max(everyMs, 5 * (performance.now() - beginMs)) : everyMs;
+      if (!isOver && everyMs > 0) timer = window.setTimeout(() => void turn(), pollMs);
     };
     void turn();
     return () => {

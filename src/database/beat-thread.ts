@@ -165,7 +165,7 @@ export class BeatThread {
   readonly #server: string;
   #events: BeatEvents | undefined;
   #epoch: number | undefined;
-  #isLooking = false;
+  #isPolling = false;
   #silentUntilMs = 0;
 
   /** Connects, and waits for `begin`. A thread takes long to start on a busy machine, so this may be done before the claim. */
@@ -243,15 +243,15 @@ export class BeatThread {
 
   /** Finds the primary. The thread does not do this itself, because both threads must agree on the server. */
   #findPrimary(): void {
-    if (this.#isLooking) return;
-    this.#isLooking = true;
+    if (this.#isPolling) return;
+    this.#isPolling = true;
     DatabaseSession.open(this.#url, "maceken")
       .then((session) => {
         session.close();
         if (!this.isStopped) this.#thread.postMessage(session.server);
       })
       .catch(() => {})
-      .finally(() => (this.#isLooking = false));
+      .finally(() => (this.#isPolling = false));
   }
 }
 

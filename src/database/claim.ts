@@ -35,7 +35,7 @@ export const leaseMs = 1_000;
  * processes may be waiting.
  */
 const firstLeaseMs = 5_000;
-export const lookMs = 50;
+export const pollMs = 50;
 const answerMs = 10_000;
 
 /** Returns the id of a node's log in this database. Creates the log's row and the tables if they are missing. */
@@ -104,12 +104,12 @@ export class OwnerWatch {
   readonly #acceptsLoss: boolean;
   /** The owner ID of this process. */
   readonly own = `${process.pid}@${hostName} ${randomBytes(6).toString("hex")}`;
-  readonly #look: string;
+  readonly #pollQuery: string;
   readonly #take: string;
   #sign = "";
   /** The time since which the row has not changed. */
   #sinceMs = 0;
-  #lookedAt = longAgo;
+  #polledAt = longAgo;
   /** Why this process has claimed the log, if it is not certain that the claim is durable. */
   #claimedAs: OwnerSeen["free"];
   /**
@@ -124,17 +124,17 @@ export class OwnerWatch {
     this.#node = node;
     this.#acceptsLoss = acceptsLoss;
     const careful = isCareful(url.needsReplica);
-    this.#look = `SELECT epoch, seq, beat, lease_ms, owner, lost, ${careful} AS is_careful FROM maceken_nodes WHERE node = $1`;
+    this.#pollQuery = `SELECT epoch, seq, beat, lease_ms, owner, lost, ${careful} AS is_careful FROM maceken_nodes WHERE node = $1`;
     this.#take = `UPDATE maceken_nodes SET epoch = epoch + 1, beat = 0, owner = $5, lease_ms = $6
       WHERE node = $1 AND epoch = $2 AND seq = $3 AND beat = $4 AND ${careful} RETURNING epoch, seq`;
   }
 
   /** Errors: MK_LOG_ROLLED_BACK. */
-  async look(session: DatabaseSession): Promise<OwnerSeen> {
+  async poll(session: DatabaseSession): Promise<OwnerSeen> {
     const { ports } = this.#url;
     const beginMs = ports.nowMs();
     const beginAt = readBoth(ports);
-    const row = (await session.query(this.#look, [this.#node], answerMs, "maceken_look")).rows[0]!;
+    const row = (await session.query(this.#pollQuery, [this.#node], answerMs, "maceken_look")).rows[0]!;
     const epoch = Number(row["epoch"]);
     const seq = Number(row["seq"]);
     const beat = String(row["beat"]);
@@ -145,8 +145,8 @@ export class OwnerWatch {
     if (Number(row["lost"]) > 0 && !this.#acceptsLoss) throw rolledBack(this.#node, this.#url);
     const sign = `${epoch} ${seq} ${beat}`;
     const hasStirred = this.#sign !== "" && sign !== this.#sign && owner !== this.own;
-    if (hasStirred) this.currentAt = this.#lookedAt;
-    this.#lookedAt = beginAt;
+    if (hasStirred) this.currentAt = this.#polledAt;
+    this.#polledAt = beginAt;
     // If the database has kept this process waiting, the owner may have waited for it, too.
     if (sign !== this.#sign || ports.nowMs() - beginMs > leaseMs / 2) this.#sinceMs = ports.nowMs();
     this.#sign = sign;
@@ -159,7 +159,7 @@ export class OwnerWatch {
    * Restarts the wait for the lease. Call this after an outage of the database, during which the owner could not write
    * either.
    */
-  lookAnew(): void {
+  resetObservation(): void {
     this.#sign = "";
   }
 
@@ -196,12 +196,12 @@ export async function claimLog(
   // The last writes of a killed owner may still arrive, so only later changes show that an owner is alive.
   const livesMs = Math.max(untilMs, ports.nowMs() + leaseMs / 2);
   for (;;) {
-    const seen = await watch.look(session);
+    const seen = await watch.poll(session);
     const claimed = seen.free === undefined ? undefined : await watch.claim(session, seen);
     if (claimed !== undefined) return claimed;
     if (!seen.isCareful && ports.nowMs() > untilMs) throw oneCopy(url);
     if (seen.hasStirred && ports.nowMs() > livesMs) throw inUse(node, url, seen.owner, stopFirst);
-    if (seen.free === undefined) await ports.delay(lookMs);
+    if (seen.free === undefined) await ports.delay(pollMs);
   }
 }
 
@@ -276,7 +276,7 @@ export async function withSession<T>(
       return await action(session);
     } catch (error) {
       if (!isOutage(error) || (url.ports.nowMs() > untilMs && goesOn?.() !== true)) throw unavailable(error, url);
-      await url.ports.delay(lookMs * 4);
+      await url.ports.delay(pollMs * 4);
     } finally {
       session?.close();
     }

@@ -4,7 +4,7 @@
  */
 import { askOwner } from "./beat-thread.ts";
 import type { BothClocks } from "./both-clocks.ts";
-import { lookMs, type OwnerSeen, OwnerWatch } from "./claim.ts";
+import { pollMs, type OwnerSeen, OwnerWatch } from "./claim.ts";
 import { FileCopy } from "./working-copy.ts";
 import type { FoundDatabase, OwnedLog } from "./owned-log.ts";
 import { noReplicaNamed } from "./diagnosis.ts";
@@ -24,7 +24,7 @@ export class FollowedLog {
   #timeline: string | undefined;
   /** The last commit that is in the copy. */
   #seq = -1;
-  #lookTrouble = "";
+  #pollError = "";
   #claimTrouble = "";
 
   constructor(found: FoundDatabase) {
@@ -38,7 +38,7 @@ export class FollowedLog {
    * Why the database cannot be reached or the log cannot be claimed, for the operator; empty if there is no problem.
    */
   get trouble(): string {
-    return this.#lookTrouble || this.#claimTrouble;
+    return this.#pollError || this.#claimTrouble;
   }
 
   /** The address of this machine from which it reaches the database. */
@@ -55,9 +55,9 @@ export class FollowedLog {
    * Polls the owner, and then copies what it has written. Returns undefined while the database cannot be reached.
    * Throws HistoryChanged. Errors: MK_LOG_ROLLED_BACK, MK_DATABASE_TABLE.
    */
-  look(): Promise<OwnerSeen | undefined> {
+  poll(): Promise<OwnerSeen | undefined> {
     return this.#ask(async (session) => {
-      const seen = await this.#watch.look(session);
+      const seen = await this.#watch.poll(session);
       if (seen.seq < this.#seq) throw new HistoryChanged();
       if (seen.seq > this.#seq) await this.#files.update(session);
       this.#seq = seen.seq;
@@ -83,12 +83,12 @@ export class FollowedLog {
   }
 
   /**
-   * Call this when `look` has found the log free. Returns false if the claim is not certain; the caller then polls
+   * Call this when `poll` has found the log free. Returns false if the claim is not certain; the caller then polls
    * again.
    */
   async claim(seen: OwnerSeen, log: OwnedLog): Promise<boolean> {
     const claimed = await this.#ask((session) => this.#watch.claim(session, seen));
-    this.#claimTrouble = this.#lookTrouble;
+    this.#claimTrouble = this.#pollError;
     if (claimed === undefined) return false;
     await log.own(claimed, async () => {
       // The last commits of the former owner are copied, however long the database is away.
@@ -105,14 +105,14 @@ export class FollowedLog {
     try {
       this.#session ??= await this.#connect();
       const answer = await question(this.#session);
-      this.#lookTrouble = "";
+      this.#pollError = "";
       return answer;
     } catch (error) {
       if (error instanceof HistoryChanged) throw error;
       if (!isOutage(error)) throw unavailable(error, this.#found.url);
-      this.#lookTrouble = troubleOf(error);
+      this.#pollError = troubleOf(error);
       this.close();
-      await this.#found.url.ports.delay(4 * lookMs);
+      await this.#found.url.ports.delay(4 * pollMs);
       return undefined;
     }
   }
@@ -125,7 +125,7 @@ export class FollowedLog {
       throw new HistoryChanged();
     }
     this.#timeline = timeline;
-    this.#watch.lookAnew();
+    this.#watch.resetObservation();
     return session;
   }
 

@@ -17,7 +17,7 @@ import {
   claimLog,
   findLogId,
   leaseMs,
-  lookMs,
+  pollMs,
   OwnerWatch,
   releaseLog,
   rolledBack,
@@ -101,7 +101,7 @@ export class OwnedLog implements Ownership {
   #whenAsked: ((by: string, at: unknown) => void) | undefined;
   #whenPlaced: ((node: string | undefined) => void) | undefined;
   #whenCommanded: (() => void) | undefined;
-  #stopLooking = (): void => {};
+  #stopPolling = (): void => {};
   /** Why requests are refused, and the last cause that was noted. */
   #cause: SilenceCause | undefined;
   #notedCause: SilenceCause | undefined;
@@ -196,7 +196,7 @@ export class OwnedLog implements Ownership {
     this.#whenPlaced?.(undefined);
     // The check for warnings is postponed, because clients are waiting for the first turn.
     this.#cautionsDueMs = url.ports.nowMs() + sampleMs;
-    this.#look();
+    this.#poll();
   }
 
   get isOwned(): boolean {
@@ -287,10 +287,10 @@ export class OwnedLog implements Ownership {
     });
   }
 
-  #look(): void {
+  #poll(): void {
     const { ports } = this.found.url;
     const { lease, silence } = this.#owned;
-    this.#stopLooking = ports.after(sampleMs, () => this.#look());
+    this.#stopPolling = ports.after(sampleMs, () => this.#poll());
     silence.sample(ports.nowMs(), this.#unconfirmedMs);
     this.#cause = this.#findCause();
     if (lease.isLost) return;
@@ -370,7 +370,7 @@ export class OwnedLog implements Ownership {
    */
   async letGo(): Promise<void> {
     const { lease, store, disk } = this.#owned;
-    this.#stopLooking();
+    this.#stopPolling();
     await new Promise<void>((done) => disk.flush(() => done()));
     // Answers that are waiting for the lease must leave before it ends.
     await new Promise<void>((done) => {
@@ -401,7 +401,7 @@ export class OwnedLog implements Ownership {
     let { seq } = last;
     const claimed = await withSession(url, Infinity, async (session) => {
       for (;;) {
-        const seen = await watch.look(session);
+        const seen = await watch.poll(session);
         if (seen.seq < seq) throw rolledBack(node, url);
         if (seen.seq > seq) {
           await files.update(session);
@@ -409,7 +409,7 @@ export class OwnedLog implements Ownership {
           seq = seen.seq;
         }
         // The claim fails if anything was written since the poll.
-        const taken = seen.isCareful ? await watch.claim(session, seen) : await url.ports.delay(lookMs);
+        const taken = seen.isCareful ? await watch.claim(session, seen) : await url.ports.delay(pollMs);
         if (taken !== undefined) return taken;
       }
     });
@@ -425,7 +425,7 @@ export class OwnedLog implements Ownership {
     const { url, directory } = this.found;
     this.#beats?.stop();
     if (this.#own === undefined) return url.ports.clear(directory);
-    this.#stopLooking();
+    this.#stopPolling();
     if (!isWanted) await this.settle();
     const { lease, store, claimed } = this.#own;
     const isOwned = !lease.isLost && !isWanted;

@@ -23,8 +23,8 @@ const firstMs = 2_000;
 const maxTimeoutMs = 30_000;
 /** A large commit gets more time, as for a slow network. A lost server is noticed all the same. */
 const bytesPerMs = 1_000;
-const shortestPauseMs = 25;
-const longestPauseMs = 1_000;
+const minBackoffMs = 25;
+const maxBackoffMs = 1_000;
 
 export class PostgresStore implements FileStore {
   readonly #url: LogUrl;
@@ -97,7 +97,7 @@ export class PostgresStore implements FileStore {
   async #commit(plan: CommitPlan): Promise<boolean> {
     const seq = this.#seq + 1;
     let isInDoubt = false;
-    let pauseMs = shortestPauseMs;
+    let backoffMs = minBackoffMs;
     for (let timeoutMs = firstMs; !this.#isOver; timeoutMs = Math.min(timeoutMs * 2, maxTimeoutMs)) {
       try {
         this.#session ??= await this.#connect();
@@ -114,8 +114,8 @@ export class PostgresStore implements FileStore {
         this.#session?.close();
         this.#session = undefined;
         this.#hasReconnected = true;
-        await this.#url.ports.delay(pauseMs);
-        pauseMs = Math.min(pauseMs * 2, longestPauseMs);
+        await this.#url.ports.delay(backoffMs);
+        backoffMs = Math.min(backoffMs * 2, maxBackoffMs);
       }
     }
     this.#seq = seq;

@@ -225,7 +225,7 @@ export class DatabaseSession {
     let why = "";
     let isAsking = false;
     let cancel = (): void => {};
-    const look = (): void => {
+    const poll = (): void => {
       if (bytesRead() !== read) {
         read = bytesRead();
         silentMs = 0;
@@ -247,9 +247,9 @@ export class DatabaseSession {
       const nextMs = Math.min(slowMs, timeoutMs - silentMs);
       silentMs += nextMs;
       waitedMs += nextMs;
-      cancel = this.ports.after(nextMs, look);
+      cancel = this.ports.after(nextMs, poll);
     };
-    look();
+    poll();
     return () => cancel();
   }
 

@@ -1,5 +1,5 @@
 /** Finds out for a dry run whether a log could be claimed now, without changing the database. */
-import { inUse, leaseMs, lookMs, oneCopy, OwnerWatch, stopFirst, withSession } from "./claim.ts";
+import { inUse, leaseMs, pollMs, oneCopy, OwnerWatch, stopFirst, withSession } from "./claim.ts";
 import { parseLogUrl } from "./log-url.ts";
 import { errorStateOf } from "./failures.ts";
 import { isCareful } from "./tables.ts";
@@ -23,10 +23,10 @@ export async function tryClaim(text: string, node: string): Promise<string[]> {
     const watch = new OwnerWatch(url, node, true);
     // The last writes of a killed owner may still arrive.
     const livesMs = url.ports.nowMs() + leaseMs / 2;
-    for (let seen = await watch.look(session); seen.free === undefined; seen = await watch.look(session)) {
+    for (let seen = await watch.poll(session); seen.free === undefined; seen = await watch.poll(session)) {
       if (!seen.isCareful) throw oneCopy(url);
       if (seen.hasStirred && url.ports.nowMs() > livesMs) throw inUse(node, url, seen.owner, stopFirst);
-      await url.ports.delay(lookMs);
+      await url.ports.delay(pollMs);
     }
     return (await ask("SELECT name FROM maceken_files WHERE node = $1", node)).map(({ name }) => name as string);
   });

@@ -65,9 +65,9 @@ function fromHere(pid: number, path: string): string {
 }
 
 /** Errors are ignored, because a process may end, close its files, or belong to another user. */
-function orNone<T>(look: () => T[]): T[] {
+function orNone<T>(visit: () => T[]): T[] {
   try {
-    return look();
+    return visit();
   } catch {
     return [];
   }

@@ -32,7 +32,7 @@ import {
 import type { PartPorts, Scheduled, Scheduler } from "./ports.ts";
 
 /** The timeout after which requests stop waiting for a part that is away. */
-const patienceMs = 10_000;
+const absentPartTimeoutMs = 10_000;
 
 const absentPartAdvice = {
   remedy:
@@ -87,7 +87,7 @@ interface Link {
   leftAtTurn: number;
   line: Line | undefined;
   awaySinceMs: number;
-  patience: Scheduled | undefined;
+  absenceTimer: Scheduled | undefined;
   /**
    * The oldest turn whose state a live query of the other part has read. The part is notified when a later turn is
    * durable.
@@ -135,7 +135,7 @@ export class PassedRequests {
       leftAtTurn: 0,
       line: undefined,
       awaySinceMs: ports.scheduler.nowMs(),
-      patience: undefined,
+      absenceTimer: undefined,
       shownTurn: Infinity,
       ticketSecret: "",
     }));
@@ -239,15 +239,15 @@ export class PassedRequests {
   }
 
   #watchAbsence(link: Link): void {
-    if (link.patience !== undefined || link.waiting.size + link.answers.length === 0) return;
+    if (link.absenceTimer !== undefined || link.waiting.size + link.answers.length === 0) return;
     const { scheduler } = this.#ports;
-    const leftMs = link.awaySinceMs + patienceMs - scheduler.nowMs();
+    const leftMs = link.awaySinceMs + absentPartTimeoutMs - scheduler.nowMs();
     const giveUp = (): void => {
-      link.patience = undefined;
+      link.absenceTimer = undefined;
       link.answers = [];
       this.#giveUp(link, `${this.#nameOf(link)} ${this.#ports.causeOfAbsence?.(link.index) ?? "is away"}`);
     };
-    if (leftMs > 0) link.patience = scheduler.after(leftMs, giveUp);
+    if (leftMs > 0) link.absenceTimer = scheduler.after(leftMs, giveUp);
     else giveUp();
   }
 
@@ -411,8 +411,8 @@ export class PassedRequests {
   #ready(line: Line, recoveredTurn: number): void {
     const { link } = line;
     line.phase = "ready";
-    this.#ports.scheduler.cancel(link.patience);
-    link.patience = undefined;
+    this.#ports.scheduler.cancel(link.absenceTimer);
+    link.absenceTimer = undefined;
     for (const [number, outcome] of link.answers.splice(0)) this.#sendAnswer(line, number, outcome);
     for (const [number, waiting] of [...link.waiting])
       if (waiting.place === unsent) this.#send(line, number, waiting);
@@ -539,7 +539,7 @@ export class PassedRequests {
     this.flush();
     this.#lines.clear();
     for (const link of this.#links) {
-      this.#ports.scheduler.cancel(link.patience);
+      this.#ports.scheduler.cancel(link.absenceTimer);
       link.line = undefined;
       for (const [number, { asked, place }] of link.waiting)
         if (place === unsent) this.#refuse(link, number, asked, "the node is stopping");

@@ -11,9 +11,9 @@ import type { Scheduled, Scheduler } from "./ports.ts";
  */
 const sliceMs = 1;
 const sliceObjects = 50;
-const leastPauseMs = 100;
+const minDelayMs = 100;
 /** The first slice is delayed, so that the clients that have waited for the start are served first. */
-const firstPauseMs = 1_000;
+const firstDelayMs = 1_000;
 const share = 50;
 
 export class RollingAudit {
@@ -32,7 +32,7 @@ export class RollingAudit {
     this.#scheduler = scheduler;
     this.#orFail = orFail;
     this.#found = found;
-    this.#later(firstPauseMs);
+    this.#later(firstDelayMs);
   }
 
   stop(): void {
@@ -49,7 +49,7 @@ export class RollingAudit {
       counters: { untrackedWrites },
     } = this.#kernel.view;
     if (!this.#isWalking) {
-      if (this.#beganAt === executed) return this.#later(leastPauseMs);
+      if (this.#beganAt === executed) return this.#later(minDelayMs);
       this.#beganAt = executed;
     }
     const begun = this.#scheduler.nowMs();
@@ -58,6 +58,6 @@ export class RollingAudit {
       this.#isWalking = this.#kernel.audit(sliceObjects);
     const took = this.#scheduler.nowMs() - begun;
     if (this.#kernel.view.counters.untrackedWrites > untrackedWrites) this.#found();
-    this.#later(Math.max(leastPauseMs, took * share));
+    this.#later(Math.max(minDelayMs, took * share));
   }
 }

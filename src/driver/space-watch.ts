@@ -8,7 +8,7 @@ import type { TurnLog } from "../log/writing/turn-log.ts";
 import type { Scheduled, Scheduler } from "./ports.ts";
 
 /** The poll interval is long, because on a full disk each try may write a whole segment of zeros. */
-const lookAgainMs = 1_000;
+const pollMs = 1_000;
 
 export class SpaceWatch {
   readonly #scheduler: Scheduler;
@@ -25,7 +25,7 @@ export class SpaceWatch {
   set log(log: TurnLog) {
     this.#log = log;
     if (!log.reserved) this.reserved(false);
-    else if (log.mayLoseRoom) this.#lookLater();
+    else if (log.mayLoseRoom) this.#schedulePoll();
   }
 
   /** Called when the log has lost or regained the room to grow. */
@@ -33,7 +33,7 @@ export class SpaceWatch {
     const log = this.#log;
     if (log === null) return;
     this.#scheduler.cancel(this.#timer);
-    if (!reserved || log.mayLoseRoom) this.#lookLater();
+    if (!reserved || log.mayLoseRoom) this.#schedulePoll();
     this.#onNote(
       reserved
         ? { level: "info", message: "the log can grow again; requests are accepted" }
@@ -45,10 +45,10 @@ export class SpaceWatch {
     );
   }
 
-  #lookLater(): void {
-    this.#timer = this.#scheduler.after(lookAgainMs, () => {
+  #schedulePoll(): void {
+    this.#timer = this.#scheduler.after(pollMs, () => {
       // Set the next timer first: if there is room at once, `reserved` cancels it.
-      this.#lookLater();
+      this.#schedulePoll();
       this.#log?.tryReserve();
     });
   }

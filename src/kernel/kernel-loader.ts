@@ -84,7 +84,7 @@ export class KernelLoader {
   readonly #kernel: KernelCore;
   readonly #heap: HeapLoader;
   #watch: LogWatch | undefined;
-  #look: ((state: NodeState) => void) | undefined;
+  #onState: ((state: NodeState) => void) | undefined;
   #now = 0;
   #skew = 0;
   readonly #names = new RecordNames();
@@ -114,9 +114,9 @@ export class KernelLoader {
     return this.#heap.root;
   }
 
-  /** `look` sees the loaded state before the app is checked against it, for tools that say what will become of it. */
-  beforeCheck(look: (state: NodeState) => void): void {
-    this.#look = look;
+  /** `onState` sees the loaded state before the app is checked against it, for tools that say what will become of it. */
+  beforeCheck(onState: (state: NodeState) => void): void {
+    this.#onState = onState;
   }
 
   /** The state that is loaded so far, before `finish`. It must not be changed. */
@@ -291,7 +291,7 @@ export class KernelLoader {
       stuck: [],
       warnings: [],
     };
-    this.#look?.(kernel.state);
+    this.#onState?.(kernel.state);
     requireSamePart(this.state, kernel.options.name, kernel.options.part);
     const { lost, resumed, fates, stuck } = checkApp(
       { state: kernel.state, missing: this.#heap.classes.missing, changes },

@@ -59,7 +59,7 @@ export class LostConnections {
 
   /** Watches the connection until `returned`. Before it comes, watches all of the pool: they may be what it waits for. */
   async lend<C extends object>(coming: Promise<C>): Promise<C> {
-    this.#timer ??= enterEmptyContext(() => setInterval(() => this.#look(), 1_000).unref());
+    this.#timer ??= enterEmptyContext(() => setInterval(() => this.#poll(), 1_000).unref());
     this.#waiting++;
     try {
       const client = await coming;
@@ -75,7 +75,7 @@ export class LostConnections {
     this.#lent.delete(client as PgClient);
   }
 
-  #look(): void {
+  #poll(): void {
     if (this.#waiting === 0 && this.#lent.size === 0) {
       clearInterval(this.#timer);
       this.#timer = undefined;

@@ -70,12 +70,12 @@ export function postgresMessages(
     });
   const read = async ({ signal }: EffectContext, node: string, sent: readonly string[]) => {
     const statements = nextMessages(node, sent);
-    for (let pauseMs = 10; ; pauseMs *= 2) {
+    for (let backoffMs = 10; ; backoffMs *= 2) {
       const rows = await rowsOf(pool as PostgresPool, statements, signal).catch((error: unknown) => {
         throw outage(error, "maceken_messages", messagesTable);
       });
       if (rows.length > 0) return rows.map(messageOf);
-      await delay(Math.min(pauseMs, maxPollMs), undefined, { signal, ref: false });
+      await delay(Math.min(backoffMs, maxPollMs), undefined, { signal, ref: false });
     }
   };
   return { readMessages: hookEffect(effect(read), { judge }) };

@@ -49,7 +49,7 @@ export interface EffectPolicy extends EffectHooks {
   readonly timeoutMs: number;
   readonly spacingMs: number;
   /** The pause after this many failed tries. */
-  pauseAfter(tries: number): number;
+  backoffAfter(tries: number): number;
   /** Its stack says where the effect was made. */
   readonly defined?: Error;
 }
@@ -68,7 +68,7 @@ export interface EffectHooks {
   forget?(name: string, idempotencyKey: string): void;
 }
 
-const usualPausesMs = [100, 500, 2_000];
+const defaultBackoffMs = [100, 500, 2_000];
 
 const usual: EffectPolicy = {
   tries: 5,
@@ -76,7 +76,7 @@ const usual: EffectPolicy = {
   isLimited: false,
   timeoutMs: Infinity,
   spacingMs: 0,
-  pauseAfter: (tries) => usualPausesMs[tries - 1] ?? 10_000 * 2 ** (tries - usualPausesMs.length - 1),
+  backoffAfter: (tries) => defaultBackoffMs[tries - 1] ?? 10_000 * 2 ** (tries - defaultBackoffMs.length - 1),
 };
 
 /** Of the platform: a longer one rings at once. */
@@ -166,8 +166,8 @@ function validatePolicy(options: EffectOptions): EffectPolicy {
     isLimited: concurrency !== undefined,
     timeoutMs: length("timeoutMs", timeoutMs) ?? usual.timeoutMs,
     spacingMs: length("spacingMs", spacingMs) ?? usual.spacingMs,
-    pauseAfter: (failed) =>
-      Math.min(firstMs === undefined ? usual.pauseAfter(failed) : firstMs * 2 ** (failed - 1), maxMs),
+    backoffAfter: (failed) =>
+      Math.min(firstMs === undefined ? usual.backoffAfter(failed) : firstMs * 2 ** (failed - 1), maxMs),
   };
 }
 

@@ -87,8 +87,8 @@ export interface Seen {
 const graceMs = 10_000;
 /** TCP needs half a minute to find out that a connection is open at one end only. */
 const minSettleMs = 60_000;
-const lookEveryMs = 20;
-const lookPeriodicEveryMs = 500;
+const checkEveryMs = 20;
+const checkPeriodicEveryMs = 500;
 const effectMs = 50;
 /** One effect in so many outlasts the next timer of its node, if that is near enough for the run to go on after it. */
 const slowEffects = { oneIn: 8, maxMs: 35_000 } as const;
@@ -220,7 +220,7 @@ export class World {
             this.violated(everythingEnds, livelock);
           },
           committed: (turn) => ownWork.ran(turn),
-          settled: () => this.#properties.look(),
+          settled: () => this.#properties.checkNow(),
           started: () => this.#properties.startedAgain(),
           ran: this.#options.seen?.ran,
           areChannelsIntact: () => !this.#isBackInTime,
@@ -254,7 +254,7 @@ export class World {
         thinkMs: () => Math.max(1, Math.min((2 * horizonMs) / calls.length, horizonMs - this.timeline.nowMs)),
         lostPerMille: () => this.injection.lostAnswersPerMille,
         violated: (property, what) => this.violated(property, what),
-        answered: () => this.#properties.look(),
+        answered: () => this.#properties.checkNow(),
         ...(program ? { nextCall: (answers) => this.#definition.nextCall(name, answers) } : {}),
       },
       calls,
@@ -371,7 +371,7 @@ export class World {
         isPeriodic = true;
         earliestEndAt = timeline.nowMs + 2 * graceMs;
       }
-      this.#lookIfQuiet();
+      this.#checkIfQuiet();
       if (leftMs <= graceMs) stuck ??= this.#pending(0);
       if (timeline.nowMs >= earliestEndAt && !this.#properties.isOwed) {
         const pending = this.#pending(leftMs);
@@ -381,7 +381,7 @@ export class World {
           break;
         }
       }
-      const nextAt = Math.max(timeline.nowMs + (isPeriodic ? lookPeriodicEveryMs : lookEveryMs), timeline.nextAtMs);
+      const nextAt = Math.max(timeline.nowMs + (isPeriodic ? checkPeriodicEveryMs : checkEveryMs), timeline.nextAtMs);
       await this.#runUntil(Math.min(nextAt, leftMs > graceMs ? endsAt - graceMs : endsAt));
     }
     if (!this.#isOver) await this.#end(this.#mayWait ? undefined : stuck, this.#moreTime(begunMs));
@@ -423,8 +423,8 @@ export class World {
     return this.#view.betweenEvents(() => this.#view.isQuiet);
   }
 
-  #lookIfQuiet(): void {
-    this.#properties.lookIfQuiet();
+  #checkIfQuiet(): void {
+    this.#properties.checkIfQuiet();
     const machines = [...this.machines.values()];
     const waiting = this.#mayWait || machines.some(({ hasDeparted }) => hasDeparted) ? [] : waitingHandlers(machines);
     if (waiting.length === 0 || this.#isQuiet()) this.#waiting = waiting;
@@ -438,7 +438,7 @@ export class World {
   async #lookAhead(isOpen: () => boolean): Promise<void> {
     const { timeline, history, machines } = this;
     const lastTurn = history.executed + ahead.turns;
-    this.#lookIfQuiet();
+    this.#checkIfQuiet();
     this.#isLookingAhead = true;
     for (let round = 1; round <= ahead.rounds && !this.#isOver && isOpen(); round++) {
       const dueMs = untilPeriodicTimersMs(machines.values());
@@ -448,9 +448,9 @@ export class World {
       for (const machine of machines.values()) machine.reached()?.stall(ms);
       await this.#runUntil(timeline.nowMs + ms);
       const untilMs = timeline.nowMs + graceMs;
-      do await this.#runUntil(timeline.nowMs + lookEveryMs);
+      do await this.#runUntil(timeline.nowMs + checkEveryMs);
       while (!this.#isOver && !this.#isQuiet() && timeline.nowMs < untilMs);
-      this.#lookIfQuiet();
+      this.#checkIfQuiet();
     }
     this.#isLookingAhead = false;
   }

@@ -3,7 +3,7 @@ import { programFrames } from "../observe/words/program-frames.ts";
 
 class Answer<T> extends Promise<T> {
   /** `await`, Promise.all and assertions call `then`. */
-  isLookedAt = false;
+  isObserved = false;
 
   static override get [Symbol.species](): PromiseConstructor {
     return Promise;
@@ -14,7 +14,7 @@ class Answer<T> extends Promise<T> {
     done?: ((value: T) => R | PromiseLike<R>) | null,
     failed?: ((reason: unknown) => S | PromiseLike<S>) | null,
   ): Promise<R | S> {
-    this.isLookedAt = true;
+    this.isObserved = true;
     return super.then(done, failed);
   }
 }
@@ -37,7 +37,7 @@ export class AskedCalls {
 
   /** The first failure that the test has not looked at. */
   get unseen(): { readonly error: unknown } | undefined {
-    return this.#failed.find(({ answer }) => !answer.isLookedAt);
+    return this.#failed.find(({ answer }) => !answer.isObserved);
   }
 }
 

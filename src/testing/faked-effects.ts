@@ -13,7 +13,7 @@ import type { Outside } from "../service/turn-context.ts";
 import { copyOfOutcome } from "../sim/world/message-copies.ts";
 import type { SimulatedProcess } from "../sim/machines/simulated-process.ts";
 import type { Timeline } from "../sim/time/timeline.ts";
-import { afterPatience } from "./patience.ts";
+import { startStallTimer } from "./patience.ts";
 
 /** The fakes of a node, by effect. */
 export type NodeFakes = Readonly<Record<string, ((...args: readonly unknown[]) => unknown) | undefined>>;
@@ -77,7 +77,7 @@ export class FakedEffects {
     const work = {};
     this.#busy.add(work);
     // Then time goes on without it.
-    const patience = afterPatience(() => {
+    const timer = startStallTimer(() => {
       this.#busy.delete(work);
       this.hanging.set(work, name);
       this.#ports.wake();
@@ -85,7 +85,7 @@ export class FakedEffects {
     try {
       return await run();
     } finally {
-      clearTimeout(patience);
+      clearTimeout(timer);
       this.#busy.delete(work);
       this.hanging.delete(work);
       this.#ports.wake();

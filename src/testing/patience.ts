@@ -8,7 +8,7 @@ const tickMs = 50;
 const maxTicks = 20;
 
 /** `clearInterval` or `clearTimeout` ends it before. */
-export function afterPatience(then: () => void): NodeJS.Timeout {
+export function startStallTimer(then: () => void): NodeJS.Timeout {
   let ticks = 0;
   const timer = setInterval(() => {
     if (++ticks < maxTicks) return;

@@ -10,7 +10,7 @@ import { clearTimeout, setImmediate } from "../base/timers-node.ts";
 import { SimulatedCrash } from "../sim/machines/memory-disk.ts";
 import type { Timeline } from "../sim/time/timeline.ts";
 import { installTraps, withTraps } from "../sim/time/turn-traps.ts";
-import { afterPatience } from "./patience.ts";
+import { startStallTimer } from "./patience.ts";
 import type { Next } from "./what-is-next.ts";
 
 /** The parts of the system that are not events on its timeline. */
@@ -53,7 +53,7 @@ export class Progress {
   #isAwake = false;
   #isYielding = false;
   #isOver = false;
-  #patience: NodeJS.Timeout | undefined;
+  #stallTimer: NodeJS.Timeout | undefined;
   readonly #removeTraps = installTraps();
   /** Why the system cannot go on. */
   failure: Error | undefined;
@@ -80,7 +80,7 @@ export class Progress {
 
   /** There is something to do. It begins when the test waits. */
   wake(): void {
-    clearTimeout(this.#patience);
+    clearTimeout(this.#stallTimer);
     if (this.#isAwake || this.#isOver) return;
     this.#isAwake = true;
     setImmediate(() => {
@@ -107,7 +107,7 @@ export class Progress {
   end(): void {
     this.#isOver = true;
     this.#removeTraps();
-    clearTimeout(this.#patience);
+    clearTimeout(this.#stallTimer);
   }
 
   #round(): void {
@@ -179,8 +179,8 @@ export class Progress {
 
   #waitForTest(): void {
     if (!this.#around.isAwaited()) return;
-    clearTimeout(this.#patience);
-    this.#patience = afterPatience(() => this.#around.giveUp(undefined));
+    clearTimeout(this.#stallTimer);
+    this.#stallTimer = startStallTimer(() => this.#around.giveUp(undefined));
   }
 
   #report(error: Error): void {

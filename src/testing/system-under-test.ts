@@ -127,7 +127,7 @@ export class SystemUnderTest {
       isFakeBusy,
       settled() {
         try {
-          world?.look();
+          world?.checkNow();
         } catch (error) {
           progress.fail(error);
         }

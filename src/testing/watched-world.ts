@@ -30,7 +30,7 @@ export class WatchedWorld {
   }
 
   /** Call it after each turn. Throws RuleBroken, and what a property throws. */
-  look(): void {
+  checkNow(): void {
     for (const property of this.#definition.properties) {
       if (property.kind !== "always") continue;
       const answer = this.#view.ask((view) => property.holds(view) ?? false) ?? true;

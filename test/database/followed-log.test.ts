@@ -28,9 +28,9 @@ test("a backup that is put back while a standby is connected is noticed", async 
   } as unknown as DatabaseClient;
   const url = parseLogUrl("postgres://db1/app", { ...nodePorts, client: () => client, clear() {} });
   const followed = new FollowedLog({ url, node: "bank", id: "1", untilMs: 0, directory: "nowhere" });
-  assert.equal((await followed.look())?.seq, 7);
+  assert.equal((await followed.poll())?.seq, 7);
   seq = 8;
-  assert.equal((await followed.look())?.seq, 8);
+  assert.equal((await followed.poll())?.seq, 8);
   seq = 5;
-  await assert.rejects(followed.look(), HistoryChanged);
+  await assert.rejects(followed.poll(), HistoryChanged);
 });

@@ -54,7 +54,7 @@ async function outcome(
   const followed = {
     currentAt: { steadyMs: 0, wallMs: 0 },
     close() {},
-    async look(): Promise<OwnerSeen> {
+    async poll(): Promise<OwnerSeen> {
       signal.aborted = ++looks > 5;
       return looks < 3 ? alive : { ...alive, hasStirred: false, free };
     },
@@ -138,7 +138,7 @@ for (const [what, given, expected] of cases) test(what, async () => assert.equal
 test("a start during which the database fails over begins again", async () => {
   const followed = {
     close() {},
-    async look(): Promise<never> {
+    async poll(): Promise<never> {
       throw new HistoryChanged();
     },
   };

@@ -26,7 +26,7 @@ const note = (message: string): Note => ({ level: "warn", message });
 test("the first at once, the last of the others at the end of the pause with their number, pauses that double while it goes on", () => {
   const { later, pass } = clock();
   const said: string[] = [];
-  const tell = rareNotes(({ message }) => said.push(message), { pauseMs: 1_000, longestPauseMs: 4_000, later });
+  const tell = rareNotes(({ message }) => said.push(message), { intervalMs: 1_000, maxIntervalMs: 4_000, later });
   tell(note("1"));
   for (const message of ["2", "3", "4"]) tell(note(message));
   assert.deepEqual(said, ["1"]);

@@ -15,7 +15,7 @@ import { nativeDefineProperty } from "../../heap/objects/own-properties.ts";
  * Only this many uses in each handler are traced to their lines, because capturing a stack takes longer than most
  * handlers.
  */
-const looksInHandler = 50;
+const maxTracesPerHandler = 50;
 
 type Method = (...args: unknown[]) => unknown;
 
@@ -31,7 +31,7 @@ export class CheckedTurn implements TrappedTurn {
   readonly timerPlaces = new Map<string, Set<string>>();
   readonly #notes: SearchNotes;
   readonly #chance: Chance;
-  readonly #looks = new Map<string, number>();
+  readonly #traceCounts = new Map<string, number>();
   /** The timers whose `dueAt` is an accessor now, each with its value. */
   readonly #watchedTimers = new Map<TimerState, () => number>();
   /** Whether MaceKen's own code is running. Its libraries may read the clock, which is no gap. */
@@ -131,9 +131,9 @@ export class CheckedTurn implements TrappedTurn {
 
   #place(what: string): ProgramPlace | undefined {
     const key = `${this.handler} ${what}`;
-    const looks = this.#looks.get(key) ?? 0;
-    if (looks >= looksInHandler) return undefined;
-    this.#looks.set(key, looks + 1);
+    const traceCount = this.#traceCounts.get(key) ?? 0;
+    if (traceCount >= maxTracesPerHandler) return undefined;
+    this.#traceCounts.set(key, traceCount + 1);
     return programPlace();
   }
 }

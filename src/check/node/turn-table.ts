@@ -70,7 +70,7 @@ const laterMs = [5 * hourMs, (400 * 24 + 14) * hourMs];
 /** To detect nondeterminism, the `first` turns of each handler run twice, and later one in `oneIn`. */
 const repeated = { first: 200, oneIn: 16 } as const;
 /** The responsible line is searched for in only this many turns that change the order of keys. */
-const looksAtOrder = 20;
+const maxOrderTraces = 20;
 
 const none: readonly never[] = [];
 
@@ -245,9 +245,9 @@ export class TurnTable {
    * line that inserts them.
    */
   #noteOrder(state: number, event: NodeEvent, laterMs: number): void {
-    const looks = this.#reorderings.get(this.#handler) ?? 0;
-    if (looks >= looksAtOrder) return;
-    this.#reorderings.set(this.#handler, looks + 1);
+    const traceCount = this.#reorderings.get(this.#handler) ?? 0;
+    if (traceCount >= maxOrderTraces) return;
+    this.#reorderings.set(this.#handler, traceCount + 1);
     const { reordered } = this.#states;
     const { node } = this.#states.moment(state);
     const places = new Map<object, string | undefined>();

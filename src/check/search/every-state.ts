@@ -19,7 +19,7 @@ import { StateGraph } from "../tables/state-graph.ts";
 import { stepsAhead } from "../world/look-ahead.ts";
 
 /** The liveness properties are first checked when there are this many states. */
-const firstLook = 500;
+const firstCheckAt = 500;
 
 /** This many states are expanded between two checks of the time limit. */
 const sliceStates = 64;
@@ -39,7 +39,7 @@ class PathProperties {
   }
 
   /** Must be called for each state, in the order of their numbers. */
-  look(state: { holds(predicate: Predicate): boolean }): void {
+  checkState(state: { holds(predicate: Predicate): boolean }): void {
     if (this.graph === undefined) return;
     this.#properties.forEach((property, index) =>
       this.#mark(
@@ -50,7 +50,7 @@ class PathProperties {
     this.#count++;
   }
 
-  /** Replaces `look` for a state that a handler's error led to. Every property counts as holding in such a state. */
+  /** Replaces `checkState` for a state that a handler's error led to. Every property counts as holding in such a state. */
   skip(): void {
     this.#properties.forEach((_, index) => this.#mark(index, 1));
     this.#count++;
@@ -115,7 +115,7 @@ export class EveryState {
   readonly #search: BreadthFirst;
   readonly #initial: number;
   /** The number of states at which the liveness properties are checked next. */
-  #lookAt = firstLook;
+  #nextCheckAt = firstCheckAt;
   #broken: ReturnType<PathProperties["violation"]>;
 
   constructor(model: AppModel, bounds: Partial<SearchBounds>) {
@@ -134,9 +134,9 @@ export class EveryState {
   run(): SearchEnd | undefined {
     const end = this.#search.run(sliceStates);
     const { count } = this.#search.visited;
-    if (this.#paths.graph === undefined || end === "violated" || (end === undefined && count < this.#lookAt))
+    if (this.#paths.graph === undefined || end === "violated" || (end === undefined && count < this.#nextCheckAt))
       return end;
-    this.#lookAt = 2 * count;
+    this.#nextCheckAt = 2 * count;
     this.#broken = this.#brokenLiveness();
     if (this.#broken !== undefined || this.rules.stuck !== undefined) return "violated";
     if (end !== undefined) this.#noteUndecided();

@@ -21,7 +21,7 @@ import type { WalkOptions } from "./random-walk.ts";
  * After this many states, or this much work on the objects of nodes, the search first checks whether the world is
  * endless.
  */
-const firstLook = { states: 1_000, work: 50_000 } as const;
+const firstCheckAt = { states: 1_000, work: 50_000 } as const;
 
 export interface SearchOptions extends ModelOptions {
   readonly maxStates?: number | undefined;
@@ -81,7 +81,7 @@ async function searchModel(
       : new Walks(model, { ...walk, maxSteps: walk.maxSteps ?? 1000, choose: seededChance(walk.seed) });
   const { refined, notes, symmetry } = model;
   const isExpanded = (state: Int32Array): boolean => search.rules.isExpanded(state);
-  let looks = 0;
+  let checks = 0;
   let found: Found | undefined;
   const step = (): SearchOutcome["end"] | Refinements | undefined => {
     const end = search.run();
@@ -94,10 +94,10 @@ async function searchModel(
     if (!(search instanceof EveryState)) return undefined;
     const { work } = model;
     if (maxWork !== undefined) return work > maxWork ? "states" : undefined;
-    const share = Math.max(search.states / firstLook.states, work / firstLook.work);
-    if (share < 4 ** looks) return undefined;
-    looks++;
-    const endless = endlessTimers(model, search.last(), isExpanded, looks);
+    const share = Math.max(search.states / firstCheckAt.states, work / firstCheckAt.work);
+    if (share < 4 ** checks) return undefined;
+    checks++;
+    const endless = endlessTimers(model, search.last(), isExpanded, checks);
     const bounded = [...(refined.bounded ?? []), ...endless];
     return endless.length === 0 ? undefined : { bounded: symmetry?.withPartners(bounded) ?? bounded };
   };
@@ -106,12 +106,12 @@ async function searchModel(
   if (typeof end === "object") return end;
   if (end === "complete" && model.hasWaited && !model.definition.mayWaitForever && mayGoInCircles(model)) {
     const waits = new EndlessWaits(model, isExpanded);
-    const look = (): true | undefined => {
+    const check = (): true | undefined => {
       if (waits.run(16) === undefined) return undefined;
       found = waits.found();
       return true;
     };
-    if ((await watch.run(look, told)) === "stopped") end = "stopped";
+    if ((await watch.run(check, told)) === "stopped") end = "stopped";
   }
   const stoppedIn = model.endTurns();
   let growth: WorldGrowth | undefined;

@@ -88,7 +88,7 @@ export class RandomWalk {
     this.#follower?.begun();
     const initial = this.#model.initial();
     this.#state.set(initial[this.#choose(initial.length)]!);
-    this.#look();
+    this.#checkProperties();
   }
 
   #step(): void {
@@ -103,10 +103,10 @@ export class RandomWalk {
     this.steps++;
     this.maxSteps = Math.max(this.maxSteps, this.#taken);
     this.violation = judge?.(this.#state);
-    this.#look();
+    this.#checkProperties();
   }
 
-  #look(): void {
+  #checkProperties(): void {
     this.violation ??= this.#rules.violation(this.#state);
     if (!this.#rules.isExpanded(this.#state)) this.#isOver = true;
   }

@@ -5,7 +5,7 @@ import { leaveTrapped } from "../../sim/time/turn-traps.ts";
 
 const sliceMs = 200;
 /** A slice that is still running this long after the time limit is interrupted. */
-const patienceMs = 300;
+const graceMs = 300;
 
 export interface WatchOptions {
   readonly maxSeconds?: number | Extract<Duration, string> | undefined;
@@ -71,7 +71,7 @@ export class SearchWatch {
     const { script, context } = this.#guarded;
     context.run = run;
     const { prepareStackTrace, stackTraceLimit } = Error;
-    const timeout = Math.min(2 ** 31 - 1, Math.ceil(Math.max(0, leftMs)) + patienceMs);
+    const timeout = Math.min(2 ** 31 - 1, Math.ceil(Math.max(0, leftMs)) + graceMs);
     try {
       script.runInContext(context, { breakOnSigint, ...(leftMs === Infinity ? {} : { timeout }) });
     } catch (error) {

@@ -56,7 +56,7 @@ class WalkPaths {
   }
 
   /** Must be called for each state of the walk, in order. */
-  look(state: { holds(predicate: Predicate): boolean }): void {
+  checkState(state: { holds(predicate: Predicate): boolean }): void {
     const at = this.#count;
     this.#count++;
     for (const [index, property] of this.#properties.entries()) {
@@ -72,7 +72,7 @@ class WalkPaths {
     }
   }
 
-  /** Replaces `look` for a state that a handler's error led to. */
+  /** Replaces `checkState` for a state that a handler's error led to. */
   skip(): void {
     this.#count++;
   }

@@ -11,12 +11,12 @@ import { findService } from "../../turn/state/service-table.ts";
 import { programPlace } from "../verdict/program-place.ts";
 
 /** The levels of what a predicate has read: only services, also the answers that clients got, or anything. */
-export const looked = { services: 0, answers: 1, all: 2 } as const;
-export type Looked = (typeof looked)[keyof typeof looked];
+export const readScopes = { services: 0, answers: 1, all: 2 } as const;
+export type ReadScope = (typeof readScopes)[keyof typeof readScopes];
 
 export class AppView implements WorldView {
   /** The highest level that was read since this field was last set to `services`. */
-  looked: Looked = looked.services;
+  looked: ReadScope = readScopes.services;
   /** The name of the property that is reading, for a verdict that has to name it. */
   reader = "";
   /** While this flag is set, `isQuiet` is false. */
@@ -81,11 +81,12 @@ export class AppView implements WorldView {
   }
 
   #reads(place: number): void {
-    if (this.#model.symmetry !== undefined && !(this.#hasSaidQuiet && this.looked === looked.all)) this.read.add(place);
+    if (this.#model.symmetry !== undefined && !(this.#hasSaidQuiet && this.looked === readScopes.all))
+      this.read.add(place);
   }
 
   get messages(): readonly MessageView[] {
-    this.looked = looked.all;
+    this.looked = readScopes.all;
     const model = this.#model;
     const nodes = model.nodes.length;
     const found: MessageView[] = [];
@@ -115,7 +116,7 @@ export class AppView implements WorldView {
   }
 
   answers(client: string): readonly Outcome<unknown>[] {
-    if (this.looked < looked.answers) this.looked = looked.answers;
+    if (this.looked < readScopes.answers) this.looked = readScopes.answers;
     this.#names.requireClient(client);
     const number = this.#model.clients.names.indexOf(client);
     this.#reads(this.#model.layout.client(number));
@@ -123,7 +124,7 @@ export class AppView implements WorldView {
   }
 
   get isQuiet(): boolean {
-    this.looked = looked.all;
+    this.looked = readScopes.all;
     const { askingForQuiet } = this.#model;
     if (this.reader !== "" && !askingForQuiet.has(this.reader)) askingForQuiet.set(this.reader, programPlace()?.name);
     this.#hasSaidQuiet = !this.isRestless && this.#model.isQuiet(this.#state);

@@ -6,7 +6,7 @@
  * The cache is bounded: an entry is replaced by the next one with the same hash.
  */
 import type { Predicate } from "../../sim/world/world-definition.ts";
-import { looked, type AppView } from "./app-view.ts";
+import { readScopes, type AppView } from "./app-view.ts";
 import { hashLow } from "../tables/model.ts";
 
 const entries = 1 << 15;
@@ -54,7 +54,7 @@ export class PredicateMemory {
   readonly #services: Remembered;
   readonly #answers: Remembered;
   /** Whether each predicate has ever read the answers of clients. If it has, its results are kept in `#answers`. */
-  readonly #looksAtAnswers: boolean[];
+  readonly #readsAnswers: boolean[];
   #state: Int32Array = new Int32Array(0);
   #servicesEntry = 0;
   /** The entry of the current state in `#answers`, or -1 until a predicate needs it. */
@@ -66,7 +66,7 @@ export class PredicateMemory {
     const { nodes, clients } = view.places;
     this.#services = new Remembered(nodes, this.#predicates.size);
     this.#answers = new Remembered([...nodes, ...clients], this.#predicates.size);
-    this.#looksAtAnswers = predicates.map(() => false);
+    this.#readsAnswers = predicates.map(() => false);
   }
 
   /** Sets the state that the other methods are about. It must not change until the next call. */
@@ -79,16 +79,16 @@ export class PredicateMemory {
 
   holds(predicate: Predicate): boolean {
     const index = this.#predicates.get(predicate)!;
-    const memory = this.#looksAtAnswers[index]! ? this.#answers : this.#services;
+    const memory = this.#readsAnswers[index]! ? this.#answers : this.#services;
     const at = this.#entryIn(memory) + index;
     const known = memory.said[at]!;
     if (known !== said.nothing) return known === said.true;
     const view = this.#view;
-    view.looked = looked.services;
+    view.looked = readScopes.services;
     const holds = predicate(view) === true;
-    if (view.looked === looked.services || (view.looked === looked.answers && memory === this.#answers))
+    if (view.looked === readScopes.services || (view.looked === readScopes.answers && memory === this.#answers))
       memory.said[at] = holds ? said.true : said.otherwise;
-    else if (view.looked === looked.answers) this.#looksAtAnswers[index] = true;
+    else if (view.looked === readScopes.answers) this.#readsAnswers[index] = true;
     return holds;
   }
 

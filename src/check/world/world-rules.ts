@@ -23,8 +23,8 @@ import { placeOfUse } from "../verdict/program-place.ts";
 
 /** A watcher is notified of each state, in order, to check liveness properties. */
 export interface PathWatch {
-  look(state: { holds(predicate: Predicate): boolean }): void;
-  /** Replaces `look` for a state that a handler's error led to. */
+  checkState(state: { holds(predicate: Predicate): boolean }): void;
+  /** Replaces `checkState` for a state that a handler's error led to. */
   skip(): void;
 }
 
@@ -78,7 +78,7 @@ export class WorldRules implements SearchRules {
     }
     const memory = this.#memory;
     memory.turnTo(state);
-    this.#paths?.look(memory);
+    this.#paths?.checkState(memory);
     for (const { name, holds } of this.#always) {
       this.#view.reader = name;
       if (!memory.holds(holds) && !this.#isEarly(name, holds, state)) return this.#broke(name, memory.wrong(holds));

@@ -19,7 +19,7 @@ const stopTimeoutMs = 3_000;
 /** The pause after `kill`: long enough to see on a page. */
 const shownPauseMs = 2_000;
 
-const lookMs = 200;
+const pollMs = 200;
 /** Several files that are saved together are one change. */
 const settleMs = 50;
 
@@ -39,12 +39,12 @@ class FileWatch {
   /** Replaces the files that are watched. Changes that were noticed before are not reported any more. */
   watch(files: ReadonlySet<string>): void {
     clearTimeout(this.#timer);
-    for (const file of this.#files) if (!files.has(file)) unwatchFile(file, this.#look);
-    for (const file of files) if (!this.#files.has(file)) watchFile(file, { interval: lookMs }, this.#look);
+    for (const file of this.#files) if (!files.has(file)) unwatchFile(file, this.#onFileChange);
+    for (const file of files) if (!this.#files.has(file)) watchFile(file, { interval: pollMs }, this.#onFileChange);
     this.#files = files;
   }
 
-  readonly #look = (now: Stats, before: Stats): void => {
+  readonly #onFileChange = (now: Stats, before: Stats): void => {
     // The first look at a file that does not exist is reported, too.
     if (now.mtimeMs === before.mtimeMs && now.size === before.size) return;
     clearTimeout(this.#timer);

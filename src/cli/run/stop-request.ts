@@ -2,7 +2,7 @@
  * Notices when a node in the foreground should stop: on SIGTERM or SIGINT, when its terminal closes, and when npm ends.
  * npm starts commands through a shell and does not pass signals on to them. Stops nothing itself.
  */
-const lookForNpmMs = 100;
+const npmPollMs = 100;
 
 /** Resolves once, with the reason if the operator may not know it. A second SIGTERM or SIGINT ends the process. */
 export function stopRequested(): Promise<string | undefined> {
@@ -40,6 +40,6 @@ function whenOrphaned(then: () => void): void {
     if (process.ppid === parent) return;
     clearInterval(timer);
     then();
-  }, lookForNpmMs);
+  }, npmPollMs);
   timer.unref();
 }

@@ -142,7 +142,7 @@ function entriesMade(definition: Node, module: LoweredModule): FieldStatement[] 
   const members: readonly Node[] = definition["body"].body;
   const found: FieldStatement[] = [];
   const methods = new Set<Node>();
-  const look = (call: Node, local: ReadonlySet<string>): void => {
+  const inspect = (call: Node, local: ReadonlySet<string>): void => {
     const callee = bare(call["callee"]);
     if (callee.type === "MemberExpression" && callee["object"].type === "ThisExpression") {
       const { name, type } = callee["property"] as Node;
@@ -158,7 +158,7 @@ function entriesMade(definition: Node, module: LoweredModule): FieldStatement[] 
   };
   const visit = (node: Node, local: ReadonlySet<string>): void => {
     if (isClass(node) || isFunction(node)) return;
-    if (node.type === "CallExpression") look(node, local);
+    if (node.type === "CallExpression") inspect(node, local);
     forEachChild(node, (child) => visit(child, local));
   };
   const constructor = constructorOf(definition);
@@ -169,7 +169,7 @@ function entriesMade(definition: Node, module: LoweredModule): FieldStatement[] 
   for (const method of methods) {
     const local = localNames(method);
     for (const expression of expressionsOf(method["body"].body))
-      if (expression.type === "CallExpression") look(expression, local);
+      if (expression.type === "CallExpression") inspect(expression, local);
   }
   return found;
 }

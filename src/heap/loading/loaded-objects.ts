@@ -13,7 +13,7 @@ export const empty = -2;
 export const announced = -3;
 
 /** Until the next pause, the engine keeps a list of them. */
-const pauseAfter = 50_000;
+const yieldEvery = 50_000;
 
 /**
  * How far the search for an ID moves on from a slot that is taken. Runs of consecutive IDs fill runs of slots. If two of
@@ -138,7 +138,7 @@ export class LoadedObjects {
     for (let index = 0; index < this.size; index++) {
       references.push(new WeakRef(this.objects.at(index)));
       this.objects.set(index, references);
-      if (index % pauseAfter === 0) await pause();
+      if (index % yieldEvery === 0) await pause();
     }
     await pause();
     collect();
@@ -147,7 +147,7 @@ export class LoadedObjects {
       const object = references[index]!.deref();
       references[index] = undefined;
       if (object !== undefined) living.add(this.ids.at(index), object, this.shapes.at(index), noImage);
-      if (index % pauseAfter === 0) await pause();
+      if (index % yieldEvery === 0) await pause();
     }
     living.prepared = living.size;
     return living;

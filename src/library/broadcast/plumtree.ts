@@ -138,8 +138,12 @@ export class Plumtree extends Service implements Broadcast, MembershipUser, Plum
     this.#name = this.#own.address.split("/")[1]!;
     // Members wait for different times. If several are cut off together, one asks first, and the others get the
     // messages from it.
-    const patience = 1 + Number(`0x${keyOf(this.#own.address).slice(0, 4)}`) / 0x10000;
-    this.#options = { keep, announceMs: milliseconds(announceMs), graftAfterMs: milliseconds(graftAfterMs) * patience };
+    const timeoutFactor = 1 + Number(`0x${keyOf(this.#own.address).slice(0, 4)}`) / 0x10000;
+    this.#options = {
+      keep,
+      announceMs: milliseconds(announceMs),
+      graftAfterMs: milliseconds(graftAfterMs) * timeoutFactor,
+    };
     this.progress.set(this.#own, { life: this.turn.now(), upTo: 0 });
     membership.register(this);
   }

@@ -51,15 +51,15 @@ export class KeptForArchive {
   add(kept: KeptFile): void {
     this.#kept.push(kept);
     this.#keptBytes += kept.bytes;
-    this.#look(this.#keptBytes > this.#maxBytes);
+    this.#poll(this.#keptBytes > this.#maxBytes);
   }
 
   reached(progress: ArchiveProgress): void {
     this.progress = progress;
-    this.#look(false);
+    this.#poll(false);
   }
 
-  #look(letsGo: boolean): void {
+  #poll(letsGo: boolean): void {
     const { group, files } = this.progress;
     const kept = this.#kept;
     this.#kept = [];

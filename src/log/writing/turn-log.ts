@@ -286,7 +286,7 @@ export class TurnLog {
    */
   tryReserve(): void {
     if (this.#failure !== null || this.#closed) return;
-    this.#lookForSpare();
+    this.#checkFreeSpace();
     if (this.#shortages.has("group")) this.#startGroups(false, true);
     this.blocks.trySyncing();
     this.#segments.prepareNext();
@@ -296,7 +296,7 @@ export class TurnLog {
    * Checks the free space on file systems where overwriting takes new space, so that segments in reserve do not secure
    * any.
    */
-  #lookForSpare(): void {
+  #checkFreeSpace(): void {
     const { directory } = this.#options;
     try {
       const spareBytes = this.#disk.spareBytes(directory);

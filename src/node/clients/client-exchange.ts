@@ -93,10 +93,10 @@ export class Exchange {
       cause = result.error ?? cause;
       if (result.kind === "never") break;
       mayHaveArrived ||= !isNameMissing && (result.error as NodeJS.ErrnoException | undefined)?.code !== "ECONNREFUSED";
-      const pauseMs = Math.max(retryDelayMs, result.afterMs ?? 0);
-      if (performance.now() + pauseMs >= until) break;
+      const backoffMs = Math.max(retryDelayMs, result.afterMs ?? 0);
+      if (performance.now() + backoffMs >= until) break;
       if (!this.#wasNameFound && performance.now() - begunMs > unknownNameMs) break;
-      await new Promise((next) => setTimeout(next, pauseMs));
+      await new Promise((next) => setTimeout(next, backoffMs));
     }
     throw new MaceKenError("MK_CLIENT_UNREACHABLE", `${this.#origin.origin}${path}: ${last}`, {
       cause,

@@ -20,7 +20,7 @@ export function effectNotes(onNote: (note: Note) => void): FailedTry {
     const { code, remedy } = error instanceof MaceKenError ? error : {};
     const kind = `${effect} ${code}`;
     let rare = outages.get(kind);
-    if (rare === undefined) outages.set(kind, (rare = rareNotes(onNote, { longestPauseMs: 10 * 60_000 })));
+    if (rare === undefined) outages.set(kind, (rare = rareNotes(onNote, { maxIntervalMs: 10 * 60_000 })));
     rare({
       level: "warn",
       ...(code === undefined ? {} : { code }),
@@ -36,7 +36,7 @@ export function circleNotes(onNote: (note: Note) => void): NonNullable<EffectPor
   return (names, concurrency) => {
     const circle = names.join(" → ");
     let note = rare.get(circle);
-    if (note === undefined) rare.set(circle, (note = rareNotes(onNote, { longestPauseMs: 10 * 60_000 })));
+    if (note === undefined) rare.set(circle, (note = rareNotes(onNote, { maxIntervalMs: 10 * 60_000 })));
     const which = concurrency === 1 ? "its only place is" : `all its ${concurrency} places are`;
     note({
       level: "warn",

@@ -59,7 +59,7 @@ const nodeTimers: EffectTimers = {
 };
 
 /** Only as many effects try as have a place, so they may do it often. */
-const longestOutagePauseMs = 1_000;
+const maxOutageBackoffMs = 1_000;
 /** A try that has run for so long after an outage has got past it. One that waits for rows may run for days. */
 const outageOverMs = 30_000;
 
@@ -289,7 +289,7 @@ export class OutsideEffects {
   async #runInPlace(run: Run, policy: EffectPolicy): Promise<void> {
     for (let outages = 1; (await this.#try(run, policy)) === "outage"; outages++) {
       await new Promise<void>((next) =>
-        this.#timers.after(Math.min(policy.pauseAfter(outages), longestOutagePauseMs), next),
+        this.#timers.after(Math.min(policy.backoffAfter(outages), maxOutageBackoffMs), next),
       );
       if (this.#isPaused(run.name)) return this.#queue(run);
     }
@@ -333,7 +333,7 @@ export class OutsideEffects {
         run.tries >= policy.tries ||
         (error instanceof MaceKenError && error.code === "MK_VALUE_NOT_SENDABLE");
       if (isFinal) this.#settle(run, { ok: false, error: failed(run, error) });
-      else this.#pause(run, policy.pauseAfter(run.tries));
+      else this.#pause(run, policy.backoffAfter(run.tries));
     }
   }
 

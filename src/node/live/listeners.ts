@@ -21,7 +21,7 @@ const tickMs = 50;
 const endingMs = 30_000;
 const checkMs = 1_000;
 /** A node that cannot answer for so long ends the requests, so that pages know that they are out of date. */
-const patienceMs = 2_000;
+const unavailableTimeoutMs = 2_000;
 /** The share of the time for quick questions and for sending. It shrinks from 100 turns a second on: writes come first. */
 const shareAt = (turnsPerSecond: number): number => Math.max(0.06, Math.min(0.2, 20 / turnsPerSecond));
 
@@ -38,7 +38,7 @@ export class Listeners {
   #round = { turn: 0, atMs: 0 };
   #checked = { turn: 0, atMs: 0 };
   #answeredMs = 0;
-  #isLookDue = false;
+  #isRefreshDue = false;
   #isShort = false;
   #turnedAway = 0;
   #forgetSignals: (() => void) | undefined;
@@ -47,7 +47,7 @@ export class Listeners {
   constructor(edge: LiveEdge) {
     const { node, memory, limits, answerOf, isKeyed, onNote } = edge;
     this.#edge = edge;
-    this.#noteFull = rareNotes(onNote, { longestPauseMs: 600_000 });
+    this.#noteFull = rareNotes(onNote, { maxIntervalMs: 600_000 });
     this.#kept = new LiveMemory(memory, limits.maxBodiesBytes / 5);
     this.#questions = new LiveQuestions({ node, answerOf, memory: this.#kept, isKeyed, onNote });
     this.#ports = {
@@ -129,7 +129,7 @@ export class Listeners {
     this.#round = { turn: this.#version(), atMs: 0 };
     this.#checked = { turn: node.turn(), atMs: this.#answeredMs };
     this.#timer = setInterval(() => this.#tick(), tickMs).unref();
-    node.watch(() => this.#isLookDue || this.#look());
+    node.watch(() => this.#isRefreshDue || this.#refresh());
     this.#forgetSignals = onEndingSignal(() => {
       this.#endingUntilMs = performance.now() + endingMs;
       this.endAll();
@@ -143,7 +143,7 @@ export class Listeners {
   }
 
   /** Asks all questions again if the node has changed, after the work that waits. */
-  #look(): void {
+  #refresh(): void {
     const turn = this.#version();
     if (turn === this.#round.turn) return;
     const nowMs = performance.now();
@@ -152,10 +152,10 @@ export class Listeners {
       this.#questions.quick.add(this.#askAll);
       return;
     }
-    this.#isLookDue = true;
+    this.#isRefreshDue = true;
     setTimeout(() => {
-      this.#isLookDue = false;
-      this.#look();
+      this.#isRefreshDue = false;
+      this.#refresh();
     }, betweenRoundsMs).unref();
   }
 
@@ -163,11 +163,11 @@ export class Listeners {
 
   #tick(): void {
     const nowMs = performance.now();
-    if (!this.#isLookDue) this.#look();
+    if (!this.#isRefreshDue) this.#refresh();
     if (this.#edge.unavailableReason() === undefined) {
       this.#answeredMs = nowMs;
       this.#questions.askRefused();
-    } else if (nowMs - this.#answeredMs > patienceMs) this.endAll();
+    } else if (nowMs - this.#answeredMs > unavailableTimeoutMs) this.endAll();
     if (nowMs - this.#checked.atMs < checkMs) return;
     const turn = this.#edge.node.turn();
     this.#questions.quick.share = shareAt((1000 * Math.abs(turn - this.#checked.turn)) / (nowMs - this.#checked.atMs));

@@ -269,7 +269,7 @@ export class LiveQuestions {
     work.charge(-tookMs);
     this.slow.charge(tookMs);
     const known = this.#slowMessages.get(name);
-    const note = known?.note ?? rareNotes(this.#options.onNote, { longestPauseMs: 3_600_000 });
+    const note = known?.note ?? rareNotes(this.#options.onNote, { maxIntervalMs: 3_600_000 });
     this.#slowMessages.set(name, { atMs: performance.now(), note });
   }
 

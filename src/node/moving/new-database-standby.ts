@@ -7,7 +7,7 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { DecodeError } from "../../codec/reader.ts";
 import { longAgo, msSince } from "../../database/both-clocks.ts";
-import { inUse, lookMs, nameOfProcess, oneCopy, type OwnerSeen } from "../../database/claim.ts";
+import { inUse, pollMs, nameOfProcess, oneCopy, type OwnerSeen } from "../../database/claim.ts";
 import { type FollowedLog, HistoryChanged } from "../../database/followed-log.ts";
 import type { FoundDatabase, OwnedLog } from "../../database/owned-log.ts";
 import type { DatabasePorts } from "../../database/ports.ts";
@@ -115,7 +115,7 @@ export class Standby implements Predecessor {
     // A standby begins again after a failover, when the new primary may not know its replicas yet.
     const untilMs = hasSeenOwner === true && waitMs === Infinity ? Infinity : found.untilMs;
     for (;;) {
-      const seen = await this.#look();
+      const seen = await this.#poll();
       if (seen?.isCareful === false && this.#ports.nowMs() > untilMs) throw oneCopy(found.url);
       this.#noteTrouble(onNote);
       const mustFollow = gate !== undefined || (hasSeenOwner === true && seen?.free === "silent");
@@ -125,7 +125,7 @@ export class Standby implements Predecessor {
       }
       // The loop continues while the node's first owner has not created it yet.
       if (seen !== undefined && this.#hasNode()) return true;
-      await this.#ports.delay(lookMs);
+      await this.#ports.delay(pollMs);
     }
   }
 
@@ -188,7 +188,7 @@ export class Standby implements Predecessor {
     let asked = { owner: "", atMs: 0 };
     for (;;) {
       // Polling continues during a sweep, because an owner must be watched for a second before it counts as lost.
-      let seen = await this.#look();
+      let seen = await this.#poll();
       if (seen !== undefined && line?.hasEnded(seen.owner) === true) seen = { ...seen, free: "stopped" };
       this.#noteTrouble(onNote);
       // The follower catches up only after a complete poll, because the files may otherwise have only some of the new
@@ -238,7 +238,7 @@ export class Standby implements Predecessor {
           asked = { owner: seen.owner, atMs: this.#ports.nowMs() };
         }
       }
-      await (line?.pause(lookMs) ?? this.#ports.delay(lookMs));
+      await (line?.pause(pollMs) ?? this.#ports.delay(pollMs));
     }
   }
 
@@ -273,8 +273,8 @@ export class Standby implements Predecessor {
     );
   }
 
-  async #look(): Promise<OwnerSeen | undefined> {
-    const seen = await this.#options.followed.look();
+  async #poll(): Promise<OwnerSeen | undefined> {
+    const seen = await this.#options.followed.poll();
     this.#hasSeenOwner ||= seen?.hasStirred === true;
     if (this.#options.signal?.aborted !== true) return seen;
     throw new MaceKenError("MK_CLIENT_STOPPED", "the start was given up before this process had the node");

@@ -23,7 +23,7 @@ const forwardedTimeoutMs = 2_000;
 const drainTimeoutMs = 5_000;
 const arrivalRounds = 5;
 /** How long the new process may take for its first record, in addition to the time that it needed in the rehearsal. */
-const patienceMs = 5_000;
+const firstRecordTimeoutMs = 5_000;
 /** How long clients of this process may wait for answers of the new one. */
 const answerTimeoutMs = 60_000;
 /**
@@ -32,7 +32,7 @@ const answerTimeoutMs = 60_000;
  */
 const minGrowthBytes = 1024 * 1024 * 1024;
 const growthFactor = 4;
-const betweenLooksMs = 1_000;
+const pollMs = 1_000;
 
 const underWay = new WeakSet<OldNode>();
 
@@ -89,8 +89,8 @@ export class HandOver {
   readonly #other: NewProcess;
   readonly #channel: NewProcess["channel"];
   #phase: "serving" | "ending" | "ended" | "returning" | "begun" = "serving";
-  #patience: NodeJS.Timeout | undefined;
-  #looking: NodeJS.Timeout | undefined;
+  #timeoutTimer: NodeJS.Timeout | undefined;
+  #pollTimer: NodeJS.Timeout | undefined;
   /** Called when it is certain which process has the node. */
   #decided = (): void => {};
 
@@ -113,7 +113,7 @@ export class HandOver {
     if (!this.#channel.isOpen) return;
     const { snapshotBytes = 0 } = driver.log ?? {};
     const maxBytes = driver.logBytes + Math.max(minGrowthBytes, growthFactor * snapshotBytes);
-    this.#looking = setInterval(() => this.#look(maxBytes), betweenLooksMs).unref();
+    this.#pollTimer = setInterval(() => this.#checkLag(maxBytes), pollMs).unref();
     this.#channel.send({
       say: "read",
       bytes: driver.logBytes + snapshotBytes,
@@ -123,7 +123,7 @@ export class HandOver {
   }
 
   /** Aborts the handover if the log has grown too much, because the new process may be suspended or too slow. */
-  #look(maxBytes: number): void {
+  #checkLag(maxBytes: number): void {
     const { driver, options } = this.#node;
     if (this.#phase !== "serving" || driver.logBytes <= maxBytes) return;
     const why = "the log has grown too much while the new process was reading it";
@@ -190,7 +190,7 @@ export class HandOver {
     await this.#node.letGo();
     this.#phase = "ended";
     if (!this.#channel.isOpen) return this.#isAlone();
-    this.#patience = setTimeout(() => void this.#endOther(), patienceMs + 4 * rehearsedMs);
+    this.#timeoutTimer = setTimeout(() => void this.#endOther(), firstRecordTimeoutMs + 4 * rehearsedMs);
     this.#channel.send({ say: "ended", turn: kernel.view.executed });
   }
 
@@ -211,8 +211,8 @@ export class HandOver {
    * later.
    */
   async #isAlone(): Promise<void> {
-    clearTimeout(this.#patience);
-    clearInterval(this.#looking);
+    clearTimeout(this.#timeoutTimer);
+    clearInterval(this.#pollTimer);
     if (this.#phase === "serving") this.#isOver();
     if (this.#phase !== "ended") return;
     this.#phase = "returning";
@@ -247,7 +247,7 @@ export class HandOver {
 
   async #give(successor: HttpAddresses): Promise<void> {
     const { driver } = this.#node;
-    clearTimeout(this.#patience);
+    clearTimeout(this.#timeoutTimer);
     this.#phase = "begun";
     this.#node.moved();
     this.#decided();

@@ -73,8 +73,8 @@ const lingerMs = 2_000;
  * The backoff between reads for a missing peer is a quarter of the time for which it has been sought, within these
  * bounds.
  */
-const shortestPauseMs = 250;
-const longestPauseMs = 10_000;
+const minBackoffMs = 250;
+const maxBackoffMs = 10_000;
 
 const loopbackRemedy =
   "Start both with --listen 0.0.0.0:PORT, or with --listen [::]:PORT if the machines have only IPv6. Without --listen, a node that reaches its database through a local socket or pooler listens only on loopback.";
@@ -130,10 +130,10 @@ export class DatabasePlaces implements Places {
   of(peer: string): Place | undefined {
     if (!this.#options.sought.has(peer)) return undefined;
     const nowMs = this.#url.ports.nowMs();
-    if (nowMs - this.#soughtMs > longestPauseMs) this.#soughtSinceMs = nowMs;
+    if (nowMs - this.#soughtMs > maxBackoffMs) this.#soughtSinceMs = nowMs;
     this.#soughtMs = nowMs;
-    const pauseMs = Math.min(Math.max((nowMs - this.#soughtSinceMs) / 4, shortestPauseMs), longestPauseMs);
-    if (this.#state === "idle" && nowMs - this.#readMs > pauseMs) void this.#refresh();
+    const backoffMs = Math.min(Math.max((nowMs - this.#soughtSinceMs) / 4, minBackoffMs), maxBackoffMs);
+    if (this.#state === "idle" && nowMs - this.#readMs > backoffMs) void this.#refresh();
     return this.#known.get(peer)?.place;
   }
 

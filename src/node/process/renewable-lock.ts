@@ -11,8 +11,8 @@ import type { Note } from "../../kernel/contract/kernel-effect.ts";
 /** Where the process that has the lock says how commands reach it (operators/control-socket.ts). */
 export const controlFileName = "maceken.control";
 
-const firstPauseMs = 20;
-const longestPauseMs = 250;
+const minBackoffMs = 20;
+const maxBackoffMs = 250;
 
 /** The lock of a directory that is taken when the node can have it, and again after a release. */
 export class RenewableLock implements DirectoryLock {
@@ -26,19 +26,19 @@ export class RenewableLock implements DirectoryLock {
   /** Errors: MK_DIRECTORY_LOCKED if the directory is still in use after `waitMs`. */
   async take(waitMs = 0, onNote?: (note: Note) => void): Promise<void> {
     const untilMs = performance.now() + waitMs;
-    for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, longestPauseMs)) {
+    for (let backoffMs = minBackoffMs; ; backoffMs = Math.min(2 * backoffMs, maxBackoffMs)) {
       try {
         this.#lock = await lockDirectory(this.#directory, "node");
         return;
       } catch (error) {
         const leftMs = untilMs - performance.now();
         if (!(error instanceof MaceKenError) || error.code !== "MK_DIRECTORY_LOCKED" || leftMs <= 0) throw error;
-        if (pauseMs === firstPauseMs)
+        if (backoffMs === minBackoffMs)
           onNote?.({
             level: "info",
             message: `${error.message}: the start waits for it to end, at most ${Math.ceil(waitMs / 1000)} seconds`,
           });
-        await delay(Math.min(pauseMs, leftMs));
+        await delay(Math.min(backoffMs, leftMs));
       }
     }
   }

@@ -4,7 +4,7 @@ import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { rareNotes } from "../../observe/words/rare-notes.ts";
 import { setTimeout } from "../../base/timers-node.ts";
 
-const longestPauseMs = 10 * 60_000;
+const maxIntervalMs = 10 * 60_000;
 
 interface Fields {
   readonly peer?: string;
@@ -37,12 +37,12 @@ export class ConnectionNotes {
     // A stranger can send any text as a code.
     const kind = Object.hasOwn(errorCodes, note.code ?? "") ? note.code! : "";
     let rare = this.#rare.get(kind);
-    if (rare === undefined) this.#rare.set(kind, (rare = rareNotes(this.#onNote, { longestPauseMs })));
+    if (rare === undefined) this.#rare.set(kind, (rare = rareNotes(this.#onNote, { maxIntervalMs })));
     rare(note);
   }
 }
 
-const patienceMs = 60_000;
+const warnAfterMs = 60_000;
 
 interface AbsentPeersOptions {
   /** Configured without an address. */
@@ -88,12 +88,12 @@ export function watchAbsentPeers({
     for (const peer of peers.filter(isAway)) {
       onNote({
         level: "warn",
-        message: `${peer} has not connected for ${patienceMs / 1000} s: it has no address here${seeks ? " or in the database" : ""}, so it has to connect to ${listen}`,
+        message: `${peer} has not connected for ${warnAfterMs / 1000} s: it has no address here${seeks ? " or in the database" : ""}, so it has to connect to ${listen}`,
         fields: {
           peer,
           remedy: `Check that ${peer} runs with ${seeks ? "the same --log and --peer NAME" : "--peer NAME=HOST:PORT"} of this node, or give its address here: --peer ${peer}=HOST:PORT.`,
         },
       });
     }
-  }, patienceMs);
+  }, warnAfterMs);
 }

@@ -13,7 +13,7 @@ import type { Watchdog } from "./watchdog.ts";
 import type { TurnWatch } from "../../turn/running/turn-ports.ts";
 import { messageOf } from "../../base/error.ts";
 
-const pauseMs = 1_000;
+const noteIntervalMs = 1_000;
 /** After this much time, the network and other inputs are handled before the next turn. */
 const stepMs = 10;
 /** Stands for all keys where handlers are counted. */
@@ -129,7 +129,7 @@ export class TurnStopwatch implements TurnWatch {
     const group = nameOf(this.#group, this.#method);
     let note = this.#notes.get(group);
     if (note === undefined) {
-      note = rareNotes((rare) => this.#options.onNote(rare), { pauseMs });
+      note = rareNotes((rare) => this.#options.onNote(rare), { intervalMs: noteIntervalMs });
       this.#notes.set(group, note);
     }
     // Call `onNote` later: a turn is still on the stack, and the callback may do anything.

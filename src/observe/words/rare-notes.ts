@@ -8,21 +8,21 @@ import type { Note } from "../../kernel/contract/kernel-effect.ts";
 
 export interface RareNotesOptions {
   /** Default 10 s. */
-  readonly pauseMs?: number;
-  /** Default: `pauseMs`. */
-  readonly longestPauseMs?: number;
+  readonly intervalMs?: number;
+  /** Default: `intervalMs`. */
+  readonly maxIntervalMs?: number;
   /** Runs `action` after `afterMs`. Default: a timer that does not keep the process alive. */
   readonly later?: (action: () => void, afterMs: number) => unknown;
 }
 
 export function rareNotes(onNote: (note: Note) => void, options: RareNotesOptions = {}): (note: Note) => void {
   const {
-    pauseMs = 10_000,
-    longestPauseMs = pauseMs,
+    intervalMs = 10_000,
+    maxIntervalMs = intervalMs,
     later = (action, afterMs) => setTimeout(action, afterMs).unref(),
   } = options;
   let isPause = false;
-  let lengthMs = pauseMs;
+  let lengthMs = intervalMs;
   let leftOut = 0;
   let last: Note | undefined;
   const pause = (): void => {
@@ -33,7 +33,7 @@ export function rareNotes(onNote: (note: Note) => void, options: RareNotesOption
     isPause = false;
     const note = last;
     if (note === undefined) {
-      lengthMs = pauseMs;
+      lengthMs = intervalMs;
       return;
     }
     onNote(
@@ -46,7 +46,7 @@ export function rareNotes(onNote: (note: Note) => void, options: RareNotesOption
     );
     last = undefined;
     leftOut = 0;
-    lengthMs = Math.min(lengthMs * 2, longestPauseMs);
+    lengthMs = Math.min(lengthMs * 2, maxIntervalMs);
     pause();
   };
   return (note) => {

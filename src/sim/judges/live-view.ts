@@ -113,10 +113,10 @@ export class LiveView implements WorldView {
    * For a look between two events of the world. No answer is about to leave then, so a client that waits does not keep the world from
    * being quiet.
    */
-  betweenEvents<T>(look: () => T): T {
+  betweenEvents<T>(visit: () => T): T {
     this.#isBetweenEvents = true;
     try {
-      return look();
+      return visit();
     } finally {
       this.#isBetweenEvents = false;
     }

@@ -70,7 +70,7 @@ export class PropertyWatch {
   }
 
   /** Call it after each turn and each answer to a client. */
-  look(): void {
+  checkNow(): void {
     for (const { name, holds } of this.#always) {
       const answer = this.#ask(holds) ?? true;
       if (answer === true) {
@@ -81,7 +81,7 @@ export class PropertyWatch {
       if (this.#view.isTooEarlyFor(() => this.#ask(holds) === true)) this.#doubts.set(name, what);
       else this.#listener.violated(name, what);
     }
-    for (const step of this.#steps) this.#lookAtStep(step);
+    for (const step of this.#steps) this.#checkStep(step);
     for (const property of this.#unreached) {
       if (this.#ask(property.holds) !== true) continue;
       this.#unreached = this.#unreached.filter((each) => each !== property);
@@ -97,16 +97,16 @@ export class PropertyWatch {
   }
 
   /** Call it now and then between two events. Right after a turn the world is not quiet, because the turn is not durable yet. */
-  lookIfQuiet(): void {
+  checkIfQuiet(): void {
     const view = this.#view;
-    if (view.isQuietRead) view.betweenEvents(() => view.isQuiet && this.look());
+    if (view.isQuietRead) view.betweenEvents(() => view.isQuiet && this.checkNow());
   }
 
   get hasDoubts(): boolean {
     return this.#doubts.size > 0;
   }
 
-  #lookAtStep(step: WatchedStep): void {
+  #checkStep(step: WatchedStep): void {
     const { name, read, holds } = step.property;
     const after = this.#try(() =>
       this.#view.ask((view) => valuesOf(bytesOf([read(view)], `what ${JSON.stringify(name)} reads`))),
@@ -137,7 +137,7 @@ export class PropertyWatch {
 
   #end(why: string): void {
     // This is the first check for a world that has had no turns except births.
-    this.look();
+    this.checkNow();
     for (const [name, what] of this.#doubts) this.#listener.violated(name, what);
     for (const { name, model } of this.#linearizable) this.#judge(name, model);
     for (const { property, isMet } of this.#liveness) {
