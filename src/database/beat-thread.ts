@@ -116,7 +116,7 @@ const runningName = "maceken.running";
 const keepRunning = `INSERT INTO maceken_files (node, name, file) SELECT $1, '${runningName}', $3 FROM maceken_nodes WHERE node = $1 AND owner = $2
   ON CONFLICT (node, name) DO UPDATE SET file = excluded.file`;
 
-export interface BeatEvents {
+export interface HeartbeatEvents {
   /** Called when a heartbeat was acknowledged, with the time at which it was sent. */
   proved(sent: BothClocks): void;
   /** Called when a heartbeat has failed, with the reason for the operator. */
@@ -156,14 +156,14 @@ type Told =
   | "taken over"
   | "set back";
 
-export class BeatThread {
+export class HeartbeatThread {
   /** Whether heartbeats can begin at once. */
   isConnected = false;
   isStopped = false;
   readonly #url: LogUrl;
   readonly #thread: DatabaseThread;
   readonly #server: string;
-  #events: BeatEvents | undefined;
+  #events: HeartbeatEvents | undefined;
   #epoch: number | undefined;
   #isPolling = false;
   #silentUntilMs = 0;
@@ -188,7 +188,7 @@ export class BeatThread {
   }
 
   /** Starts the heartbeats when this process has claimed the log. Returns a function that ends the thread. */
-  begin({ epoch, server }: Claimed, events: BeatEvents): () => void {
+  begin({ epoch, server }: Claimed, events: HeartbeatEvents): () => void {
     this.#events = events;
     this.#epoch = epoch;
     if (server !== this.#server) this.#thread.postMessage(server);
@@ -263,10 +263,10 @@ export class BeatThread {
 export class RunningNote implements CrashNote {
   readonly isSlow = true;
   readonly found: Ending | undefined;
-  readonly #beats: BeatThread;
+  readonly #heartbeats: HeartbeatThread;
 
-  constructor(beats: BeatThread, files: FileIds) {
-    this.#beats = beats;
+  constructor(heartbeats: HeartbeatThread, files: FileIds) {
+    this.#heartbeats = heartbeats;
     const text = files.get(runningName) ?? "";
     this.found = text === "" ? undefined : (JSON.parse(text) as Ending);
     // The old note is cleared now, because this process may never write one of its own.
@@ -274,11 +274,11 @@ export class RunningNote implements CrashNote {
   }
 
   prepare(): Promise<void> {
-    return this.#beats.prepareToKeep();
+    return this.#heartbeats.prepareToKeep();
   }
 
   write(running: Ending | undefined): void {
-    if (running === undefined) this.#beats.keep("", false);
-    else this.#beats.keep(JSON.stringify(running), true);
+    if (running === undefined) this.#heartbeats.keep("", false);
+    else this.#heartbeats.keep(JSON.stringify(running), true);
   }
 }

@@ -4,7 +4,7 @@
  * valid. The owner counts from when it sent its last acknowledged heartbeat. A standby counts from when it saw that
  * heartbeat, which is later.
  */
-import type { BeatEvents } from "./beat-thread.ts";
+import type { HeartbeatEvents } from "./beat-thread.ts";
 import { type BothClocks, msSince } from "./both-clocks.ts";
 import type { DatabasePorts } from "./ports.ts";
 
@@ -14,7 +14,7 @@ const ownShare = 0.8;
 export class Lease {
   readonly #ports: DatabasePorts;
   readonly #maxMs: number;
-  readonly #stopBeats: () => void;
+  readonly #stopHeartbeats: () => void;
   /** When the last acknowledged heartbeat was sent. */
   #sentAt: BothClocks;
   /** When the lease expires, on the monotonic clock and on the wall clock. Both are read for each answer. */
@@ -29,20 +29,20 @@ export class Lease {
   #whenLost: ((error: unknown) => void) | undefined;
 
   /**
-   * `startBeats` returns the function that ends the heartbeats. `shutOut` makes the error for a heartbeat that met
+   * `startHeartbeats` returns the function that ends the heartbeats. `shutOut` makes the error for a heartbeat that met
    * another owner. `claimed` is when the claim was sent, which counts as a heartbeat.
    */
   constructor(
     ports: DatabasePorts,
     leaseMs: number,
-    startBeats: (events: Omit<BeatEvents, "asked">) => () => void,
+    startHeartbeats: (events: Omit<HeartbeatEvents, "asked">) => () => void,
     shutOut: (why: "taken over" | "set back") => unknown,
     claimed: BothClocks,
   ) {
     this.#ports = ports;
     this.#sentAt = claimed;
     this.#maxMs = leaseMs * ownShare;
-    this.#stopBeats = startBeats({
+    this.#stopHeartbeats = startHeartbeats({
       proved: (sent) => {
         this.hasBeaten = true;
         this.#proved(sent);
@@ -98,7 +98,7 @@ export class Lease {
     if (this.#lost !== undefined) return;
     this.#lost = { error };
     this.#steadyEndMs = -Infinity;
-    this.#stopBeats();
+    this.#stopHeartbeats();
     this.#whenLost?.(error);
   }
 

@@ -10,7 +10,7 @@ import type { CrashNote } from "../kernel/contract/crash-note.ts";
 import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { pathIn } from "../log/disk/disk.ts";
 import { type FileStore, MirroredDisk } from "../log/disk/mirrored-disk.ts";
-import { BeatThread, RunningNote } from "./beat-thread.ts";
+import { HeartbeatThread, RunningNote } from "./beat-thread.ts";
 import {
   acceptLoss,
   type Claimed,
@@ -94,7 +94,7 @@ export class OwnedLog implements Ownership {
   readonly #onNote: (note: Note) => void;
   #own: Ownings | undefined;
   /** A heartbeat thread that was started before the claim. */
-  #beats: BeatThread | undefined;
+  #heartbeats: HeartbeatThread | undefined;
   /** The watch with which this process would claim the log again after `letGo`. */
   #watch: OwnerWatch | undefined;
   #whenLost: ((error: unknown) => void) | undefined;
@@ -139,8 +139,9 @@ export class OwnedLog implements Ownership {
    */
   prepare(owner: string, server: string): boolean {
     const { url, node } = this.found;
-    if (this.#beats?.isStopped !== false) this.#beats = new BeatThread(url, { node, owner, server }, leaseMs);
-    return this.#beats.isConnected;
+    if (this.#heartbeats?.isStopped !== false)
+      this.#heartbeats = new HeartbeatThread(url, { node, owner, server }, leaseMs);
+    return this.#heartbeats.isConnected;
   }
 
   /** Prepares for a handover, after which this process may have to take the log back. */
@@ -160,14 +161,15 @@ export class OwnedLog implements Ownership {
   ): Promise<void> {
     const found = this.found;
     const { node, url } = found;
-    const beats = this.#beats?.isStopped === false ? this.#beats : new BeatThread(url, claimed, leaseMs);
-    this.#beats = undefined;
+    const heartbeats =
+      this.#heartbeats?.isStopped === false ? this.#heartbeats : new HeartbeatThread(url, claimed, leaseMs);
+    this.#heartbeats = undefined;
     // The heartbeats begin now, because writing many files may take longer than a lease.
     const lease = new Lease(
       url.ports,
       leaseMs,
       (events) =>
-        beats.begin(claimed, {
+        heartbeats.begin(claimed, {
           ...events,
           asked: (by, at) => this.#whenAsked?.(by, at),
           placed: (peer) => this.#whenPlaced?.(peer),
@@ -185,7 +187,7 @@ export class OwnedLog implements Ownership {
           if (isTakenOver) lease.lose(takenOver(found));
           callback(isTakenOver);
         });
-      const running = new RunningNote(beats, files.ids);
+      const running = new RunningNote(heartbeats, files.ids);
       const disk = new MirroredDisk(url.ports.disk, { commit }, files.sizes);
       this.#own = { claimed, lease, store, running, disk, silence: new SilenceClock(url.ports.nowMs()) };
     } catch (error) {
@@ -423,7 +425,7 @@ export class OwnedLog implements Ownership {
    */
   async release(isWanted = false): Promise<void> {
     const { url, directory } = this.found;
-    this.#beats?.stop();
+    this.#heartbeats?.stop();
     if (this.#own === undefined) return url.ports.clear(directory);
     this.#stopPolling();
     if (!isWanted) await this.settle();

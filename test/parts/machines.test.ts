@@ -52,7 +52,7 @@ describe("several machines", { skip: findPostgres() === undefined && process.env
     assert.deepEqual(await machinesOf(url, "rows"), []);
     const tables = Array.from({ length: 4 }, () => new MachinesTable(url, "rows"));
     t.after(() => tables.map((table) => table.close()));
-    await Promise.all(tables.map((table) => table.beat({ ...state, id: table.id })));
+    await Promise.all(tables.map((table) => table.heartbeat({ ...state, id: table.id })));
     const [own, lost, forgotten] = tables as [MachinesTable, MachinesTable, MachinesTable];
     const age = (id: string, time: string): string =>
       `UPDATE maceken_machines SET beat = beat - interval '${time}' WHERE machine = '${id}'`;
@@ -74,9 +74,9 @@ describe("several machines", { skip: findPostgres() === undefined && process.env
 
   test("operators do not see a machine as lost whose beat waits for a replica", async (t) => {
     const [living, dead] = [new MachinesTable(url, "waiting"), new MachinesTable(url, "waiting")];
-    await dead.beat({ ...state, id: dead.id });
+    await dead.heartbeat({ ...state, id: dead.id });
     await server.run("UPDATE maceken_machines SET beat = beat - interval '10 s' WHERE node = 'waiting'");
-    await living.beat({ ...state, id: living.id });
+    await living.heartbeat({ ...state, id: living.id });
     await server.run("UPDATE maceken_machines SET beat = beat - interval '10 s' WHERE node = 'waiting'");
     const lost = async (): Promise<string[]> =>
       (await machinesOf(url, "waiting")).filter(({ isLost }) => isLost).map(({ id }) => id);
@@ -90,7 +90,7 @@ describe("several machines", { skip: findPostgres() === undefined && process.env
     t.after(() => other.close());
     let beat: Promise<unknown> | undefined;
     await until("a beat waits", async () => {
-      beat ??= other.beat({ ...state, id: other.id }).then(
+      beat ??= other.heartbeat({ ...state, id: other.id }).then(
         () => (beat = undefined),
         () => {},
       );

@@ -17,11 +17,11 @@ import { Stepper, type Steps } from "../rules/stepper.ts";
 import { admit, type Applicant } from "./admission.ts";
 import { MachineNotes } from "./machines-notes.ts";
 
-const beatMs = 500;
+const heartbeatMs = 500;
 /** The heartbeat interval while parts are moving. */
-const busyBeatMs = 150;
+const busyHeartbeatMs = 150;
 /** The heartbeat interval while a deployment has paused parts, because requests wait for each round. */
-const pausedBeatMs = 25;
+const pausedHeartbeatMs = 25;
 /**
  * How long a leaving machine waits for others to load its parts. Supervisors kill after 30 s, and the machine's
  * processes still have to stop.
@@ -91,7 +91,7 @@ class OwnMachine implements Placing {
   #isLeaving = false;
   #isOver = false;
   #hasSuccessor = false;
-  #beatMs = beatMs;
+  #heartbeatMs = heartbeatMs;
   #hasChanged = false;
   #trouble = "";
   /** The loop of heartbeats; undefined if this machine has not joined. */
@@ -127,7 +127,7 @@ class OwnMachine implements Placing {
       new Promise<void>((resolve) => (this.#stepped = resolve)),
       delay(lastWordMs, undefined, { ref: false }),
     ]);
-    while (left().length > 0 && performance.now() < untilMs) await delay(busyBeatMs);
+    while (left().length > 0 && performance.now() < untilMs) await delay(busyHeartbeatMs);
     if (left().length === 0) return;
     const message = `these parts of ${name} could not be handed over in ${handOverMs / 1000} s, and stop now: ${left().join(", ")}`;
     onNote({ level: "warn", message });
@@ -150,7 +150,7 @@ class OwnMachine implements Placing {
     do {
       if (!this.#hasChanged)
         await new Promise<void>((resolve) => {
-          const timer = setTimeout(resolve, this.#beatMs);
+          const timer = setTimeout(resolve, this.#heartbeatMs);
           this.#wake = () => {
             clearTimeout(timer);
             resolve();
@@ -163,7 +163,7 @@ class OwnMachine implements Placing {
 
   /** Reports an error of a round, except an outage, which the parts report themselves. */
   #failed(error: unknown): void {
-    this.#beatMs = beatMs;
+    this.#heartbeatMs = heartbeatMs;
     if (!(error instanceof MaceKenError)) throw error;
     if (isOutage(error.cause ?? error) || error.message === this.#trouble) return;
     this.#trouble = error.message;
@@ -174,7 +174,7 @@ class OwnMachine implements Placing {
   async #round(): Promise<void> {
     const table = this.#table;
     this.#hasChanged = false;
-    await table.beat(this.#state());
+    await table.heartbeat(this.#state());
     const askedMs = performance.now();
     const published = await table.read();
     const ownerless = this.#indexes.filter(
@@ -232,7 +232,7 @@ class OwnMachine implements Placing {
     });
     const isMoving = parts.some(({ owner, target }) => owner !== target);
     const isPaused = [...deployment.pending.values()].some((stage) => stage === "pausing" || stage === "prepared");
-    this.#beatMs = isPaused ? pausedBeatMs : isMoving ? busyBeatMs : beatMs;
+    this.#heartbeatMs = isPaused ? pausedHeartbeatMs : isMoving ? busyHeartbeatMs : heartbeatMs;
     for (const index of [...stop, ...deploy, ...give.map((part) => part.index)]) void slots[index]!.stop();
     for (const index of start) slots[index]!.start();
     for (const index of deploy) slots[index]!.start({ deploys: true, takeOver: true, takeBack: this.#takesBack });

@@ -12,7 +12,7 @@ import type { UserQuestion, Asking, LiveQuestions, QuestionListener } from "./li
 /** Then the client asks again, and is authenticated again. Not all at the same time. */
 const lifeMs = (): number => 48_000 + 12_000 * Math.random();
 /** A client that hears nothing for much longer knows that the connection is dead. */
-const beatMs = 10_000;
+const heartbeatMs = 10_000;
 /** How long a poll waits for all its answers. */
 const pollMs = 10_000;
 /** How long a standby waits for a turn that the client knows. After a restore it may never come. */
@@ -161,14 +161,14 @@ export class LiveListener implements QuestionListener {
   check(nowMs: number, isShort: boolean): void {
     const isBehind = this.#unreadBytes > 0;
     if (nowMs > this.#untilMs || (isShort && isBehind && nowMs - this.#sentMs > 2_000)) return this.end();
-    if (!isBehind && this.#stream !== undefined && nowMs - this.#sentMs > beatMs)
-      this.#ports.questions.quick.add(this.#beat, true);
+    if (!isBehind && this.#stream !== undefined && nowMs - this.#sentMs > heartbeatMs)
+      this.#ports.questions.quick.add(this.#heartbeat, true);
     const givesUp = this.#minTurn > 0 && nowMs - this.#sinceMs > catchUpMs;
     if (givesUp) this.#minTurn = 0;
     if (givesUp || this.#waitsForMemory) this.#sendSoon();
   }
 
-  readonly #beat = (): void => void (this.#unreadBytes === 0 && this.#write(":\n\n"));
+  readonly #heartbeat = (): void => void (this.#unreadBytes === 0 && this.#write(":\n\n"));
 
   /** The client asks again. */
   end(): void {
@@ -183,7 +183,7 @@ export class LiveListener implements QuestionListener {
     }
     this.#drained();
     questions.quick.delete(this.#send);
-    questions.quick.delete(this.#beat);
+    questions.quick.delete(this.#heartbeat);
     for (const asked of this.#asked) questions.remove(asked, this);
     onEnd(this);
   }

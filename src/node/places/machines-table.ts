@@ -87,7 +87,7 @@ const silence = "abs(extract(epoch FROM clock_timestamp() - beat) * 1000)::bigin
 const read = `SELECT machine, state::text, ${silence} AS silent_ms, NULL AS part, NULL AS version FROM maceken_machines WHERE node = $1
   UNION ALL SELECT NULL, NULL, NULL, part, version FROM maceken_versions WHERE node = $1 ORDER BY machine`;
 
-const beat = `INSERT INTO maceken_machines (node, machine, beat, state) VALUES ($1, $2, clock_timestamp(), $3)
+const heartbeatQuery = `INSERT INTO maceken_machines (node, machine, beat, state) VALUES ($1, $2, clock_timestamp(), $3)
   ON CONFLICT (node, machine) DO UPDATE SET beat = excluded.beat, state = excluded.state`;
 
 /** The row stays just long enough for the other machines to see that it is lost. */
@@ -96,7 +96,7 @@ const markLost = `UPDATE maceken_machines SET beat = least(beat, clock_timestamp
 
 const sessionName = "maceken machine";
 
-const waitingBeats = `SELECT FROM pg_stat_activity WHERE application_name = '${sessionName}' AND wait_event = 'SyncRep'`;
+const waitingHeartbeats = `SELECT FROM pg_stat_activity WHERE application_name = '${sessionName}' AND wait_event = 'SyncRep'`;
 
 const signs = `SELECT node, concat_ws(' ', epoch, seq, beat) AS sign FROM maceken_nodes WHERE node = ANY($2::text[]) AND starts_with(node, $1)`;
 
@@ -111,7 +111,10 @@ const noteVersion = `INSERT INTO maceken_versions AS old (node, part, version) S
 export async function machinesOf(url: string, node: string): Promise<readonly Machine[]> {
   return withSession(parseLogUrl(url), 0, async (session) => {
     const { machines } = publishedIn(await rowsIfThere(session, read, [node]));
-    if (machines.every(({ isLost }) => isLost) && (await session.query(waitingBeats, [], hintMs)).rows.length > 0) {
+    if (
+      machines.every(({ isLost }) => isLost) &&
+      (await session.query(waitingHeartbeats, [], hintMs)).rows.length > 0
+    ) {
       const waitMs = Math.min(...machines.map(({ silentMs }) => silentMs));
       return machines.map((each) => ({ ...each, isLost: each.silentMs - waitMs > lostMs }));
     }
@@ -157,8 +160,8 @@ export class MachinesTable {
     return publishedIn(await this.#ask(read));
   }
 
-  async beat({ id, ...state }: MachineState): Promise<void> {
-    await this.#ask(beat, id, JSON.stringify(state));
+  async heartbeat({ id, ...state }: MachineState): Promise<void> {
+    await this.#ask(heartbeatQuery, id, JSON.stringify(state));
   }
 
   /** Without `mayLower` a version only rises, because a machine may not know yet that it has lost a part. */

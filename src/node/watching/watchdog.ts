@@ -132,7 +132,7 @@ export interface EffectsUnderWay {
 
 const nodes = new Set<EffectsUnderWay>();
 let effectsUnderWay = 0;
-let beats: NodeJS.Timeout | undefined;
+let heartbeats: NodeJS.Timeout | undefined;
 
 /** Called in the main thread, in the middle of whatever it is doing. `effect`: undefined if it is none. */
 function describe(): { readonly effect?: string; readonly stack: string } {
@@ -217,11 +217,11 @@ export class Watchdog {
     head[limitMs] = this.#maxTurnMs;
     if (effectsUnderWay++ > 0) return;
     head[effects] = 1;
-    beats ??= setInterval(() => {
+    heartbeats ??= setInterval(() => {
       head[turns]!++;
       if (effectsUnderWay > 0) return;
-      clearInterval(beats);
-      beats = undefined;
+      clearInterval(heartbeats);
+      heartbeats = undefined;
     }, tickMs).unref();
   }
 
