@@ -120,10 +120,10 @@ export function stretchWith(stretches: readonly Stretch[], wanted: Wanted, place
   if (found !== undefined && !isInGap) return found;
   const what = "turn" in wanted ? `turn ${wanted.turn}` : new Date(wanted.ms).toISOString();
   throw new MaceKenError("MK_USAGE", `the archive in ${place} does not have the state at ${what}`, {
-    remedy: `It has these: ${stretches.map(rangeInWords).join("; ")}.`,
+    remedy: `It has these: ${stretches.map(formatRange).join("; ")}.`,
   });
 }
 
-function rangeInWords({ from, to }: Stretch): string {
+function formatRange({ from, to }: Stretch): string {
   return `turns ${from.turn} to ${to.turn}, ${new Date(from.ms).toISOString()} to ${new Date(to.ms).toISOString()}`;
 }

@@ -116,10 +116,12 @@ function takeOver(
     missing.push(...lacks);
     if (lacks.length > 0) continue;
     const object = sharedObject(kept, shared, content.startsWith("["));
-    if (object === undefined) return `inner functions share ${inWords(shared)} in another way now`;
+    if (object === undefined) return `inner functions share ${formatContents(shared)} in another way now`;
     taken.set(name, object);
   }
-  return missing.length === 0 ? taken : `the new code needs ${inWords(missing)} after it, which the call did not keep`;
+  return missing.length === 0
+    ? taken
+    : `the new code needs ${formatContents(missing)} after it, which the call did not keep`;
 }
 
 /**
@@ -147,7 +149,7 @@ function sharedObject(
 }
 
 /** `a`, `b` and a value of an unfinished expression. */
-function inWords(contents: readonly string[]): string {
+function formatContents(contents: readonly string[]): string {
   const words = contents.map((content) =>
     content.includes(" ") ? "a value of an unfinished expression" : `\`${propertyOf(content)}\``,
   );

@@ -68,7 +68,7 @@ recogniseCopies(MaceKenError, "MaceKenError", "code");
  * characters.
  */
 export function messageOf(thrown: unknown): string {
-  return cut(wordsOf(thrown, []), maxMessageLength);
+  return cut(formatThrown(thrown, []), maxMessageLength);
 }
 
 const maxMessageLength = 4000;
@@ -81,7 +81,7 @@ const maxJoinedErrors = 5;
  * `told` has the errors that were visited, so that cycles end. `said` has the texts so far, because a message often
  * repeats the message of its cause.
  */
-function wordsOf(thrown: unknown, told: unknown[], said: string[] = []): string {
+function formatThrown(thrown: unknown, told: unknown[], said: string[] = []): string {
   if (typeof thrown === "bigint") return bigintText(thrown);
   if ((typeof thrown !== "object" && typeof thrown !== "function") || thrown === null)
     return news(cut(String(thrown), maxMessageLength), said);
@@ -89,10 +89,10 @@ function wordsOf(thrown: unknown, told: unknown[], said: string[] = []): string 
   told.push(thrown);
   const own = textOf(thrown, "message") ?? "";
   const parts = [news(own, said)];
-  const joined = joinedBy(thrown).map((each) => wordsOf(each, told, said));
+  const joined = joinedBy(thrown).map((each) => formatThrown(each, told, said));
   parts.push(joined.filter((each) => each !== "").join("; "));
   const cause = propertyOf(thrown, "cause");
-  if (cause !== undefined && cause !== null) parts.push(wordsOf(cause, told, said));
+  if (cause !== undefined && cause !== null) parts.push(formatThrown(cause, told, said));
   const text = parts.filter((part) => part !== "").join(": ");
   if (text !== "" || own !== "") return text;
   return news(textOf(thrown, "code") ?? dataOf(thrown) ?? "something that has no words", said);

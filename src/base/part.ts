@@ -90,10 +90,10 @@ export function parsePart(node: string, text: unknown): NodePart | undefined {
  * its directory.
  */
 export function partsDiffer(what: string, stored: number, given: number): MaceKenError {
-  const inWords = (count: number): string => (count === 1 ? "in one piece" : `in ${count} parts`);
+  const formatCount = (count: number): string => (count === 1 ? "in one piece" : `in ${count} parts`);
   const start = `Start it ${stored === 1 ? "without --parts" : `with --parts ${stored}`}.`;
   const grow = `To divide it, stop it, take a backup, and run \`maceken restore BACKUP TARGET --parts ${given}\`.`;
-  return new MaceKenError("MK_PARTS_DIFFER", `${what} is ${inWords(stored)}, not ${inWords(given)}`, {
+  return new MaceKenError("MK_PARTS_DIFFER", `${what} is ${formatCount(stored)}, not ${formatCount(given)}`, {
     details: { stored, given },
     remedy: `${start} ${given > stored ? grow : "Parts cannot be joined, but one machine can run all of them."}`,
   });

@@ -1,7 +1,7 @@
 /** The timeline: what each turn consumed, changed and sent, the latest first. The node's log is read for it beside the node. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { TurnsFound } from "../node/operators/dashboard-data.ts";
-import type { TurnInWords } from "../observe/log/turn-words.ts";
+import type { TurnDescription } from "../observe/log/turn-words.ts";
 import { announce, useKeptFocus } from "./announce.ts";
 import { Button, Trouble } from "./parts.tsx";
 import { linkTo } from "./state-view.tsx";
@@ -72,7 +72,7 @@ export function TurnsView() {
   );
 }
 
-function Turn({ turn: { turn, atMs, input, changes, kept, sent, patchBytes } }: { readonly turn: TurnInWords }) {
+function Turn({ turn: { turn, atMs, input, changes, kept, sent, patchBytes } }: { readonly turn: TurnDescription }) {
   const [isOpen, setOpen] = useState(false);
   const [isNew, setNew] = useState(true);
   useEffect(() => setNew(false), []);

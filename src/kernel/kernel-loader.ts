@@ -9,7 +9,7 @@ import { touch } from "../heap/changes/barrier.ts";
 import { HeapLoader } from "../heap/heap-loader.ts";
 import type { LoaderWatch } from "../heap/loading/loader-watch.ts";
 import { type NodeState, ReplyState } from "../turn/state/node-state.ts";
-import { applyFates, frameInWords, moveInWords } from "../turn/failures/outdated-frames.ts";
+import { applyFates, formatCallFrame, formatFrameMove } from "../turn/failures/outdated-frames.ts";
 import { findOutdatedArguments } from "../turn/failures/outdated-arguments.ts";
 import { hasSameOutline, LastOutline, noteOutline } from "../turn/state/code-outline.ts";
 import { callOf } from "../turn/state/payload.ts";
@@ -301,9 +301,11 @@ export class KernelLoader {
     this.upgrade = {
       ...this.upgrade,
       lost: lost.map(({ what }) => what),
-      resumed: resumed.map(({ frame, method }) => `${frameInWords(frame)}, goes on in ${method}`),
+      resumed: resumed.map(({ frame, method }) => `${formatCallFrame(frame)}, goes on in ${method}`),
       stuck: countEqual(stuck),
-      moved: countEqual([...fates].flatMap(([frame, fate]) => ("move" in fate ? [moveInWords(frame, fate.move)] : []))),
+      moved: countEqual(
+        [...fates].flatMap(([frame, fate]) => ("move" in fate ? [formatFrameMove(frame, fate.move)] : [])),
+      ),
     };
     for (const note of upgradeNotes(this.upgrade, kernel.options.app)) kernel.note(note);
     const { size: letters } = kernel.state.dead;

@@ -110,7 +110,7 @@ export function judgeGreeting(hello: Hello, channel: Channel, { self, ended }: A
  * met.
  */
 function otherData(who: string, incarnation: string, peer: string, known: string): MaceKenError {
-  const inWords = (each: string): string => {
+  const format = (each: string): string => {
     const ms = beginningOf(each);
     return ms === undefined ? each : `${each} from ${new Date(ms).toISOString()}`;
   };
@@ -120,7 +120,7 @@ function otherData(who: string, incarnation: string, peer: string, known: string
       : "an old directory was started again";
   return new MaceKenError(
     "MK_PEER_ROLLED_BACK",
-    `${who} has other data (data id ${inWords(incarnation)}) than ${peer} has met (${inWords(known)}): ${verdict}`,
+    `${who} has other data (data id ${format(incarnation)}) than ${peer} has met (${format(known)}): ${verdict}`,
     {
       remedy: `\`maceken status DIR\` shows the data id of each directory of ${who}: run only the one that was restored last. If that is the one that is refused, run \`maceken peers forget\` on ${peer}.`,
     },

@@ -8,7 +8,7 @@ import { SeededChoices } from "./time/choices.ts";
 import {
   drawPlan,
   endOfFault,
-  faultInWords,
+  formatFault,
   faultsOfDisks,
   maskedFaults,
   type FaultKind,
@@ -358,7 +358,7 @@ async function explain(
   return {
     ...(run.violation ?? found),
     seed,
-    faults: plan.faults.map(faultInWords),
+    faults: plan.faults.map(formatFault),
     calls: Object.fromEntries(run.clients.map((client) => [client.name, client.made])),
     schedule: plan.faults,
     made: madeCalls(run),

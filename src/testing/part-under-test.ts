@@ -70,7 +70,7 @@ export class PartUnderTest {
   /** The name of the whole node. */
   readonly node: string;
   /** `part 3 of carts`, or the name of a node in one piece. */
-  readonly inWords: string;
+  readonly label: string;
   readonly #settings: PartSettings;
   /** As the test gave it, with its real effects. */
   #given: AppDefinition;
@@ -90,7 +90,7 @@ export class PartUnderTest {
     const { name, node, app, part } = member;
     this.name = name;
     this.node = node;
-    this.inWords = part === undefined ? node : `part ${part.index} of ${node}`;
+    this.label = part === undefined ? node : `part ${part.index} of ${node}`;
     this.#settings = settings;
     this.#system = system;
     const { timeline, network, progress, sent, world } = system;

@@ -22,10 +22,10 @@ export function whatIsNext(nodes: ReadonlyMap<string, PartUnderTest>, nowMs: num
   const other: string[] = [];
   const cutOff: string[] = [];
   const absent = new Set<string>();
-  for (const { name, node, inWords, machine, effects } of nodes.values()) {
+  for (const { name, node, label, machine, effects } of nodes.values()) {
     for (const effect of effects.hanging.values()) other.push(`the fake of ${node} for ${effect} has not answered`);
     if (machine.kernel === undefined || machine.process === undefined) {
-      other.push(`${inWords} is down`);
+      other.push(`${label} is down`);
       continue;
     }
     const { state, channels } = machine.kernel.view;

@@ -12,7 +12,7 @@ import type { ActiveTurn } from "./running/active-turn.ts";
 import { putLetter } from "./state/dead-letters.ts";
 import type { LostWork } from "./failures/lost-work.ts";
 import { DeadLetter, type NodeState, claim, ReplyState } from "./state/node-state.ts";
-import { failFrame, frameInWords } from "./failures/outdated-frames.ts";
+import { failFrame, formatCallFrame } from "./failures/outdated-frames.ts";
 import { DurablePromise, subscribe } from "../async/durable-promise.ts";
 import type { CallFrame } from "../async/call-frame.ts";
 import { takeJob, type Job } from "../async/ready-jobs.ts";
@@ -61,7 +61,7 @@ export function lostFramesAgain(
     const above = new Set(Array.from(outermost(promise)).flatMap((call) => [...framesBelow(call)] as object[]));
     for (const frame of frames) {
       if (!above.has(frame)) continue;
-      const what = frameInWords(frame);
+      const what = formatCallFrame(frame);
       if (letter === null) lost.set(frame, { what, isOfRemoved: false, park: (turn) => endCancelled(turn, id, frame) });
       else {
         lost.set(frame, { what, isOfRemoved: false, park: (turn) => putBack(turn, id, letter) });

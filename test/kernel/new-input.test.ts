@@ -31,7 +31,7 @@ const named = {
     "senderOf",
     "traceOfInput",
     "contextOfInput",
-    "inWords",
+    "formatInput",
     "handlerOf",
     "describeInput",
   ],

@@ -5,7 +5,7 @@ import { startNode } from "#maceken/index.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { requireDirectory, readDirectory } from "#maceken/observe/log/read-directory.js";
-import { turnsInWords } from "#maceken/observe/log/read-turns.js";
+import { describeTurns } from "#maceken/observe/log/read-turns.js";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { appOf, Recorder } from "../lib/services.ts";
 
@@ -22,7 +22,7 @@ test("later turns are not read, because they use names that skipped ones introdu
   await node.stop();
   const disk = new NodeDisk();
   const { directory, manifest } = requireDirectory(disk, data);
-  const { turns } = turnsInWords(disk, directory, manifest, 2, { tried: { turn: 2, record: new Uint8Array() } });
+  const { turns } = describeTurns(disk, directory, manifest, 2, { tried: { turn: 2, record: new Uint8Array() } });
   assert.deepEqual([...turns], []);
   assert.equal(readDirectory(data, 1).kernel.view.executed, 1);
 });

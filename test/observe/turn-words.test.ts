@@ -8,7 +8,7 @@ import { Kernel } from "#maceken/kernel/kernel.js";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { span } from "#maceken/base/span.js";
-import { TurnWords, type TurnInWords } from "#maceken/observe/log/turn-words.js";
+import { TurnDescriber, type TurnDescription } from "#maceken/observe/log/turn-words.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
@@ -30,7 +30,7 @@ const programOf = (bodies: readonly string[]): string => `
   }
   exports.default = app({ version: 1 }).service("bank", () => new Bank()).outside({ mail: () => 1 });`;
 
-function wordsOf(a: TestNode, first = 1): TurnInWords[] {
+function wordsOf(a: TestNode, first = 1): TurnDescription[] {
   const app = {
     version: 1,
     removed: [],
@@ -47,8 +47,8 @@ function wordsOf(a: TestNode, first = 1): TurnInWords[] {
     durable: true,
   });
   const loader = new KernelLoader(kernel);
-  const told: TurnInWords[] = [];
-  const words = new TurnWords(
+  const told: TurnDescription[] = [];
+  const words = new TurnDescriber(
     (index) => kernel.view.channels.at(index)?.peer,
     (turn) => void (turn.turn >= first && told.push(turn)),
   );
@@ -59,7 +59,7 @@ function wordsOf(a: TestNode, first = 1): TurnInWords[] {
   return told;
 }
 
-const lines = ({ input, changes, kept, sent }: TurnInWords): string[] => [
+const lines = ({ input, changes, kept, sent }: TurnDescription): string[] => [
   input,
   ...changes.map(({ text }) => text),
   ...kept.map(({ text }) => text),

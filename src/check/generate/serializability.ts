@@ -12,7 +12,7 @@
  * Some of these rules are heuristics on the names in the program. Each rule can hide a race.
  */
 import type { Outcome } from "../../base/rejection.ts";
-import { outcomeInWords, valuesInWords } from "../../sim/world/value-words.ts";
+import { formatOutcome, formatValues } from "../../sim/world/value-words.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import {
   differingColumns,
@@ -229,7 +229,7 @@ export class SerialOracle {
     const columns = (unexplained.length > 0 ? unexplained : [...differing]).slice(0, maxShownColumns);
     const section = (title: string, { answers, facts }: End): string[] => [
       `${title}:`,
-      ...answers.map((answer, client) => `  ${clientNames[client]} gets ${outcomeInWords(answer!, "a refusal")}`),
+      ...answers.map((answer, client) => `  ${clientNames[client]} gets ${formatOutcome(answer!, "a refusal")}`),
       ...columns.map((column) => `  ${formatColumn(column, facts.get(column))}`),
     ];
     const concurrent = this.#calls.map((call, client) => `${clientNames[client]} calls ${formatClientCall(call)}`);
@@ -319,6 +319,6 @@ function formatColumn(column: string, values: readonly unknown[] = []): string {
 }
 
 export function formatClientCall({ node, service, method, args, user }: ClientCall): string {
-  const values = args.map((each) => valuesInWords([each])).join(", ");
-  return `${node}/${service}.${method}(${values})${user === undefined ? "" : ` as ${valuesInWords([user])}`}`;
+  const values = args.map((each) => formatValues([each])).join(", ");
+  return `${node}/${service}.${method}(${values})${user === undefined ? "" : ` as ${formatValues([user])}`}`;
 }

@@ -5,7 +5,7 @@
  */
 import type { Outcome } from "../../base/rejection.ts";
 import {
-  answerInWords,
+  formatAnswer,
   hasDoneNothing,
   isCertain,
   explanationKey,
@@ -15,7 +15,7 @@ import {
   type Explanation,
   type ModelCall,
 } from "../../sim/world/linearizability.ts";
-import { outcomeInWords } from "../../sim/world/value-words.ts";
+import { formatOutcome } from "../../sim/world/value-words.ts";
 import type { ClientCall, LinearizableProperty } from "../../sim/world/world-definition.ts";
 
 interface LinearState {
@@ -70,13 +70,13 @@ export class LinearStates {
     for (const from of tried.values()) {
       const result = this.#run.explain(from, id, call, answer);
       if ("explained" in result) found.set(explanationKey(result.explained), result.explained);
-      else possible.add(outcomeInWords(result.possible));
+      else possible.add(formatOutcome(result.possible));
       for (const other of this.#run.others(from, id, others)) tried.set(explanationKey(other), other);
     }
     return this.#numberOf({
       explanations: [...found.values()],
       lost,
-      ...(found.size === 0 ? { what: answerInWords(client, call, answer, possible) } : {}),
+      ...(found.size === 0 ? { what: formatAnswer(client, call, answer, possible) } : {}),
     });
   }
 

@@ -4,7 +4,7 @@
  * whose guard holds, or the outcome of an effect.
  */
 import type { Outcome } from "../../base/rejection.ts";
-import { outcomeInWords, valuesInWords, receivedInWords } from "../../sim/world/value-words.ts";
+import { formatOutcome, formatValues, formatReceived } from "../../sim/world/value-words.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { DeferredRequests } from "../../turn/running/deferred-requests.ts";
 import { handlerOf, messageInput, requestOf, type TurnInput } from "../../turn/running/turn-input.ts";
@@ -131,20 +131,20 @@ export function subjectOfEvent(event: NodeEvent, node: LoadedNode): EventSubject
 }
 
 /** The event for people to read, such as `bank.transfer("ann", 5) from auction`. */
-export function eventInWords(event: NodeEvent, node: LoadedNode): string {
+export function formatNodeEvent(event: NodeEvent, node: LoadedNode): string {
   const input = inputOf(event, node);
   const handler = handlerOf(input, node.state);
   switch (event.kind) {
     case "message":
-      return receivedInWords(handler, event.payload, event.from);
+      return formatReceived(handler, event.payload, event.from);
     case "call":
-      return `${handler}(${valuesInWords(event.call.args)}) from client ${event.client}`;
+      return `${handler}(${formatValues(event.call.args)}) from client ${event.client}`;
     case "timer":
       return `${handler} by its timer`;
     case "effect":
       if (handler === "an outcome")
-        return `the effect ${[...node.state.effects.values()][event.place]!.name} ends with ${outcomeInWords(event.outcome)}`;
-      return `${handler} gets ${outcomeInWords(event.outcome)} from an effect`;
+        return `the effect ${[...node.state.effects.values()][event.place]!.name} ends with ${formatOutcome(event.outcome)}`;
+      return `${handler} gets ${formatOutcome(event.outcome)} from an effect`;
     case "deferred":
       return `${handler}, deferred before`;
     case "lost":

@@ -113,7 +113,7 @@ function childrenByLabel(object: object): Map<string, unknown> {
 }
 
 function leafText(value: unknown): string {
-  const view = viewOf(value, { ...defaultBounds, depth: 2, items: 5, inWords: ownText });
+  const view = viewOf(value, { ...defaultBounds, depth: 2, items: 5, formatObject: ownText });
   return printView(view, "", shownWidth).replaceAll(/\s*\n\s*/g, " ");
 }
 

@@ -9,7 +9,7 @@ import type { Chance } from "./chance.ts";
 import type { ClientStates } from "./clients.ts";
 import type { MessageTable } from "./messages.ts";
 import {
-  eventInWords,
+  formatNodeEvent,
   inputOf,
   isRetried,
   type NodeEvent,
@@ -171,15 +171,15 @@ export class TurnTable {
       .join("");
     throw new MaceKenError(
       "MK_NONDETERMINISTIC",
-      `${this.#inWords(state, event)} did two different things on the same state: ${difference}${variables}`,
+      `${this.#formatEvent(state, event)} did two different things on the same state: ${difference}${variables}`,
       variables === ""
         ? {}
         : { remedy: "Keep what handlers change in fields of a service: a restart resets other variables." },
     );
   }
 
-  #inWords(state: number, event: NodeEvent): string {
-    return `${this.#states.ports.name}: ${eventInWords(event, this.#states.view(state))}`;
+  #formatEvent(state: number, event: NodeEvent): string {
+    return `${this.#states.ports.name}: ${formatNodeEvent(event, this.#states.view(state))}`;
   }
 
   /**
@@ -199,7 +199,7 @@ export class TurnTable {
     const again = this.#runOnce(state, event, laterMs);
     const { error } = again;
     if (error instanceof MaceKenError && error.code === "MK_NONDETERMINISTIC")
-      throw new MaceKenError(error.code, `${this.#inWords(state, event)}: ${error.message}`);
+      throw new MaceKenError(error.code, `${this.#formatEvent(state, event)}: ${error.message}`);
     return error === undefined ? ran : again;
   }
 
@@ -234,7 +234,7 @@ export class TurnTable {
       sent,
       answered,
       failure: error === undefined ? undefined : failureText(error),
-      drawn: laterMs === 0 ? words : `${timeInWords(laterMs)} later${words === "" ? "" : `, ${words}`}`,
+      drawn: laterMs === 0 ? words : `${formatModelTime(laterMs)} later${words === "" ? "" : `, ${words}`}`,
       readsClock: this.#states.ports.turn.readsClock,
       endsOldestTimer,
     };
@@ -333,7 +333,7 @@ export function noteRestartHooks(states: NodeStates, state: number): void {
   }
 }
 
-function timeInWords(ms: number): string {
+function formatModelTime(ms: number): string {
   const units = [
     ["days", 24 * hourMs],
     ["h", hourMs],

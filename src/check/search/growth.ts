@@ -125,7 +125,7 @@ export function growthAfter(model: AppModel, from: Int32Array, leadsOn: (state: 
     const byField = new Map(lines.toReversed().map((line) => [/^[^[(:]*/.exec(line)![0], `${name}/${line}`]));
     return [...byField.values()].reverse();
   });
-  const turns = steps.slice(half).map((step, at) => model.inWords(steps[half + at - 1]!.state, step));
+  const turns = steps.slice(half).map((step, at) => model.formatStep(steps[half + at - 1]!.state, step));
   // If timers fire, only they are named, because they cause the other turns.
   const timers = turns.filter((_, at) => model.events.all[steps[half + at]!.event]!.kind === "timer");
   const repeats = new Set(

@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import type { AppModel, Action } from "../world/app-model.ts";
-import { outcomeInWords, valuesInWords } from "../../sim/world/value-words.ts";
+import { formatOutcome, formatValues } from "../../sim/world/value-words.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { outcomePayload, readPayload } from "../../turn/state/payload.ts";
 import { canonicalForm } from "../node/canonical-form.ts";
@@ -31,7 +31,7 @@ export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep
         (message): SentMessage => ({
           from: from.name,
           to: to.name,
-          what: messageInWords(model.messages.payloadOf(message)),
+          what: formatTracedMessage(model.messages.payloadOf(message)),
         }),
       ),
     ),
@@ -39,7 +39,7 @@ export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep
   const trace: TraceStep[] = [
     {
       node: "",
-      what: beginningInWords(model),
+      what: formatBeginning(model),
       ...drawnOf(model.drawnAtBirth(born.action)),
       action: born.action,
       of: model.initial().length,
@@ -64,14 +64,14 @@ export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep
     for (let i = 0; i < effect.sent.length; i += 2) {
       const to = model.nodes[effect.sent[i]!]?.name;
       const payload = model.messages.payloadOf(effect.sent[i + 1]!);
-      if (to !== undefined) sent.push({ to, what: messageInWords(payload) });
+      if (to !== undefined) sent.push({ to, what: formatTracedMessage(payload) });
     }
     const answered = [];
     for (let i = 0; i < effect.answered.length; i += 2) {
       const outcome = model.clients.states.outcome(effect.answered[i + 1]!);
       answered.push({
         client: model.clients.names[model.clients.clientOf(effect.answered[i]!)]!,
-        what: outcomeInWords(outcome),
+        what: formatOutcome(outcome),
       });
     }
     const sentBy = from === undefined ? undefined : senders.get(`${from} ${node}`)!.shift()!;
@@ -111,7 +111,7 @@ function drawnOf(drawn: string): Pick<TraceStep, "drawn"> {
   return drawn === "" ? {} : { drawn };
 }
 
-function beginningInWords({ nodes, stored }: AppModel): string {
+function formatBeginning({ nodes, stored }: AppModel): string {
   if (stored.length === 0) return "every node is born";
   const names = stored.join(", ");
   return stored.length === nodes.length
@@ -133,8 +133,8 @@ function digestOf(...parts: readonly (readonly (string | Uint8Array)[])[]): stri
   return hash.digest("hex").slice(0, 12);
 }
 
-function messageInWords(bytes: Uint8Array): string {
+function formatTracedMessage(bytes: Uint8Array): string {
   const payload = readPayload(bytes);
-  if (payload.kind === "request") return `${payload.service}.${payload.method}(${valuesInWords(payload.args)})`;
-  return payload.kind === "outcome" ? outcomeInWords(payload.outcome) : `${payload.what} failed`;
+  if (payload.kind === "request") return `${payload.service}.${payload.method}(${formatValues(payload.args)})`;
+  return payload.kind === "outcome" ? formatOutcome(payload.outcome) : `${payload.what} failed`;
 }

@@ -14,7 +14,7 @@ import { handlersOf } from "../../sim/world/handlers.ts";
 import { Chance } from "../node/chance.ts";
 import { ClientStates } from "../node/clients.ts";
 import { MessageTable } from "../node/messages.ts";
-import { eventInWords, EventTable, type NodeEvent } from "../node/node-events.ts";
+import { formatNodeEvent, EventTable, type NodeEvent } from "../node/node-events.ts";
 import { type Choose, type Model, Successors, sourceBits, sourceFlag, type StepTaken } from "../tables/model.ts";
 import { SearchNotes } from "../verdict/search-notes.ts";
 import type { StoredNode } from "../node/stored-node.ts";
@@ -561,9 +561,9 @@ export class AppModel implements Model {
     for (const { loaded } of this.nodes) for (const node of loaded) node.release();
   }
 
-  inWords(before: Int32Array, { node, event }: FreeStep): string {
+  formatStep(before: Int32Array, { node, event }: FreeStep): string {
     const { name, states } = this.nodes[node]!;
-    return `${name}: ${eventInWords(this.events.all[event]!, states.view(before[node]!))}`;
+    return `${name}: ${formatNodeEvent(this.events.all[event]!, states.view(before[node]!))}`;
   }
 
   /** What the nodes drew by chance when they were born, in the initial state with this number; empty if nothing. */
@@ -580,7 +580,7 @@ export class AppModel implements Model {
     for (let at = 0; at < count; at += openWidth) {
       const { name, number, states } = this.nodes[open[at]!]!;
       const event = this.events.all[open[at + 1]!]!;
-      const words = eventInWords(event, states.view(state[number]!));
+      const words = formatNodeEvent(event, states.view(state[number]!));
       const source =
         event.kind === "message" ? { from: event.from } : event.kind === "call" ? { client: event.client } : {};
       for (const effect of this.#effectsOf(state, open, at)) {

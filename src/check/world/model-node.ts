@@ -9,7 +9,7 @@ import { noteRestartHooks, TurnTable, type TurnParts } from "../node/turn-table.
 import { readyDeferred, type NodeEvent } from "../node/node-events.ts";
 import { loadStoredNode, underWay, type StoredNode } from "../node/stored-node.ts";
 import { sourceFlag } from "../tables/model.ts";
-import { valuesInWords } from "../../sim/world/value-words.ts";
+import { formatValues } from "../../sim/world/value-words.ts";
 
 /** One of the ways in which a node can begin. There are several if it draws something by chance when it is born. */
 export interface Birth {
@@ -164,7 +164,7 @@ export class ModelNode {
       .images.some(({ cell: { object } }) => object instanceof ReplyState && object.call === call);
     if (!isAwaited || (policyOf(app.effects[name]).tries === Infinity && this.#parts.isDeclared(name))) return;
     // The gap names the arguments, because the world may let the effect fail with other ones.
-    notes.gap("effect", this.#parts.isDeclared(name) ? `${name}(${valuesInWords(args)})` : name, undefined);
+    notes.gap("effect", this.#parts.isDeclared(name) ? `${name}(${formatValues(args)})` : name, undefined);
     for (const place of turn.effectPlaces.get(name) ?? []) notes.gap("effect", undefined, place);
   }
 

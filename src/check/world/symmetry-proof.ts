@@ -8,7 +8,7 @@ import { bytesOf, valuesOf } from "../../sim/world/message-copies.ts";
 import { type ClientCall, declaredAt } from "../../sim/world/world-definition.ts";
 import { invalidWorld } from "../../sim/world/world-mistakes.ts";
 import { readPayload } from "../../turn/state/payload.ts";
-import { eventInWords } from "../node/node-events.ts";
+import { formatNodeEvent } from "../node/node-events.ts";
 import { PairTable } from "../tables/pair-table.ts";
 import type { TurnEffect } from "../node/turn-table.ts";
 import { placeOfError, sourceOf } from "../verdict/program-place.ts";
@@ -197,7 +197,7 @@ export class SymmetryProof {
       for (const move of moves) {
         const match = this.#match(partners, node, move, others);
         if (match === "matched") continue;
-        const turn = `${name}: ${eventInWords(this.#model.events.all[event]!, states.view(state))}`;
+        const turn = `${name}: ${formatNodeEvent(this.#model.events.all[event]!, states.view(state))}`;
         const why = `${turn} does something else when ${partners.swap.words} are swapped`;
         return this.#fail(match, why, turns.linesOf(state, event));
       }

@@ -39,7 +39,7 @@ export function reportOf(result: CheckResult, facts: ReportFacts): string {
   if (violation === undefined) {
     const heading = isOnlyConstrained(result) ? headings.holds : headings[result.verdict];
     parts.push(
-      `${paint(result.verdict === "holds" ? "green" : "bold", heading)}: ${endInWords(result, facts)}\n${propertyList(facts)}${gapsInWords(result)}${growthInWords(result)}${unreachedInWords(result.unreached, result.neverRan)}`,
+      `${paint(result.verdict === "holds" ? "green" : "bold", heading)}: ${formatEnding(result, facts)}\n${propertyList(facts)}${formatGaps(result)}${formatGrowth(result)}${formatUnreached(result.unreached, result.neverRan)}`,
     );
   } else {
     const { property, what, trace, ...marks } = violation;
@@ -51,7 +51,7 @@ export function reportOf(result: CheckResult, facts: ReportFacts): string {
     ].join("\n");
     parts.push(`${told}\n`);
     if (trace.length === 0)
-      return [...parts, gapsInWords(result) + unreachedInWords(result.unreached.slice(1), result.neverRan)].join("\n");
+      return [...parts, formatGaps(result) + formatUnreached(result.unreached.slice(1), result.neverRan)].join("\n");
     parts.push(traceTable({ steps: trace, ...marks }));
     if (result.states > 0 && violation.circleFrom === undefined && violation.criticalAt === undefined)
       parts.push(`${turns(trace.length - 1)}: no shorter trace leads to a violation\n`);
@@ -69,7 +69,7 @@ function turns(count: number): string {
   return count === 1 ? "1 turn" : `${whole(count)} turns`;
 }
 
-function endInWords(result: CheckResult, { definition, options }: ReportFacts): string {
+function formatEnding(result: CheckResult, { definition, options }: ReportFacts): string {
   const { end, verdict, gaps, waiting, states, transitions, seconds, stoppedIn, isSymmetric } = result;
   const open = `${whole(waiting)} states were found but not explored${stoppedIn === undefined ? "" : `; ${stoppedIn} was running`}`;
   switch (end) {
@@ -99,7 +99,7 @@ function endInWords(result: CheckResult, { definition, options }: ReportFacts): 
 }
 
 /** What the verdict does not cover. */
-function gapsInWords({ gaps, closer }: CheckResult): string {
+function formatGaps({ gaps, closer }: CheckResult): string {
   if (gaps.length === 0) return "";
   const lines = gaps.map(({ what, places, remedy }) => {
     const more = places.length > maxLocations ? ` and ${places.length - maxLocations} more` : "";
@@ -113,14 +113,14 @@ function gapsInWords({ gaps, closer }: CheckResult): string {
   return `not fully explored:\n${lines.join("")}${looked}`;
 }
 
-function growthInWords({ grows = [], repeats = [] }: CheckResult): string {
+function formatGrowth({ grows = [], repeats = [] }: CheckResult): string {
   const list = (heading: string, lines: readonly string[]): string =>
     lines.length === 0 ? "" : `${heading}:\n${lines.map((line) => `  ${line}\n`).join("")}`;
   return list("what goes on for ever", repeats) + list("what grows from state to state, and may have no end", grows);
 }
 
 /** What the search should have seen, or might have. */
-export function unreachedInWords(unreached: readonly string[], neverRan: readonly string[]): string {
+export function formatUnreached(unreached: readonly string[], neverRan: readonly string[]): string {
   return [
     ...(unreached.length === 0 ? [] : [`not reached: ${unreached.join(", ")}\n`]),
     ...(neverRan.length === 0 ? [] : [`handlers that never ran: ${neverRan.join(", ")}\n`]),
@@ -163,7 +163,7 @@ function figures(result: CheckResult, { options }: ReportFacts): string {
     ["memory", memory, states < fewStates ? "" : `${bytesPerState.toFixed(1)} B for each visited state`],
   );
   const hidden = "chance that a state was skipped because it has the same fingerprint as another";
-  if (!isWalk) rows.push(["hidden", chanceInWords(chanceHidden(states)), hidden]);
+  if (!isWalk) rows.push(["hidden", formatChance(chanceHidden(states)), hidden]);
   const widths = [0, 1].map((column) => Math.max(...rows.map((row) => row[column]!.length)));
   return rows
     .map(
@@ -173,7 +173,7 @@ function figures(result: CheckResult, { options }: ReportFacts): string {
     .join("");
 }
 
-function chanceInWords(chance: number): string {
+function formatChance(chance: number): string {
   return chance.toExponential(0).replace("e-", "·10^-").replace("e+", "·10^");
 }
 

@@ -7,7 +7,7 @@ import type { RaceSearch } from "../../check/generate/find-races.ts";
 import { isTargetOf } from "../../check/generate/targets.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import type { LoadedApp } from "../command/load-world.ts";
-import { allLeftOut, callsInWords } from "./generated-report.ts";
+import { allLeftOut, formatCalls } from "./generated-report.ts";
 
 const isIdentifier = (name: string): boolean => /^[A-Za-z_$][\w$]*$/.test(name);
 const keyOf = (name: string): string =>
@@ -79,7 +79,7 @@ export function worldAsModule(apps: readonly LoadedApp[], search: RaceSearch): s
     ...client("ben", calls.slice(1)),
     ...comments("    ", [
       "All calls that were tried:",
-      ...callsInWords(search),
+      ...formatCalls(search),
       ...allLeftOut(search).map(({ what, why }) => `left out: ${what}: ${why}`),
     ]),
     "  },",

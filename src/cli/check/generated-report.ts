@@ -4,7 +4,7 @@ import type { RaceSearch } from "../../check/generate/find-races.ts";
 import { asIfOneAtATime, formatClientCall } from "../../check/generate/serializability.ts";
 import type { Counterexample } from "../../check/trace/counterexample.ts";
 import { traceTable } from "../../check/trace/trace-table.ts";
-import { valuesInWords } from "../../sim/world/value-words.ts";
+import { formatValues } from "../../sim/world/value-words.ts";
 import { everythingEnds, noHandlerThrows } from "../../sim/world/world-definition.ts";
 import type { LoadedApp } from "../command/load-world.ts";
 
@@ -16,12 +16,12 @@ const block = (title: string, lines: readonly string[]): string =>
   lines.length === 0 ? "" : `${title}\n${lines.map((line) => `  ${line}\n`).join("")}`;
 
 function choices(values: readonly unknown[]): string {
-  const all = [...new Set(values.map((each) => valuesInWords([each])))];
+  const all = [...new Set(values.map((each) => formatValues([each])))];
   return [...all.slice(0, maxShown), ...(all.length > maxShown ? [`${all.length - maxShown} more`] : [])].join(" | ");
 }
 
 /** A line for each message, with the values that each argument had. */
-export function callsInWords({ calls }: RaceSearch): string[] {
+export function formatCalls({ calls }: RaceSearch): string[] {
   return Array.from(calls, ([name, made]) => {
     const { args, user } = made[0]!;
     const values = args.map((_, at) => choices(made.map((call) => call.args[at])));
@@ -49,7 +49,7 @@ export function reportOfSearch(
   const made = [
     block(
       `made a world of ${apps.map(({ name }) => name).join(", ")}, in which ann and ben make one call each, from these:`,
-      [...(search.calls.size === 0 ? ["no calls"] : callsInWords(search)), ...effects],
+      [...(search.calls.size === 0 ? ["no calls"] : formatCalls(search)), ...effects],
     ),
     block(
       "left out:",
@@ -58,7 +58,7 @@ export function reportOfSearch(
     `${scenarios.toLocaleString("en")} small searches from ${seedStates} prepared ${seedStates === 1 ? "state" : "states"}, ${states.toLocaleString("en")} states in all, ${seconds.toFixed(1)} s\n`,
   ].join("");
   if (found === undefined)
-    return `${made}\n${block(`no violation found: ${endInWords(search)}`, properties)}${block("not fully explored:", gaps)}${search.bounds}\n--print-world writes a world to which you can add your own calls and properties\n`;
+    return `${made}\n${block(`no violation found: ${formatEnding(search)}`, properties)}${block("not fully explored:", gaps)}${search.bounds}\n--print-world writes a world to which you can add your own calls and properties\n`;
   const { setup } = finding!.scenario;
   const before =
     setup.length > maxShown
@@ -74,7 +74,7 @@ export function reportOfSearch(
   ].join("\n");
 }
 
-function endInWords({ end, isWhole, scenarios, stoppedIn }: RaceSearch): string {
+function formatEnding({ end, isWhole, scenarios, stoppedIn }: RaceSearch): string {
   if (stoppedIn !== undefined)
     return `the search was stopped before its end, in ${stoppedIn}; --max-seconds gives it more time`;
   if (end === "stopped") return "the search was stopped before its end; --max-seconds gives it more time";
@@ -104,7 +104,7 @@ export function jsonOfSearch(
       properties,
       calls: [...calls.values()].flat().map(formatClientCall),
       effects: Object.fromEntries(
-        Array.from(operations.results, ([name, results]) => [name, results.map((each) => valuesInWords([each]))]),
+        Array.from(operations.results, ([name, results]) => [name, results.map((each) => formatValues([each]))]),
       ),
       leftOut: allLeftOut(search),
       bounds: search.bounds,

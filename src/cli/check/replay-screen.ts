@@ -166,7 +166,9 @@ export class ReplayScreen {
       `${node === "" ? "" : `${node}: `}${whatOf(steps[this.at]!)}`,
       ...(outcome === "" ? [] : outcome.split("; ").map((line) => `  ${line}`)),
       ...(changes.length === 0 ? ["  changed nothing"] : changes.map((change) => `  ${change}`)),
-      ...(this.#showsNext && this.#explorer !== undefined ? ["", ...nextInWords(this.#explorer.next(this.at))] : []),
+      ...(this.#showsNext && this.#explorer !== undefined
+        ? ["", ...formatNextTurns(this.#explorer.next(this.at))]
+        : []),
       ...(this.#showsState
         ? [
             "",
@@ -192,7 +194,7 @@ export class ReplayScreen {
   }
 }
 
-function nextInWords(turns: readonly string[]): string[] {
+function formatNextTurns(turns: readonly string[]): string[] {
   return turns.length === 0
     ? ["nothing can happen next"]
     : ["what can happen next", ...turns.map((turn, at) => `  ${at + 1}  ${turn}`)];

@@ -8,7 +8,7 @@ import { simulate, type InternalOptions, type SimulationResult, type SimulationV
 import { membersOf } from "../../sim/world/members.ts";
 import type { WorldDefinition } from "../../sim/world/world-definition.ts";
 import { repeatingTest } from "../../testing/repeating-test.ts";
-import { unreachedInWords, whole } from "./check-report.ts";
+import { formatUnreached, whole } from "./check-report.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { loadWorld } from "../command/load-world.ts";
@@ -147,7 +147,7 @@ function asText(
     "",
   ].join("\n");
   return violation === undefined
-    ? `${summary}nothing was violated\n${unreachedInWords(unreached, neverRan)}`
+    ? `${summary}nothing was violated\n${formatUnreached(unreached, neverRan)}`
     : `${summary}${violationText(violation, definition, command)}`;
 }
 

@@ -3,7 +3,7 @@
  * itself.
  */
 import type { CommandSpec, OptionSpec } from "./command.ts";
-import { choicesInWords } from "./parse.ts";
+import { formatChoices } from "./parse.ts";
 
 export function programHelp(commands: readonly CommandSpec[]): string {
   return [
@@ -56,7 +56,7 @@ export function optionUsage(name: string, { value, multiple }: OptionSpec): stri
 
 export function optionHelp({ help, required, choices, formerly }: OptionSpec): string {
   const also = formerly === undefined ? "" : ` (also --${formerly})`;
-  return `${help}${also}${choices === undefined ? "" : ` (${choicesInWords(choices)})`}${required === true ? " (required)" : ""}`;
+  return `${help}${also}${choices === undefined ? "" : ` (${formatChoices(choices)})`}${required === true ? " (required)" : ""}`;
 }
 
 function columns(rows: readonly (readonly [string, string])[]): string[] {

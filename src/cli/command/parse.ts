@@ -118,11 +118,11 @@ function takePositionals(
 
 function assertChoice(spec: CommandSpec, what: string, value: string, choices: OptionSpec["choices"]): void {
   if (choices === undefined || choices.includes(value)) return;
-  throw usage(spec, `${what} must be ${choicesInWords(choices)}, not ${JSON.stringify(value)}`);
+  throw usage(spec, `${what} must be ${formatChoices(choices)}, not ${JSON.stringify(value)}`);
 }
 
 /** `ls, retry or drop`. */
-export function choicesInWords(choices: readonly string[]): string {
+export function formatChoices(choices: readonly string[]): string {
   return choices.join(", ").replace(/, ([^,]*)$/, " or $1");
 }
 

@@ -16,7 +16,7 @@ import type { AppDefinition } from "../../service/app.ts";
 import { namedServices } from "../../turn/birth-and-restart.ts";
 import { MessagesOfPeers, type RefusedMessages } from "./messages-of-peers.ts";
 import { type PendingReport, pendingOf } from "../../observe/state/pending.ts";
-import { turnsInWords, type TurnsRead } from "../../observe/log/read-turns.ts";
+import { describeTurns, type TurnsRead } from "../../observe/log/read-turns.ts";
 import {
   changesByClass,
   changesByService,
@@ -141,7 +141,7 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean,
   const isWayBack = facts.fromVersion > app.version;
   const record = effects.find((effect) => effect.kind === "append")?.bytes;
   const readTurns = (first: number, tried?: { turn: number; record: Uint8Array }): TurnsRead =>
-    turnsInWords(disk, directory, manifest, first, {
+    describeTurns(disk, directory, manifest, first, {
       maxPerShape: maxAlikeChanged,
       ...(tried && { tried }),
     });

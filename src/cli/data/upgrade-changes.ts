@@ -6,7 +6,7 @@ import type { LogWatch, RecordHead } from "../../kernel/kernel-loader.ts";
 import { NodeState } from "../../turn/state/node-state.ts";
 import { type Change, type ChangedObjects, changeLine } from "../../observe/state/patch-words.ts";
 import type { TurnsRead } from "../../observe/log/read-turns.ts";
-import type { TurnInWords } from "../../observe/log/turn-words.ts";
+import type { TurnDescription } from "../../observe/log/turn-words.ts";
 
 export interface ServiceChanges {
   readonly service: string;
@@ -49,12 +49,12 @@ export class UpgradeTurn implements LogWatch {
 }
 
 /** `read` describes the log from this turn on. Returns undefined if the log does not have the turn any more. */
-export function findTurn(read: TurnsRead, turnNumber: number): TurnInWords | undefined {
+export function findTurn(read: TurnsRead, turnNumber: number): TurnDescription | undefined {
   for (const turn of read.turns) if (turn.turn === turnNumber) return turn;
   return undefined;
 }
 
-export function changesByService({ changes, isPart }: TurnInWords): readonly ServiceChanges[] {
+export function changesByService({ changes, isPart }: TurnDescription): readonly ServiceChanges[] {
   const found = new Map<string, { service: string; values: number; isPart: boolean; first: string[] }>();
   for (const change of changes) {
     if (change.what === "new") continue;
@@ -70,7 +70,7 @@ export function changesByService({ changes, isPart }: TurnInWords): readonly Ser
 /** The class with the most changed objects comes first. */
 export function changesByClass({
   objects = new Map<string, ChangedObjects>(),
-}: TurnInWords): readonly ClassOfChanged[] {
+}: TurnDescription): readonly ClassOfChanged[] {
   return Array.from(objects, ([name, changed]) => ({
     class: name,
     objects: changed.objects,

@@ -10,7 +10,7 @@ import { groupsOf, verifyLog, type GroupReport } from "../../log/reading/verify.
 import type { Change } from "../../observe/state/patch-words.ts";
 import { Phrase } from "../../observe/words/phrase.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
-import type { TurnInWords } from "../../observe/log/turn-words.ts";
+import type { TurnDescription } from "../../observe/log/turn-words.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart, type NodeLogs, onlyForOnePart } from "../command/each-part.ts";
 import { withDirectory, withNode } from "../command/log-option.ts";
@@ -124,11 +124,11 @@ async function printLogs(logs: readonly OpenLog[], wholeName: string | undefined
 async function openLog(path: string, { numbers: { from = 1, last } }: CommandInput): Promise<Omit<OpenLog, "index">> {
   const disk = new NodeDisk();
   const { directory, manifest } = requireDirectory(disk, path);
-  const { turnsInWords } = await import("../../observe/log/read-turns.ts");
+  const { describeTurns } = await import("../../observe/log/read-turns.ts");
   const { lastTurn, problem } = verifyLog(disk, directory, manifest.salt, manifest.born);
   if (problem !== null) throw problem;
   const first = last === undefined ? from : Math.max(from, lastTurn - last + 1);
-  return { name: manifest.name, read: turnsInWords(disk, directory, manifest, first), first, lastTurn };
+  return { name: manifest.name, read: describeTurns(disk, directory, manifest, first), first, lastTurn };
 }
 
 function replacedText({ snapshotTurn }: TurnsRead): string {
@@ -161,7 +161,7 @@ function nothingText(first: number, last: number, service: string | undefined): 
     : `nothing in turns ${first} to ${last} concerns ${service}`;
 }
 
-type ShownTurn = TurnInWords & { readonly part?: number };
+type ShownTurn = TurnDescription & { readonly part?: number };
 type ChangeLine = (change: Change, width: number) => string;
 
 function* turnsAbout({ turns }: TurnsRead, service: string | undefined, part?: number): Generator<ShownTurn> {
@@ -213,7 +213,7 @@ function* turnText(
 const textWidth = 114;
 
 /** The turn with only the changes that concern one service; undefined if nothing in it does. */
-function narrowedTo(turn: TurnInWords, service: string): TurnInWords | undefined {
+function narrowedTo(turn: TurnDescription, service: string): TurnDescription | undefined {
   const changes = turn.changes.filter(
     ({ path }) => path === service || path.startsWith(`${service}.`) || path.startsWith(`${service}[`),
   );

@@ -8,12 +8,12 @@ import type { LockOwner } from "../../log/disk/data-directory.ts";
 import type { ControlRequest } from "../../node/operators/command-table.ts";
 import type { NodeStatus } from "../../node/operators/node-status.ts";
 import {
-  causeWords,
+  causeTexts,
   type MissedPart,
   missedParts,
   type MissingPart,
   mixedVersions,
-  partsInWords,
+  formatPartIndexes,
 } from "../../observe/state/missing-parts.ts";
 import type { Machine } from "../../node/places/machines-table.ts";
 import type { NodeInParts } from "../command/each-part.ts";
@@ -196,8 +196,8 @@ interface Notice {
 function attentionOf({ parts, totals, missingParts }: PartsStatus): Notice[] {
   const notices = missingParts.map(
     ({ part, cause, why, remedy, sinceMs, seenFrom }): Notice => ({
-      what: `part ${part} ${causeWords[cause]}`,
-      why: `${why}; seen from ${partsInWords(seenFrom)} for ${span(Math.max(0, wallMs() - sinceMs))}`,
+      what: `part ${part} ${causeTexts[cause]}`,
+      why: `${why}; seen from ${formatPartIndexes(seenFrom)} for ${span(Math.max(0, wallMs() - sinceMs))}`,
       remedy,
     }),
   );

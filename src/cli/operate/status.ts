@@ -3,7 +3,7 @@ import { visibleLine } from "../../base/visible-text.ts";
 import { showHostPort } from "../../transport/addresses.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { nameOfOwner } from "../../log/disk/directory-lock-node.ts";
-import { causeWords, type MissingPart } from "../../observe/state/missing-parts.ts";
+import { causeTexts, type MissingPart } from "../../observe/state/missing-parts.ts";
 import type { NodeStatus } from "../../node/operators/node-status.ts";
 import { type AskedNode, onNode, type PartResult } from "./asked-node.ts";
 import {
@@ -80,7 +80,7 @@ function words(name: string): string {
 function show(value: unknown): string {
   if (value === null) return "no";
   if (Array.isArray(value)) return value.map(show).join(", ") || "none";
-  if (isMissingPart(value)) return `part ${value.part} ${causeWords[value.cause]} (${value.why})`;
+  if (isMissingPart(value)) return `part ${value.part} ${causeTexts[value.cause]} (${value.why})`;
   if (isHostPort(value)) return showHostPort(value);
   if (typeof value === "object" && value !== null && Object.values(value).every(isHostPort))
     return (

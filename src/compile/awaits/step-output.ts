@@ -30,7 +30,7 @@ export function outputOf(writer: StepWriter): StepOutput {
   return new StepPrinter(writer).print();
 }
 
-function temporaryInWords(code: string, { node, role }: Temporary): string {
+function formatTemporary(code: string, { node, role }: Temporary): string {
   if (node.type === "TryStatement") return "what is returned or thrown while `finally` waits";
   if (!node.type.startsWith("For")) return `\`${shortText(code, node)}\``;
   const loop = `the loop over \`${shortText(code, node["right"])}\``;
@@ -91,7 +91,7 @@ class StepPrinter {
   #details(): AwaitDetails {
     const { code } = this.#writer.unit;
     const temporaries = this.#fields.flatMap(({ name, content }) =>
-      "role" in content ? [[name, temporaryInWords(code, content)] as const] : [],
+      "role" in content ? [[name, formatTemporary(code, content)] as const] : [],
     );
     return {
       calls: this.#calls,

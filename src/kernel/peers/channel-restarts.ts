@@ -77,7 +77,7 @@ export class ChannelRestarts {
     this.#begin(channel, incarnation);
     this.#kernel.note({
       level: "warn",
-      message: `${peer} restarted with new or restored data, or was told to forget this node. ${inWords(lost)}`,
+      message: `${peer} restarted with new or restored data, or was told to forget this node. ${format(lost)}`,
       fields: { peer, ...lost },
     });
   }
@@ -98,7 +98,7 @@ export class ChannelRestarts {
     this.#begin(channel, "");
     this.#kernel.note({
       level: "info",
-      message: `${peer} was removed from the peers. ${inWords(lost)}`,
+      message: `${peer} was removed from the peers. ${format(lost)}`,
       fields: { peer, ...lost },
     });
   }
@@ -126,7 +126,7 @@ export class ChannelRestarts {
     }
     this.#kernel.note({
       level: "warn",
-      message: `this node was restored from a backup and continues from turn ${executed - 1}; its peers will notice. ${inWords(lost)}`,
+      message: `this node was restored from a backup and continues from turn ${executed - 1}; its peers will notice. ${format(lost)}`,
       fields: { incarnation, ...lost },
     });
   }
@@ -208,7 +208,7 @@ interface Lost {
   readonly calls: number;
 }
 
-function inWords({ messages, calls }: Lost): string {
+function format({ messages, calls }: Lost): string {
   const count = (number: number, one: string, many: string): string => `${number} ${number === 1 ? one : many}`;
   return `${count(messages, "unacknowledged message becomes a dead letter", "unacknowledged messages become dead letters")}, ${count(calls, "call gets", "calls get")} MK_PEER_LOST`;
 }

@@ -8,7 +8,7 @@ import { appended, none } from "../../base/short-list.ts";
 import { Writer } from "../../codec/writer.ts";
 import type { Heap } from "../../heap/heap.ts";
 import type { Channel } from "../../protocol/channel.ts";
-import { inWords, type TurnInput } from "../../turn/running/turn-input.ts";
+import { formatInput, type TurnInput } from "../../turn/running/turn-input.ts";
 import type { OutgoingMessage } from "../../turn/running/turn-outputs.ts";
 import type { ChannelTable } from "./channel-table.ts";
 import type { KernelClock } from "../time/kernel-clock.ts";
@@ -85,7 +85,7 @@ export class TurnCommit {
   /** Begins a record. `input` is the input that the turn consumes, from which the record gets its label. */
   begin(input?: TurnInput): void {
     assert(this.#start < 0, "one record at a time");
-    this.#label = input === undefined ? undefined : inWords(input);
+    this.#label = input === undefined ? undefined : formatInput(input);
     this.#start = beginRecord(this.writer);
   }
 

@@ -20,7 +20,7 @@ import { lostAgain, lostFramesAgain } from "../../turn/returned-work.ts";
 import {
   fateOf,
   type FrameFate,
-  frameInWords,
+  formatCallFrame,
   isSuspended,
   type ResumedFrame,
 } from "../../turn/failures/outdated-frames.ts";
@@ -104,7 +104,7 @@ function addHeld(fates: Map<object, FrameFate>, state: NodeState): string[] {
   for (const frame of outdatedHeldFrames(state)) {
     if (fates.has(frame)) continue;
     const fate = fateOf(frame);
-    if ("why" in fate) stuck.push(`${frameInWords(frame)}: ${fate.why}`);
+    if ("why" in fate) stuck.push(`${formatCallFrame(frame)}: ${fate.why}`);
     else fates.set(frame, fate);
   }
   return stuck;

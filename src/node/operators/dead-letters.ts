@@ -5,8 +5,8 @@
  */
 import { callsOf, firstLine, MaceKenError } from "../../base/error.ts";
 import { canRetry } from "../../turn/failures/letter-operations.ts";
-import { sayAll } from "../../observe/words/print-view.ts";
-import { payloadInWords } from "../../observe/state/payload-words.ts";
+import { formatValueList } from "../../observe/words/print-view.ts";
+import { describePayload } from "../../observe/state/payload-words.ts";
 import { type ContainerView, viewOf, type View, type ViewBounds } from "../../observe/words/view.ts";
 import { isHeldLetter } from "../../turn/failures/held-calls.ts";
 import type { DeadLetter, NodeState } from "../../turn/state/node-state.ts";
@@ -206,7 +206,7 @@ function reportOf(id: number, { at, input, error, attempts }: DeadLetter, whole:
 function argumentsOf(input: unknown): { readonly args?: string } {
   const { kind, args, outcome, context, effect } = input as SomeInput;
   const all = kind === "effect" ? effect?.args : context !== undefined ? [outcome, ...context] : args;
-  return all === undefined ? {} : { args: sayAll(all) };
+  return all === undefined ? {} : { args: formatValueList(all) };
 }
 
 const wholeBounds: ViewBounds = { depth: 20, items: 1_000, stringUnits: 100_000, total: 10_000 };
@@ -237,7 +237,7 @@ function peerOf(input: unknown): string | undefined {
 }
 
 function undeliveredWhat(node: string, payload: Uint8Array): string {
-  const { service, method, text } = payloadInWords(payload);
+  const { service, method, text } = describePayload(payload);
   return service === undefined ? `to ${node}: ${text}` : `${node}/${service}.${method}`;
 }
 

@@ -7,8 +7,8 @@ import { MaceKenError } from "../../base/error.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { readBlock } from "../../log/writing/outbox-blocks.ts";
 import { requireDirectory, type DirectoryState } from "../../observe/log/read-directory.ts";
-import { turnsInWords } from "../../observe/log/read-turns.ts";
-import type { TurnInWords } from "../../observe/log/turn-words.ts";
+import { describeTurns } from "../../observe/log/read-turns.ts";
+import type { TurnDescription } from "../../observe/log/turn-words.ts";
 import { Hits, maxPerKind, placeHit, type Hit } from "../../observe/state/hits.ts";
 import { searchState } from "../../observe/state/search-state.ts";
 import { matchingWord, type Matches } from "../../observe/words/word-match.ts";
@@ -75,7 +75,7 @@ export function findStored(
   if (!withTurns) return hits;
   const found: Hit[] = [];
   const turnsEndMs = performance.now() + timeoutMs;
-  for (const turn of turnsInWords(disk, directory, manifest, Math.max(1, durable - recentTurns + 1)).turns) {
+  for (const turn of describeTurns(disk, directory, manifest, Math.max(1, durable - recentTurns + 1)).turns) {
     if (turn.turn > durable) break;
     if (performance.now() > turnsEndMs) {
       hits.gaps.push(`Turns from ${turn.turn} on were not searched, because it takes too long.`);
@@ -105,7 +105,7 @@ function searchBlock(
 }
 
 /** A turn is searched as `maceken log` prints it, without the numbers of calls. Undefined if it does not match. */
-function turnHit({ turn, atMs, input, changes, kept, sent }: TurnInWords, matches: Matches): Hit | undefined {
+function turnHit({ turn, atMs, input, changes, kept, sent }: TurnDescription, matches: Matches): Hit | undefined {
   const isMeant = (line: string): boolean => matches(line.replace(/\bcall \d+/g, ""));
   const lines = [...changes, ...kept].map(({ text }) => text).concat(sent.map(({ to, text }) => `-> ${to}: ${text}`));
   const about = lines.filter(isMeant);

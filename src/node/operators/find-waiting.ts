@@ -10,10 +10,10 @@ import type { KernelView } from "../../kernel/kernel-view.ts";
 import { deferredReport } from "../../observe/state/deferred.ts";
 import { effectReport } from "../../observe/state/effects.ts";
 import { callHit, effectHit, Hits, letterHit, timerHit, type Hit, type HitKind } from "../../observe/state/hits.ts";
-import { outcomeText, payloadInWords, requestText } from "../../observe/state/payload-words.ts";
+import { outcomeText, describePayload, requestText } from "../../observe/state/payload-words.ts";
 import { suspendedCallReport } from "../../observe/state/suspended.ts";
 import { timerReport } from "../../observe/state/timers.ts";
-import { sayAll } from "../../observe/words/print-view.ts";
+import { formatValueList } from "../../observe/words/print-view.ts";
 import { containerParts, type Parts } from "../../observe/words/view.ts";
 import type { Matches } from "../../observe/words/word-match.ts";
 import { Service } from "../../service/service.ts";
@@ -145,7 +145,11 @@ function* replies({ kernel: { state } }: Searched): Candidates {
       const name = `${serviceName(service, state)}.${method}`;
       yield {
         values: [name, what, ...context],
-        hit: () => ({ kind: "reply", what: `${name}(${sayAll(context)})`, about: [`waits for reply of ${what}`] }),
+        hit: () => ({
+          kind: "reply",
+          what: `${name}(${formatValueList(context)})`,
+          about: [`waits for reply of ${what}`],
+        }),
       };
     }
   }
@@ -218,7 +222,7 @@ function* outboxes({ kernel }: Searched): Candidates {
 
 /** `reach`: whether the peer can be reached. */
 export function messageHit(peer: string, payload: Uint8Array, reach: string): Hit {
-  return { kind: "message", what: payloadInWords(payload).text, about: [`in the outbox for ${peer} (${reach})`] };
+  return { kind: "message", what: describePayload(payload).text, about: [`in the outbox for ${peer} (${reach})`] };
 }
 
 function* letters({ kernel }: Searched): Candidates {

@@ -4,7 +4,7 @@ import { indexOfPart, nameOfPart, type NodePart } from "../../base/part.ts";
 import { wallMs } from "../../base/timers-node.ts";
 import { Hits } from "../../observe/state/hits.ts";
 import { firstValue, minOf, merged } from "../../observe/state/merged.ts";
-import { causeWords, missedParts, mixedVersions, partsInWords } from "../../observe/state/missing-parts.ts";
+import { causeTexts, missedParts, mixedVersions, formatPartIndexes } from "../../observe/state/missing-parts.ts";
 import type { Machine } from "../places/machines-table.ts";
 import type { MergedNode, PartAnswer } from "./command-row.ts";
 import type { Attention, Overview, PartSummary, TimesOf } from "./dashboard-data.ts";
@@ -157,7 +157,7 @@ function troublesBetweenParts(
   }
   for (const { part, cause, why, remedy, sinceMs, seenFrom } of missedParts(views.map((view) => view?.missingParts))) {
     if (shares[part] instanceof MaceKenError) continue;
-    const what = `Part ${part} ${causeWords[cause]}, as seen from ${partsInWords(seenFrom)}`;
+    const what = `Part ${part} ${causeTexts[cause]}, as seen from ${formatPartIndexes(seenFrom)}`;
     found.push({ level: "bad", what, why, remedy, sinceMs });
   }
   const heldMessages = views.reduce((sum, view) => sum + (view?.heldMessages ?? 0), 0);

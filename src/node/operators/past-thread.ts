@@ -14,9 +14,9 @@ import {
   whileRunning,
   type DirectoryState,
 } from "../../observe/log/read-directory.ts";
-import { turnsInWords } from "../../observe/log/read-turns.ts";
+import { describeTurns } from "../../observe/log/read-turns.ts";
 import { searchState } from "../../observe/state/search-state.ts";
-import type { TurnInWords } from "../../observe/log/turn-words.ts";
+import type { TurnDescription } from "../../observe/log/turn-words.ts";
 import { matchingText } from "../../observe/words/word-match.ts";
 import { commandTable } from "./command-table.ts";
 import { storedReader } from "./control-commands.ts";
@@ -88,8 +88,8 @@ function turnsUpTo(upTo: number): TurnsFound {
   const { snapshotTurn } = followFrom(disk, directory, manifest.salt, upTo - 1);
   // Reading a large state for nothing would take long.
   if (snapshotTurn > 0 && snapshotTurn >= upTo) return { turns: [], snapshotTurn };
-  const read = turnsInWords(disk, directory, manifest, Math.max(1, upTo - maxTurns + 1));
-  const turns: TurnInWords[] = [];
+  const read = describeTurns(disk, directory, manifest, Math.max(1, upTo - maxTurns + 1));
+  const turns: TurnDescription[] = [];
   for (const turn of read.turns) {
     if (turn.turn > upTo) break;
     turns.push({

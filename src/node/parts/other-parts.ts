@@ -15,7 +15,7 @@ import type { PartPorts } from "../../driver/ports.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import {
-  causeWords,
+  causeTexts,
   heldMessagesOf,
   type MissingPart,
   type PartView,
@@ -111,7 +111,7 @@ export class OtherParts implements PartPorts, LiveParts {
 
   readonly causeOfAbsence = (index: number): string | undefined => {
     const missing = this.missing(index);
-    return missing && causeWords[missing.cause];
+    return missing && causeTexts[missing.cause];
   };
 
   /** Runs an operator's command in any part, also in this one. Errors: those of the command, MK_HELD_BACK if the part is away. */

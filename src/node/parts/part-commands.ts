@@ -6,7 +6,7 @@ import { hostname } from "node:os";
 import { MaceKenError } from "../../base/error.ts";
 import type { Driver } from "../../driver/driver.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import { causeWords } from "../../observe/state/missing-parts.ts";
+import { causeTexts } from "../../observe/state/missing-parts.ts";
 import type { OtherParts } from "./other-parts.ts";
 import { waitUntil } from "../process/node-time.ts";
 
@@ -81,7 +81,7 @@ async function forward(
   const failure = (code: "MK_NODE_SILENT" | "MK_NODE_NOT_RUNNING", what: string, remedy: string): MaceKenError => {
     const missing = parts!.missing(part);
     if (missing === undefined) return new MaceKenError(code, `part ${part} ${what}`, { remedy });
-    const message = `part ${part} ${causeWords[missing.cause]}: ${missing.why}`;
+    const message = `part ${part} ${causeTexts[missing.cause]}: ${missing.why}`;
     return new MaceKenError(code, message, { remedy: missing.remedy });
   };
   const silence = (what: string): MaceKenError =>

@@ -8,7 +8,7 @@ import { span } from "../../base/span.ts";
 import { type PartContact, suspectAfterChecks } from "../../driver/part-contact.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Reach } from "../../kernel/kernel-view.ts";
-import { causeWords, type MissingPart, mixedVersions, type PartView } from "../../observe/state/missing-parts.ts";
+import { causeTexts, type MissingPart, mixedVersions, type PartView } from "../../observe/state/missing-parts.ts";
 import type { PublishedView } from "../places/views-table.ts";
 import { diagnose, type Evidence } from "./diagnosis.ts";
 import { type FindOwners, type FoundOwners, type MetProcess, unlessUnavailable } from "./part-owners.ts";
@@ -174,7 +174,7 @@ export class PartWatch {
     absence.level = level;
     absence.witnesses = this.#earlierWitnesses((contact) => contact.suspects.includes(index));
     if (absence.witnesses.length > 0) return;
-    const message = `${this.#nameOf(index)} ${causeWords[cause]}: ${why}`;
+    const message = `${this.#nameOf(index)} ${causeTexts[cause]}: ${why}`;
     this.#ports.onNote(level === "info" ? { level, message } : { level, message, fields: { remedy } });
   }
 

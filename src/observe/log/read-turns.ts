@@ -7,14 +7,14 @@ import type { Kernel } from "../../kernel/kernel.ts";
 import { KernelLoader } from "../../kernel/kernel-loader.ts";
 import { followFrom } from "../../log/reading/history-start.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
-import { TurnWords, type TurnInWords } from "./turn-words.ts";
+import { TurnDescriber, type TurnDescription } from "./turn-words.ts";
 import { kernelWithoutApp } from "./read-directory.ts";
 
 export interface TurnsRead {
   readonly kernel: Kernel;
   /** Where the reading begins; 0 at birth. If that is not before turn `first - 1`, no earlier turn is kept. */
   readonly snapshotTurn: number;
-  readonly turns: Iterable<TurnInWords>;
+  readonly turns: Iterable<TurnDescription>;
   /** The names of the services that exist after the last turn. Call it only after reading all turns. */
   services(): readonly string[];
 }
@@ -26,7 +26,7 @@ export interface TurnsAsked {
   readonly tried?: { readonly turn: number; readonly record: Uint8Array };
 }
 
-export function turnsInWords(
+export function describeTurns(
   disk: Disk,
   directory: string,
   manifest: Manifest,
@@ -38,8 +38,8 @@ export function turnsInWords(
   // One turn earlier than needed, so that `snapshotTurn` tells whether there are turns before `first`.
   const log = followFrom(disk, directory, manifest.salt, first - 2);
   for (const chunk of log.chunks()) loader.snapshotChunk(chunk);
-  const told: TurnInWords[] = [];
-  const words = new TurnWords(
+  const told: TurnDescription[] = [];
+  const words = new TurnDescriber(
     (index) => kernel.view.channels.at(index)?.peer,
     (turn) => void (turn.turn >= first && told.push(turn)),
     maxPerShape,
@@ -51,7 +51,7 @@ export function turnsInWords(
     const root = loader.watch(words);
     if (root !== undefined) words.begin(root);
   };
-  function* turns(): Iterable<TurnInWords> {
+  function* turns(): Iterable<TurnDescription> {
     for (const { bytes, lastTurn } of log.entries()) {
       // Turns before `first` are applied but not described.
       if (lastTurn >= first) watch();

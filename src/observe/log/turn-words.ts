@@ -25,13 +25,13 @@ import { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import { TimedPromise } from "../../turn/state/timed-promises.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import { whoWaitsFor } from "../../turn/running/who-waits.ts";
-import { PatchWords, type Change, type ChangedObjects } from "../state/patch-words.ts";
-import { say, sayAll } from "../words/print-view.ts";
-import { outcomeText, payloadInWords, requestText, type PayloadInWords } from "../state/payload-words.ts";
+import { PatchDescriber, type Change, type ChangedObjects } from "../state/patch-words.ts";
+import { formatValue, formatValueList } from "../words/print-view.ts";
+import { outcomeText, describePayload, requestText, type PayloadDescription } from "../state/payload-words.ts";
 import { rhythmOf } from "../state/timers.ts";
 import { viewOf } from "../words/view.ts";
 
-export interface TurnInWords {
+export interface TurnDescription {
   readonly turn: number;
   /** Node time, which follows the wall clock. */
   readonly atMs: number;
@@ -42,7 +42,7 @@ export interface TurnInWords {
    * Changes in the system's tables: timers, continuations, dead letters. With the service concerned, if there is one.
    */
   readonly kept: readonly Kept[];
-  readonly sent: readonly SentInWords[];
+  readonly sent: readonly SentDescription[];
   readonly patchBytes: number;
   /** True if the turn changed so much that some of it was left out. Otherwise absent. */
   readonly isPart?: true;
@@ -55,20 +55,24 @@ interface Kept {
   readonly service?: string;
 }
 
-export interface SentInWords extends PayloadInWords {
+export interface SentDescription extends PayloadDescription {
   readonly to: string;
 }
 
-type Entries = Parameters<Parameters<PatchWords["take"]>[0]>[1];
+type Entries = Parameters<Parameters<PatchDescriber["take"]>[0]>[1];
 
-export class TurnWords extends PatchWords implements LogWatch {
+export class TurnDescriber extends PatchDescriber implements LogWatch {
   readonly #peers = new Map<number, string>();
-  readonly #tell: (turn: TurnInWords) => void;
+  readonly #tell: (turn: TurnDescription) => void;
   readonly #peerAt: (index: number) => string | undefined;
   #state: NodeState | undefined;
 
   /** `peerAt` returns the peer of a channel that a snapshot introduced: later records do not name it. */
-  constructor(peerAt: (index: number) => string | undefined, tell: (turn: TurnInWords) => void, maxPerShape?: number) {
+  constructor(
+    peerAt: (index: number) => string | undefined,
+    tell: (turn: TurnDescription) => void,
+    maxPerShape?: number,
+  ) {
     super(maxPerShape);
     this.#peerAt = peerAt;
     this.#tell = tell;
@@ -84,7 +88,7 @@ export class TurnWords extends PatchWords implements LogWatch {
     for (const { index, peer } of head.peers) this.#peers.set(index, peer);
     const born = this.#state === undefined;
     if (born) this.begin(root);
-    const words = new SystemWords(this.paths, root as NodeState, now);
+    const words = new SystemDescriber(this.paths, root as NodeState, now);
     const changes = this.take((object, entries, before) => words.take(object, entries, before));
     for (const [name, service] of allServices({ services: (root as NodeState).services }))
       this.paths.name(service, name);
@@ -98,13 +102,13 @@ export class TurnWords extends PatchWords implements LogWatch {
       ...(this.isSummary && { objects: this.changed }),
       changes: born ? this.#birth(root as NodeState) : changes,
       kept: words.kept,
-      sent: head.sent.map(({ index, payload }) => ({ to: this.#peer(index), ...payloadInWords(payload) })),
+      sent: head.sent.map(({ index, payload }) => ({ to: this.#peer(index), ...describePayload(payload) })),
     });
     this.isPart = false;
   }
 
   /** The input of a turn that removed nothing from a table. */
-  #otherInput({ consumed, label }: RecordHead, { keyed }: SystemWords): string {
+  #otherInput({ consumed, label }: RecordHead, { keyed }: SystemDescriber): string {
     if (consumed !== undefined) return `message from ${this.#peer(consumed)}${label === undefined ? "" : `: ${label}`}`;
     return keyed ?? label ?? "request";
   }
@@ -128,28 +132,28 @@ export class TurnWords extends PatchWords implements LogWatch {
     return Array.from(allServices(root), ([name, service]) => ({
       path: name,
       what: "new",
-      text: `${name} = ${say(service)}`,
+      text: `${name} = ${formatValue(service)}`,
       after: viewOf(service, { depth: 3, items: 10, stringUnits: 100, total: 200 }),
     }));
   }
 }
 
 /** Describes an entry that came into one of the system's tables, or left it. */
-type TableWords = (what: "new" | "gone", key: unknown, value: any) => void;
+type DescribeEntry = (what: "new" | "gone", key: unknown, value: any) => void;
 
 /** Describes the changes that one turn made in the system's tables. */
-class SystemWords {
+class SystemDescriber {
   readonly kept: Kept[] = [];
   input: string | undefined;
   /** The request, if it had a key. */
   keyed: string | undefined;
-  readonly #paths: PatchWords["paths"];
+  readonly #paths: PatchDescriber["paths"];
   readonly #state: NodeState;
   readonly #now: number;
 
-  readonly #tables: ReadonlyMap<object, TableWords>;
+  readonly #tables: ReadonlyMap<object, DescribeEntry>;
 
-  constructor(paths: PatchWords["paths"], state: NodeState, now: number) {
+  constructor(paths: PatchDescriber["paths"], state: NodeState, now: number) {
     this.#paths = paths;
     this.#state = state;
     this.#now = now;
@@ -183,9 +187,9 @@ class SystemWords {
     return true;
   }
 
-  #tablesOf(state: NodeState): ReadonlyMap<object, TableWords> {
+  #tablesOf(state: NodeState): ReadonlyMap<object, DescribeEntry> {
     const { services, keyed = new Map(), timers, calls, local, deferred, effects, keys, sessions, dead } = state;
-    return new Map<object, TableWords>([
+    return new Map<object, DescribeEntry>([
       [
         services,
         (what, key) =>
@@ -253,7 +257,10 @@ class SystemWords {
     if (what === "new") {
       const { periodMs, timetable } = timer;
       const period = periodMs > 0 ? `, then ${rhythmOf({ periodMs, ...timetable })}` : "";
-      this.#keep(`timer ${method}(${sayAll(timer.args)}) due in ${span(timer.dueAt - this.#now)}${period}`, name);
+      this.#keep(
+        `timer ${method}(${formatValueList(timer.args)}) due in ${span(timer.dueAt - this.#now)}${period}`,
+        name,
+      );
     } else if (timer.dueAt <= this.#now) this.input ??= `timer ${method}`;
     else this.#keep(`timer ${method} cancelled`, name);
   }
@@ -298,7 +305,7 @@ class SystemWords {
   }
 
   #effect(what: "new" | "gone", { name, args }: EffectState): void {
-    if (what === "new") this.#keep(`outside ${name}(${sayAll(args)})`);
+    if (what === "new") this.#keep(`outside ${name}(${formatValueList(args)})`);
     else this.input ??= `outcome of outside ${name}`;
   }
 
@@ -338,7 +345,9 @@ function attemptText({ handler, input }: Attempt): string {
 function letterText({ input, error }: DeadLetter): string {
   const { node, payload } = input as { readonly node?: string; readonly payload?: Uint8Array };
   const first = error.split("\n", 1)[0]!;
-  return payload === undefined || node === undefined ? first : `${first}, for ${node}: ${payloadInWords(payload).text}`;
+  return payload === undefined || node === undefined
+    ? first
+    : `${first}, for ${node}: ${describePayload(payload).text}`;
 }
 
 /** A key is bound to `SERVICE.METHOD` and a digest of the arguments. */

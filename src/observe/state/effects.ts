@@ -8,7 +8,7 @@ import { effectOf } from "../../turn/failures/held-calls.ts";
 import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
 import type { LostCall } from "../../turn/running/turn-input.ts";
 import { runOf } from "../../kernel/contract/crash-note.ts";
-import { sayAll } from "../words/print-view.ts";
+import { formatValueList } from "../words/print-view.ts";
 
 export interface EffectReport {
   readonly id: number;
@@ -96,7 +96,7 @@ export function effectReport(
   const about = {
     id,
     effect: name,
-    what: `${name}(${sayAll(args)})`,
+    what: `${name}(${formatValueList(args)})`,
     service,
     since: at === undefined ? null : new Date(at).toISOString(),
     key: givenKey,

@@ -11,7 +11,7 @@ import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { fieldText } from "../words/field-text.ts";
 import { pendingOf, type PendingReport } from "./pending.ts";
-import { say } from "../words/print-view.ts";
+import { formatValue } from "../words/print-view.ts";
 import { classNameOf, defaultBounds, fieldsOf, viewOf, type Sized, type View, type ViewBounds } from "../words/view.ts";
 import { allServices, findService } from "../../turn/state/service-table.ts";
 import { ImageMeter } from "../../heap/images/image-meter.ts";
@@ -202,7 +202,7 @@ function* namesIn(value: unknown): Iterable<string> {
 }
 
 function hint(value: unknown): string {
-  if (typeof value !== "object" || value === null) return `; it is ${say(value).slice(0, 60)}`;
+  if (typeof value !== "object" || value === null) return `; it is ${formatValue(value).slice(0, 60)}`;
   if (value instanceof Map) return `; it is a Map of ${value.size} entries`;
   if (value instanceof Set) return `; it is a Set of ${value.size} values`;
   if (Array.isArray(value)) return `; it is an array of ${value.length}`;

@@ -15,7 +15,7 @@ import type { MetricValue } from "../../service/metric-options.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { findService } from "../../turn/state/service-table.ts";
 import { programStack } from "../words/program-frames.ts";
-import { causeWords, type PartView } from "./missing-parts.ts";
+import { causeTexts, type PartView } from "./missing-parts.ts";
 
 /** Answers to requests over HTTP, by their status: below 400, below 500, 503, and the others. */
 export type AnswerCounts = Record<"ok" | "refused" | "unavailable" | "failed", number>;
@@ -223,7 +223,7 @@ function liveMetrics(counter: Metric, gauge: Metric, live: LiveFigures): void {
 
 function partMetrics(gauge: Metric, node: string, { missingParts, seesOtherVersion, heldMessages }: PartView): void {
   const name = `name=${quoted(node)}`;
-  const missing = Object.keys(causeWords).map(
+  const missing = Object.keys(causeTexts).map(
     (cause): Sample => [`{${name},cause="${cause}"}`, missingParts.filter((each) => each.cause === cause).length],
   );
   gauge(

@@ -6,7 +6,7 @@ import { nameOfPart, type NodePart } from "../../base/part.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 
 /** Why a part is missing, with the words that follow its name in a sentence. */
-export const causeWords = {
+export const causeTexts = {
   unreachable: "cannot be reached",
   hung: "hangs",
   stopped: "has no process",
@@ -14,7 +14,7 @@ export const causeWords = {
   unknown: "does not answer",
 } as const;
 
-export type MissingCause = keyof typeof causeWords;
+export type MissingCause = keyof typeof causeTexts;
 
 /** A part that has not answered another one for some seconds. */
 export interface MissingPart {
@@ -54,7 +54,7 @@ export function missedParts(lists: readonly (readonly MissingPart[] | undefined)
 }
 
 /** `part 1`, or `parts 0, 2`. */
-export function partsInWords(indexes: readonly number[]): string {
+export function formatPartIndexes(indexes: readonly number[]): string {
   return `${indexes.length === 1 ? "part" : "parts"} ${indexes.join(", ")}`;
 }
 
@@ -67,7 +67,7 @@ export function mixedVersions(
   if (distinct.length < 2) return undefined;
   const groups = distinct.map((version) => {
     const indexes = [...versions.keys()].filter((index) => versions[index] === version);
-    return `version ${version} in ${partsInWords(indexes)}`;
+    return `version ${version} in ${formatPartIndexes(indexes)}`;
   });
   const count = heldMessages === 0 ? "" : ` (${heldMessages} so far)`;
   return {

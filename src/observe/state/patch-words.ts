@@ -10,7 +10,7 @@ import { idOf, unnumbered } from "../../heap/objects/mark.ts";
 import type { Shape } from "../../heap/objects/shapes.ts";
 import { eachChild, GraphPaths, stepText } from "./graph-paths.ts";
 import { long, phrase, Phrase, type Long } from "../words/phrase.ts";
-import { printView, say, sayAll, brief } from "../words/print-view.ts";
+import { printView, formatValue, formatValueList, brief } from "../words/print-view.ts";
 import { classNameOf, fieldsOf, isArrayKey, keyText, viewOf, type View } from "../words/view.ts";
 
 export interface Change {
@@ -53,7 +53,7 @@ type Entry = { readonly kind: KeyedOperation; readonly key: unknown; readonly ha
 const maxPerObject = 50;
 const maxPerKind = 3;
 
-export class PatchWords implements LoaderWatch {
+export class PatchDescriber implements LoaderWatch {
   readonly paths = new GraphPaths();
   /** Whether something of the last patch was left out. */
   isPart = false;
@@ -231,17 +231,18 @@ function* fieldChanges(
     const at = path + step(name);
     if (!before.has(name)) {
       changed = true;
-      yield () => told(at, "new", phrase`${at} = ${said(value)}`, undefined, value);
+      yield () => told(at, "new", phrase`${at} = ${lazyText(value)}`, undefined, value);
     } else if (!Object.is(before.get(name), value) && !isFirstImage(before.get(name), value)) {
       changed = true;
-      yield () => told(at, "set", phrase`${at}: ${said(before.get(name))} -> ${said(value)}`, before.get(name), value);
+      yield () =>
+        told(at, "set", phrase`${at}: ${lazyText(before.get(name))} -> ${lazyText(value)}`, before.get(name), value);
     }
   }
   for (const [name, value] of before) {
     if (after.has(name)) continue;
     changed = true;
     const at = path + step(name);
-    yield () => told(at, "delete", phrase`delete ${at} (was ${said(value)})`, value);
+    yield () => told(at, "delete", phrase`delete ${at} (was ${lazyText(value)})`, value);
   }
   if (!changed && [...before.keys()].join("\0") !== [...after.keys()].join("\0"))
     yield () => ({ path, what: "order", text: `${path}: its keys have another order` });
@@ -279,22 +280,23 @@ function* itemChanges(path: string, before: readonly unknown[], after: readonly 
     for (let i = 0; i < added.length; i++) {
       if (Object.is(removed[i], added[i])) continue;
       const at = `${path}[${start + i}]`;
-      yield () => told(at, "set", phrase`${at}: ${said(removed[i])} -> ${said(added[i])}`, removed[i], added[i]);
+      yield () =>
+        told(at, "set", phrase`${at}: ${lazyText(removed[i])} -> ${lazyText(added[i])}`, removed[i], added[i]);
     }
   } else if (removed.length === 0 && end === 0)
-    yield () => told(path, "push", phrase`${path}.push(${long(sayAll(added))})`, undefined, added);
+    yield () => told(path, "push", phrase`${path}.push(${long(formatValueList(added))})`, undefined, added);
   else if (added.length === 0 && end === 0)
     yield () =>
       told(
         path,
         "pop",
         removed.length === 1
-          ? phrase`${path}: its last item ${said(removed[0])} went`
-          : phrase`${path}: its last ${removed.length} items went: ${long(sayAll(removed))}`,
+          ? phrase`${path}: its last item ${lazyText(removed[0])} went`
+          : phrase`${path}: its last ${removed.length} items went: ${long(formatValueList(removed))}`,
         removed,
       );
   else {
-    const [gone, come] = [removed, added].map((items) => long(sayAll(items))) as [Long, Long];
+    const [gone, come] = [removed, added].map((items) => long(formatValueList(items))) as [Long, Long];
     yield () =>
       told(
         path,
@@ -321,16 +323,18 @@ function* entryChanges(
     if (kind === operation.delete && !had) continue;
     yield () => {
       if (kind === operation.clear) return told(path, "clear", phrase`${path}.clear() (had ${String(before)})`, before);
-      const name = long(sayKey(key));
+      const name = long(formatKey(key));
       if (kind === operation.delete) {
-        const text = isMap ? phrase`${path}.delete(${name}) (was ${said(before)})` : phrase`${path}.delete(${name})`;
+        const text = isMap
+          ? phrase`${path}.delete(${name}) (was ${lazyText(before)})`
+          : phrase`${path}.delete(${name})`;
         return told(path, "remove", text, isMap ? before : key, undefined, key);
       }
-      if (!isMap) return told(path, "add", phrase`${path}.add(${said(key)})`, undefined, key);
+      if (!isMap) return told(path, "add", phrase`${path}.add(${lazyText(key)})`, undefined, key);
       const value: unknown = Map.prototype.get.call(collection, key);
       const text = had
-        ? phrase`${path}.set(${name}, ${said(value)}) (was ${said(before)})`
-        : phrase`${path}.set(${name}, ${said(value)})`;
+        ? phrase`${path}.set(${name}, ${lazyText(value)}) (was ${lazyText(before)})`
+        : phrase`${path}.set(${name}, ${lazyText(value)})`;
       return told(path, "entry", text, had ? before : undefined, value, key);
     };
   }
@@ -347,7 +351,7 @@ export function changeLine(change: Change, width: number): string {
 function told(
   path: string,
   what: Change["what"],
-  said: Phrase,
+  lazyText: Phrase,
   before?: unknown,
   after?: unknown,
   key?: unknown,
@@ -355,19 +359,19 @@ function told(
   const change: Change = {
     path,
     what,
-    text: said.text,
+    text: lazyText.text,
     ...(before === undefined ? {} : { before: viewOf(before, brief) }),
     ...(after === undefined ? {} : { after: viewOf(after, brief) }),
     ...(what === "remove" || what === "entry" ? { key: viewOf(key, brief) } : {}),
   };
-  phrases.set(change, said);
+  phrases.set(change, lazyText);
   return change;
 }
 
-function said(value: unknown): Long {
-  return long(say(value));
+function lazyText(value: unknown): Long {
+  return long(formatValue(value));
 }
 
-function sayKey(key: unknown): string {
-  return typeof key === "object" && key !== null ? say(key) : keyText(key);
+function formatKey(key: unknown): string {
+  return typeof key === "object" && key !== null ? formatValue(key) : keyText(key);
 }

@@ -4,11 +4,11 @@
  */
 import { messageOf } from "../../base/error.ts";
 import { readPayload, type Payload } from "../../turn/state/payload.ts";
-import { say, sayAll } from "../words/print-view.ts";
+import { formatValue, formatValueList } from "../words/print-view.ts";
 import { viewOf, type View } from "../words/view.ts";
 import type { RequestMessage } from "../../turn/state/node-state.ts";
 
-export interface PayloadInWords {
+export interface PayloadDescription {
   readonly kind: Payload["kind"] | "unreadable";
   /** `bank.transfer("a", 3)`, `answer of call 7: 90`. */
   readonly text: string;
@@ -17,7 +17,7 @@ export interface PayloadInWords {
   readonly args?: View;
 }
 
-export function payloadInWords(bytes: Uint8Array): PayloadInWords {
+export function describePayload(bytes: Uint8Array): PayloadDescription {
   try {
     const payload = readPayload(bytes);
     switch (payload.kind) {
@@ -43,7 +43,7 @@ export function payloadInWords(bytes: Uint8Array): PayloadInWords {
 }
 
 export function requestText({ service, method, args }: Pick<RequestMessage, "service" | "method" | "args">): string {
-  return `${service}.${method}(${sayAll(args)})`;
+  return `${service}.${method}(${formatValueList(args)})`;
 }
 
 export function outcomeText(outcome: {
@@ -51,5 +51,5 @@ export function outcomeText(outcome: {
   readonly value?: unknown;
   readonly error?: unknown;
 }): string {
-  return outcome.ok ? say(outcome.value) : String(outcome.error);
+  return outcome.ok ? formatValue(outcome.value) : String(outcome.error);
 }

@@ -4,7 +4,7 @@
  */
 import { visibleLine } from "../../base/visible-text.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import { say, sayAll } from "../words/print-view.ts";
+import { formatValue, formatValueList } from "../words/print-view.ts";
 import { suspendedCallReports, suspendedCallText } from "./suspended.ts";
 import { rhythmOf, soonestTimers, type TimerReport } from "./timers.ts";
 import { serviceName } from "../../turn/running/turn-input.ts";
@@ -41,10 +41,12 @@ export function pendingOf(state: NodeState, max: number): PendingReport {
       ({ promise }) => promise === undefined,
     ),
     toItself: some(state.local, max, (message) =>
-      "request" in message ? requestText(message.request) : `outcome of call ${message.call}: ${say(message.outcome)}`,
+      "request" in message
+        ? requestText(message.request)
+        : `outcome of call ${message.call}: ${formatValue(message.outcome)}`,
     ),
     deferred: some(state.deferred, max, requestText),
-    effects: some(state.effects, max, ({ name, args }) => `${name}(${sayAll(args)})`),
+    effects: some(state.effects, max, ({ name, args }) => `${name}(${formatValueList(args)})`),
     deadLetters: state.dead.size,
   };
 }

@@ -9,7 +9,7 @@ import { describeFrame, framesBelow } from "../../async/suspended-calls.ts";
 import { idOf } from "../../heap/objects/mark.ts";
 import { EventState, ReplyState, TimerState, type NodeState } from "../../turn/state/node-state.ts";
 import { waitingCalls, type WaitingCall } from "../../turn/state/suspended-call.ts";
-import { say } from "../words/print-view.ts";
+import { formatValue } from "../words/print-view.ts";
 import { firstItems } from "./first-items.ts";
 
 export interface SuspendedFunctionReport {
@@ -64,7 +64,7 @@ export function suspendedCallReport({ promise, call }: WaitingCall, state: NodeS
         function: title,
         file,
         line,
-        locals: Object.fromEntries(Object.entries(locals).map(([name, value]) => [name, say(value)])),
+        locals: Object.fromEntries(Object.entries(locals).map(([name, value]) => [name, formatValue(value)])),
       };
     }),
   };

@@ -2,7 +2,7 @@
 import { exactSpan } from "../../base/span.ts";
 import type { NodeState, TimerState } from "../../turn/state/node-state.ts";
 import { TimedPromise } from "../../turn/state/timed-promises.ts";
-import { sayAll } from "../words/print-view.ts";
+import { formatValueList } from "../words/print-view.ts";
 import { firstItems } from "./first-items.ts";
 import { serviceName } from "../../turn/running/turn-input.ts";
 
@@ -47,7 +47,7 @@ export function timerReport(timer: TimerState, state: NodeState): TimerReport {
   const { id, service, method, args, dueAt, periodMs, timetable } = timer;
   return {
     id,
-    what: `${serviceName(service, state)}.${method}(${sayAll(args)})`,
+    what: `${serviceName(service, state)}.${method}(${formatValueList(args)})`,
     dueAt: new Date(dueAt).toISOString(),
     periodMs,
     ...timetable,

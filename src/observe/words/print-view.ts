@@ -106,13 +106,13 @@ function labelOf(view: ContainerView): string {
 export const brief: ViewBounds = { depth: 2, items: 4, stringUnits: 60, total: 40 };
 
 /** A value on one line, shortened. */
-export function say(value: unknown): string {
+export function formatValue(value: unknown): string {
   return printView(viewOf(value, brief), "", Number.POSITIVE_INFINITY);
 }
 
-export function sayAll(values: readonly unknown[]): string {
+export function formatValueList(values: readonly unknown[]): string {
   const max = 4;
-  if (values.length <= max) return values.map(say).join(", ");
+  if (values.length <= max) return values.map(formatValue).join(", ");
   const first = values.slice(0, max - 1);
-  return `${first.map(say).join(", ")}, … ${values.length - first.length} more`;
+  return `${first.map(formatValue).join(", ")}, … ${values.length - first.length} more`;
 }

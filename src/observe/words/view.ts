@@ -63,7 +63,7 @@ export interface ViewBounds {
   readonly isLive?: boolean;
   readonly stringUnits: number;
   /** Says in words what an object is that should not be shown with its fields. */
-  readonly inWords?: (object: object) => string | undefined;
+  readonly formatObject?: (object: object) => string | undefined;
   /** At most this many values in the whole picture. */
   readonly total: number;
 }
@@ -132,7 +132,7 @@ class Viewer {
   #object(object: object, depth: number, path: string): View {
     const address = refAddress(object);
     if (address !== undefined) return { $: "ref", value: address };
-    const words = this.#bounds.inWords?.(object);
+    const words = this.#bounds.formatObject?.(object);
     if (words !== undefined) return { $: "words", value: words };
     const known = this.#seen.get(object);
     if (known !== undefined) return { $: "seen", path: known, cycle: this.#open.has(object) };

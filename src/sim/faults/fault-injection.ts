@@ -3,7 +3,7 @@
  * process are in their own files.
  */
 import { unreachable } from "../../base/assert.ts";
-import { faultInWords, type FaultKind, type PlannedFault } from "./fault-plan.ts";
+import { formatFault, type FaultKind, type PlannedFault } from "./fault-plan.ts";
 import { MemoryDisk } from "../machines/memory-disk.ts";
 import type { SimulatedMachine } from "../machines/simulated-machine.ts";
 import type { Link, SimulatedNetwork } from "../machines/simulated-network.ts";
@@ -67,7 +67,7 @@ export class FaultInjection {
     const { timeline, network, machines, timeGoesBack } = this.#ports;
     const machine = "node" in fault ? machines.get(fault.node)! : undefined;
     if (machine?.hasDeparted === true) return;
-    timeline.note("node" in fault ? fault.node : "", `FAULT ${faultInWords(fault)}`);
+    timeline.note("node" in fault ? fault.node : "", `FAULT ${formatFault(fault)}`);
     this.counts.set(fault.kind, (this.counts.get(fault.kind) ?? 0) + 1);
     switch (fault.kind) {
       case "crash":

@@ -248,7 +248,7 @@ export function endOfFault(fault: PlannedFault): number {
 }
 
 /** As text for people: `power loss at bank`. */
-export function faultInWords(fault: PlannedFault): string {
+export function formatFault(fault: PlannedFault): string {
   const where =
     "node" in fault
       ? ` at ${fault.node}`

@@ -13,7 +13,7 @@ import type { Timeline } from "../time/timeline.ts";
 import type { ChannelHistory, NodeHistory, TurnHistory } from "./turn-history.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { readPayload } from "../../turn/state/payload.ts";
-import { outcomeInWords, valuesInWords, receivedInWords } from "../world/value-words.ts";
+import { formatOutcome, formatValues, formatReceived } from "../world/value-words.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import type { TurnClock } from "../../turn/running/turn-ports.ts";
 import { noHandlerThrows } from "../world/world-definition.ts";
@@ -96,7 +96,7 @@ export class InvariantWatch implements TapListener {
     this.#ports.begins(input, consumed, clock);
     this.#ports.ran?.add(handlerOf(input, this.#machine.kernel!.view.state));
     if (this.#ports.timeline.trace !== undefined)
-      this.#words = inputInWords(input, consumed, this.#machine.kernel!.view.state);
+      this.#words = formatConsumedInput(input, consumed, this.#machine.kernel!.view.state);
     const { violated, areChannelsIntact } = this.#ports;
     if (consumed.kind === "timer") {
       const dueAt = this.#machine.kernel?.view.state.timers.get(consumed.id)?.dueAt;
@@ -149,7 +149,7 @@ export class InvariantWatch implements TapListener {
       const words = consumed.kind === "birth" ? "first start" : consumed.kind === "restart" ? "restart" : this.#words;
       timeline.note(
         name,
-        `turn ${clock.turnNumber}  ${words}${parked === undefined ? "" : " (dead letter)"}${outputsInWords(outputs)}`,
+        `turn ${clock.turnNumber}  ${words}${parked === undefined ? "" : " (dead letter)"}${formatOutputs(outputs)}`,
       );
     }
     timeline.hash.int(clock.turnNumber);
@@ -188,13 +188,13 @@ export class InvariantWatch implements TapListener {
 }
 
 /** The input of a turn for the trace, such as `bank.transfer("ann", 5) from shop`. */
-function inputInWords(input: TurnInput, consumed: Consumed, state: NodeState): string {
+function formatConsumedInput(input: TurnInput, consumed: Consumed, state: NodeState): string {
   const handler = handlerOf(input, state);
   switch (consumed.kind) {
     case "message":
-      return receivedInWords(handler, consumed.payload, consumed.from);
+      return formatReceived(handler, consumed.payload, consumed.from);
     case "call":
-      return `${handler}(${input.kind === "request" ? valuesInWords(input.request.args) : ""}), call ${consumed.number} of ${consumed.client}`;
+      return `${handler}(${input.kind === "request" ? formatValues(input.request.args) : ""}), call ${consumed.number} of ${consumed.client}`;
     case "timer":
       return `${handler} by its timer`;
     case "local":
@@ -202,7 +202,7 @@ function inputInWords(input: TurnInput, consumed: Consumed, state: NodeState): s
     case "deferred":
       return `${handler}, deferred before`;
     case "effect":
-      return `${handler} gets ${outcomeInWords(consumed.outcome)} from an effect`;
+      return `${handler} gets ${formatOutcome(consumed.outcome)} from an effect`;
     case "system":
       return consumed.what;
     default:
@@ -211,12 +211,12 @@ function inputInWords(input: TurnInput, consumed: Consumed, state: NodeState): s
 }
 
 /** The outputs of a turn for the trace, such as ` -> shop.paid to shop, answers 5`. */
-function outputsInWords({ messages, answers, effectKeys }: TurnOutputs): string {
+function formatOutputs({ messages, answers, effectKeys }: TurnOutputs): string {
   const parts = messages.map(({ node, payload }) => {
     const read = readPayload(payload);
     return read.kind === "request" ? `${read.service}.${read.method} to ${node}` : `${read.kind} to ${node}`;
   });
-  for (const { outcome } of answers) parts.push(`answers ${outcomeInWords(outcome)}`);
+  for (const { outcome } of answers) parts.push(`answers ${formatOutcome(outcome)}`);
   if (effectKeys.length > 0) parts.push(`${effectKeys.length} effects`);
   return parts.length === 0 ? "" : ` -> ${parts.join(", ")}`;
 }

@@ -12,7 +12,7 @@ import { bytesOf, copyOfOutcome, valuesOf } from "../world/message-copies.ts";
 import type { SimulatedMachine } from "../machines/simulated-machine.ts";
 import type { SimulatedProcess } from "../machines/simulated-process.ts";
 import type { TimedCall } from "../world/linearizability.ts";
-import { outcomeInWords } from "../world/value-words.ts";
+import { formatOutcome } from "../world/value-words.ts";
 import type { Timeline } from "../time/timeline.ts";
 import type { ClientCall } from "../world/world-definition.ts";
 
@@ -194,7 +194,7 @@ export class SimulatedClient {
       this.answers.push(copy);
       this.times.push({ askedAtMs: this.madeAtMs, answeredAtMs: timeline.nowMs });
       this.#decide();
-      if (timeline.trace !== undefined) timeline.note("", `${this.name} is answered ${outcomeInWords(copy)}`);
+      if (timeline.trace !== undefined) timeline.note("", `${this.name} is answered ${formatOutcome(copy)}`);
       this.#ports.answered();
       if (chance(timeline.choices, lostPerMille(), "asked again")) {
         this.#isAskingAgain = true;

@@ -10,7 +10,7 @@ import { isDeepStrictEqual } from "node:util";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { bytesOf, valuesOf } from "./message-copies.ts";
-import { outcomeInWords, valuesInWords } from "./value-words.ts";
+import { formatOutcome, formatValues } from "./value-words.ts";
 
 /**
  * What calls do when they come one after the other.
@@ -280,19 +280,19 @@ function unexplainedPart(calls: readonly TimedCall[], run: ModelRun): string | u
         stack.push({ at, from, isExplained: true }, { at: at + 1, from: result.explained });
         continue;
       }
-      if (at === furthest) possible.add(outcomeInWords(result.possible));
+      if (at === furthest) possible.add(formatOutcome(result.possible));
     }
     for (const other of run.others(from, id, waiting[at]!)) stack.push({ at, from: other });
   }
   const { call, answer } = answered[furthest]!;
-  return answerInWords(call.client, call, answer, possible);
+  return formatAnswer(call.client, call, answer, possible);
 }
 
-export function answerInWords(
+export function formatAnswer(
   client: string,
   { method, args }: ModelCall,
   answer: Outcome<unknown>,
   possible: ReadonlySet<string>,
 ): string {
-  return `no order of the calls explains that ${client} gets ${outcomeInWords(answer)} from ${method}(${valuesInWords(args)}); possible: ${[...possible].join(" or ")}`;
+  return `no order of the calls explains that ${client} gets ${formatOutcome(answer)} from ${method}(${formatValues(args)}); possible: ${[...possible].join(" or ")}`;
 }

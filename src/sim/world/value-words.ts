@@ -9,26 +9,26 @@ import { readPayload } from "../../turn/state/payload.ts";
 const maxCharacters = 60;
 
 /** `errorLabel` stands in front of the message of an error that has no code. */
-export function outcomeInWords(outcome: Outcome<unknown>, errorLabel = "an error"): string {
+export function formatOutcome(outcome: Outcome<unknown>, errorLabel = "an error"): string {
   return outcome.ok
-    ? valuesInWords([outcome.value])
+    ? formatValues([outcome.value])
     : `${outcome.error instanceof MaceKenError ? outcome.error.code : errorLabel}: ${outcome.error.message}`;
 }
 
 /** The turn that consumes a message, such as `bank.transfer("ann", 5) from shop`. */
-export function receivedInWords(handler: string, message: Uint8Array, from: string): string {
+export function formatReceived(handler: string, message: Uint8Array, from: string): string {
   const payload = readPayload(message);
-  if (payload.kind === "request") return `${handler}(${valuesInWords(payload.args)}) from ${from}`;
+  if (payload.kind === "request") return `${handler}(${formatValues(payload.args)}) from ${from}`;
   if (payload.kind === "failure") return `${from}: ${payload.what} failed`;
-  return `${handler} gets ${outcomeInWords(payload.outcome)} from ${from}`;
+  return `${handler} gets ${formatOutcome(payload.outcome)} from ${from}`;
 }
 
 /** What a property of steps says where it has no words of its own. */
 export function wrongStep(before: unknown, after: unknown): string {
-  return `it does not hold: ${valuesInWords([before])} -> ${valuesInWords([after])}`;
+  return `it does not hold: ${formatValues([before])} -> ${formatValues([after])}`;
 }
 
-export function valuesInWords(values: readonly unknown[]): string {
+export function formatValues(values: readonly unknown[]): string {
   const text = values
     .map((value) => (typeof value === "bigint" ? `${value}n` : (JSON.stringify(value, plain) ?? String(value))))
     .join(", ");

@@ -9,7 +9,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { findMethod } from "../running/continuation.ts";
 import type { NodeState, ReplyState, RequestMessage, TimerState } from "../state/node-state.ts";
-import { failFrame, frameInWords } from "./outdated-frames.ts";
+import { failFrame, formatCallFrame } from "./outdated-frames.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { findService, isNamed } from "../state/service-table.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
@@ -117,7 +117,7 @@ export function findLostWork(state: NodeState, staying: ReadonlySet<object>): Lo
 
 /** A suspended function that cannot go on: `why` says the reason. Its callers get an error. */
 export function lostFrame(frame: object, why: string): LostWork {
-  const where = frameInWords(frame);
+  const where = formatCallFrame(frame);
   return {
     what: `${where}: ${why}`,
     isOfRemoved: false,

@@ -62,16 +62,16 @@ export function isSuspended(frame: object): boolean {
 }
 
 /** `Bank.transfer, waiting at its await 1`, as a reader counts. */
-export function frameInWords(frame: object): string {
+export function formatCallFrame(frame: object): string {
   return `${describeFrame(frame).title}, waiting at its await ${awaitNumberOf(frame) ?? (frame as StoredFrame).$at}`;
 }
 
 export const keptArguments = "the call that it has made keeps its old arguments";
 
 /** For the notes of a start. */
-export function moveInWords(frame: object, { file, line, hasOtherArguments }: FrameMove): string {
+export function formatFrameMove(frame: object, { file, line, hasOtherArguments }: FrameMove): string {
   const remarks = [hasOtherArguments ? keptArguments : undefined, whyNotResumed(frame, true)];
-  const all = [`${frameInWords(frame)}, goes on in ${file}:${line}`, ...remarks];
+  const all = [`${formatCallFrame(frame)}, goes on in ${file}:${line}`, ...remarks];
   return all.filter((each) => each !== undefined).join("; ");
 }
 

@@ -221,7 +221,7 @@ let lastRequest = { name: "", words: "" };
  * Describes the input for people, but only where the tables that the turn changes do not show it. A peer may have
  * chosen the names, so they are cut.
  */
-export function inWords(input: TurnInput): string | undefined {
+export function formatInput(input: TurnInput): string | undefined {
   switch (input.kind) {
     case "request": {
       const { service, method, origin } = input.request;
