@@ -36,11 +36,11 @@ const harmlessFailures = 3;
 
 const data = workerData as ThreadData;
 const port = parentPort!;
-const say = (message: FromThread): void => port.postMessage(message);
+const send = (message: FromThread): void => port.postMessage(message);
 
 let progress: ArchiveProgress = { group: 0, files: 0, turn: 0, waitingSinceMs: null, trouble: null };
-const tell = (change: Partial<ArchiveProgress>): void =>
-  say({ say: "progress", progress: (progress = { ...progress, ...change }) });
+const reportProgress = (change: Partial<ArchiveProgress>): void =>
+  send({ say: "progress", progress: (progress = { ...progress, ...change }) });
 
 let isLast = false;
 let wake = (): void => {};
@@ -65,14 +65,14 @@ const writer = new ArchiveWriter({
     new Promise((resolve) => {
       snapshotTaken = resolve;
       if (isLast) resolve();
-      else say({ say: "take snapshot" });
+      else send({ say: "take snapshot" });
     }),
-  onProgress: tell,
+  onProgress: reportProgress,
   onCleaned: ({ trouble, isOnlyHidden }) => {
-    tell({ uncleaned: trouble });
-    if (isOnlyHidden) say({ say: "only hidden" });
+    reportProgress({ uncleaned: trouble });
+    if (isOnlyHidden) send({ say: "only hidden" });
   },
-  onLine: (hasGap) => say({ say: "line", hasGap }),
+  onLine: (hasGap) => send({ say: "line", hasGap }),
 });
 
 function pause(ms: number): Promise<void> {
@@ -88,7 +88,7 @@ for (let failures = 0; ; ) {
   try {
     const goesOn = await writer.step(wasLast);
     failures = 0;
-    if (progress.trouble !== null) tell({ trouble: null });
+    if (progress.trouble !== null) reportProgress({ trouble: null });
     if (goesOn) continue;
     if (wasLast) break;
     await pause(progress.waitingSinceMs === null ? idleMs : pollMs);
@@ -96,7 +96,7 @@ for (let failures = 0; ; ) {
     failures++;
     const isAway = error instanceof MaceKenError && error.code === "MK_ARCHIVE_UNAVAILABLE";
     if (isAway || failures > harmlessFailures)
-      tell({ trouble: messageOf(error), waitingSinceMs: progress.waitingSinceMs ?? wallMs() });
+      reportProgress({ trouble: messageOf(error), waitingSinceMs: progress.waitingSinceMs ?? wallMs() });
     if (wasLast && failures > harmlessFailures) break;
     await pause(Math.min(maxBackoffMs, pollMs * 2 ** (failures - 1)));
   }

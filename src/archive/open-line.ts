@@ -127,10 +127,10 @@ export class OpenLine {
     this.#lastSnapshotMs = end.snapshot?.ms ?? 0;
     this.#sinceSnapshotBytes = end.sinceSnapshotBytes;
     this.#answers = new Map(end.answers.map((number) => [number, asItIs]));
-    this.#tell();
+    this.#reportProgress();
   }
 
-  #tell(): void {
+  #reportProgress(): void {
     this.#ports.onProgress({
       group: this.#group,
       files: this.#copy === undefined ? this.#group : this.#copy.group - 1,
@@ -162,7 +162,7 @@ export class OpenLine {
     this.#unreadSinceMs = this.#isFull ? (this.#unreadSinceMs ?? this.#ports.nowMs()) : null;
     if (wasEmpty && this.#waiting.length > 0) this.#waitingSinceMs = this.#ports.nowMs();
     else if (!wasBehind) return;
-    this.#tell();
+    this.#reportProgress();
   }
 
   /** There is enough for a piece. Only the last group may not be known to be durable, and what is read next tells. */
@@ -208,7 +208,7 @@ export class OpenLine {
     this.#sinceSnapshotBytes += costOf(bytes.length);
     this.#group = group;
     this.#stored = { turn, ms };
-    this.#tell();
+    this.#reportProgress();
   }
 
   /** Each was durable before the records that name it, and is kept until the log with these is in the archive. */
@@ -242,7 +242,7 @@ export class OpenLine {
     this.#betweenSnapshotsBytes = Math.max(minBytesBetweenSnapshots, betweenSnapshotsFactor * this.#copy.totalBytes);
     this.#copy = undefined;
     this.hasSnapshot = true;
-    this.#tell();
+    this.#reportProgress();
     return true;
   }
 

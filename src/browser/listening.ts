@@ -5,7 +5,7 @@
 import { copiedArguments } from "./arguments.ts";
 import { CallError } from "./call-error.ts";
 import { page } from "./page.ts";
-import { questionOf, type HeardQuestion } from "./question.ts";
+import { questionOf, type WatchedQuery } from "./question.ts";
 import { isFinal, messagePath, backoffMs, ticketHeaders, type Requests } from "./requests.ts";
 
 /** The node sends something every 10 s. */
@@ -16,7 +16,7 @@ const collectedMs = 4_000;
 const maxStreams = 4;
 
 export interface PageListening {
-  question(...asked: HeardQuestion["asked"]): HeardQuestion;
+  question(...asked: WatchedQuery["asked"]): WatchedQuery;
   /** Resolves when all answers have seen this turn, at the latest after some seconds. */
   shown(turn: number): unknown;
   /** Drops all answers, and asks again. */
@@ -26,8 +26,8 @@ export interface PageListening {
 type News = [place: number, version?: string, status?: number, answer?: never];
 
 export function listeningOf(requests: Requests): PageListening {
-  const known = new Map<string, HeardQuestion>();
-  const active = new Set<HeardQuestion>();
+  const known = new Map<string, WatchedQuery>();
+  const active = new Set<WatchedQuery>();
   /** Calls whose turns the answers have not seen. */
   const waiting = new Map<() => void, number>();
   /** That of the present request. Undefined while no question is asked. */
@@ -52,14 +52,14 @@ export function listeningOf(requests: Requests): PageListening {
 
   const release = (turn: number): void => waiting.forEach((needed, done) => turn >= needed && done());
 
-  const refuse = (question: HeardQuestion, error: CallError): void => {
+  const refuse = (question: WatchedQuery, error: CallError): void => {
     question.version = undefined;
     question.set({ value: undefined, error, isFresh: true });
   };
 
   /** Returns the questions that have a ticket. */
-  const admitted = async (signal: AbortSignal): Promise<HeardQuestion[]> => {
-    const ask = async (question: HeardQuestion): Promise<HeardQuestion[]> => {
+  const admitted = async (signal: AbortSignal): Promise<WatchedQuery[]> => {
+    const ask = async (question: WatchedQuery): Promise<WatchedQuery[]> => {
       const [service, method, args] = question.asked;
       try {
         if (Math.abs(Date.now() - question.ticketMs) > 30_000) {
@@ -78,7 +78,7 @@ export function listeningOf(requests: Requests): PageListening {
     return (await Promise.all([...active].map(ask))).flat();
   };
 
-  const hear = (asked: readonly HeardQuestion[], [turn, ...news]: [number, ...News[]]): void => {
+  const onMessage = (asked: readonly WatchedQuery[], [turn, ...news]: [number, ...News[]]): void => {
     for (const [place, version, status, answer] of news) {
       const question = asked[place]!;
       if (status === 200) question.set({ value: answer, error: undefined });
@@ -95,12 +95,12 @@ export function listeningOf(requests: Requests): PageListening {
 
   /** One request. Returns how long to pause after it. */
   const listen = async (mine: AbortController, isStream: boolean): Promise<number> => {
-    let heardMs = Date.now();
+    let lastReceivedMs = Date.now();
     let timeoutMs = silentMs;
     let untilMs = Infinity;
     // By the wall clock, which goes on while the machine sleeps.
     const watch = setInterval(() => {
-      if (Math.abs(Date.now() - heardMs) > timeoutMs) {
+      if (Math.abs(Date.now() - lastReceivedMs) > timeoutMs) {
         if (timeoutMs === collectedMs) pollsUntilMs = Date.now() + 60_000;
         mine.abort();
       } else if (Date.now() > untilMs) mine.abort(restart);
@@ -112,8 +112,8 @@ export function listeningOf(requests: Requests): PageListening {
         release(Infinity);
         return 5_000;
       }
-      heardMs = Date.now();
-      if (asked.length < active.size) untilMs = heardMs + 5_000;
+      lastReceivedMs = Date.now();
+      if (asked.length < active.size) untilMs = lastReceivedMs + 5_000;
       if (isStream) timeoutMs = collectedMs;
       const response = await requests.send(
         `-/live?turn=${Math.max(latest, ...waiting.values())}${isStream ? "" : "&poll"}`,
@@ -123,11 +123,11 @@ export function listeningOf(requests: Requests): PageListening {
       );
       const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
       for (let rest = "", piece; (piece = (await reader.read()).value) !== undefined && !mine.signal.aborted; ) {
-        heardMs = Date.now();
+        lastReceivedMs = Date.now();
         timeoutMs = silentMs;
         const lines = (rest + piece).split("\n");
         rest = lines.pop()!;
-        for (const line of lines) if (line.startsWith("data: ")) hear(asked, JSON.parse(line.slice(6)));
+        for (const line of lines) if (line.startsWith("data: ")) onMessage(asked, JSON.parse(line.slice(6)));
       }
       if (!isComplete) throw mine;
       return isStream ? 20 : 700;
@@ -174,7 +174,7 @@ export function listeningOf(requests: Requests): PageListening {
   for (const event of ["online", "visibilitychange"])
     page.addEventListener?.(event, () => void setTimeout(restart, page.document?.hidden ? 10_000 : 0));
 
-  const listened = (question: HeardQuestion, isOn: boolean): void => {
+  const listened = (question: WatchedQuery, isOn: boolean): void => {
     if (isOn) active.add(question);
     else if (active.delete(question)) question.set({ isFresh: false });
     restart();

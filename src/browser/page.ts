@@ -9,7 +9,7 @@ interface Page {
       request<T>(name: string, options: { ifAvailable: true }, use: (lock: unknown) => T): Promise<Awaited<T>>;
     };
   };
-  addEventListener?(event: string, heard: () => void): void;
+  addEventListener?(event: string, listener: () => void): void;
 }
 
 export interface WindowChannel {

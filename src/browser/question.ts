@@ -2,7 +2,7 @@
 import type { Live, LiveState } from "./browser-types.ts";
 import type { CallError } from "./call-error.ts";
 
-export interface HeardQuestion extends Live<unknown> {
+export interface WatchedQuery extends Live<unknown> {
   readonly asked: readonly [service: string, method: string, args: readonly unknown[]];
   /** Of the answer that the page has. */
   version?: string | undefined;
@@ -14,13 +14,13 @@ export interface HeardQuestion extends Live<unknown> {
 
 /** `listened` is told when the first listener comes, and when the last one goes. A question with a `refusal` is never asked, and keeps that error. */
 export function questionOf(
-  asked: HeardQuestion["asked"],
-  listened: (question: HeardQuestion, isOn: boolean) => void,
+  asked: WatchedQuery["asked"],
+  listened: (question: WatchedQuery, isOn: boolean) => void,
   refusal?: CallError,
-): HeardQuestion {
+): WatchedQuery {
   const listeners = new Set<() => void>();
   let state: LiveState<unknown> = { value: undefined, error: refusal, isFresh: !!refusal };
-  const question: HeardQuestion = {
+  const question: WatchedQuery = {
     asked,
     ticketMs: 0,
     now: () => state,

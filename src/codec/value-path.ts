@@ -60,7 +60,7 @@ export function* findPaths(
 export const namePath: unique symbol = Symbol("maceken.namePath");
 
 /** A longer path is shortened to this many steps at either end. */
-const stepsTold = 12;
+const shownSteps = 12;
 
 function pathOf(step: Step): NamedPath {
   const labels: string[] = [];
@@ -74,7 +74,7 @@ function pathOf(step: Step): NamedPath {
 }
 
 function shortened(labels: readonly string[]): readonly string[] {
-  return labels.length > 2 * stepsTold ? labels.toSpliced(stepsTold, labels.length - 2 * stepsTold, "…") : labels;
+  return labels.length > 2 * shownSteps ? labels.toSpliced(shownSteps, labels.length - 2 * shownSteps, "…") : labels;
 }
 
 export function propertyLabel(key: string): string {

@@ -4,7 +4,7 @@
  */
 import { useLayoutEffect } from "preact/hooks";
 
-const saidForMs = 10_000;
+const announceMs = 10_000;
 
 /** Says something when the voice has finished its sentence, but not twice in a row. Nothing is seen of it. */
 export function announce(text: string): void {
@@ -13,7 +13,7 @@ export function announce(text: string): void {
   const line = document.createElement("p");
   line.textContent = text;
   said.append(line);
-  setTimeout(() => line.remove(), saidForMs);
+  setTimeout(() => line.remove(), announceMs);
 }
 
 function focusOn(element: HTMLElement | null | undefined): void {

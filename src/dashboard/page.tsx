@@ -183,10 +183,10 @@ function useSilence(
   error: Error | undefined,
   pending: Asked<Overview>["pending"],
 ): string | undefined {
-  const heardMs = useRef(Date.now());
+  const lastReceivedMs = useRef(Date.now());
   const [, setTicks] = useState(0);
   useEffect(() => {
-    heardMs.current = Date.now();
+    lastReceivedMs.current = Date.now();
   }, [answer]);
   useEffect(() => {
     const timer = setInterval(() => setTicks((ticks) => ticks + 1), 1_000);
@@ -194,7 +194,7 @@ function useSilence(
   }, []);
   if (error instanceof AnsweredError) return `The node refuses to answer: ${error.message}`;
   if (error !== undefined)
-    return `The node has ended, or cannot be reached, for ${spanText(Date.now() - heardMs.current)}. Everything below is as it was before.`;
+    return `The node has ended, or cannot be reached, for ${spanText(Date.now() - lastReceivedMs.current)}. Everything below is as it was before.`;
   const waitedMs = Date.now() - (pending.sinceMs ?? Date.now());
   if (waitedMs < silentMs) return undefined;
   return `The node has not answered for ${spanText(waitedMs)}: a handler may be running all this time, or its process is suspended.`;

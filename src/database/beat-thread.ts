@@ -146,7 +146,7 @@ export async function askOwner(session: DatabaseSession, owner: string, by: stri
   await session.query("SELECT pg_notify('maceken', $1)", [JSON.stringify({ to: owner, by, at })], askMs);
 }
 
-type Told =
+type ThreadMessage =
   | BothClocks
   | { readonly trouble: string }
   | { readonly asked: string; readonly at: unknown }
@@ -182,7 +182,7 @@ export class HeartbeatThread {
       setUpBeats: `${setUp("maceken beat")}; ${brief}`,
       setUpNotes: `${setUp("maceken running")}; ${brief}; SET synchronous_commit = off`,
     });
-    this.#thread.on("message", (message) => this.#hear(message as Told));
+    this.#thread.on("message", (message) => this.#onMessage(message as ThreadMessage));
     this.#thread.on("error", (error) => this.#died(error));
     this.#thread.on("exit", (code) => this.#died(new Error(`the thread ended with code ${code}`)));
   }
@@ -220,7 +220,7 @@ export class HeartbeatThread {
     void this.#thread.terminate();
   }
 
-  #hear(told: Told): void {
+  #onMessage(told: ThreadMessage): void {
     if (this.isStopped) return;
     if (told === "connected") {
       this.isConnected = true;

@@ -126,10 +126,10 @@ export class MemoryGuard implements MemoryGauge {
       const endedMs = scheduler.nowMs();
       this.#nextCollectionMs = endedMs + Math.max(repeatMs, (endedMs - beganMs) * repeatFactor);
     }
-    this.#tellKernel();
+    this.#notifyKernel();
   }
 
-  #tellKernel(): void {
+  #notifyKernel(): void {
     const verdict = this.check();
     if (verdict !== this.#ports.kernel().memory.verdict) this.#ports.driver.step({ kind: "memory", verdict });
   }
@@ -174,7 +174,7 @@ export class MemoryGuard implements MemoryGauge {
     const hasSucceeded = this.#ports.kernel().memory.snapshot !== this.#lastSnapshot;
     this.#nextSnapshotMs = nowMs + Math.max(repeatMs, hasSucceeded ? 10 * (nowMs - beganMs) : 0);
     if (!hasSucceeded) this.#noSnapshotSinceMs = Math.min(this.#noSnapshotSinceMs, nowMs);
-    this.#tellKernel();
+    this.#notifyKernel();
   }
 
   #decide(waitsForSnapshot: boolean): void {

@@ -305,7 +305,7 @@ export class PassedRequests {
     for (const link of this.#links) {
       if (link.shownTurn < this.#ports.kernel.view.durable) {
         link.shownTurn = Infinity;
-        if (link.line !== undefined) this.#say(link.line, passed.changed);
+        if (link.line !== undefined) this.#sendControl(link.line, passed.changed);
       }
       this.#isWatched ||= link.shownTurn !== Infinity;
     }
@@ -364,14 +364,14 @@ export class PassedRequests {
     if (line === undefined) return;
     try {
       const reader = new Reader(frame, 1);
-      this.#hear(line, reader.u8(), reader.uint(), reader);
+      this.#onFrame(line, reader.u8(), reader.uint(), reader);
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
       this.#ports.close(connection);
     }
   }
 
-  #hear(line: Line, kind: number, number: number, reader: Reader): void {
+  #onFrame(line: Line, kind: number, number: number, reader: Reader): void {
     const { link } = line;
     switch (kind) {
       case passed.ready:
@@ -434,7 +434,7 @@ export class PassedRequests {
     else answer(backpressureOutcome({}, "this part takes no commands"));
   }
 
-  #say({ output }: Line, kind: number, number = 0): void {
+  #sendControl({ output }: Line, kind: number, number = 0): void {
     endFrame(output, beginFrame(output, kind, number));
     this.#ports.wantsFlush();
   }
@@ -494,7 +494,7 @@ export class PassedRequests {
   leave(): void {
     if (this.#isLeaving) return;
     this.#isLeaving = true;
-    for (const line of this.#lines.values()) this.#say(line, passed.leaving, line.taken);
+    for (const line of this.#lines.values()) this.#sendControl(line, passed.leaving, line.taken);
     this.flush();
   }
 
@@ -504,7 +504,7 @@ export class PassedRequests {
    */
   left(): void {
     const { executed } = this.#ports.kernel.view;
-    if (this.#isLeaving) for (const line of this.#lines.values()) this.#say(line, passed.left, executed);
+    if (this.#isLeaving) for (const line of this.#lines.values()) this.#sendControl(line, passed.left, executed);
     this.flush();
   }
 

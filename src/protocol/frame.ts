@@ -52,7 +52,7 @@ export const traceStateFrame = 68;
  * everything else on an open connection. Nodes of commit 1d47747 never send one, and ignore it. The greeting has no
  * room for this: they refuse a greeting that is longer or of another version.
  */
-export function saysItSkips(type: number, reader: Reader): boolean {
+export function announcesSkip(type: number, reader: Reader): boolean {
   return type === frameType.acknowledgement && reader.remaining === 1 && reader.bytes[reader.at] === 0;
 }
 

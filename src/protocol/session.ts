@@ -58,7 +58,7 @@ export class Session {
   /** The peer is a part of the same node, and is not known to run this version of the app yet: messages wait. */
   isBlockedByVersion = false;
   /** The contents of the last `fateFrame`, which apply to a message that is still to come. */
-  heardFate: { readonly number: number; readonly fate: number } | undefined;
+  receivedFate: { readonly number: number; readonly fate: number } | undefined;
   readonly #fateAt: (payload: Uint8Array) => number;
 
   /**

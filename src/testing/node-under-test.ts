@@ -90,7 +90,7 @@ export class NodeUnderTest {
     const answer = this.#partWith(request.service).calls.add(request, isRepeated, this.#system.isFakeBusy());
     this.#system.progress.wake();
     const outcome = await answer;
-    if (!outcome.ok) this.#system.thrown.tell(outcome.error);
+    if (!outcome.ok) this.#system.thrown.markReported(outcome.error);
     return outcome;
   }
 

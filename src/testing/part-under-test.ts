@@ -289,6 +289,6 @@ export class PartUnderTest {
     return this.#letters
       .filter(({ id, error }) => !this.#known.has(id) && !(hasLost && error.includes("MK_PEER_LOST")))
       .map(({ what, error }) => ({ text: `${this.node}: ${what}: ${error}`, cause: thrown.in(error) }))
-      .filter(({ cause }) => cause === undefined || !thrown.isTold(cause));
+      .filter(({ cause }) => cause === undefined || !thrown.isReported(cause));
   }
 }

@@ -9,7 +9,7 @@ const maxKept = 1_000;
 export class ThrownErrors {
   readonly #thrown: { readonly message: string; readonly error: unknown }[] = [];
   /** Those with which calls of the test have failed. */
-  readonly #told = new Set<unknown>();
+  readonly #reported = new Set<unknown>();
 
   add(error: unknown): void {
     if (this.#thrown.length === maxKept) this.#thrown.shift();
@@ -22,14 +22,14 @@ export class ThrownErrors {
   }
 
   /** A call of the test has failed with this error. Gives it what was thrown as its cause. */
-  tell(error: Error): void {
+  markReported(error: Error): void {
     const thrown = this.in(error.message);
     if (thrown === undefined) return;
-    this.#told.add(thrown);
+    this.#reported.add(thrown);
     if (error.cause === undefined && thrown !== error) error.cause = thrown;
   }
 
-  isTold(error: unknown): boolean {
-    return this.#told.has(error);
+  isReported(error: unknown): boolean {
+    return this.#reported.has(error);
   }
 }

@@ -222,17 +222,17 @@ export class TurnExecutor {
       } = result;
       if (!(error instanceof Rejection || error instanceof PutOff)) {
         threw ??= error;
-        this.#tellFailed(input, error);
+        this.#reportFailure(input, error);
       }
       result = this.#try(input, writer, clock, options, result.lost);
       result.outputs.notes = [...notes, ...result.outputs.notes];
     }
-    if (result.kind === "failed") this.#tellFailed(input, result.error);
+    if (result.kind === "failed") this.#reportFailure(input, result.error);
     return result.kind === "committed" && threw !== undefined ? { ...result, threw } : result;
   }
 
   /** Call it when the turn is undone, so that the tables still say whose input it was. */
-  #tellFailed(input: TurnInput, error: unknown): void {
+  #reportFailure(input: TurnInput, error: unknown): void {
     if (!mustWait(error)) this.#ports.watch?.failed?.(handlerOf(input, this.state), error);
   }
 

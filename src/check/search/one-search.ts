@@ -43,12 +43,12 @@ export interface SearchOutcome {
   readonly stoppedIn: string | undefined;
 }
 
-/** The caller must release the model. `tell` is called several times a second. */
+/** The caller must release the model. `onProgress` is called several times a second. */
 export async function searchWorld(
   definition: WorldDefinition,
   options: SearchOptions,
   watch: SearchWatch,
-  tell: (model: AppModel, figures: SearchFigures) => void,
+  onProgress: (model: AppModel, figures: SearchFigures) => void,
 ): Promise<SearchOutcome> {
   let before: AppModel | undefined;
   for (let { refined = {} } = options; ; ) {
@@ -56,7 +56,7 @@ export async function searchWorld(
     // This gap is carried over, because it is the only one that the next search would not record itself.
     if (before !== undefined) model.notes.take(before.notes, "symmetry");
     try {
-      const result = await searchModel(model, options, watch, tell);
+      const result = await searchModel(model, options, watch, onProgress);
       const more = "end" in result ? doubtsAbout(result, options) : result;
       if (more === undefined) return result as SearchOutcome;
       refined = { ...refined, ...more };
@@ -73,7 +73,7 @@ async function searchModel(
   model: AppModel,
   { walk, maxStates = Infinity, maxDepth = Infinity, maxWork, closely }: SearchOptions,
   watch: SearchWatch,
-  tell: (model: AppModel, figures: SearchFigures) => void,
+  onProgress: (model: AppModel, figures: SearchFigures) => void,
 ): Promise<SearchOutcome | Refinements> {
   const search =
     walk === undefined
@@ -101,7 +101,7 @@ async function searchModel(
     const bounded = [...(refined.bounded ?? []), ...endless];
     return endless.length === 0 ? undefined : { bounded: symmetry?.withPartners(bounded) ?? bounded };
   };
-  const told = (): void => tell(model, search.figures());
+  const told = (): void => onProgress(model, search.figures());
   let end = await watch.run(step, told);
   if (typeof end === "object") return end;
   if (end === "complete" && model.hasWaited && !model.definition.mayWaitForever && mayGoInCircles(model)) {

@@ -37,15 +37,15 @@ export class SearchWatch {
     return this.#isEnded || this.#options.signal?.aborted === true || this.seconds >= this.#maxSeconds;
   }
 
-  /** Calls `step` until it returns something. `tell` is called several times a second. */
-  async run<End>(step: () => End | undefined, tell: () => void): Promise<End | "stopped"> {
+  /** Calls `step` until it returns something. `onProgress` is called several times a second. */
+  async run<End>(step: () => End | undefined, onProgress: () => void): Promise<End | "stopped"> {
     let end: End | undefined;
     const leftMs = (): number => (this.#maxSeconds - this.seconds) * 1000;
     let slices = 0;
     const slice = (): void => {
       // Progress is reported inside the slice. A user may answer the report with Ctrl-C, and Node may lose a Ctrl-C
       // that comes just before a slice.
-      if (slices > 0) tell();
+      if (slices > 0) onProgress();
       slices++;
       const until = performance.now() + Math.min(sliceMs, leftMs());
       do end = step();

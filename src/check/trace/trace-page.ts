@@ -264,7 +264,7 @@ function choose(step: number, scrolls: boolean): void {
   row.setAttribute("aria-selected", "true");
   list.setAttribute("aria-activedescendant", `s${step}`);
   light(step, true);
-  tell(step);
+  showStep(step);
   if (scrolls) reveal(place[step]!);
 }
 
@@ -342,7 +342,7 @@ function box(className: string, text: string): void {
   details.append(make("div", `box ${className}`, text));
 }
 
-function tell(at: number): void {
+function showStep(at: number): void {
   const step = steps[at]!;
   details.textContent = "";
   const head = make("h2", step.node === "" ? "" : colour(step.node), `Step ${at}`);

@@ -23,7 +23,7 @@ export class AppView implements WorldView {
   isRestless = false;
   /** The places of a state that predicates have ever read, unless they had found the world quiet. */
   readonly read = new Set<number>();
-  #hasSaidQuiet = false;
+  #hasReportedQuiet = false;
   readonly nodes: readonly string[];
   /** The names of the model's nodes, which include parts. */
   readonly #members: readonly string[];
@@ -52,7 +52,7 @@ export class AppView implements WorldView {
   /** Makes this a view of another state, so that a search needs only one. */
   turnTo(state: Int32Array): this {
     this.#state = state;
-    this.#hasSaidQuiet = false;
+    this.#hasReportedQuiet = false;
     return this;
   }
 
@@ -81,7 +81,7 @@ export class AppView implements WorldView {
   }
 
   #reads(place: number): void {
-    if (this.#model.symmetry !== undefined && !(this.#hasSaidQuiet && this.looked === readScopes.all))
+    if (this.#model.symmetry !== undefined && !(this.#hasReportedQuiet && this.looked === readScopes.all))
       this.read.add(place);
   }
 
@@ -127,8 +127,8 @@ export class AppView implements WorldView {
     this.looked = readScopes.all;
     const { askingForQuiet } = this.#model;
     if (this.reader !== "" && !askingForQuiet.has(this.reader)) askingForQuiet.set(this.reader, programPlace()?.name);
-    this.#hasSaidQuiet = !this.isRestless && this.#model.isQuiet(this.#state);
-    return this.#hasSaidQuiet;
+    this.#hasReportedQuiet = !this.isRestless && this.#model.isQuiet(this.#state);
+    return this.#hasReportedQuiet;
   }
 }
 

@@ -10,7 +10,7 @@ import { readScopes, type AppView } from "./app-view.ts";
 import { hashLow } from "../tables/model.ts";
 
 const entries = 1 << 15;
-const said = { nothing: 0, true: 1, otherwise: 2 } as const;
+const verdicts = { nothing: 0, true: 1, otherwise: 2 } as const;
 
 /** Results of predicates, by the values that a state has at some of its places. */
 class Remembered {
@@ -41,7 +41,7 @@ class Remembered {
     for (let i = 0; i < width; i++) {
       if (keys[at + i] === state[places[i]!]! + 1) continue;
       for (let each = 0; each < width; each++) keys[at + each] = state[places[each]!]! + 1;
-      this.said.fill(said.nothing, from, from + this.#predicates);
+      this.said.fill(verdicts.nothing, from, from + this.#predicates);
       break;
     }
     return from;
@@ -82,12 +82,12 @@ export class PredicateMemory {
     const memory = this.#readsAnswers[index]! ? this.#answers : this.#services;
     const at = this.#entryIn(memory) + index;
     const known = memory.said[at]!;
-    if (known !== said.nothing) return known === said.true;
+    if (known !== verdicts.nothing) return known === verdicts.true;
     const view = this.#view;
     view.looked = readScopes.services;
     const holds = predicate(view) === true;
     if (view.looked === readScopes.services || (view.looked === readScopes.answers && memory === this.#answers))
-      memory.said[at] = holds ? said.true : said.otherwise;
+      memory.said[at] = holds ? verdicts.true : verdicts.otherwise;
     else if (view.looked === readScopes.answers) this.#readsAnswers[index] = true;
     return holds;
   }

@@ -1,7 +1,7 @@
 /** A child of `maceken run --parts` or `--spare` (cluster/parent.ts): runs one part, tries an app, or waits as a spare. */
 import { existsSync } from "node:fs";
 import { MaceKenError } from "../../base/error.ts";
-import { ParentLink, takeOrder, tellParent, whenParentEnds } from "../../cluster/parts/parent-link.ts";
+import { ParentLink, takeOrder, sendToParent, whenParentEnds } from "../../cluster/parts/parent-link.ts";
 import {
   refusalOfError,
   type RunOrder,
@@ -25,7 +25,7 @@ import { warmUp } from "./warm-up.ts";
 async function runPart(order: RunOrder): Promise<number> {
   const { file, json, options, index, count } = order;
   const parent = new ParentLink(order);
-  void stopRequested().then(() => tellParent({ say: "signalled" }));
+  void stopRequested().then(() => sendToParent({ say: "signalled" }));
   const isDescribed = options.dev !== undefined && index === 0;
   const describe = isDescribed ? (await import("./dev-description.ts")).describeForDev : undefined;
   const code = await runNode(order, {
@@ -44,8 +44,8 @@ async function runPart(order: RunOrder): Promise<number> {
       parent.ready({ key, turn, isNew, address, description: describe?.(node, requireFile(file)) });
     },
     // The node goes on until all parts are drained.
-    onDrained: () => new Promise(() => void tellParent({ say: "drained" })),
-    onTakenOver: () => void tellParent({ say: "moved", forwards: false }),
+    onDrained: () => new Promise(() => void sendToParent({ say: "drained" })),
+    onTakenOver: () => void sendToParent({ say: "moved", forwards: false }),
   });
   await parent.settled();
   return code;
@@ -61,7 +61,7 @@ async function tryOnCopy({ file, options, directory }: TrialOrder): Promise<numb
   const hasData = directory !== undefined && existsSync(directory) && readManifest(new NodeDisk(), directory)?.born;
   const trial = hasData ? tryUpgrade(directory, app, options.takeBack === true) : undefined;
   if (trial?.error) throw trial.error;
-  await tellParent({ say: "tried", version: app.version, fromVersion: trial?.fromVersion });
+  await sendToParent({ say: "tried", version: app.version, fromVersion: trial?.fromVersion });
   return exitCode.ok;
 }
 
@@ -80,7 +80,7 @@ async function waitAsSpare({ file, json, options }: SpareOrder): Promise<RunOrde
   // Otherwise the first turn starts the thread, which all nodes of the process share.
   ownProcess(json);
   if (options.maxTurnMs !== 0) new Watchdog(0).start();
-  const loaded = loadApp(file).then(() => tellParent({ say: "waiting" }));
+  const loaded = loadApp(file).then(() => sendToParent({ say: "waiting" }));
   const message = await Promise.race([ordered, loaded.then(() => ordered)]);
   if (message?.say !== "run") process.exit();
   for (const signal of signals) process.off(signal, ignore);
@@ -94,7 +94,7 @@ try {
   const order = given.do === "wait" ? await waitAsSpare(given) : given;
   process.exitCode = await (order.do === "run" ? runPart(order) : tryOnCopy(order));
 } catch (error) {
-  if (error instanceof MaceKenError) await tellParent({ say: "refused", error: refusalOfError(error) });
+  if (error instanceof MaceKenError) await sendToParent({ say: "refused", error: refusalOfError(error) });
   else printError(error, json);
   process.exitCode = exitCodeOf(error);
 }

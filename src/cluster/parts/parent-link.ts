@@ -27,7 +27,7 @@ const closeTimeoutMs = 1_000;
 const leaveTimeoutMs = 5_000;
 
 /** Resolves when the message is on its way, or the parent is gone. */
-export function tellParent(message: FromChild, handle?: SocketHandle): Promise<void> {
+export function sendToParent(message: FromChild, handle?: SocketHandle): Promise<void> {
   return new Promise((resolve) => {
     if (process.connected) process.send!(message, handle as never, {}, () => resolve());
     else resolve();
@@ -45,7 +45,7 @@ export function takeOrder(): ChildOrder {
   delete process.env[orderVariable];
   if (order.protocol !== childProtocol)
     throw new MaceKenError("MK_FILES_CHANGED", "the package maceken has been replaced since the node was started");
-  setInterval(() => void tellParent({ say: "heartbeat" }), heartbeatMs).unref();
+  setInterval(() => void sendToParent({ say: "heartbeat" }), heartbeatMs).unref();
   return order;
 }
 
@@ -84,10 +84,10 @@ export class ParentLink {
       },
       moved: (forwards) => {
         this.#isClosing ||= !forwards;
-        void tellParent({ say: "moved", forwards });
+        void sendToParent({ say: "moved", forwards });
       },
     });
-    process.on("message", (message: ToChild, handle) => this.#hear(message, handle as SocketHandle | undefined));
+    process.on("message", (message: ToChild, handle) => this.#onMessage(message, handle as SocketHandle | undefined));
     whenParentEnds(() => this.#orphaned());
   }
 
@@ -96,7 +96,7 @@ export class ParentLink {
     const { file, version: expected = version } = this.#order;
     if (version !== expected)
       throw new MaceKenError("MK_FILES_CHANGED", `${file} has version ${version} now, but the node runs ${expected}`);
-    void tellParent({ say: "version", version });
+    void sendToParent({ say: "version", version });
   }
 
   follow(standby: { readonly isClose?: boolean }): void {
@@ -104,7 +104,7 @@ export class ParentLink {
     clearInterval(this.#following);
     this.#following = setInterval(() => {
       const isClose = standby.isClose === true;
-      if (isClose !== wasClose) void tellParent({ say: "following", isClose });
+      if (isClose !== wasClose) void sendToParent({ say: "following", isClose });
       wasClose = isClose;
     }, standbyPollMs);
   }
@@ -112,7 +112,7 @@ export class ParentLink {
   ready(part: ReadyPart): void {
     this.#isReady = true;
     clearInterval(this.#following);
-    void tellParent({ say: "ready", part });
+    void sendToParent({ say: "ready", part });
   }
 
   /** Resolves when this process has no connection left to return. Call this before the process exits. */
@@ -120,7 +120,7 @@ export class ParentLink {
     await Promise.race([this.#lastConnection, delay(closeTimeoutMs)]);
   }
 
-  #hear(message: ToChild, handle: SocketHandle | undefined): void {
+  #onMessage(message: ToChild, handle: SocketHandle | undefined): void {
     switch (message.say) {
       case "connection":
         if (message.id !== this.#lastOffer) this.#lastConnection = this.#take(message, handle);
@@ -149,7 +149,7 @@ export class ParentLink {
   async #take({ id, port, isContinued }: OfferedConnection, handle: SocketHandle | undefined): Promise<void> {
     this.#lastOffer = id;
     const isTaken = handle !== undefined && !this.#isClosing;
-    void tellParent({ say: "taken", id, isTaken });
+    void sendToParent({ say: "taken", id, isTaken });
     const isConfirmed = isTaken && (await new Promise<boolean>((resolve) => (this.#confirm = resolve)));
     if (isConfirmed && this.#isClosing) await this.#return(port, handle);
     else if (isConfirmed && this.#http?.accept(port, 0, handle, isContinued) === true) return;
@@ -157,14 +157,14 @@ export class ParentLink {
   }
 
   #return(port: HttpPort, connection: SocketHandle): Promise<void> {
-    void tellParent({ say: "returned", port }, connection);
+    void sendToParent({ say: "returned", port }, connection);
     return new Promise((resolve) => this.#received.push(resolve));
   }
 
   async #close(): Promise<void> {
     this.#isClosing = true;
     await this.#http?.close(closeTimeoutMs);
-    await tellParent({ say: "closed" });
+    await sendToParent({ say: "closed" });
   }
 
   #orphaned(): void {
@@ -194,28 +194,28 @@ class ParentGate implements DeploymentGate {
   firstTurnsMs = 0;
   #isCommitted = false;
   #abortion: MaceKenError | undefined;
-  #told: FromChild["say"] = "loading";
+  #lastSent: FromChild["say"] = "loading";
   /** Set while the first turn waits to be written. */
   #decide: { resolve(): void; reject(error: MaceKenError): void } | undefined;
 
   loading(): void {
     this.isOpen = this.#isCommitted;
-    this.#tell({ say: "loading" });
+    this.#send({ say: "loading" });
   }
 
   loaded(rehearsedMs: number): void {
     this.firstTurnsMs = Math.max(this.firstTurnsMs, rehearsedMs);
-    this.#tell({ say: "loaded", rehearsedMs });
+    this.#send({ say: "loaded", rehearsedMs });
   }
 
   vacant(): void {
-    this.#tell({ say: "vacant" });
+    this.#send({ say: "vacant" });
   }
 
   async prepared(): Promise<void> {
     if (this.#isCommitted) return;
     if (this.#abortion !== undefined) throw this.#abortion;
-    this.#tell({ say: "prepared" });
+    this.#send({ say: "prepared" });
     await new Promise<void>((resolve, reject) => (this.#decide = { resolve, reject }));
   }
 
@@ -238,8 +238,8 @@ class ParentGate implements DeploymentGate {
     return this.#decide !== undefined;
   }
 
-  #tell(message: FromChild): void {
-    if (message.say !== this.#told) void tellParent(message);
-    this.#told = message.say;
+  #send(message: FromChild): void {
+    if (message.say !== this.#lastSent) void sendToParent(message);
+    this.#lastSent = message.say;
   }
 }

@@ -59,7 +59,7 @@ export class PartChild {
       env: { [orderVariable]: JSON.stringify({ ...order, protocol: childProtocol }) },
       // The output of a trial is discarded, because the real start prints it again.
       output: order.do === "try" ? "errors" : "inherit",
-      onMessage: (message, handle) => this.#hear(message, handle),
+      onMessage: (message, handle) => this.#onMessage(message, handle),
       onEnd: (end) => {
         this.#endOffer();
         this.#listener.onEnd({ ...end, refusal: this.#refusal });
@@ -112,7 +112,7 @@ export class PartChild {
     this.#child.kill();
   }
 
-  #hear(message: FromChild | null, handle: SocketHandle | undefined): void {
+  #onMessage(message: FromChild | null, handle: SocketHandle | undefined): void {
     // The program may send messages of its own, for example for PM2.
     if (message?.say === undefined) return;
     this.missedHeartbeats = 0;

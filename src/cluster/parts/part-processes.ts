@@ -208,7 +208,7 @@ export class PartProcesses implements SlotOwner {
     return { blames: this.#host.blames(exitCode), mayGiveUp: this.mayGiveUp, hasWorked: this.#hasWorked };
   }
 
-  heard(index: number, message: FromChild): void {
+  onMessage(index: number, message: FromChild): void {
     this.#hasWorked ||= signsOfWork.has(message.say);
     // A node in one piece may start again with any version: its upgrade is one turn.
     if (message.say === "version" && this.count > 1) this.keepVersion(message.version);

@@ -81,7 +81,7 @@ export interface SlotOwner {
   mayLaunch(): boolean;
   launch(index: number, how: HowToStart, listener: ChildListener): PartChild;
   circumstances(exitCode: number): Pick<PartEnd, "blames" | "mayGiveUp" | "hasWorked">;
-  heard(index: number, message: FromChild): void;
+  onMessage(index: number, message: FromChild): void;
   returned(port: HttpPort, handle: SocketHandle): void;
   /** Called when the data of the part have a higher version than this parent's. */
   outdated(index: number): void;
@@ -185,7 +185,7 @@ export class PartSlot {
   }
 
   #launch(onEnd: (end: PartChildEnd) => void): PartRun {
-    const onMessage = (message: FromChild, handle?: SocketHandle): void => this.#hear(run, message, handle);
+    const onMessage = (message: FromChild, handle?: SocketHandle): void => this.#onMessage(run, message, handle);
     const usesKeptSources = !this.#triesFiles && this.#owner.haveFilesChanged();
     if (usesKeptSources) {
       const message = `the program's files have changed, so ${this.title} starts with the code that the node was started with`;
@@ -197,7 +197,7 @@ export class PartSlot {
     return run;
   }
 
-  #hear(run: PartRun, message: FromChild, handle: SocketHandle | undefined): void {
+  #onMessage(run: PartRun, message: FromChild, handle: SocketHandle | undefined): void {
     if (message.say === "returned") {
       run.child.send({ say: "received" });
       if (handle !== undefined) this.#owner.returned(message.port, handle);
@@ -205,7 +205,7 @@ export class PartSlot {
     else if (message.say === "signalled") setTimeout(() => this.#signalled(run), ownSignalMs);
     else if (message.say === "drained") run.isDrained = true;
     else if (run.state !== "stopping") this.#advance(run, message);
-    this.#owner.heard(this.index, message);
+    this.#owner.onMessage(this.index, message);
     this.#owner.changed();
   }
 

@@ -17,7 +17,7 @@ export interface ChildRuntime {
   readonly env: NodeJS.ProcessEnv;
 }
 
-export interface ChildOptions<Heard> {
+export interface ChildOptions<Received> {
   /** The path of the child's module. */
   readonly module: string;
   readonly args: readonly string[];
@@ -26,7 +26,7 @@ export interface ChildOptions<Heard> {
   readonly env?: NodeJS.ProcessEnv;
   /** A function gets each line of stdout and stderr. "errors" discards stdout. */
   readonly output: "inherit" | "errors" | ((line: string) => void);
-  onMessage(message: Heard, handle: SocketHandle | undefined): void;
+  onMessage(message: Received, handle: SocketHandle | undefined): void;
   /** Called once, after the last message and the last line. */
   onEnd(end: ChildEnd): void;
 }
@@ -45,11 +45,11 @@ process.on("exit", () => {
   for (const child of living) child.kill("SIGKILL");
 });
 
-export class Child<Sent, Heard> {
+export class Child<Sent, Received> {
   readonly ended: Promise<ChildEnd>;
   readonly #process: ChildProcess;
 
-  constructor({ module, args, runtime, env: more, output, onMessage, onEnd }: ChildOptions<Heard>) {
+  constructor({ module, args, runtime, env: more, output, onMessage, onEnd }: ChildOptions<Received>) {
     const { execPath, execArgv, env } = runtime ?? process;
     const isInspected = [...execArgv, env["NODE_OPTIONS"] ?? ""].some((text) => text.includes("--inspect"));
     const stderr = typeof output === "function" ? "pipe" : "inherit";
@@ -64,7 +64,7 @@ export class Child<Sent, Heard> {
     living.add(child);
     if (typeof output === "function")
       for (const input of [child.stdout, child.stderr]) if (input) createInterface({ input }).on("line", output);
-    child.on("message", (message, handle) => onMessage(message as Heard, handle as unknown as SocketHandle));
+    child.on("message", (message, handle) => onMessage(message as Received, handle as unknown as SocketHandle));
     this.ended = endOf(child).then((end) => {
       living.delete(child);
       onEnd(end);

@@ -44,7 +44,7 @@ const isBundle = /\b__commonJS\b|\b__webpack_require__\b|^\/\/ (?:\.\.\/)*node_m
 const isMinified = /^.{10000}/m;
 
 /** A variable with such a name may lose its content at any time, and says so. */
-const saysSo = /cache|memo/i;
+const cacheName = /cache|memo/i;
 
 const noWrites: ModuleScope["writes"] = new Map();
 
@@ -165,7 +165,7 @@ class ScopeReader implements ModuleScope {
     for (const { name } of namesIn(target)) {
       if (!this.#isOfModule(name, place) || place.missing === name) continue;
       this.constants.delete(name);
-      if (place.isInFunction && !saysSo.test(name)) this.#write(node, { name, object: undefined, isStatic: false });
+      if (place.isInFunction && !cacheName.test(name)) this.#write(node, { name, object: undefined, isStatic: false });
     }
   }
 
@@ -175,7 +175,7 @@ class ScopeReader implements ModuleScope {
     const key: Node = member["property"];
     if (!place.isInFunction) return;
     if (isMaybeClass(object, place) && !member["computed"] && key.type === "Identifier") {
-      if (saysSo.test(key["name"])) return;
+      if (cacheName.test(key["name"])) return;
       const text = this.#code.slice(object.start, object.end);
       this.#write(object, { name: key["name"], object: text, isStatic: true });
     } else this.#object(object, place);
@@ -192,7 +192,7 @@ class ScopeReader implements ModuleScope {
     const object = bare(node);
     if (object.type !== "Identifier" || !place.isInFunction) return;
     const name: string = object["name"];
-    if (this.#isOfModule(name, place) && !saysSo.test(name))
+    if (this.#isOfModule(name, place) && !cacheName.test(name))
       this.#write(object, { name, object: name, isStatic: false });
   }
 }

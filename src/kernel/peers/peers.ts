@@ -18,7 +18,7 @@ import {
   partFrame,
   passedFrame,
   readHello,
-  saysItSkips,
+  announcesSkip,
   traceFrame,
   traceStateFrame,
   type Hello,
@@ -238,7 +238,7 @@ export class Peers {
       return this.#outsideChannel(session, type, reader);
     if (session.peerSkips === "unknown") {
       this.#touchSession(session);
-      session.peerSkips = saysItSkips(type, reader) ? "yes" : "no";
+      session.peerSkips = announcesSkip(type, reader) ? "yes" : "no";
       if (session.peerSkips === "yes") return;
     }
     if (type !== frameType.rest) this.#refused.delete(channel.peer);
@@ -320,7 +320,7 @@ export class Peers {
         return;
       }
       case fateFrame:
-        session.heardFate = { number: reader.uint(), fate: reader.u8() };
+        session.receivedFate = { number: reader.uint(), fate: reader.u8() };
         reader.expectEnd();
         return;
       default:
@@ -352,8 +352,8 @@ export class Peers {
   #message(session: Session, channel: Channel, reader: Reader): void {
     const number = reader.uint();
     let { bytes, at: start } = reader;
-    if (session.heardFate?.number === number) {
-      bytes = withFate(reader.raw(reader.remaining), session.heardFate.fate);
+    if (session.receivedFate?.number === number) {
+      bytes = withFate(reader.raw(reader.remaining), session.receivedFate.fate);
       start = 0;
     }
     switch (channel.receive(number, bytes, start)) {

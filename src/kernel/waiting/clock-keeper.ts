@@ -35,7 +35,7 @@ export class ClockKeeper {
     const { clock, state, lastId } = this.#ports;
     const shift = clock.begin(time, { ...recorded, stored: state.clock });
     this.#olderId = lastId;
-    if (clock.offMs !== 0 && time.machine !== undefined) this.#say(offText(clock.offMs));
+    if (clock.offMs !== 0 && time.machine !== undefined) this.#note(offText(clock.offMs));
     return () => this.#keep(shift);
   }
 
@@ -53,7 +53,7 @@ export class ClockKeeper {
         const { offMs } = clock;
         const shift = clock.set();
         this.#keep(shift);
-        if (offMs !== 0) this.#say(shift.ms > 0 ? forwardText(shift.ms) : backText(clock, offMs));
+        if (offMs !== 0) this.#note(shift.ms > 0 ? forwardText(shift.ms) : backText(clock, offMs));
       },
     });
   }
@@ -71,7 +71,7 @@ export class ClockKeeper {
     queue.timersMoved();
   }
 
-  #say(message: string): void {
+  #note(message: string): void {
     this.#ports.note({ level: "warn", message });
   }
 }

@@ -8,13 +8,13 @@ export function onEndingSignal(then: () => void): () => void {
   // A listener for any other would keep the signal from ending the process.
   const signals = (["SIGTERM", "SIGINT"] as const).filter((signal) => process.listenerCount(signal) > 0);
   const forget = (): void => {
-    for (const signal of signals) process.off(signal, heard);
+    for (const signal of signals) process.off(signal, onSignal);
   };
-  const heard = (signal: NodeJS.Signals): void => {
+  const onSignal = (signal: NodeJS.Signals): void => {
     forget();
     then();
     if (process.listenerCount(signal) === 0) process.kill(process.pid, signal);
   };
-  for (const signal of signals) process.prependListener(signal, heard);
+  for (const signal of signals) process.prependListener(signal, onSignal);
   return forget;
 }

@@ -41,7 +41,7 @@ interface Place {
   readonly asked: Pick<UserQuestion, "answer" | "run" | "turn">;
   version: string | undefined;
   /** The client has heard of this question in this request. */
-  isTold: boolean;
+  isSent: boolean;
 }
 
 export class LiveListener implements QuestionListener {
@@ -73,10 +73,10 @@ export class LiveListener implements QuestionListener {
     this.#untilMs = this.#sinceMs + (kind === "poll" ? pollMs : lifeMs());
     this.#untold = questions.length;
     this.#places = questions.map(({ asking, version }) => {
-      if ("text" in asking) return { asked: { answer: asking, run: Infinity, turn: Infinity }, version, isTold: false };
+      if ("text" in asking) return { asked: { answer: asking, run: Infinity, turn: Infinity }, version, isSent: false };
       const asked = ports.questions.add(asking, this);
       this.#asked.push(asked);
-      return { asked, version, isTold: false };
+      return { asked, version, isSent: false };
     });
     if (this.#asked.length < questions.length) this.#sendSoon();
     if (kind === "poll") return;
@@ -88,7 +88,7 @@ export class LiveListener implements QuestionListener {
     return this.#asked.map(({ question }) => question.asking.service);
   }
 
-  heard(_: UserQuestion, isChanged: boolean): void {
+  onAnswer(_: UserQuestion, isChanged: boolean): void {
     if (isChanged || this.#untold > 0) this.#sendSoon();
   }
 
@@ -111,8 +111,8 @@ export class LiveListener implements QuestionListener {
     this.#write(this.#kind === "single" ? singleEvent(news[0]!) : this.#pageEvent(news));
     for (const place of news) {
       place.version = place.asked.answer!.version;
-      if (!place.isTold) this.#untold--;
-      place.isTold = true;
+      if (!place.isSent) this.#untold--;
+      place.isSent = true;
     }
   };
 
@@ -124,7 +124,7 @@ export class LiveListener implements QuestionListener {
 
   #news(): Place[] {
     return this.#places.filter(
-      (place) => this.#isCurrent(place) && (!place.isTold || place.version !== place.asked.answer!.version),
+      (place) => this.#isCurrent(place) && (!place.isSent || place.version !== place.asked.answer!.version),
     );
   }
 

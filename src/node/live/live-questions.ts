@@ -31,7 +31,7 @@ export interface Asking extends Target {
 
 export interface QuestionListener {
   /** The question has been asked again. */
-  heard(asked: UserQuestion, isChanged: boolean): void;
+  onAnswer(asked: UserQuestion, isChanged: boolean): void;
 }
 
 /** A message with its arguments. */
@@ -252,7 +252,7 @@ export class LiveQuestions {
     if (isChanged) this.#keep(asked, answer);
     asked.run = number;
     asked.turn = turn;
-    for (const listener of asked.listeners) listener.heard(asked, isChanged);
+    for (const listener of asked.listeners) listener.onAnswer(asked, isChanged);
   }
 
   /** An answer that many users share counts once. */

@@ -116,11 +116,11 @@ function firstOf(wire: Wire, key: string, hosts: readonly string[], port: number
 export function canConnect(at: HostPort): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = process.getBuiltinModule("node:net").connect(at);
-    const tell = (is: boolean): void => {
+    const report = (is: boolean): void => {
       resolve(is);
       socket.destroy();
     };
-    setTimeout(() => tell(false), connectMs).unref();
-    socket.once("connect", () => tell(true)).on("error", () => tell(false));
+    setTimeout(() => report(false), connectMs).unref();
+    socket.once("connect", () => report(true)).on("error", () => report(false));
   });
 }

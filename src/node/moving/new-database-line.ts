@@ -59,7 +59,7 @@ export class OwnerLine {
     socket.setTimeout(silentMs, () => socket.destroy());
     const channel: LineChannel<FromNew, FromOld> = new LineChannel(socket, (message) => {
       socket.setTimeout(0);
-      this.#hear(channel, message);
+      this.#onMessage(channel, message);
     });
     channel.onClose(() => {
       if (channel !== this.#channel) return;
@@ -68,7 +68,7 @@ export class OwnerLine {
     });
   }
 
-  #hear(channel: LineChannel<FromNew, FromOld>, message: FromOld): void {
+  #onMessage(channel: LineChannel<FromNew, FromOld>, message: FromOld): void {
     if ("ok" in message) {
       if (message.ok) return;
       const { code, message: text, remedy } = message.error;

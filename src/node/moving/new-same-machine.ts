@@ -57,7 +57,7 @@ export class TakeOver implements Predecessor {
   readonly #disk = new NodeDisk();
   readonly #directory: string;
   readonly #channel: HandleChannel<FromNew, FromOld>;
-  readonly #heard: FromOld[] = [];
+  readonly #received: FromOld[] = [];
   readonly #lock: RenewableLock;
   #gate: DeploymentGate | undefined;
   /** Set when this process has begun. */
@@ -136,10 +136,10 @@ export class TakeOver implements Predecessor {
   private constructor(directory: string, lock: RenewableLock, socket: Socket) {
     this.#directory = directory;
     this.#lock = lock;
-    this.#channel = new HandleChannel(socket, (message, handle) => this.#hear(message, handle));
+    this.#channel = new HandleChannel(socket, (message, handle) => this.#onMessage(message, handle));
   }
 
-  #hear(message: FromOld, handle: SocketHandle | undefined): void {
+  #onMessage(message: FromOld, handle: SocketHandle | undefined): void {
     if ("say" in message && message.say === "connection") {
       this.#channel.send({ say: "received" });
       const accept = (http: NodeHttp): void => void http.accept(message.port, message.listener, handle!);
@@ -150,20 +150,23 @@ export class TakeOver implements Predecessor {
     if ("say" in message && message.say === "listener") this.#listeners.push([message.port, handle!]);
     else if ("say" in message && message.say === "request")
       void answerHanded(message, this.#node!).then((answer) => this.#channel.send(answer));
-    else this.#heard.push(message);
+    else this.#received.push(message);
   }
 
-  async #next<K extends "read" | "ended" | "listen">(say: K, timeoutMs: number): Promise<Extract<FromOld, { say: K }>> {
+  async #next<K extends "read" | "ended" | "listen">(
+    send: K,
+    timeoutMs: number,
+  ): Promise<Extract<FromOld, { say: K }>> {
     const untilMs = performance.now() + timeoutMs;
     for (;;) {
-      const message = this.#heard.shift();
+      const message = this.#received.shift();
       if (message === undefined) {
         if (!this.#channel.isOpen) throw this.#again();
         const leftMs = untilMs - performance.now();
         if (leftMs <= 0) throw failed("the process that runs the node does not answer");
         await this.#channel.news(leftMs);
       } else if ("say" in message) {
-        if (message.say === say) return message as Extract<FromOld, { say: K }>;
+        if (message.say === send) return message as Extract<FromOld, { say: K }>;
         if (message.say === "busy") throw failed(message.why);
       } else if (!message.ok) {
         // 0.1.0 does not know the command.

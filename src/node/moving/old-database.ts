@@ -46,7 +46,7 @@ export async function handOverElsewhere(node: OldNode, by: string, at: unknown):
     return;
   }
   if (socket === undefined) await node.giveWay(`${nameOfProcess(by)} cannot be reached from here`);
-  else void new HandOver(node, (hear) => new NewProcessElsewhere(node, socket, hear));
+  else void new HandOver(node, (onMessage) => new NewProcessElsewhere(node, socket, onMessage));
 }
 
 const unspecified: ReadonlySet<string> = new Set(["0.0.0.0", "::"]);
@@ -56,11 +56,11 @@ class NewProcessElsewhere implements NewProcess {
   readonly #node: OldNode;
   readonly #host: string;
 
-  constructor(node: OldNode, socket: Socket, hear: (message: FromNew) => void) {
+  constructor(node: OldNode, socket: Socket, onMessage: (message: FromNew) => void) {
     this.#node = node;
     // The socket has no address if the other process has already gone.
     this.#host = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
-    this.channel = new LineChannel(socket, hear);
+    this.channel = new LineChannel(socket, onMessage);
   }
 
   /** A standby has already read the log, so it need not be shortened. */

@@ -94,10 +94,10 @@ export class HandOver {
   /** Called when it is certain which process has the node. */
   #decided = (): void => {};
 
-  constructor(node: OldNode, connect: (hear: (message: FromNew) => void) => NewProcess) {
+  constructor(node: OldNode, connect: (onMessage: (message: FromNew) => void) => NewProcess) {
     this.#node = node;
     const failed = (error: unknown): void => node.driver.fail(error);
-    this.#other = connect((message) => void this.#hear(message).catch(failed));
+    this.#other = connect((message) => void this.#onMessage(message).catch(failed));
     this.#channel = this.#other.channel;
     this.#channel.onClose(() => void this.#isAlone().catch(failed));
     void this.#prepare().catch(failed);
@@ -132,7 +132,7 @@ export class HandOver {
     this.#channel.close();
   }
 
-  async #hear(message: FromNew): Promise<void> {
+  async #onMessage(message: FromNew): Promise<void> {
     switch (message.say) {
       case "end": {
         const unavailableReason = await this.#other.whyUnavailable(message.http);

@@ -24,7 +24,9 @@ export function beginHandOver(node: OldNode): Conversation {
   if (!node.isFollowable)
     throw new MaceKenError("MK_TAKE_OVER_FAILED", "this node does not keep its log in its data directory");
   reserve(node);
-  return new Conversation((socket) => void new HandOver(node, (hear) => new NewProcessHere(node, socket, hear)));
+  return new Conversation(
+    (socket) => void new HandOver(node, (onMessage) => new NewProcessHere(node, socket, onMessage)),
+  );
 }
 
 class NewProcessHere implements NewProcess {
@@ -32,11 +34,11 @@ class NewProcessHere implements NewProcess {
   readonly #node: OldNode;
   #onTheirWay = 0;
 
-  constructor(node: OldNode, socket: Socket, hear: (message: FromNew) => void) {
+  constructor(node: OldNode, socket: Socket, onMessage: (message: FromNew) => void) {
     this.#node = node;
     this.channel = new HandleChannel(socket, (message) => {
       if (message.say === "received") this.#onTheirWay--;
-      else hear(message);
+      else onMessage(message);
     });
   }
 

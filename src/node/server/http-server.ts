@@ -69,7 +69,7 @@ export class HttpServer {
    * Set during a handover. `known` resolves with the address where requests are answered, or with undefined if this
    * process continues.
    */
-  #successor: { readonly known: Promise<HostPort | undefined>; tell(at: HostPort | undefined): void } | undefined;
+  #successor: { readonly known: Promise<HostPort | undefined>; resolve(at: HostPort | undefined): void } | undefined;
   /** The response to the last request that began on a connection. */
   readonly #latest = new WeakMap<Socket, ServerResponse>();
   readonly #failedSockets = new WeakSet<Socket>();
@@ -219,9 +219,9 @@ export class HttpServer {
    */
   pause(): void {
     if (this.#successor === undefined) {
-      let tell: (at: HostPort | undefined) => void = () => {};
-      const known = new Promise<HostPort | undefined>((resolve) => (tell = resolve));
-      this.#successor = { known, tell };
+      let resolveKnown: (at: HostPort | undefined) => void = () => {};
+      const known = new Promise<HostPort | undefined>((resolve) => (resolveKnown = resolve));
+      this.#successor = { known, resolve: resolveKnown };
     }
     for (const paused of this.#paused) paused.pause();
   }
@@ -230,7 +230,7 @@ export class HttpServer {
     if (this.#isGiving) return;
     const successor = this.#successor;
     this.#successor = undefined;
-    successor?.tell(undefined);
+    successor?.resolve(undefined);
     for (const paused of this.#paused) paused.resume();
   }
 
@@ -250,7 +250,7 @@ export class HttpServer {
       for (const [i, paused] of this.#paused.entries()) await paused.give((handle) => send(i, handle));
     };
     await giveConnections();
-    this.#successor?.tell(successor);
+    this.#successor?.resolve(successor);
     // The `close` of an HTTP server would also close idle connections, so that of its base class is used.
     for (const server of this.#servers) closeListener.call(server);
     await giveConnections();
@@ -273,7 +273,7 @@ export class HttpServer {
    */
   forward(successor: HostPort): void {
     this.pause();
-    this.#successor!.tell(successor);
+    this.#successor!.resolve(successor);
     if (this.#isGiving) return;
     this.#isForwarding = true;
     this.#exchanges.isClosing = true;

@@ -63,19 +63,19 @@ type Entries = Parameters<Parameters<PatchDescriber["take"]>[0]>[1];
 
 export class TurnDescriber extends PatchDescriber implements LogWatch {
   readonly #peers = new Map<number, string>();
-  readonly #tell: (turn: TurnDescription) => void;
+  readonly #onTurn: (turn: TurnDescription) => void;
   readonly #peerAt: (index: number) => string | undefined;
   #state: NodeState | undefined;
 
   /** `peerAt` returns the peer of a channel that a snapshot introduced: later records do not name it. */
   constructor(
     peerAt: (index: number) => string | undefined,
-    tell: (turn: TurnDescription) => void,
+    report: (turn: TurnDescription) => void,
     maxPerShape?: number,
   ) {
     super(maxPerShape);
     this.#peerAt = peerAt;
-    this.#tell = tell;
+    this.#onTurn = report;
   }
 
   /** Learns the names and places of all objects that exist before the first watched turn. */
@@ -93,7 +93,7 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
     for (const [name, service] of allServices({ services: (root as NodeState).services }))
       this.paths.name(service, name);
     const input = born ? "birth" : runText(head.run, words.input ?? this.#otherInput(head, words));
-    this.#tell({
+    this.#onTurn({
       turn: head.turn,
       atMs: now,
       input,
@@ -178,11 +178,11 @@ class SystemDescriber {
     if (refused !== undefined && [refused, ...Map.prototype.values.call(refused)].includes(object)) return true;
     if (answers !== undefined && [answers, answers.files, ...Map.prototype.values.call(answers.files)].includes(object))
       return true;
-    const tell = entries === undefined ? undefined : this.#tables.get(object);
-    if (tell === undefined) return this.#tables.has(object);
+    const report = entries === undefined ? undefined : this.#tables.get(object);
+    if (report === undefined) return this.#tables.has(object);
     for (const { kind, key, before: was } of entries!) {
-      if (kind === operation.delete) tell("gone", key, was);
-      else if (kind === operation.set) tell("new", key, Map.prototype.get.call(object as Map<unknown, unknown>, key));
+      if (kind === operation.delete) report("gone", key, was);
+      else if (kind === operation.set) report("new", key, Map.prototype.get.call(object as Map<unknown, unknown>, key));
     }
     return true;
   }

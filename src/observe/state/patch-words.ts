@@ -45,7 +45,7 @@ export interface ChangedObjects {
 }
 
 /** To tell a change takes longer than to find it, and of many only the first are told. */
-type TellChange = () => Change;
+type DescribeChange = () => Change;
 
 type Entry = { readonly kind: KeyedOperation; readonly key: unknown; readonly had: boolean; readonly before: unknown };
 
@@ -127,7 +127,8 @@ export class PatchDescriber implements LoaderWatch {
       if (isTaken(object, entries, before)) continue;
       const first = changes.length;
       let found = 0;
-      for (const tell of this.#changesOf(object, before, entries)) if (++found <= maxPerObject) changes.push(tell());
+      for (const report of this.#changesOf(object, before, entries))
+        if (++found <= maxPerObject) changes.push(report());
       if (found > 0) this.#countChanged(object, changes.slice(first));
       const path = this.paths.of(object);
       const more = found - maxPerObject;
@@ -157,7 +158,7 @@ export class PatchDescriber implements LoaderWatch {
     }
   }
 
-  *#changesOf(object: object, before: unknown, entries: readonly Entry[] | undefined): Iterable<TellChange> {
+  *#changesOf(object: object, before: unknown, entries: readonly Entry[] | undefined): Iterable<DescribeChange> {
     const path = this.paths.of(object);
     if (object instanceof Map || object instanceof Set) yield* entryChanges(path, object, entries ?? []);
     else if (Array.isArray(object)) yield* arrayChanges(path, before as ArrayPicture, arrayPicture(object));
@@ -223,7 +224,7 @@ function* fieldChanges(
   before: ReadonlyMap<string, unknown>,
   after: ReadonlyMap<string, unknown>,
   indexed = false,
-): Iterable<TellChange> {
+): Iterable<DescribeChange> {
   let changed = false;
   const step = (name: string): string =>
     stepText(indexed && isArrayKey(name) ? { kind: "index", key: name } : { kind: "field", key: name });
@@ -254,7 +255,7 @@ function isFirstImage(before: unknown, after: unknown): boolean {
   return isPart && printView(viewOf(before)) === printView(viewOf(after));
 }
 
-function* arrayChanges(path: string, was: ArrayPicture, now: ArrayPicture): Iterable<TellChange> {
+function* arrayChanges(path: string, was: ArrayPicture, now: ArrayPicture): Iterable<DescribeChange> {
   const { items: before } = was;
   const { items: after } = now;
   if (before === undefined || after === undefined) {
@@ -268,7 +269,7 @@ function* arrayChanges(path: string, was: ArrayPicture, now: ArrayPicture): Iter
   yield* fieldChanges(path, was.fields, now.fields);
 }
 
-function* itemChanges(path: string, before: readonly unknown[], after: readonly unknown[]): Iterable<TellChange> {
+function* itemChanges(path: string, before: readonly unknown[], after: readonly unknown[]): Iterable<DescribeChange> {
   let start = 0;
   const shorter = Math.min(before.length, after.length);
   while (start < shorter && Object.is(before[start], after[start])) start++;
@@ -316,7 +317,7 @@ function* entryChanges(
   path: string,
   collection: Map<unknown, unknown> | Set<unknown>,
   entries: readonly Entry[],
-): Iterable<TellChange> {
+): Iterable<DescribeChange> {
   const isMap = collection instanceof Map;
   for (const { kind, key, had, before } of entries) {
     // The entry was added and removed within the turn.

@@ -59,14 +59,14 @@ function suspendedOf(state: NodeState, max: number): FirstOf {
 function some<T>(
   table: ReadonlyMap<unknown, T>,
   max: number,
-  tell: (entry: T) => string,
+  report: (entry: T) => string,
   counts: (entry: T) => boolean = () => true,
 ): FirstOf {
   const first: string[] = [];
   let count = 0;
   for (const entry of table.values()) {
     if (!counts(entry)) continue;
-    if (count < max) first.push(tell(entry));
+    if (count < max) first.push(report(entry));
     count++;
   }
   return { count, first };

@@ -246,7 +246,7 @@ export class SimulatedNetwork {
     this.#timeline.after(0, target, () => target.accepted(far));
     return {
       say: (bytes) => void this.#timeline.after(1, target, () => void (far.isClosed || target.read(far, bytes))),
-      leave: () => void this.#timeline.after(2, target, () => this.#tellClosed(far)),
+      leave: () => void this.#timeline.after(2, target, () => this.#notifyClosed(far)),
     };
   }
 
@@ -269,7 +269,7 @@ export class SimulatedNetwork {
     // The other side does not know this connection any more. It says so when something reaches it.
     if (other.isClosed || other.listener.isDead) {
       if (this.#listening.has(other.listener.node) && stream.link.blocked === 0)
-        this.#timeline.after(this.#latency(stream.link) * 2, end.listener, () => this.#tellClosed(end));
+        this.#timeline.after(this.#latency(stream.link) * 2, end.listener, () => this.#notifyClosed(end));
       return;
     }
     stream.chunks.push(bytes);
@@ -297,7 +297,7 @@ export class SimulatedNetwork {
     if (stream.chunks.length === 0) return;
     const bytes = stream.chunks.shift();
     if (bytes === undefined) {
-      this.#tellClosed(other);
+      this.#notifyClosed(other);
       return;
     }
     stream.bytes -= bytes.length;
@@ -358,7 +358,7 @@ export class SimulatedNetwork {
     if (end.isClosed) return;
     this.#send(end, undefined);
     this.#forget(end);
-    this.#timeline.after(closeTimeoutMs, end.other.listener, () => this.#tellClosed(end.other));
+    this.#timeline.after(closeTimeoutMs, end.other.listener, () => this.#notifyClosed(end.other));
   }
 
   #forget(end: End): void {
@@ -368,10 +368,10 @@ export class SimulatedNetwork {
 
   /** An end that was not notified finds out through TCP's keep-alive. */
   #probeLater(end: End): void {
-    this.#timeline.after(keepAliveMs, end.listener, () => this.#tellClosed(end));
+    this.#timeline.after(keepAliveMs, end.listener, () => this.#notifyClosed(end));
   }
 
-  #tellClosed(end: End): void {
+  #notifyClosed(end: End): void {
     if (end.isClosed || end.listener.isDead) return;
     this.#forget(end);
     end.listener.closed(end);
@@ -396,16 +396,16 @@ export class SimulatedNetwork {
         sum += chunk.length;
       }
       stream.bytes = 0;
-      const hears = each === other || !isHalf;
+      const receives = each === other || !isHalf;
       this.#timeline.after(this.#latency(stream.link), reader.listener, () => {
         for (const chunk of left) if (!reader.isClosed) this.#deliver(reader, chunk, stream.link.maxReadBytes);
-        if (hears) this.#tellClosed(reader);
+        if (receives) this.#notifyClosed(reader);
       });
     }
     if (isHalf) {
       this.#probeLater(other);
       // This end is closed after a while. The other side is not notified, and goes on writing.
-      this.#timeline.after(this.#latency(other.outgoing.link) + 0.001, end.listener, () => this.#tellClosed(end));
+      this.#timeline.after(this.#latency(other.outgoing.link) + 0.001, end.listener, () => this.#notifyClosed(end));
     }
   }
 
@@ -423,7 +423,7 @@ export class SimulatedNetwork {
         continue;
       }
       if (this.#timeline.choices.choose(2, "last words") === 0)
-        this.#timeline.after(this.#latency(end.outgoing.link), end.other.listener, () => this.#tellClosed(end.other));
+        this.#timeline.after(this.#latency(end.outgoing.link), end.other.listener, () => this.#notifyClosed(end.other));
       // Everything that the process had written still arrives, followed by the end of the stream.
       else {
         const stream = end.outgoing;
