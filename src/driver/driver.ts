@@ -23,7 +23,7 @@ import { defaultSnapshotPolicy, isSnapshotDue, type SnapshotPolicy } from "../lo
 import type { TurnLog } from "../log/writing/turn-log.ts";
 import { Callers } from "./callers.ts";
 import type { OutsideRequest } from "./passed-frames.ts";
-import { maxRequestNumber, PassedRequests } from "./passed-requests.ts";
+import { maxRequestNumber, ForwardedRequests } from "./passed-requests.ts";
 import type { DrivenNode, DriverPorts, Scheduled } from "./ports.ts";
 import { RollingAudit } from "./rolling-audit.ts";
 import { SnapshotTaking } from "./snapshot-taking.ts";
@@ -45,7 +45,7 @@ export interface Failure {
 /** What a part may read of the requests that it forwards, and of its contact with the other parts. */
 export type ForwardingView = Readonly<
   Pick<
-    PassedRequests,
+    ForwardedRequests,
     "size" | "awaitsAnswer" | "changes" | "isLeaving" | "otherPartOf" | "awayMs" | "contactWith" | "ticketSecretOf"
   >
 >;
@@ -73,7 +73,7 @@ export class Driver {
   #failed = false;
   readonly #callers: Callers<Answered>;
   /** Undefined before `begin`, and in a node in one piece. */
-  #passed: PassedRequests | undefined;
+  #passed: ForwardedRequests | undefined;
   #alarm: Scheduled | undefined;
   #again = false;
   #roundQueued = false;
@@ -111,7 +111,7 @@ export class Driver {
     const { kernel } = node;
     this.#node = node;
     this.#begun = true;
-    this.#passed = kernel.view.options.part && this.#passing(kernel.view.options.part);
+    this.#passed = kernel.view.options.part && this.#forwarding(kernel.view.options.part);
     this.#begunTurn = kernel.view.executed;
     this.#onBegun = begun;
     this.#orFail(() => this.#perform(effects));
@@ -127,10 +127,10 @@ export class Driver {
     this.#considerBegun();
   }
 
-  #passing(part: NodePart): PassedRequests {
+  #forwarding(part: NodePart): ForwardedRequests {
     const { kernel, transport } = this.#node;
     const { scheduler, parts } = this.#ports;
-    return new PassedRequests(part, {
+    return new ForwardedRequests(part, {
       kernel,
       scheduler,
       acceptsJson: parts?.acceptsJson,
@@ -506,11 +506,11 @@ export class Driver {
    * group.
    */
   frames(connection: number, frames: readonly Uint8Array[]): void {
-    if (this.#passed !== undefined) frames = this.#withoutPassed(connection, frames);
+    if (this.#passed !== undefined) frames = this.#withoutForwarded(connection, frames);
     if (frames.length > 0) this.step({ kind: "frames", connection, frames }, isLongRead(frames));
   }
 
-  #withoutPassed(connection: number, frames: readonly Uint8Array[]): readonly Uint8Array[] {
+  #withoutForwarded(connection: number, frames: readonly Uint8Array[]): readonly Uint8Array[] {
     let others = frames;
     this.#orFail(() => {
       others = runIn(undefined, () => this.#passed!.others(connection, frames));

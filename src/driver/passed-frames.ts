@@ -9,7 +9,7 @@ import { writeArguments, writeMessageValue } from "../codec/message-writer.ts";
 import type { Reader } from "../codec/reader.ts";
 import type { Writer } from "../codec/writer.ts";
 import type { Caller, ExternalRequest, Repetition } from "../kernel/contract/kernel-input.ts";
-import { frameType, passedFrame } from "../protocol/frame.ts";
+import { frameType, forwardedFrame } from "../protocol/frame.ts";
 import type { AcceptsAnswer } from "../turn/running/turn-input.ts";
 import { byteOf, outcomeFrom } from "../turn/state/outcome-bytes.ts";
 
@@ -18,7 +18,7 @@ export type OutsideRequest = Omit<ExternalRequest, "kind" | "request">;
 /**
  * The kinds of frames. Each kind is followed by a number, which is that of a request unless its comment says otherwise.
  */
-export const passed = {
+export const forwardedKinds = {
   /** The sender takes requests, and its process began after this turn. Its secret for tickets and its process follow. */
   ready: 1,
   request: 2,
@@ -53,7 +53,7 @@ const flag = {
 /** Returns where the frame begins, for `endFrame`. */
 export function beginFrame(writer: Writer, kind: number, number: number): number {
   const at = writer.leaveRoom(4);
-  writer.u8(passedFrame);
+  writer.u8(forwardedFrame);
   writer.u8(kind);
   writer.uint(number);
   return at;

@@ -15,14 +15,14 @@ import { DecodeError, ExcessError, Reader } from "../codec/reader.ts";
 import { Writer } from "../codec/writer.ts";
 import { type ExternalRequest, backpressureOutcome } from "../kernel/contract/kernel-input.ts";
 import type { Kernel } from "../kernel/kernel.ts";
-import { passedFrame } from "../protocol/frame.ts";
+import { forwardedFrame } from "../protocol/frame.ts";
 import { unreadable } from "../turn/state/payload.ts";
 import { PartContact, readProcess, writeProcess } from "./part-contact.ts";
 import {
   beginFrame,
   endFrame,
   type OutsideRequest,
-  passed,
+  forwardedKinds,
   readOutcome,
   readRequest,
   writeOutcome,
@@ -42,7 +42,7 @@ const absentPartAdvice = {
 /** The numbers of a part's own requests stay below this, so that its index fits beside them. */
 export const maxRequestNumber = 2 ** 53 / maxParts;
 
-export interface PassingPorts extends PartPorts {
+export interface ForwardingPorts extends PartPorts {
   readonly kernel: Kernel;
   readonly scheduler: Scheduler;
   write(connection: number, bytes: Uint8Array): void;
@@ -110,11 +110,11 @@ interface Line {
   answers: Answer[];
 }
 
-export class PassedRequests {
+export class ForwardedRequests {
   /** Counts the possible changes of other parts, so that live queries know when to run again. */
   changes = 0;
   readonly #part: NodePart;
-  readonly #ports: PassingPorts;
+  readonly #ports: ForwardingPorts;
   readonly #links: readonly Link[];
   readonly #lines = new Map<number, Line>();
   /** The last turn of the process before this one. */
@@ -123,7 +123,7 @@ export class PassedRequests {
   #isLeaving = false;
   #isWatched = false;
 
-  constructor(part: NodePart, ports: PassingPorts) {
+  constructor(part: NodePart, ports: ForwardingPorts) {
     this.#part = part;
     this.#ports = ports;
     this.#recoveredTurn = ports.kernel.view.durable;
@@ -199,7 +199,7 @@ export class PassedRequests {
   #send(line: Line, number: number, waiting: Waiting): void {
     const { output } = line;
     const { asked } = waiting;
-    const at = beginFrame(output, typeof asked === "string" ? passed.command : passed.request, number);
+    const at = beginFrame(output, typeof asked === "string" ? forwardedKinds.command : forwardedKinds.request, number);
     try {
       if (typeof asked === "string") output.string(asked);
       else writeRequest(output, asked);
@@ -278,7 +278,7 @@ export class PassedRequests {
     const { output } = line;
     if (line.phase === "ready" && output.length === 0) line.answers = [];
     line.answers.push([number, outcome]);
-    const at = beginFrame(output, passed.answer, number);
+    const at = beginFrame(output, forwardedKinds.answer, number);
     writeOutcome(output, outcome);
     endFrame(output, at);
     this.#ports.wantsFlush();
@@ -305,7 +305,7 @@ export class PassedRequests {
     for (const link of this.#links) {
       if (link.shownTurn < this.#ports.kernel.view.durable) {
         link.shownTurn = Infinity;
-        if (link.line !== undefined) this.#sendControl(link.line, passed.changed);
+        if (link.line !== undefined) this.#sendControl(link.line, forwardedKinds.changed);
       }
       this.#isWatched ||= link.shownTurn !== Infinity;
     }
@@ -321,7 +321,7 @@ export class PassedRequests {
     link.line = line;
     this.#lines.set(connection, line);
     if (this.#isLeaving) return;
-    const at = beginFrame(output, passed.ready, this.#recoveredTurn);
+    const at = beginFrame(output, forwardedKinds.ready, this.#recoveredTurn);
     output.string(this.#ports.ticketSecret?.() ?? "");
     if (this.#ports.process !== undefined) writeProcess(output, this.#ports.process);
     endFrame(output, at);
@@ -354,9 +354,9 @@ export class PassedRequests {
     const line = this.#lines.get(connection);
     if (line === undefined) return frames;
     line.link.contact.isHeard = true;
-    if (!frames.some(isPassed)) return frames;
-    for (const frame of frames) if (isPassed(frame)) this.hear(connection, frame);
-    return frames.filter((frame) => !isPassed(frame));
+    if (!frames.some(isForwarded)) return frames;
+    for (const frame of frames) if (isForwarded(frame)) this.hear(connection, frame);
+    return frames.filter((frame) => !isForwarded(frame));
   }
 
   hear(connection: number, frame: Uint8Array): void {
@@ -374,35 +374,35 @@ export class PassedRequests {
   #onFrame(line: Line, kind: number, number: number, reader: Reader): void {
     const { link } = line;
     switch (kind) {
-      case passed.ready:
+      case forwardedKinds.ready:
         link.ticketSecret = reader.string();
         link.contact.met(readProcess(reader));
         return this.#ready(line, number);
-      case passed.heartbeat:
+      case forwardedKinds.heartbeat:
         return this.#heartbeat(line, number, reader);
-      case passed.request:
-      case passed.command:
+      case forwardedKinds.request:
+      case forwardedKinds.command:
         if (this.#isLeaving) return;
         line.taken++;
-        if (kind === passed.command) return this.#command(line, number, reader.string());
+        if (kind === forwardedKinds.command) return this.#command(line, number, reader.string());
         return orUnreadable(
           () => this.#take(line, number, reader),
           (error) => this.#sendAnswer(line, number, { ok: false, error: unreadable("the request", error) }),
         );
-      case passed.answer:
+      case forwardedKinds.answer:
         return orUnreadable(
           () => this.#settle(link, number, readOutcome(reader)),
           (error) => this.#settle(link, number, { ok: false, error: unreadable("the answer", error) }),
         );
-      case passed.changed:
+      case forwardedKinds.changed:
         return this.#changed();
-      case passed.leaving:
+      case forwardedKinds.leaving:
         line.phase = "leaving";
         link.contact.lost("left");
         link.awaySinceMs = this.#ports.scheduler.nowMs();
         for (const waiting of link.waiting.values()) if (waiting.place > number) waiting.place = unsent;
         return this.#watchAbsence(link);
-      case passed.left:
+      case forwardedKinds.left:
         line.phase = "left";
         link.leftAtTurn = number;
     }
@@ -462,7 +462,7 @@ export class PassedRequests {
     const suspects = others.filter(({ contact }) => contact.isSuspected);
     for (const { contact, line } of others) {
       if (line?.phase !== "ready") continue;
-      const at = beginFrame(line.output, passed.heartbeat, contact.silentChecks);
+      const at = beginFrame(line.output, forwardedKinds.heartbeat, contact.silentChecks);
       for (const { index } of suspects) line.output.uint(index);
       endFrame(line.output, at);
       if (!contact.sendsHeartbeats) writePing(line.output);
@@ -494,7 +494,7 @@ export class PassedRequests {
   leave(): void {
     if (this.#isLeaving) return;
     this.#isLeaving = true;
-    for (const line of this.#lines.values()) this.#sendControl(line, passed.leaving, line.taken);
+    for (const line of this.#lines.values()) this.#sendControl(line, forwardedKinds.leaving, line.taken);
     this.flush();
   }
 
@@ -504,7 +504,8 @@ export class PassedRequests {
    */
   left(): void {
     const { executed } = this.#ports.kernel.view;
-    if (this.#isLeaving) for (const line of this.#lines.values()) this.#sendControl(line, passed.left, executed);
+    if (this.#isLeaving)
+      for (const line of this.#lines.values()) this.#sendControl(line, forwardedKinds.left, executed);
     this.flush();
   }
 
@@ -548,7 +549,7 @@ export class PassedRequests {
   }
 }
 
-const isPassed = (frame: Uint8Array): boolean => frame[0] === passedFrame;
+const isForwarded = (frame: Uint8Array): boolean => frame[0] === forwardedFrame;
 
 function mayRepeat({ key, session, mustRead }: OutsideRequest): boolean {
   return key !== undefined || session !== undefined || Boolean(mustRead);

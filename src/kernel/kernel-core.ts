@@ -22,7 +22,7 @@ import { ClockKeeper } from "./waiting/clock-keeper.ts";
 import { ClientRequests } from "./requests/client-requests.ts";
 import { expireKeys, oldestKeyAt } from "../turn/state/request-keys.ts";
 import { type Attempt, runOf } from "./contract/crash-note.ts";
-import { DeadlyInputs, nothingRuns, type InputFilter } from "./start/deadly-inputs.ts";
+import { PoisonInputs, nothingRuns, type InputFilter } from "./start/deadly-inputs.ts";
 import { KernelClock } from "./time/kernel-clock.ts";
 import type { KernelEffect, Note } from "./contract/kernel-effect.ts";
 import {
@@ -44,13 +44,13 @@ import { RunLedger, type RunEvent } from "./records/run-ledger.ts";
 import { operationTurn } from "./operations.ts";
 import { OutboxStorage } from "./peers/outbox-storage.ts";
 import {
-  deadlyNote,
+  poisonNote,
   deathNote,
   failureNote,
   letterNote,
   isFullOutbox,
   postponedRetry,
-  parkingOfDeadly,
+  parkingOfPoison,
   retryOf,
 } from "./waiting/parking.ts";
 import { EffectStarts } from "./waiting/effect-starts.ts";
@@ -284,7 +284,7 @@ export class KernelCore implements KernelView {
   /** `wasStopped` says that the previous process stopped cleanly, so no input is suspected of crashing it. */
   #begin(wasStopped: boolean): KernelEffect[] {
     this.#running = true;
-    if (this.options.durable) this.filter = new DeadlyInputs(this, wasStopped ? undefined : this.options.crashNote);
+    if (this.options.durable) this.filter = new PoisonInputs(this, wasStopped ? undefined : this.options.crashNote);
     this.#auditWhole();
     this.#answers.begin();
     if (this.durable > 0) this.peers.dialAll();
@@ -306,7 +306,7 @@ export class KernelCore implements KernelView {
   continueAfterEnd(time: TimeOfStep): KernelEffect[] {
     this.clock.advance(time);
     this.noteRun({ kind: "began", counts: false });
-    this.filter = new DeadlyInputs(this, undefined);
+    this.filter = new PoisonInputs(this, undefined);
     return this.#endStep();
   }
 
@@ -559,8 +559,8 @@ export class KernelCore implements KernelView {
     this.recorder.begin(next.input);
     this.executed++;
     this.counters.parked++;
-    const result = this.#park(next, parkingOfDeadly(attempt, deaths));
-    this.note(deadlyNote(attempt, deaths));
+    const result = this.#park(next, parkingOfPoison(attempt, deaths));
+    this.note(poisonNote(attempt, deaths));
     this.queue.consumed(next, true);
     this.#record(result, next.channel, { kind: "parked", attempt });
   }

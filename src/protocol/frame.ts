@@ -39,7 +39,7 @@ export const partFrame = 66;
  * Carries forwarded requests and heartbeats between the parts of one node. Drivers write and read it, and nothing of it
  * is stored.
  */
-export const passedFrame = 67;
+export const forwardedFrame = 67;
 
 /**
  * Carries the `tracestate` of the trace in the preceding frame. It has a frame of its own, which older nodes skip

@@ -41,7 +41,9 @@ export const open: (url: string) => BrowserClient<Shop> = browserClient;`;
 
 test("a node loads the code for live questions only when somebody listens", () => {
   const folder = join(repository, "dist/bundle");
-  const files = readdirSync(folder).filter((name) => readFileSync(join(folder, name), "utf8").includes("PacedWork"));
+  const files = readdirSync(folder).filter((name) =>
+    readFileSync(join(folder, name), "utf8").includes("TokenBucketQueue"),
+  );
   assert.match(files.filter((name) => name.endsWith(".js")).join(), /^live-requests-[\w-]+\.js$/);
 });
 

@@ -4,11 +4,11 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PassedRequests, type PassingPorts } from "#maceken/driver/passed-requests.js";
+import { ForwardedRequests, type ForwardingPorts } from "#maceken/driver/passed-requests.js";
 import { Reader } from "#maceken/codec/reader.js";
 
 class Part {
-  readonly passed: PassedRequests;
+  readonly passed: ForwardedRequests;
   readonly taken: number[] = [];
   /** By request, the value or the code of the error. */
   readonly outcomes = new Map<number, unknown>();
@@ -19,7 +19,7 @@ class Part {
   constructor(index: number, turn = 0) {
     this.#index = index;
     const app = { nameOf: (name: string) => name, partOf: () => 1 };
-    const ports: Omit<PassingPorts, "kernel" | "scheduler"> = {
+    const ports: Omit<ForwardingPorts, "kernel" | "scheduler"> = {
       write: (_, bytes) => this.#written.push(bytes),
       take: ({ request }) => this.taken.push(request),
       answered: (request, outcome) =>
@@ -30,7 +30,7 @@ class Part {
     };
     const kernel = { view: { options: { app }, limits: { maxWaitingRequests: 10 }, durable: turn, executed: turn } };
     const scheduler = { nowMs: () => 0, after() {}, cancel() {} };
-    this.passed = new PassedRequests({ node: "n", index, count: 2 }, { ...ports, kernel, scheduler } as never);
+    this.passed = new ForwardedRequests({ node: "n", index, count: 2 }, { ...ports, kernel, scheduler } as never);
   }
 
   connect(other: Part): void {

@@ -7,7 +7,7 @@ import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { createServer, Server, type IncomingMessage } from "node:http";
 import { Duplex } from "node:stream";
 import { test } from "node:test";
-import { readPlainRequest } from "#maceken/node/server/plain-request.js";
+import { readFastPathRequest } from "#maceken/node/server/plain-request.js";
 import { Random } from "../lib/random.ts";
 import { post, Raw, startEdge } from "./http-harness.ts";
 
@@ -77,7 +77,7 @@ test("a request that is read as plain is the same to Node's parser", async () =>
       text = text.slice(0, at) + random.from(damages) + text.slice(at + random.from([0, 0, 1, 3]));
     }
     const bytes = Buffer.from(text);
-    const read = readPlainRequest(bytes, 16_384);
+    const read = readFastPathRequest(bytes, 16_384);
     counts[read === undefined ? "other" : "plain"]++;
     if (read === undefined) continue;
     const body = typeof read.body === "string" ? read.body : read.body.toString("latin1");

@@ -40,7 +40,7 @@ export function servePage(
     if (name === undefined) return sendFile(folder, request, response);
     const node = nodeNamed(name);
     if (node === undefined) return end(response, 404, `there is no node ${name}`);
-    if (path !== undefined) return passOn(request, response, node.port, path);
+    if (path !== undefined) return forward(request, response, node.port, path);
     if (request.method !== "DELETE") return end(response, 405, "DELETE kills the node");
     if (isFromElsewhere(request.headers)) return end(response, 403, "a page of another site may not kill a node");
     node.kill();
@@ -56,7 +56,7 @@ function end(response: ServerResponse, status: number, text: string): void {
   response.writeHead(status, { "content-type": "text/plain; charset=utf-8" }).end(`${text}\n`);
 }
 
-function passOn(request: IncomingMessage, response: ServerResponse, port: number, path: string): void {
+function forward(request: IncomingMessage, response: ServerResponse, port: number, path: string): void {
   const { method, headers } = request;
   const onward = httpRequest(
     { host: "127.0.0.1", port, path: encodeURI(path).replaceAll("%25", "%"), method, headers, agent: false },

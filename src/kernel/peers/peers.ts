@@ -16,7 +16,7 @@ import {
   firstOptionalFrame,
   frameType,
   partFrame,
-  passedFrame,
+  forwardedFrame,
   readHello,
   announcesSkip,
   traceFrame,
@@ -327,7 +327,7 @@ export class Peers {
         if (type < firstOptionalFrame) reader.fail(`unknown frame type ${type}`);
         if (!this.#introductions.isPart(channel.peer)) return;
         if (type === partFrame) this.#meetPart(session, reader.uint(), reader.uint());
-        else if (type === passedFrame)
+        else if (type === forwardedFrame)
           this.#emit({ kind: "passed", connection: session.connection, frame: reader.bytes });
     }
   }

@@ -27,7 +27,7 @@ export interface InputFilter {
   readonly isWaiting: boolean;
 }
 
-export interface DeadlyInputPorts {
+export interface PoisonInputPorts {
   readonly queue: TurnQueue;
   readonly ledger: RunLedger;
   readonly state: NodeState;
@@ -52,8 +52,8 @@ const slower = 10;
 /** The filter of a node that is stopped, which lets no input run. */
 export const nothingRuns: InputFilter = { next: () => undefined, ran: () => {}, pauses: () => {}, isWaiting: true };
 
-export class DeadlyInputs implements InputFilter {
-  readonly #ports: DeadlyInputPorts;
+export class PoisonInputs implements InputFilter {
+  readonly #ports: PoisonInputPorts;
   readonly #note: CrashNote | undefined;
   /** No turn runs before this one is durable. At first it is the record that says that this run of the process has begun. */
   #waitsFor: number;
@@ -70,7 +70,7 @@ export class DeadlyInputs implements InputFilter {
   #executedBefore = 0;
 
   /** `note` is undefined after a clean stop. */
-  constructor(ports: DeadlyInputPorts, note: CrashNote | undefined) {
+  constructor(ports: PoisonInputPorts, note: CrashNote | undefined) {
     this.#ports = ports;
     const { uncleanStops } = ports.ledger;
     this.#note = note !== undefined && isWorthwhile(note, uncleanStops) ? note : undefined;

@@ -11,7 +11,7 @@ import type { KernelEffect, Note } from "../contract/kernel-effect.ts";
 import type { KernelCounters, KernelLimits, KernelOptions } from "../contract/kernel-options.ts";
 import type { RunLedger } from "../records/run-ledger.ts";
 import type { MemoryUse } from "./memory-use.ts";
-import { deadlyEffect, deadlyNote } from "./parking.ts";
+import { poisonEffect, poisonNote } from "./parking.ts";
 import type { TurnQueue } from "./turn-queue.ts";
 
 const maxPerStep = 1_000;
@@ -78,8 +78,8 @@ export class EffectStarts {
     const deaths = ledger.deaths.get(attempt.input) ?? 0;
     if (deaths >= limits.deathsBeforeParked) {
       counters.parked++;
-      this.#kernel.note(deadlyNote(attempt, deaths));
-      return queue.addEffectOutcome(key, deadlyEffect(attempt, deaths, options.crashNote?.found), true);
+      this.#kernel.note(poisonNote(attempt, deaths));
+      return queue.addEffectOutcome(key, poisonEffect(attempt, deaths, options.crashNote?.found), true);
     }
     this.#emit({
       kind: "outside",

@@ -98,7 +98,7 @@ export function isFullOutbox(error: unknown): boolean {
  * Parks a poison message, an input that ended the process each time it ran. If it is a timer with a period, the timer
  * ends too; otherwise each period would end a process.
  */
-export function parkingOfDeadly({ input, handler }: Attempt, deaths: number): Parking {
+export function parkingOfPoison({ input, handler }: Attempt, deaths: number): Parking {
   const message = `the process ended ${deaths} times while ${handler} ran`;
   return {
     outcome: { ok: false, error: new MaceKenError("MK_PARKED", message) },
@@ -107,7 +107,7 @@ export function parkingOfDeadly({ input, handler }: Attempt, deaths: number): Pa
 }
 
 /** The outcome of an effect that ended the process each time it ran. `last` describes the latest crash. */
-export function deadlyEffect({ input, handler }: Attempt, tries: number, last: Ending | undefined): Outcome<unknown> {
+export function poisonEffect({ input, handler }: Attempt, tries: number, last: Ending | undefined): Outcome<unknown> {
   const why = (last?.input === input ? last.error : undefined) ?? "";
   const message = `the process ended ${tries} times while ${handler} ran${why === "" ? "" : `: ${firstLine(why)}`}`;
   const error = new MaceKenError("MK_OUTSIDE_FAILED", message, { details: { message, tries } });
@@ -116,7 +116,7 @@ export function deadlyEffect({ input, handler }: Attempt, tries: number, last: E
   return { ok: false, error };
 }
 
-export function deadlyNote(attempt: Attempt, deaths: number): Note {
+export function poisonNote(attempt: Attempt, deaths: number): Note {
   return {
     level: "error",
     code: "MK_PARKED",

@@ -8,7 +8,7 @@ import { type Duration, optionMs } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { Client } from "../../service/messages.ts";
-import { askingEffects, effectsHeader } from "../effects/asking-effects.ts";
+import { callingEffects, effectsHeader } from "../effects/asking-effects.ts";
 import { asMistake, forCaller } from "./call-errors.ts";
 import { CallNumbers } from "./call-numbers.ts";
 import type { Exchange } from "./client-exchange.ts";
@@ -93,7 +93,7 @@ export function client<T>(url: string, options: ClientOptions = {}): Client<T> {
       const body = encodeArgumentValues(args, `${path}.${method}`);
       exchange ??= import("./client-exchange.ts").then(({ Exchange }) => new Exchange(origin, settings));
 
-      const effects = askingEffects();
+      const effects = callingEffects();
       const asking = effects === undefined ? undefined : { [effectsHeader]: effects };
       const given = typeof headers === "function" ? await headers() : headers;
       const ask = async (head: () => HeaderValues): Promise<Outcome<unknown>> =>

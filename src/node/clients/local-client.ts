@@ -13,7 +13,7 @@ import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import type { ExternalRequest } from "../../kernel/contract/kernel-input.ts";
-import { askingEffects } from "../effects/asking-effects.ts";
+import { callingEffects } from "../effects/asking-effects.ts";
 import { validateIdempotencyKey } from "../http/idempotency-key.ts";
 import type { StatusChooser } from "../http/chosen-status.ts";
 import { forCaller } from "./call-errors.ts";
@@ -84,7 +84,7 @@ export function localClient(
       // The state of the node may keep both the user, with the call, and the answer to a key.
       const caller = typeof known?.user === "object" ? { ...known, user: ownCopy(known.user) } : known;
       const trace = activeTrace?.();
-      const effects = askingEffects();
+      const effects = callingEffects();
       callInContext((context) => {
         ofCaller = context;
         submit({ service, method, args: copy, via: "client", key, caller, trace, context, effects }, answered);

@@ -16,17 +16,17 @@ export const effectsHeader = "maceken-effects";
 const maxKeys = 32;
 const maxHeaderLength = 4_000;
 
-interface Asking {
+interface EffectContext {
   readonly keys: readonly string[];
   /** A node was called. */
   hasAsked: boolean;
 }
 
-const asking = new AsyncLocalStorage<Asking>();
+const effectContext = new AsyncLocalStorage<EffectContext>();
 let running = 0;
 
 /** Calls the function of an effect. `above`: the effects that wait for it. Also returns whether it has called a node. */
-export async function whileAsking<T>(
+export async function runInEffectContext<T>(
   key: string,
   above: readonly string[],
   call: () => Promise<T>,
@@ -36,16 +36,16 @@ export async function whileAsking<T>(
   listenToFetch();
   running++;
   try {
-    return await asking.run(context, call);
+    return await effectContext.run(context, call);
   } finally {
     if (context.hasAsked) asked();
-    if (--running === 0) asking.disable();
+    if (--running === 0) effectContext.disable();
   }
 }
 
 /** The effects that wait for what is called now, as in the header; undefined if there are none. */
-export function askingEffects(): string | undefined {
-  const context = asking.getStore();
+export function callingEffects(): string | undefined {
+  const context = effectContext.getStore();
   if (context === undefined) return undefined;
   context.hasAsked = true;
   return context.keys.join();
@@ -75,9 +75,9 @@ function listenToFetch(): void {
   if (listens) return;
   listens = true;
   subscribe("undici:request:create", (message) => {
-    if (asking.getStore() === undefined) return;
+    if (effectContext.getStore() === undefined) return;
     const { request } = message as { readonly request: FetchRequest };
-    if (isOwn(String(request.origin))) request.addHeader?.(effectsHeader, askingEffects()!);
+    if (isOwn(String(request.origin))) request.addHeader?.(effectsHeader, callingEffects()!);
   });
 }
 

@@ -17,7 +17,7 @@ import { programStack } from "../../observe/words/program-frames.ts";
 import { type EffectPolicy, hasPolicy, policyOf } from "../../service/effect.ts";
 import type { Outside, EffectContext } from "../../service/turn-context.ts";
 import { copyValue } from "../../turn/state/payload.ts";
-import { whileAsking } from "./asking-effects.ts";
+import { runInEffectContext } from "./asking-effects.ts";
 import { EffectPlaces } from "./effect-places.ts";
 import type { EffectWatch } from "./effect-watch.ts";
 import type { Watchdog } from "../watching/watchdog.ts";
@@ -371,7 +371,7 @@ export class OutsideEffects {
       const kind = this.#kindOf(name);
       if (kind.observed === 0) return await traced();
       kind.observed--;
-      return await whileAsking(of.key, this.#ports.above!(of.key), traced, () => (kind.observed = Infinity));
+      return await runInEffectContext(of.key, this.#ports.above!(of.key), traced, () => (kind.observed = Infinity));
     } finally {
       watchdog?.effectEnds();
       this.#timers.cancel(timer);

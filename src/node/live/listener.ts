@@ -7,7 +7,7 @@ import type { AnswerStream, HttpExchange } from "../http/http-exchange.ts";
 import { eventHeaders, retryField } from "../http/http-live.ts";
 import type { LiveAnswer } from "./live-answer.ts";
 import type { LiveMemory } from "./live-memory.ts";
-import type { UserQuestion, Asking, LiveQuestions, QuestionListener } from "./live-questions.ts";
+import type { UserQuestion, Subscription, LiveQuestions, QuestionListener } from "./live-questions.ts";
 
 /** Then the client asks again, and is authenticated again. Not all at the same time. */
 const lifeMs = (): number => 48_000 + 12_000 * Math.random();
@@ -22,7 +22,10 @@ export interface ListenRequest {
   /** "single": one question, for EventSource and curl. "page": events with the places of their questions. "poll": one such event. */
   readonly kind: "single" | "page" | "poll";
   /** With the version of the answer that the client has. A question that `authenticate` has refused has its answer instead. */
-  readonly questions: readonly { readonly asking: Asking | LiveAnswer; readonly version: string | undefined }[];
+  readonly questions: readonly {
+    readonly subscription: Subscription | LiveAnswer;
+    readonly version: string | undefined;
+  }[];
   /** Answers from before this turn are not sent. */
   readonly turn: number;
   /** In a part of a node: the turn that events name, since all answers are newer than the request. */
@@ -72,9 +75,10 @@ export class LiveListener implements QuestionListener {
     this.#minTurn = turn;
     this.#untilMs = this.#sinceMs + (kind === "poll" ? pollMs : lifeMs());
     this.#untold = questions.length;
-    this.#places = questions.map(({ asking, version }) => {
-      if ("text" in asking) return { asked: { answer: asking, run: Infinity, turn: Infinity }, version, isSent: false };
-      const asked = ports.questions.add(asking, this);
+    this.#places = questions.map(({ subscription, version }) => {
+      if ("text" in subscription)
+        return { asked: { answer: subscription, run: Infinity, turn: Infinity }, version, isSent: false };
+      const asked = ports.questions.add(subscription, this);
       this.#asked.push(asked);
       return { asked, version, isSent: false };
     });
@@ -85,7 +89,7 @@ export class LiveListener implements QuestionListener {
   }
 
   get services(): string[] {
-    return this.#asked.map(({ question }) => question.asking.service);
+    return this.#asked.map(({ question }) => question.subscription.service);
   }
 
   onAnswer(_: UserQuestion, isChanged: boolean): void {

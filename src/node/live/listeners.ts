@@ -10,7 +10,7 @@ import type { HttpExchange } from "../http/http-exchange.ts";
 import { type LiveEdge, orComeAgain } from "../http/http-live.ts";
 import { LiveListener, type ListenRequest, type ListenerPorts } from "./listener.ts";
 import { LiveMemory } from "./live-memory.ts";
-import { LiveQuestions, type Asking } from "./live-questions.ts";
+import { LiveQuestions, type Subscription } from "./live-questions.ts";
 import { onEndingSignal } from "./ending-signals.ts";
 
 /** Changes that follow each other faster are one. */
@@ -80,10 +80,12 @@ export class Listeners {
       );
       return exchange.answer({ ...answer, headers: [...headers, "connection", "close"] });
     }
-    const askings = listening.questions.flatMap(({ asking }) => ("text" in asking ? [] : [asking]));
-    const unavailableReason = this.#whyUnavailable(askings.map(({ service }) => service));
+    const subscriptions = listening.questions.flatMap(({ subscription }) =>
+      "text" in subscription ? [] : [subscription],
+    );
+    const unavailableReason = this.#whyUnavailable(subscriptions.map(({ service }) => service));
     if (unavailableReason !== undefined) throw new MaceKenError("MK_HELD_BACK", unavailableReason);
-    this.#requireCapacity(askings);
+    this.#requireCapacity(subscriptions);
     // What begins here serves all listeners, and must not keep the context of the first.
     enterEmptyContext(() => {
       if (this.#open.size === 0) this.#wake();
@@ -105,9 +107,9 @@ export class Listeners {
     return node.turn() + (node.parts?.changes() ?? 0);
   }
 
-  #requireCapacity(askings: readonly Asking[]): void {
+  #requireCapacity(subscriptions: readonly Subscription[]): void {
     const { maxListeners, maxLiveQuestions } = this.#edge.limits;
-    const added = this.#questions.countNew(askings);
+    const added = this.#questions.countNew(subscriptions);
     let why: string;
     if (this.#open.size >= maxListeners) why = `${maxListeners} clients listen to live questions, which is the limit`;
     else if (this.#questions.size + added > maxLiveQuestions)

@@ -15,7 +15,7 @@ import { decodeArgumentValues, encodeArgumentValues } from "../http/http-protoco
 import type { Target } from "../http/http-request.ts";
 import { liveAnswer, type AnswerOf, type LiveAnswer } from "./live-answer.ts";
 import type { LiveMemory } from "./live-memory.ts";
-import { PacedWork, type PacedJob } from "./paced-work.ts";
+import { TokenBucketQueue, type ThrottledJob } from "./paced-work.ts";
 
 const slowMs = 20;
 /** For so long after a slow run, new questions for the same message count as slow. */
@@ -23,7 +23,7 @@ const suspectMs = 60_000;
 /** A handler that throws is noted each time. It pauses as if it had run for this long. */
 const failureMs = 100;
 
-export interface Asking extends Target {
+export interface Subscription extends Target {
   /** As JSON. Each run gets a copy of them and of the user, because a handler may change both. */
   readonly args: string;
   readonly caller: Caller | undefined;
@@ -37,7 +37,7 @@ export interface QuestionListener {
 /** A message with its arguments. */
 interface Question {
   readonly key: string;
-  readonly asking: Asking;
+  readonly subscription: Subscription;
   /** For people, such as `orders.list`. */
   readonly name: string;
   readonly users: Map<string, UserQuestion>;
@@ -53,7 +53,7 @@ export interface UserQuestion {
   /** The caller, encoded: two with the same id may have different rights. */
   readonly user: string;
   readonly listeners: Set<QuestionListener>;
-  readonly job: PacedJob;
+  readonly job: ThrottledJob;
   answer: KeptAnswer | undefined;
   /** The number of the run that has given the answer, and a turn that it has seen with all before. */
   run: number;
@@ -81,8 +81,8 @@ export interface QuestionsOptions {
 }
 
 export class LiveQuestions {
-  readonly quick = new PacedWork(0.2, 50);
-  readonly slow = new PacedWork(0.1, slowMs);
+  readonly quick = new TokenBucketQueue(0.2, 50);
+  readonly slow = new TokenBucketQueue(0.1, slowMs);
   /** Different questions, counted for each user. */
   size = 0;
   runs = 0;
@@ -99,20 +99,20 @@ export class LiveQuestions {
   }
 
   /** How many of these nobody asks yet. */
-  countNew(askings: readonly Asking[]): number {
-    return askings.filter((each) => this.#questions.get(keyOf(each))?.users.has(userOf(each)) !== true).length;
+  countNew(subscriptions: readonly Subscription[]): number {
+    return subscriptions.filter((each) => this.#questions.get(keyOf(each))?.users.has(userOf(each)) !== true).length;
   }
 
   /** The question is asked soon, also if it has an answer: that may be from before the listener's last write. */
-  add(asking: Asking, listener: QuestionListener): UserQuestion {
-    const key = keyOf(asking);
+  add(subscription: Subscription, listener: QuestionListener): UserQuestion {
+    const key = keyOf(subscription);
     let question = this.#questions.get(key);
     if (question === undefined) {
-      const name = `${this.#options.isKeyed(asking.service) ? "*" : asking.service}.${asking.method}`;
-      question = { key, asking, name, users: new Map(), isPersonal: false, slowRuns: undefined };
+      const name = `${this.#options.isKeyed(subscription.service) ? "*" : subscription.service}.${subscription.method}`;
+      question = { key, subscription, name, users: new Map(), isPersonal: false, slowRuns: undefined };
       this.#questions.set(key, question);
     }
-    const user = userOf(asking);
+    const user = userOf(subscription);
     const asked = question.users.get(user) ?? this.#addUser(question, user);
     asked.listeners.add(listener);
     this.ask(asked, true);
@@ -179,7 +179,7 @@ export class LiveQuestions {
     this.#refused.delete(asked);
   }
 
-  #workFor({ slowRuns, name }: Question): PacedWork {
+  #workFor({ slowRuns, name }: Question): TokenBucketQueue {
     const isSlow =
       slowRuns === undefined
         ? performance.now() - (this.#slowMessages.get(name)?.atMs ?? -Infinity) < suspectMs
@@ -187,14 +187,14 @@ export class LiveQuestions {
     return isSlow ? this.slow : this.quick;
   }
 
-  #run(asked: UserQuestion, work: PacedWork): void {
+  #run(asked: UserQuestion, work: TokenBucketQueue): void {
     const { question } = asked;
     // Its message has turned out to be slow while it waited.
     if (work === this.quick && this.#workFor(question) === this.slow) return this.ask(asked, asked.run === 0);
     this.#cancel(asked);
     asked.isRunning = true;
     const { node } = this.#options;
-    const { service, method, args } = question.asking;
+    const { service, method, args } = question.subscription;
     const run: Run = { number: ++this.runs, turn: node.executed(), isPersonal: true, tookMs: 0 };
     const beginMs = performance.now();
     node.read(
@@ -215,7 +215,7 @@ export class LiveQuestions {
     if (run.tookMs > slowMs) this.#suspect(question.name, run.tookMs, work);
   }
 
-  #finish(asked: UserQuestion, run: Run, outcome: Outcome<unknown>, work: PacedWork): void {
+  #finish(asked: UserQuestion, run: Run, outcome: Outcome<unknown>, work: TokenBucketQueue): void {
     const { question, isWanted } = asked;
     asked.isRunning = asked.isWanted = false;
     if (asked.listeners.size === 0) return;
@@ -265,7 +265,7 @@ export class LiveQuestions {
   }
 
   /** The time counts as that of slow questions, wherever it was spent. */
-  #suspect(name: string, tookMs: number, work: PacedWork): void {
+  #suspect(name: string, tookMs: number, work: TokenBucketQueue): void {
     work.charge(-tookMs);
     this.slow.charge(tookMs);
     const known = this.#slowMessages.get(name);
@@ -292,11 +292,11 @@ export class LiveQuestions {
   }
 }
 
-function keyOf({ service, method, args }: Asking): string {
+function keyOf({ service, method, args }: Subscription): string {
   return `${JSON.stringify([service, method])}${args}`;
 }
 
-function userOf({ caller }: Asking): string {
+function userOf({ caller }: Subscription): string {
   return caller === undefined ? "" : encodeArgumentValues([caller], "the user").toString("latin1");
 }
 

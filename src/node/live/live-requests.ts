@@ -60,7 +60,7 @@ export class LiveRequests implements LiveHandler {
         return exchange.answer(withUserTag({ status: 200, headers, body }, caller));
       }
       const [turn, version] = (lastEventId(exchange) ?? "").split(" ");
-      this.#begin(exchange, "single", [{ asking: { ...question, caller }, version }], Number(turn));
+      this.#begin(exchange, "single", [{ subscription: { ...question, caller }, version }], Number(turn));
     } catch (error) {
       exchange.answer(orComeAgain(exchange, this.#edge.refusal(error)));
     }
@@ -110,9 +110,10 @@ export class LiveRequests implements LiveHandler {
     identify: Identify | undefined,
   ): Promise<ListenRequest["questions"][number]> {
     const found = await identify?.(question, `?args=${encodeURIComponent(question.args)}`);
-    if (found === undefined || "caller" in found) return { asking: { ...question, caller: found?.caller }, version };
+    if (found === undefined || "caller" in found)
+      return { subscription: { ...question, caller: found?.caller }, version };
     return {
-      asking: found.refusal ? refusedWith(found.refusal) : liveAnswer(this.#edge.refusal(found.error)),
+      subscription: found.refusal ? refusedWith(found.refusal) : liveAnswer(this.#edge.refusal(found.error)),
       version,
     };
   }

@@ -6,20 +6,20 @@ import { performance } from "node:perf_hooks";
 import { enterEmptyContext } from "../../base/async-context.ts";
 import { setImmediate, setTimeout } from "../../base/timers-node.ts";
 
-export type PacedJob = (work: PacedWork) => void;
+export type ThrottledJob = (work: TokenBucketQueue) => void;
 
 /** A request takes several rounds of the event loop, and may meet a slice in each. */
 const sliceMs = 0.4;
 /** Under a framework, sending may take its time after the job has returned. */
 const jobsPerSlice = 32;
 
-export class PacedWork {
+export class TokenBucketQueue {
   /** The part of the time that it may take. */
   share: number;
   spentMs = 0;
   readonly #burstMs: number;
-  readonly #urgent = new Set<PacedJob>();
-  readonly #usual = new Set<PacedJob>();
+  readonly #urgent = new Set<ThrottledJob>();
+  readonly #usual = new Set<ThrottledJob>();
   #savedMs: number;
   #savedAtMs = performance.now();
   #isScheduled = false;
@@ -31,12 +31,12 @@ export class PacedWork {
   }
 
   /** A job that waits already keeps its place. Urgent jobs get every second place. */
-  add(job: PacedJob, isUrgent = false): void {
+  add(job: ThrottledJob, isUrgent = false): void {
     (isUrgent ? this.#urgent : this.#usual).add(job);
     this.#schedule();
   }
 
-  delete(job: PacedJob): void {
+  delete(job: ThrottledJob): void {
     this.#urgent.delete(job);
     this.#usual.delete(job);
   }

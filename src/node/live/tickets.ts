@@ -7,11 +7,11 @@ import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { wallMs } from "../../base/timers-node.ts";
 import type { LiveNode } from "../http/http-live.ts";
-import type { Asking } from "./live-questions.ts";
+import type { Subscription } from "./live-questions.ts";
 
 const validSeconds = 60;
 
-type Question = Omit<Asking, "caller">;
+type Question = Omit<Subscription, "caller">;
 
 export class Tickets {
   readonly #node: Pick<LiveNode, "keyFile" | "parts">;

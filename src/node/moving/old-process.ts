@@ -157,8 +157,9 @@ export class HandOver {
     driver.leave();
     // Other parts answer within this time, unless a call is suspended. The answer to such a call comes through the new
     // process.
-    const passedUntilMs = performance.now() + forwardedTimeoutMs;
-    const waitsForParts = (): boolean => driver.forwarding?.awaitsAnswer === true && performance.now() < passedUntilMs;
+    const forwardedUntilMs = performance.now() + forwardedTimeoutMs;
+    const waitsForParts = (): boolean =>
+      driver.forwarding?.awaitsAnswer === true && performance.now() < forwardedUntilMs;
     // A request that has begun to arrive is usually complete after a few rounds of the event loop.
     for (let round = 0; round < arrivalRounds || kernel.view.waitingRequests > 0 || waitsForParts(); round++) {
       if (performance.now() > untilMs) break;

@@ -19,7 +19,7 @@ import { PausedConnections } from "./paused-connections.ts";
 import { handleOf, injectConnection, listenWithoutPort, type SocketHandle } from "./socket-internals.ts";
 import { answerFormat, mayRepeat } from "../http/http-request.ts";
 import { NodeExchange, type ExchangeOptions } from "./node-exchange.ts";
-import { PlainConnections } from "./plain-connection.ts";
+import { FastPathConnections } from "./plain-connection.ts";
 import { waitUntil } from "../process/node-time.ts";
 
 export interface HttpServerOptions {
@@ -63,7 +63,7 @@ export class HttpServer {
   readonly #exchanges: ExchangeOptions & { isClosing: boolean };
   readonly #servers: Server[] = [];
   /** The connections of each server, in the same order. */
-  readonly #plain: PlainConnections[] = [];
+  readonly #fastPaths: FastPathConnections[] = [];
   readonly #paused: PausedConnections[] = [];
   /**
    * Set during a handover. `known` resolves with the address where requests are answered, or with undefined if this
@@ -106,13 +106,13 @@ export class HttpServer {
 
   #listen(begin: (server: Server) => void): Promise<number> {
     const server = this.#makeServer();
-    const plain = new PlainConnections(server, {
+    const fastPath = new FastPathConnections(server, {
       handler: this.#handler,
       limits: this.#limits,
       exchanges: this.#exchanges,
       onSilent: (socket) => this.#clientError(Object.assign(new Error(), { code: lateCode }), socket),
     });
-    const open = this.#watchConnections(server, plain);
+    const open = this.#watchConnections(server, fastPath);
     return new Promise((resolve, reject) => {
       server.once("error", reject);
       server.once("listening", () => {
@@ -120,8 +120,8 @@ export class HttpServer {
         // node.
         server.off("error", reject).on("error", () => {});
         this.#servers.push(server);
-        this.#plain.push(plain);
-        this.#paused.push(new PausedConnections(server, open, plain));
+        this.#fastPaths.push(fastPath);
+        this.#paused.push(new PausedConnections(server, open, fastPath));
         resolve((server.address() as AddressInfo).port);
       });
       begin(server);
@@ -129,19 +129,19 @@ export class HttpServer {
   }
 
   /** Tracks the server's connections, and returns the set of open ones. */
-  #watchConnections(server: Server, plain: PlainConnections): ReadonlySet<Socket> {
+  #watchConnections(server: Server, fastPath: FastPathConnections): ReadonlySet<Socket> {
     const open = new Set<Socket>();
-    const makeRoom = (): void => this.#makeRoom(open, plain);
+    const makeRoom = (): void => this.#makeRoom(open, fastPath);
     server.on("connection", (socket: Socket) => {
       open.add(socket);
-      if (this.#isForwarding && plain.isContinued) this.#idleAtBytes.set(socket, socket.bytesRead);
+      if (this.#isForwarding && fastPath.isContinued) this.#idleAtBytes.set(socket, socket.bytesRead);
       socket.once("close", () => open.delete(socket));
       socket.once("end", () => this.#halfClosed(socket));
       if (open.size >= this.#limits.maxConnections) makeRoom();
     });
     server.on("drop", makeRoom);
     server.on("request", (request: IncomingMessage, response: ServerResponse) => {
-      if (plain.takeResponse(request, response)) this.#latest.set(request.socket, response);
+      if (fastPath.takeResponse(request, response)) this.#latest.set(request.socket, response);
       else this.#request(request, response);
     });
     return open;
@@ -194,11 +194,11 @@ export class HttpServer {
    * Called at the limit of connections. Closes those whose last answer has been sent, or whose client may be gone.
    * Node's own closeIdleConnections could also close those that have just been opened.
    */
-  #makeRoom(open: ReadonlySet<Socket>, plain: PlainConnections): void {
+  #makeRoom(open: ReadonlySet<Socket>, fastPath: FastPathConnections): void {
     if (performance.now() < this.#roomMadeMs + makeRoomEveryMs) return;
     this.#roomMadeMs = performance.now();
     for (const socket of open)
-      if (socket.readableEnded || (plain.get(socket)?.isIdle ?? this.#latest.get(socket)?.writableFinished === true))
+      if (socket.readableEnded || (fastPath.get(socket)?.isIdle ?? this.#latest.get(socket)?.writableFinished === true))
         socket.destroy();
   }
 
@@ -208,7 +208,7 @@ export class HttpServer {
    */
   close(graceMs: number): Promise<void> {
     this.#exchanges.isClosing = true;
-    for (const plain of this.#plain) plain.close();
+    for (const fastPath of this.#fastPaths) fastPath.close();
     this.#closing ??= Promise.all(this.#servers.map((server) => closeServer(server, graceMs))).then(() => {});
     return this.#closing;
   }
@@ -261,9 +261,9 @@ export class HttpServer {
   /** Accepts a connection that another process has passed on. Returns false if this server no longer listens. */
   accept(listener: number, connection: SocketHandle, isContinued = true): boolean {
     const at = listener < this.#servers.length ? listener : 0;
-    this.#plain[at]!.isContinued = isContinued;
+    this.#fastPaths[at]!.isContinued = isContinued;
     const isAccepted = injectConnection(this.#servers[at]!, connection);
-    this.#plain[at]!.isContinued = false;
+    this.#fastPaths[at]!.isContinued = false;
     return isAccepted;
   }
 
@@ -278,9 +278,9 @@ export class HttpServer {
     this.#isForwarding = true;
     this.#exchanges.isClosing = true;
     for (const paused of this.#paused) paused.resume();
-    for (const plain of this.#plain) {
-      for (const socket of plain.withoutRequest()) this.#idleAtBytes.set(socket, socket.bytesRead);
-      plain.leave();
+    for (const fastPath of this.#fastPaths) {
+      for (const socket of fastPath.withoutRequest()) this.#idleAtBytes.set(socket, socket.bytesRead);
+      fastPath.leave();
     }
   }
 

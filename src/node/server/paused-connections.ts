@@ -4,7 +4,7 @@
  */
 import type { Socket } from "node:net";
 import type { Server } from "node:http";
-import type { PlainConnections } from "./plain-connection.ts";
+import type { FastPathConnections } from "./plain-connection.ts";
 import {
   handleOf,
   idleConnections,
@@ -23,14 +23,14 @@ export class PausedConnections {
   readonly #fresh = new Set<Socket>();
   readonly #idle = new Set<Socket>();
   readonly #given = new WeakSet<Socket>();
-  readonly #plain: PlainConnections;
+  readonly #fastPaths: FastPathConnections;
   #usual: Listener[] | undefined;
 
-  /** `open` has the connections that the server has seen, and `plain` those of them that are on the fast path. */
-  constructor(server: Server, open: ReadonlySet<Socket>, plain: PlainConnections) {
+  /** `open` has the connections that the server has seen, and `fastPath` those of them that are on the fast path. */
+  constructor(server: Server, open: ReadonlySet<Socket>, fastPath: FastPathConnections) {
     this.#server = server;
     this.#open = open;
-    this.#plain = plain;
+    this.#fastPaths = fastPath;
   }
 
   /** How many connections are open here. */
@@ -59,7 +59,7 @@ export class PausedConnections {
 
   /** Returns the connections on which no part of a request has arrived since the last answer. */
   #withoutRequest(): Socket[] {
-    const found = [...this.#plain.withoutRequest(), ...idleConnections(this.#server, this.#open)];
+    const found = [...this.#fastPaths.withoutRequest(), ...idleConnections(this.#server, this.#open)];
     return found.filter((socket) => !socket.destroyed);
   }
 

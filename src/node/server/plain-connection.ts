@@ -22,7 +22,7 @@ import type {
 } from "../http/http-exchange.ts";
 import type { HttpLimits } from "../http/http-limits.ts";
 import { longBodyBytes, NodeExchange, type ExchangeOptions } from "./node-exchange.ts";
-import { readPlainRequest, type PlainRequest } from "./plain-request.ts";
+import { readFastPathRequest, type FastPathRequest } from "./plain-request.ts";
 
 const requestBegins = channel("http.server.request.start");
 
@@ -34,7 +34,7 @@ const isNode = !("Bun" in globalThis || "Deno" in globalThis);
 /** Node's server is fed this placeholder for a request that was read here, so that it creates a response object. */
 const standIn = Buffer.from("POST / HTTP/1.1\r\nhost: -\r\ncontent-length: 0\r\n\r\n");
 
-export interface PlainPorts {
+export interface FastPathPorts {
   readonly handler: HttpHandler;
   readonly limits: HttpLimits;
   readonly exchanges: ExchangeOptions;
@@ -43,15 +43,15 @@ export interface PlainPorts {
 }
 
 /** The connections of one server that are on the fast path. */
-export class PlainConnections {
-  readonly ports: PlainPorts;
+export class FastPathConnections {
+  readonly ports: FastPathPorts;
   /** How often connections are checked for being idle. */
   readonly checkMs: number;
   readonly #server: Server;
   readonly #accept: Accept;
-  readonly #open = new Map<Socket, PlainConnection>();
+  readonly #open = new Map<Socket, FastPathConnection>();
   readonly #phrases = process.getBuiltinModule("node:http").STATUS_CODES;
-  #moving: PlainConnection | undefined;
+  #moving: FastPathConnection | undefined;
   /**
    * Set while a connection is accepted that another process has served. Such a connection gets the keep-alive timeout,
    * and not that for a first request.
@@ -62,7 +62,7 @@ export class PlainConnections {
   #headEnd = "";
 
   /** Takes the place of the function with which the server accepts connections. */
-  constructor(server: Server, ports: PlainPorts) {
+  constructor(server: Server, ports: FastPathPorts) {
     this.ports = ports;
     this.#server = server;
     this.#accept = server.listeners("connection")[0] as Accept;
@@ -72,7 +72,7 @@ export class PlainConnections {
     server.off("connection", this.#accept);
     server.on("connection", (socket: Socket) => {
       if (this.#isOver || isWatched(server)) return this.#accept.call(server, socket);
-      this.#open.set(socket, new PlainConnection(socket, this));
+      this.#open.set(socket, new FastPathConnection(socket, this));
       socket.once("close", () => this.#open.delete(socket));
     });
     // The check waits for one round, so that data which came during a long turn are read first.
@@ -84,7 +84,7 @@ export class PlainConnections {
     for (const connection of this.#open.values()) connection.check();
   }
 
-  get(socket: Socket): PlainConnection | undefined {
+  get(socket: Socket): FastPathConnection | undefined {
     return this.#open.get(socket);
   }
 
@@ -111,7 +111,7 @@ export class PlainConnections {
   }
 
   /** Gives the connection to Node's server, which then makes the response to its request. */
-  move(socket: Socket, connection: PlainConnection): void {
+  move(socket: Socket, connection: FastPathConnection): void {
     this.#open.delete(socket);
     this.#accept.call(this.#server, socket);
     if (!connection.isBusy) return;
@@ -151,13 +151,13 @@ export class PlainConnections {
 }
 
 /** One object serves as the exchange for all requests on a connection. */
-class PlainConnection implements HttpExchange {
+class FastPathConnection implements HttpExchange {
   readonly method = "POST";
   readonly #socket: Socket;
-  readonly #all: PlainConnections;
+  readonly #all: FastPathConnections;
   readonly #share: ConnectionShare;
   /** The current request, until its body has been read. */
-  #request: PlainRequest | undefined;
+  #request: FastPathRequest | undefined;
   #bodyBytes = 0;
   /** Whether a request is waiting for its answer. */
   isBusy = false;
@@ -166,7 +166,7 @@ class PlainConnection implements HttpExchange {
   /** The exchange that takes the answer if the connection has left the fast path. */
   #moved: NodeExchange | undefined;
 
-  constructor(socket: Socket, all: PlainConnections) {
+  constructor(socket: Socket, all: FastPathConnections) {
     this.#socket = socket;
     this.#all = all;
     this.#hasServed = all.isContinued;
@@ -177,7 +177,7 @@ class PlainConnection implements HttpExchange {
   readonly #read = (data: Buffer): void => {
     const { limits, handler } = this.#all.ports;
     const isNext = !this.isBusy && this.#socket.writableLength === 0;
-    const request = isNext ? readPlainRequest(data, limits.maxHeaderBytes) : undefined;
+    const request = isNext ? readFastPathRequest(data, limits.maxHeaderBytes) : undefined;
     if (request === undefined) {
       this.leave();
       this.#socket.emit("data", data);
@@ -263,7 +263,7 @@ class PlainConnection implements HttpExchange {
     this.#share.give(this.#bodyBytes);
     this.#bodyBytes = 0;
     this.#request = undefined;
-    if (this.#moved === undefined && !socket.destroyed && (isEarly || !isPlain(answer))) this.leave();
+    if (this.#moved === undefined && !socket.destroyed && (isEarly || !fitsFastPath(answer))) this.leave();
     this.isBusy = false;
     if (this.#moved !== undefined) return this.#moved.answer(answer, isEarly);
     if (!socket.writable) return;
@@ -283,7 +283,7 @@ class PlainConnection implements HttpExchange {
   }
 }
 
-function isPlain({ status, body }: HttpAnswer): boolean {
+function fitsFastPath({ status, body }: HttpAnswer): boolean {
   return typeof body === "string" && body.length < longBodyBytes && status !== 204 && status !== 304;
 }
 

@@ -6,7 +6,7 @@ import { effectsHeader } from "../effects/asking-effects.ts";
 import type { MessageHeaders } from "../http/http-exchange.ts";
 import { isHost } from "../http/http-request.ts";
 
-export interface PlainRequest {
+export interface FastPathRequest {
   readonly url: string;
   readonly headers: MessageHeaders;
   /** The head as it was sent. */
@@ -19,7 +19,7 @@ export interface PlainRequest {
  * Each part ends at a character that it cannot contain, so matching takes one pass. A target with a fragment, a
  * backslash, or a segment that begins with a dot is left to http-head.ts.
  */
-const plainHead =
+const fastPathHead =
   /^POST (?:\/(?!\.|%2[Ee])[!"$-.0-[\]-~]*)+ HTTP\/1\.1\r\n(?:[-!#$%&'*+.^_`|~0-9A-Za-z]+:[\t -~]*\r\n)+\r\n/;
 const urlStart = "POST ".length;
 const afterUrl = " HTTP/1.1".length;
@@ -48,9 +48,9 @@ const ofLength = Array.from({ length: 18 }, (_, length) =>
 );
 
 /** Returns undefined unless the data are exactly one plain request. */
-export function readPlainRequest(data: Buffer, maxHeadBytes: number): PlainRequest | undefined {
+export function readFastPathRequest(data: Buffer, maxHeadBytes: number): FastPathRequest | undefined {
   const text = data.toString("latin1", 0, maxHeadBytes);
-  if (!plainHead.test(text)) return undefined;
+  if (!fastPathHead.test(text)) return undefined;
   const headEnd = text.indexOf("\r\n\r\n") + 4;
   const urlEnd = text.indexOf("\r\n") - afterUrl;
   const values: (string | undefined)[] = [...noValues];
