@@ -98,10 +98,10 @@ export function wholeNodeOf(name: string, names: readonly string[]): string {
 export type Wanted = { readonly turn: number } | { readonly ms: number } | undefined;
 
 /** The stretch with the state that is wanted. Of several with this turn, the last: the others were given up by a restore. Errors: MK_USAGE. */
-export function stretchWith(stretches: readonly Stretch[], wanted: Wanted, place: string): Stretch {
+export function stretchWith(stretches: readonly Stretch[], wanted: Wanted, location: string): Stretch {
   const last = stretches.at(-1);
   if (last === undefined)
-    throw new MaceKenError("MK_USAGE", `no turn can be restored from the archive in ${place}`, {
+    throw new MaceKenError("MK_USAGE", `no turn can be restored from the archive in ${location}`, {
       remedy: "Check the path, and see what the archive has: `maceken archive ARCHIVE`.",
     });
   if (wanted === undefined) return last;
@@ -119,7 +119,7 @@ export function stretchWith(stretches: readonly Stretch[], wanted: Wanted, place
     gapsBetween([found, next]).length > 0;
   if (found !== undefined && !isInGap) return found;
   const what = "turn" in wanted ? `turn ${wanted.turn}` : new Date(wanted.ms).toISOString();
-  throw new MaceKenError("MK_USAGE", `the archive in ${place} does not have the state at ${what}`, {
+  throw new MaceKenError("MK_USAGE", `the archive in ${location} does not have the state at ${what}`, {
     remedy: `It has these: ${stretches.map(formatRange).join("; ")}.`,
   });
 }

@@ -5,7 +5,7 @@
  * functions and variables once, in the shape, and a frame holds only values.
  */
 import { currentContext, runIn } from "../base/async-context.ts";
-import { type AwaitDetails, type AwaitPlace, sparesField } from "../base/frame-class.ts";
+import { type AwaitDetails, type AwaitSite, sparesField } from "../base/frame-class.ts";
 import { type NamedPath, namePath } from "../codec/value-path.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";
@@ -35,7 +35,7 @@ export interface FunctionFacts {
   /** The awaits inside `catch` or `finally` blocks. */
   readonly inBlocks: readonly number[];
   /** Undefined for functions that were compiled by a release that did not describe them. */
-  readonly places: (() => readonly AwaitPlace[]) | undefined;
+  readonly places: (() => readonly AwaitSite[]) | undefined;
   readonly details: (() => AwaitDetails) | undefined;
   /**
    * Created where the function is defined, because its stack names the file. The stack becomes text only when it is

@@ -3,7 +3,7 @@
  * compile/awaits/async-contract.ts. Defines a class of frames for each function, and starts calls; the rest is in the imported
  * files.
  */
-import { type AwaitDetails, type AwaitPlace, notesOfAwaits } from "../base/frame-class.ts";
+import { type AwaitDetails, type AwaitSite, notesOfAwaits } from "../base/frame-class.ts";
 import { MaceKenError } from "../base/error.ts";
 import { isEncoded } from "../codec/value-codec.ts";
 import { isTurnOpen } from "../heap/changes/barrier.ts";
@@ -32,14 +32,14 @@ function define(
   hash: string,
   lines: readonly number[],
   inBlocks: readonly number[] = [],
-  places?: () => readonly AwaitPlace[],
+  sites?: () => readonly AwaitSite[],
   details?: () => AwaitDetails,
 ): FrameClass {
   const record = typeof owner === "string" ? undefined : classOf(owner);
   const path = typeof owner === "string" ? owner : (record?.compiledName ?? "");
   const titleOf = (className: string): string =>
     record === undefined ? name : `${className.slice(className.lastIndexOf("#") + 1)}.${name}`;
-  const facts = { step, title: titleOf(path), lines, inBlocks, places, details, defined: new Error() };
+  const facts = { step, title: titleOf(path), lines, inBlocks, places: sites, details, defined: new Error() };
   const prototype = Object.create(CallFrame.prototype, {
     constructor: { value: frames },
     $facts: { value: facts },
@@ -51,7 +51,7 @@ function define(
   Object.defineProperty(frames, "persistentName", { get: () => nameIn(record?.name ?? "") });
   const formerNames = record?.info?.former?.names;
   registerClass(frames, nameIn(path), {
-    ...(places && { notes: () => notesOfAwaits(places(), details?.()) }),
+    ...(sites && { notes: () => notesOfAwaits(sites(), details?.()) }),
     ...(formerNames && { former: { names: formerNames.map(nameIn), privates: {} } }),
   });
   return frames;

@@ -126,7 +126,7 @@ interface WaiterIndex {
 const waiterIndexes = new WeakMap<readonly Waiter[], WaiterIndex>();
 
 /** Returns -1 if the waiter is not in the list. */
-function placeOf(waiters: readonly Waiter[], waiter: Waiter): number {
+function indexOfWaiter(waiters: readonly Waiter[], waiter: Waiter): number {
   if (waiters.length <= maxSearchedWaiters) return waiters.indexOf(waiter);
   const index = waiterIndexes.get(waiters) ?? { places: new Map(), length: 0, vacancies: 0 };
   waiterIndexes.set(waiters, index);
@@ -134,17 +134,17 @@ function placeOf(waiters: readonly Waiter[], waiter: Waiter): number {
     if (isVacancy(waiters[index.length]!)) index.vacancies++;
     else index.places.set(waiters[index.length]!, index.length);
   }
-  const place = index.places.get(waiter) ?? -1;
+  const position = index.places.get(waiter) ?? -1;
   index.places.delete(waiter);
-  return waiters[place] === waiter ? place : waiters.indexOf(waiter);
+  return waiters[position] === waiter ? position : waiters.indexOf(waiter);
 }
 
 /** A vacancy passes the outcome to a promise that has settled, so every release can read it. */
 function vacate(promise: DurablePromise, waiters: Waiter[], waiter: Waiter): void {
-  const place = placeOf(waiters, waiter);
-  if (place < 0) return;
+  const position = indexOfWaiter(waiters, waiter);
+  if (position < 0) return;
   const settled = Object.assign(new DurablePromise(null), { state: fulfilled });
-  touchKey(waiters, place)[place] = new Forward(settled);
+  touchKey(waiters, position)[position] = new Forward(settled);
   if (2 * ++waiterIndexes.get(waiters)!.vacancies < waiters.length) return;
   const left = waiters.filter((each) => !isVacancy(each));
   touch(promise).waiters = left.length === 0 ? null : left;
@@ -160,8 +160,8 @@ export function replaceWaiter(promise: DurablePromise, before: Waiter, after: Wa
   const { waiters } = promise;
   if (waiters === before) touch(promise).waiters = after;
   else if (Array.isArray(waiters)) {
-    const place = placeOf(waiters, before);
-    touchKey(waiters, place)[place] = after;
+    const position = indexOfWaiter(waiters, before);
+    touchKey(waiters, position)[position] = after;
   }
 }
 

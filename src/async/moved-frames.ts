@@ -4,13 +4,13 @@
  * await (same-awaits.ts), and the frame holds all that is needed after it, a frame of the new text takes its place. Whatever
  * is not certain is refused, with the reason. Does not decide which frames to move.
  */
-import { type AwaitPlace, sparesField } from "../base/frame-class.ts";
+import { type AwaitSite, sparesField } from "../base/frame-class.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import { classOfInstance, type StandInRecord } from "../heap/classes/class-registry.ts";
 import type { CallFrame } from "./call-frame.ts";
 import { type DurablePromise, replaceWaiter } from "./durable-promise.ts";
 import { fileOf } from "./passages.ts";
-import { findSamePlace, type SamePlace } from "./same-awaits.ts";
+import { findSameSite, type SameSite } from "./same-awaits.ts";
 
 type Fields = Record<string, unknown>;
 type FrameClass = new (result: DurablePromise, self: unknown, captured: readonly object[]) => CallFrame & Fields;
@@ -34,16 +34,16 @@ interface Kept {
 }
 
 /** By stand-in and await: thousands of calls may wait at the same place. */
-const found = new WeakMap<StandInRecord, Map<number, SamePlace | string>>();
+const found = new WeakMap<StandInRecord, Map<number, SameSite | string>>();
 
 /** Returns where the function can go on; otherwise, for people, why it cannot. */
 export function findMove(stored: object): FrameMove | string {
   const frame = stored as CallFrame & Fields;
   const record = classOfInstance(frame) as StandInRecord;
-  let places = found.get(record);
-  if (places === undefined) found.set(record, (places = new Map()));
-  let same = places.get(frame.$at);
-  if (same === undefined) places.set(frame.$at, (same = findSamePlace(record, frame.$at)));
+  let sites = found.get(record);
+  if (sites === undefined) found.set(record, (sites = new Map()));
+  let same = sites.get(frame.$at);
+  if (same === undefined) sites.set(frame.$at, (same = findSameSite(record, frame.$at)));
   if (typeof same === "string") return same;
   const { before, now, hasOtherArguments } = same;
   const [at, , , ...fields] = now;
@@ -79,7 +79,7 @@ function propertyOf(variable: string): string {
 }
 
 /** What the frame holds, by what it is. */
-function keptBy(frame: Fields, [, , , ...fields]: AwaitPlace): Map<string, Kept> {
+function keptBy(frame: Fields, [, , , ...fields]: AwaitSite): Map<string, Kept> {
   const kept = new Map<string, Kept>();
   const hasSpares = frame[sparesField] !== undefined;
   for (const { name, content, isSpare } of fields.map(partsOf)) {

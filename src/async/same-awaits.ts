@@ -2,14 +2,14 @@
  * Finds the await of a function's new text that is the same as one of a stored text, or says why there is none. An await
  * is the same if its expression and the blocks around it are, or if only the arguments of its call differ.
  */
-import { type AwaitCall, type AwaitPlace, awaitsInNotes, frameClassEnding } from "../base/frame-class.ts";
+import { type AwaitCall, type AwaitSite, awaitsInNotes, frameClassEnding } from "../base/frame-class.ts";
 import { classesWithoutEnding, classOfInstance, StandInRecord } from "../heap/classes/class-registry.ts";
 import { isOfRetiredModule } from "../heap/loading/retired-classes.ts";
 import { CallFrame } from "./call-frame.ts";
 
-export interface SamePlace {
-  readonly before: AwaitPlace;
-  readonly now: AwaitPlace;
+export interface SameSite {
+  readonly before: AwaitSite;
+  readonly now: AwaitSite;
   /** The class of frames of the new text. */
   readonly type: unknown;
   readonly hasOtherArguments: boolean;
@@ -17,21 +17,21 @@ export interface SamePlace {
 
 /** An await of the stored or the new text. `call` is undefined if a release before 0.4.0 has described it. */
 interface Await {
-  readonly place: AwaitPlace;
+  readonly place: AwaitSite;
   readonly call: AwaitCall | undefined;
   readonly type?: unknown;
 }
 
-function awaitsOf(places: readonly AwaitPlace[], calls: readonly AwaitCall[], type?: unknown): Await[] {
-  return places.map((place) => ({ place, call: calls.find(([at]) => at === place[0]), type }));
+function awaitsOf(sites: readonly AwaitSite[], calls: readonly AwaitCall[], type?: unknown): Await[] {
+  return sites.map((site) => ({ place: site, call: calls.find(([at]) => at === site[0]), type }));
 }
 
-export function findSamePlace(record: StandInRecord, at: number): SamePlace | string {
+export function findSameSite(record: StandInRecord, at: number): SameSite | string {
   const { notes, compiledName } = record;
   if (notes.length === 0) return "an earlier release of MaceKen has stored it, without what it awaits";
-  const { places, calls } = storedAwaitsOf(record);
-  const stored = awaitsOf(places, calls);
-  const before = stored.find(({ place }) => place[0] === at);
+  const { places: sites, calls } = storedAwaitsOf(record);
+  const stored = awaitsOf(sites, calls);
+  const before = stored.find(({ place: site }) => site[0] === at);
   if (before === undefined) return "it waits for the end of an iterator";
   const functions = classesWithoutEnding(compiledName, frameClassEnding)
     .filter((each) => each.type.prototype instanceof CallFrame && !isOfRetiredModule(each))
@@ -43,7 +43,7 @@ export function findSamePlace(record: StandInRecord, at: number): SamePlace | st
   const former = functions.flatMap(({ type, facts }) => awaitsOf(facts.details?.().former ?? [], [], type));
   // An earlier release has stored its own spelling, which the first fitting description has too.
   const candidates = before.call === undefined ? [...former, ...current] : current;
-  const equal = candidates.filter(({ place }) => place[1] === before.place[1]);
+  const equal = candidates.filter(({ place: site }) => site[1] === before.place[1]);
   const matches = equal.length > 0 ? equal : withOtherArguments(before, stored, current);
   const [same] = matches;
   if (same === undefined) return whyNone(before, stored, current);
@@ -54,8 +54,8 @@ export function findSamePlace(record: StandInRecord, at: number): SamePlace | st
 }
 
 /** A hash of the whole expression and its blocks, without the rank among equal awaits. */
-function expressionOf({ place }: Await): string {
-  return place[1].split(" ")[0]!;
+function expressionOf({ place: site }: Await): string {
+  return site[1].split(" ")[0]!;
 }
 
 function isSameCall({ call: a }: Await, { call: b }: Await): boolean {
@@ -82,11 +82,11 @@ function whyNone(before: Await, stored: readonly Await[], current: readonly Awai
   const equal = current.filter((each) => expressionOf(each) === expressionOf(before)).length;
   if (equal > 0) return `${subject} is there ${times(equal)} now, so it is not certain which it was`;
   const inOtherBlocks = `${subject} is inside other loops, functions or \`try\` blocks now`;
-  const hasSameText = current.some(({ place }) => place[2] === text);
+  const hasSameText = current.some(({ place: site }) => site[2] === text);
   if (hasSameText && !text.endsWith("…")) return inOtherBlocks;
   if (before.call === undefined) {
     const callee = `${text.split("(")[0]!}(`;
-    if (!hasSameText && !current.some(({ place }) => place[2].startsWith(callee))) return `${subject} is gone`;
+    if (!hasSameText && !current.some(({ place: site }) => site[2].startsWith(callee))) return `${subject} is gone`;
     return `${subject} is gone or has changed. A release before 0.4.0 has stored the call, so its arguments must stay as they were`;
   }
   const countOf = (awaits: readonly Await[], like: Await): number =>
@@ -104,13 +104,13 @@ function whyNone(before: Await, stored: readonly Await[], current: readonly Awai
 export function awaitNumberOf(frame: object): number | undefined {
   const { $at, $facts } = frame as Partial<CallFrame>;
   const record = classOfInstance(frame);
-  const { places, calls } =
+  const { places: sites, calls } =
     record instanceof StandInRecord
       ? storedAwaitsOf(record)
       : { places: $facts?.places?.() ?? [], calls: $facts?.details?.().calls ?? [] };
   if (calls.length > 0) return calls.find(([at]) => at === $at)?.[1];
   // Earlier releases have only the order in which the awaits run, which differs if one is inside another.
-  return places.findIndex(([at]) => at === $at) + 1 || undefined;
+  return sites.findIndex(([at]) => at === $at) + 1 || undefined;
 }
 
 const storedAwaits = new WeakMap<StandInRecord, ReturnType<typeof awaitsInNotes>>();

@@ -16,7 +16,7 @@
  * | `$t1=iterator 0` | what a loop or an expression keeps |
  * | `~who`, `~who$1=who` | a variable that is not needed any more; the frame itself if its value was not kept |
  */
-export type AwaitPlace = readonly [at: number, key: string, text: string, ...fields: string[]];
+export type AwaitSite = readonly [at: number, key: string, text: string, ...fields: string[]];
 
 /**
  * What versions from 0.4.0 on also keep of an await. `number` counts the awaits of its function as a reader does.
@@ -36,21 +36,21 @@ export type AwaitCall = readonly [
 export interface AwaitDetails {
   readonly calls: readonly AwaitCall[];
   /** Places as earlier releases may have stored them, for which the spelling of keys counted. */
-  readonly former?: readonly AwaitPlace[];
+  readonly former?: readonly AwaitSite[];
   /** Describes, for messages, the fields that hold the values of unfinished expressions and statements. */
   readonly temporaries?: Readonly<Record<string, string>>;
 }
 
 /** The texts that the log keeps with a class of frames. Earlier releases skip the last one, which is not an array. */
-export function notesOfAwaits(places: readonly AwaitPlace[], details: AwaitDetails | undefined): string[] {
-  return [...places, ...(details === undefined ? [] : [{ calls: details.calls }])].map((each) => JSON.stringify(each));
+export function notesOfAwaits(sites: readonly AwaitSite[], details: AwaitDetails | undefined): string[] {
+  return [...sites, ...(details === undefined ? [] : [{ calls: details.calls }])].map((each) => JSON.stringify(each));
 }
 
 /** `calls` is empty if an earlier release has written the notes. */
-export function awaitsInNotes(notes: readonly string[]): { places: AwaitPlace[]; calls: readonly AwaitCall[] } {
-  const entries = notes.map((note) => JSON.parse(note) as AwaitPlace | AwaitDetails);
+export function awaitsInNotes(notes: readonly string[]): { places: AwaitSite[]; calls: readonly AwaitCall[] } {
+  const entries = notes.map((note) => JSON.parse(note) as AwaitSite | AwaitDetails);
   return {
-    places: entries.filter((each): each is AwaitPlace => Array.isArray(each)),
+    places: entries.filter((each): each is AwaitSite => Array.isArray(each)),
     calls: entries.find((each): each is AwaitDetails => !Array.isArray(each))?.calls ?? [],
   };
 }

@@ -75,9 +75,9 @@ const stateVersion = 1;
 /** The state of this name, which all copies in this process share. Only the first copy calls `make`. */
 export function sharedState<T extends object>(name: string, make: () => T): T {
   const key = Symbol.for(`maceken.${name}.${stateVersion}`);
-  const place = globalThis as { [key]?: T };
-  if (place[key] === undefined) Object.defineProperty(globalThis, key, { value: make() });
-  return place[key]!;
+  const globals = globalThis as { [key]?: T };
+  if (globals[key] === undefined) Object.defineProperty(globalThis, key, { value: make() });
+  return globals[key]!;
 }
 
 const ordinary = Function.prototype[Symbol.hasInstance];

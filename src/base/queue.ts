@@ -32,8 +32,8 @@ export class Queue<T> {
 
   /** The item at `index` from the front. */
   at(index: number): T | undefined {
-    const place = this.#head + index;
-    return this.#segments[Math.floor(place / segmentItems)]?.[place % segmentItems];
+    const position = this.#head + index;
+    return this.#segments[Math.floor(position / segmentItems)]?.[position % segmentItems];
   }
 
   /** Yields up to `max` items from the front, without removing them. */

@@ -23,7 +23,7 @@ export interface PageListening {
   forget(): void;
 }
 
-type News = [place: number, version?: string, status?: number, answer?: never];
+type News = [position: number, version?: string, status?: number, answer?: never];
 
 export function listeningOf(requests: Requests): PageListening {
   const known = new Map<string, WatchedQuery>();
@@ -79,8 +79,8 @@ export function listeningOf(requests: Requests): PageListening {
   };
 
   const onMessage = (asked: readonly WatchedQuery[], [turn, ...news]: [number, ...News[]]): void => {
-    for (const [place, version, status, answer] of news) {
-      const question = asked[place]!;
+    for (const [position, version, status, answer] of news) {
+      const question = asked[position]!;
       if (status === 200) question.set({ value: answer, error: undefined });
       else if (status) refuse(question, new CallError(status, answer!));
       if (status) question.version = version;
@@ -137,12 +137,12 @@ export function listeningOf(requests: Requests): PageListening {
   };
 
   /** Listens with one of the browser's places for an open request, or else polls. */
-  const inPlace = (mine: AbortController, place = 0): Promise<number> => {
+  const inPlace = (mine: AbortController, position = 0): Promise<number> => {
     const locks = page.document && page.navigator.locks;
-    const mayStream = Date.now() > pollsUntilMs && place < maxStreams;
+    const mayStream = Date.now() > pollsUntilMs && position < maxStreams;
     if (!locks || !mayStream) return listen(mine, mayStream && page.document?.hasFocus() !== false);
-    return locks.request(`maceken ${place}`, { ifAvailable: true }, (lock) =>
-      lock ? listen(mine, true) : inPlace(mine, place + 1),
+    return locks.request(`maceken ${position}`, { ifAvailable: true }, (lock) =>
+      lock ? listen(mine, true) : inPlace(mine, position + 1),
     );
   };
 

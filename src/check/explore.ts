@@ -15,7 +15,7 @@ import type { Refinements } from "./tables/refinements.ts";
 import type { PropertyViolation } from "./trace/counterexample.ts";
 import { traceOf } from "./trace/trace.ts";
 import { type CheckGap, type GapKind, verdictOf, wantsCloser } from "./verdict/gaps.ts";
-import { placeOfError } from "./verdict/program-place.ts";
+import { locationOfError } from "./verdict/program-place.ts";
 import type { SearchNotes } from "./verdict/search-notes.ts";
 import type { AppModel } from "./world/app-model.ts";
 import { shortName } from "../heap/classes/class-record.ts";
@@ -116,7 +116,7 @@ function noteModuleWrites({ nodes, notes }: AppModel, known: ReadonlySet<string>
   );
   for (const [name, error] of moduleWrites)
     if (!known.has(name) || classes.some((each) => error.stack?.includes(each) === true))
-      notes.gap("module", shortName(name), placeOfError(error)?.name);
+      notes.gap("module", shortName(name), locationOfError(error)?.name);
 }
 
 function violationOf({ found, model }: SearchOutcome): PropertyViolation | undefined {

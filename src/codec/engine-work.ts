@@ -41,12 +41,12 @@ const maxComparisons = 100_000_000;
 export function areCrowded(keys: Iterable<unknown>, size: number): boolean {
   if (size <= uncheckedKeys) return false;
   // The engine's table has a place for every two keys.
-  const places = new Int32Array(2 ** (Math.ceil(Math.log2(size)) - 1));
-  const mask = places.length - 1;
+  const slots = new Int32Array(2 ** (Math.ceil(Math.log2(size)) - 1));
+  const mask = slots.length - 1;
   let comparisons = 0;
   for (const key of keys) {
     if (typeof key !== "number" && typeof key !== "bigint") continue;
-    comparisons += places[hashOf(key) & mask]!++;
+    comparisons += slots[hashOf(key) & mask]!++;
     if (comparisons > maxComparisons) return true;
   }
   return false;

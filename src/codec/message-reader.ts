@@ -165,7 +165,7 @@ function late(fill: (value: LateValue, reader: Reader) => void): LateValue {
 /**
  * Puts a value into its place. If it is made late, `put` first stores undefined there, so that keys keep their order.
  */
-function place(value: unknown, put: (value: unknown) => void): void {
+function putValue(value: unknown, put: (value: unknown) => void): void {
   if (!isLate(value)) put(value);
   else if (value.value !== undefined) put(value.value);
   else {
@@ -189,7 +189,7 @@ function readProperties(object: object, reader: Reader): number {
     const name = reader.name();
     if (isArray && name === "length") reader.fail("an array's length is not a property of its own");
     const value = readSlot(reader);
-    if (isLate(value)) place(value, (settled) => define(object, name, settled));
+    if (isLate(value)) putValue(value, (settled) => define(object, name, settled));
     else define(object, name, value);
   }
   return count;
@@ -199,7 +199,7 @@ function readElements(array: unknown[], reader: Reader): void {
   const length = reader.count();
   for (let i = 0; i < length; i++) {
     const value = readSlot(reader);
-    if (isLate(value)) place(value, (settled) => void (array[i] = settled));
+    if (isLate(value)) putValue(value, (settled) => void (array[i] = settled));
     else array.push(value);
   }
 }
@@ -308,7 +308,7 @@ const containerReaders: Record<number, () => unknown> = {
       const isKnownBuffer = reader.remaining > 0 && reader.bytes[at] === tag.seen;
       const slot = readSlot(reader);
       extent.show(length * elementBytes(number), isKnownBuffer);
-      place(slot, (buffer) => {
+      putValue(slot, (buffer) => {
         if (buffer === undefined) return;
         if (!(buffer instanceof ArrayBuffer)) return reader.fail("typed array without a buffer");
         try {
@@ -336,7 +336,7 @@ const containerReaders: Record<number, () => unknown> = {
         const name = reader.string();
         if (name === "stack") reader.fail("a stack does not travel");
         const hidden = name === "message" || name === "cause" || name === "errors";
-        place(readSlot(reader), (settled) =>
+        putValue(readSlot(reader), (settled) =>
           Object.defineProperty(error, name, {
             value: settled,
             writable: true,
@@ -352,7 +352,7 @@ const containerReaders: Record<number, () => unknown> = {
       const rejection = withFewStacks(() => new Rejection<unknown>(message));
       value.settle(rejection);
       (rejections ??= []).push(rejection);
-      place(readSlot(reader), (details) =>
+      putValue(readSlot(reader), (details) =>
         Object.defineProperty(rejection, "details", {
           value: details,
           writable: true,
@@ -365,7 +365,7 @@ const containerReaders: Record<number, () => unknown> = {
     late((value, reader) => {
       const error = withFewStacks(() => readCodedError(reader));
       value.settle(error);
-      place(readSlot(reader), (details) =>
+      putValue(readSlot(reader), (details) =>
         Object.defineProperty(error, "details", {
           value: details,
           writable: true,

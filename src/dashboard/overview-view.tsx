@@ -57,7 +57,7 @@ export function OverviewView({ samples, isOld }: { readonly samples: readonly Ov
 }
 
 export const levels: Readonly<Record<Attention["level"], string>> = { bad: "Failure", warn: "Warning" };
-const places: Readonly<Record<NonNullable<Attention["see"]>, string>> = {
+const links: Readonly<Record<NonNullable<Attention["see"]>, string>> = {
   peers: "Show peers",
   calls: "Show calls",
   effects: "Show effects",
@@ -85,7 +85,7 @@ function Notice({
         {see !== undefined && (
           <>
             {" "}
-            <a href={linkToView(see, {}, parts?.[0])}>{places[see]}</a>
+            <a href={linkToView(see, {}, parts?.[0])}>{links[see]}</a>
           </>
         )}
       </p>

@@ -101,12 +101,12 @@ export function openPopup({ current }: RefObject<HTMLDialogElement | null>): voi
  * would take the page away from screen readers, and Orca then forgets to say that there is a question.
  */
 export function Popup({
-  place,
+  dialogRef,
   title,
   text,
   children,
 }: {
-  readonly place: RefObject<HTMLDialogElement | null>;
+  readonly dialogRef: RefObject<HTMLDialogElement | null>;
   readonly title: string;
   readonly text?: string;
   readonly children: ComponentChildren;
@@ -114,7 +114,7 @@ export function Popup({
   const id = useId();
   return (
     <dialog
-      ref={place}
+      ref={dialogRef}
       popover="auto"
       aria-labelledby={`${id}-title`}
       aria-describedby={text === undefined ? undefined : `${id}-text`}
@@ -168,7 +168,7 @@ export function ActionButton({ action, done }: { readonly action: OperatorAction
         {warning !== undefined && "…"}
       </Button>
       {warning !== undefined && (
-        <Popup place={popup} title={`${label} ${about}?`} text={warning}>
+        <Popup dialogRef={popup} title={`${label} ${about}?`} text={warning}>
           <p class="answers">
             <Button onClick={() => popup.current!.hidePopover()}>Leave it</Button>
             <Button isGrave onClick={() => void act()}>

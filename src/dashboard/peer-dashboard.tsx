@@ -54,7 +54,7 @@ export function PeerDashboard({ peer }: { readonly peer: string }) {
       <Button about={`Address of the dashboard of ${name}`} onClick={() => openPopup(popup)}>
         {address === "" ? "Dashboard…" : "Change…"}
       </Button>
-      <Popup place={popup} title={`Dashboard of ${name}`}>
+      <Popup dialogRef={popup} title={`Dashboard of ${name}`}>
         <form class="answers" onSubmit={keep}>
           <label>
             Its address, such as localhost:9091{" "}

@@ -34,10 +34,10 @@ export function Plot({
   readonly lines: readonly Line[];
   write(value: number): string;
 }) {
-  const place = useRef<HTMLDivElement>(null);
+  const container = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>(undefined);
   useEffect(() => {
-    const element = place.current!;
+    const element = container.current!;
     const colour = (name: string): string => getComputedStyle(element).getPropertyValue(name);
     const axis = {
       stroke: () => colour("--soft"),
@@ -115,7 +115,7 @@ export function Plot({
           In the last {spanText((times.at(-1)! - times[0]!) * 1_000)}: {course.join(", ")}
         </p>
       )}
-      <div ref={place} aria-hidden="true" />
+      <div ref={container} aria-hidden="true" />
     </figure>
   );
 }

@@ -2,7 +2,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { askNode, linkToView } from "./ask.ts";
 import type { Inspection } from "../observe/state/inspect.ts";
-import type { FoundPlace } from "../observe/state/search-state.ts";
+import type { FoundValue } from "../observe/state/search-state.ts";
 import type { ContainerView, Sized } from "../observe/words/view.ts";
 import { announce } from "./announce.ts";
 import { Button, Trouble } from "./parts.tsx";
@@ -12,19 +12,19 @@ import { bytesText, counted, shown } from "./words.ts";
 
 const atOnce = 100;
 
-export interface StatePlace {
+export interface StateLocation {
   readonly path: string;
   /** Undefined for now. */
   readonly turn: number | undefined;
 }
 
-export function linkTo({ path, turn }: StatePlace, part?: number): string {
+export function linkTo({ path, turn }: StateLocation, part?: number): string {
   const query = { ...(path === "" ? {} : { path }), ...(turn === undefined ? {} : { turn: String(turn) }) };
   return linkToView("state", query, part);
 }
 
 interface Found {
-  readonly found: readonly FoundPlace[];
+  readonly found: readonly FoundValue[];
   readonly more: boolean;
   readonly turn: number;
 }
@@ -33,7 +33,7 @@ function foundText({ found: { length }, more, turn }: Found): string {
   return `${more ? `The first ${length} places` : counted(length, "place")} after turn ${turn.toLocaleString("en")}`;
 }
 
-export function StateView({ path, turn }: StatePlace) {
+export function StateView({ path, turn }: StateLocation) {
   const [found, setFound] = useState<Found>();
   const [error, setError] = useState<Error>();
   const [isBusy, setBusy] = useState(false);
@@ -92,7 +92,7 @@ export function StateView({ path, turn }: StatePlace) {
   );
 }
 
-function questionFor({ path, turn }: StatePlace, skip: number) {
+function questionFor({ path, turn }: StateLocation, skip: number) {
   return {
     command: "inspect",
     path,
@@ -105,13 +105,13 @@ function questionFor({ path, turn }: StatePlace, skip: number) {
 }
 
 /** The place that the address names. It is read again now and then, and what is open below it stays. */
-function Top(place: StatePlace) {
-  const { answer, error } = useAnswer<Inspection>(questionFor(place, 0), place.turn === undefined ? 5_000 : 0);
+function Top(location: StateLocation) {
+  const { answer, error } = useAnswer<Inspection>(questionFor(location, 0), location.turn === undefined ? 5_000 : 0);
   if (answer === undefined) return error === undefined ? <p class="soft">Reading …</p> : <Trouble error={error} />;
   return (
     <div class="tree">
       {isContainer(answer.view) ? (
-        <Parts place={place} first={answer.view} isMeasured={answer.measured === true} />
+        <Parts location={location} first={answer.view} isMeasured={answer.measured === true} />
       ) : (
         <Value view={answer.view} />
       )}
@@ -121,11 +121,11 @@ function Top(place: StatePlace) {
 
 /** `isMeasured`: the whole place was counted, so the sizes of its parts are right. */
 function Parts({
-  place,
+  location,
   first,
   isMeasured,
 }: {
-  readonly place: StatePlace;
+  readonly location: StateLocation;
   readonly first: ContainerView;
   readonly isMeasured: boolean;
 }) {
@@ -134,7 +134,7 @@ function Parts({
   const parts = [first, ...later].flatMap((view, i) => partsIn(view, i * atOnce));
   const last = later.at(-1) ?? first;
   const readMore = (): Promise<void> =>
-    askNode<Inspection>(questionFor(place, parts.length)).then(
+    askNode<Inspection>(questionFor(location, parts.length)).then(
       ({ view }) => setLater([...later, view as ContainerView]),
       setError,
     );
@@ -142,7 +142,7 @@ function Parts({
   return (
     <ul class="parts">
       {parts.map((part) => (
-        <Node key={part.name} part={part} place={place} isMeasured={isMeasured} />
+        <Node key={part.name} part={part} location={location} isMeasured={isMeasured} />
       ))}
       {last.more !== undefined && last.more > 0 && (
         <li>
@@ -165,11 +165,11 @@ function sizeText({ objects = 0, bytes = 0 }: Sized): string {
 
 function Node({
   part: { name, step, view },
-  place,
+  location,
   isMeasured,
 }: {
   readonly part: ValuePart;
-  readonly place: StatePlace;
+  readonly location: StateLocation;
   readonly isMeasured: boolean;
 }) {
   const [isOpen, setOpen] = useState(false);
@@ -186,22 +186,22 @@ function Node({
           <span class="name">{shown(name)}</span> <span class="kind">{shown(kindText(view))}</span>{" "}
           <span class="soft">{isOpen ? isMeasured && sizeText(view) : shown(previewText(view))}</span>
         </summary>
-        {isOpen && <Opened path={place.path === "" ? name : place.path + step} turn={place.turn} />}
+        {isOpen && <Opened path={location.path === "" ? name : location.path + step} turn={location.turn} />}
       </details>
     </li>
   );
 }
 
-function Opened(place: StatePlace) {
+function Opened(location: StateLocation) {
   const [answer, setAnswer] = useState<Inspection>();
   const [error, setError] = useState<Error>();
   useEffect(() => {
-    void askNode<Inspection>(questionFor(place, 0)).then(setAnswer, setError);
-  }, [place.path, place.turn]);
+    void askNode<Inspection>(questionFor(location, 0)).then(setAnswer, setError);
+  }, [location.path, location.turn]);
   if (answer === undefined) return error === undefined ? <p class="soft">Reading …</p> : <Trouble error={error} />;
   const { view, measured } = answer;
   return isContainer(view) ? (
-    <Parts place={place} first={view} isMeasured={measured === true} />
+    <Parts location={location} first={view} isMeasured={measured === true} />
   ) : (
     <Value view={view} />
   );

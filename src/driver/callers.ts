@@ -2,7 +2,7 @@
  * Maps request numbers to the callers that wait for their answers. Most requests are answered soon, so the latest ones
  * are in a ring buffer. Only older ones are in a Map, which would otherwise grow and shrink with each group of answers.
  */
-const places = 1024;
+const slotCount = 1024;
 
 export class Callers<Caller> {
   /** The number of the first request. */
@@ -26,9 +26,9 @@ export class Callers<Caller> {
   /** Returns the number of the request. */
   add(caller: Caller): number {
     const at = this.#count++;
-    const before = this.#latest[at % places];
-    if (before !== undefined) this.#earlier.set(at - places, before);
-    this.#latest[at % places] = caller;
+    const before = this.#latest[at % slotCount];
+    if (before !== undefined) this.#earlier.set(at - slotCount, before);
+    this.#latest[at % slotCount] = caller;
     this.#waiting++;
     return this.#first + at;
   }
@@ -36,7 +36,7 @@ export class Callers<Caller> {
   has(request: number): boolean {
     const at = request - this.#first;
     if (at < 0 || at >= this.#count) return false;
-    return at >= this.#count - places ? this.#latest[at % places] !== undefined : this.#earlier.has(at);
+    return at >= this.#count - slotCount ? this.#latest[at % slotCount] !== undefined : this.#earlier.has(at);
   }
 
   /** Removes and returns the caller of this request. Returns undefined if no caller waits for it in this process. */
@@ -44,9 +44,9 @@ export class Callers<Caller> {
     const at = request - this.#first;
     if (at < 0 || at >= this.#count) return undefined;
     let caller: Caller | undefined;
-    if (at >= this.#count - places) {
-      caller = this.#latest[at % places];
-      this.#latest[at % places] = undefined;
+    if (at >= this.#count - slotCount) {
+      caller = this.#latest[at % slotCount];
+      this.#latest[at % slotCount] = undefined;
     } else {
       caller = this.#earlier.get(at);
       this.#earlier.delete(at);
@@ -57,7 +57,7 @@ export class Callers<Caller> {
 
   /** Removes and returns all waiting callers, in the order of their requests. */
   takeAll(): Caller[] {
-    const latest = Math.max(0, this.#count - places);
+    const latest = Math.max(0, this.#count - slotCount);
     const all = [...this.#earlier.keys(), ...Array.from({ length: this.#count - latest }, (_, i) => latest + i)];
     return all.flatMap((at) => this.take(this.#first + at) ?? []);
   }

@@ -66,7 +66,7 @@ type Asked = OutsideRequest | string;
 interface Waiting {
   readonly asked: Asked;
   /** The request's position among those sent on the present connection, from 1; or `unsent`, or `stored`. */
-  place: number;
+  sequence: number;
 }
 
 const unsent = 0;
@@ -148,8 +148,8 @@ export class ForwardedRequests {
 
   /** Whether another part has not answered a request of this one that could not be sent again. */
   get awaitsAnswer(): boolean {
-    const isAtRisk = ({ asked, place }: Waiting): boolean =>
-      place !== unsent && (typeof asked === "string" || !mayRepeat(asked));
+    const isAtRisk = ({ asked, sequence }: Waiting): boolean =>
+      sequence !== unsent && (typeof asked === "string" || !mayRepeat(asked));
     return this.#links.some(({ waiting }) => [...waiting.values()].some(isAtRisk));
   }
 
@@ -185,7 +185,7 @@ export class ForwardedRequests {
 
   pass(index: number, number: number, asked: Asked): void {
     const link = this.#links[index]!;
-    const waiting: Waiting = { asked, place: unsent };
+    const waiting: Waiting = { asked, sequence: unsent };
     link.waiting.set(number, waiting);
     this.#waiting++;
     const { maxWaitingRequests } = this.#ports.kernel.view.limits;
@@ -209,7 +209,7 @@ export class ForwardedRequests {
       return this.#settle(line.link, number, { ok: false, error });
     }
     endFrame(output, at);
-    waiting.place = ++line.sent;
+    waiting.sequence = ++line.sent;
     this.#ports.wantsFlush();
   }
 
@@ -252,8 +252,8 @@ export class ForwardedRequests {
   }
 
   #giveUp(link: Link, why: string): void {
-    for (const [number, { asked, place }] of link.waiting)
-      if (place === unsent) this.#refuse(link, number, asked, why, absentPartAdvice);
+    for (const [number, { asked, sequence }] of link.waiting)
+      if (sequence === unsent) this.#refuse(link, number, asked, why, absentPartAdvice);
       else this.#lose(link, number);
   }
 
@@ -339,11 +339,11 @@ export class ForwardedRequests {
     if (phase === "ready") link.awaySinceMs = this.#ports.scheduler.nowMs();
     else link.answers = link.answers.concat(line.answers);
     for (const [number, waiting] of link.waiting) {
-      const { asked, place } = waiting;
-      if (place === unsent) continue;
+      const { asked, sequence } = waiting;
+      if (sequence === unsent) continue;
       if (typeof asked === "string") this.#lose(link, number);
-      else if (mayRepeat(asked)) waiting.place = unsent;
-      else if (phase === "left") waiting.place = stored;
+      else if (mayRepeat(asked)) waiting.sequence = unsent;
+      else if (phase === "left") waiting.sequence = stored;
       else this.#lose(link, number);
     }
     this.#watchAbsence(link);
@@ -400,7 +400,7 @@ export class ForwardedRequests {
         line.phase = "leaving";
         link.contact.lost("left");
         link.awaySinceMs = this.#ports.scheduler.nowMs();
-        for (const waiting of link.waiting.values()) if (waiting.place > number) waiting.place = unsent;
+        for (const waiting of link.waiting.values()) if (waiting.sequence > number) waiting.sequence = unsent;
         return this.#watchAbsence(link);
       case forwardedKinds.left:
         line.phase = "left";
@@ -415,7 +415,7 @@ export class ForwardedRequests {
     link.absenceTimer = undefined;
     for (const [number, outcome] of link.answers.splice(0)) this.#sendAnswer(line, number, outcome);
     for (const [number, waiting] of [...link.waiting])
-      if (waiting.place === unsent) this.#send(line, number, waiting);
+      if (waiting.sequence === unsent) this.#send(line, number, waiting);
       // A process in between, which this part has not met, may have had the answer.
       else if (recoveredTurn > link.leftAtTurn) this.#lose(link, number);
     this.#changed();
@@ -485,7 +485,7 @@ export class ForwardedRequests {
   /** Sends the requests that have waited while the part was suspected. */
   #sendHeld(line: Line): void {
     for (const [number, waiting] of [...line.link.waiting])
-      if (waiting.place === unsent) this.#send(line, number, waiting);
+      if (waiting.sequence === unsent) this.#send(line, number, waiting);
   }
 
   // ---- the end
@@ -526,8 +526,8 @@ export class ForwardedRequests {
   takeSendable(): [number, OutsideRequest][] {
     const taken: [number, OutsideRequest][] = [];
     for (const link of this.#links)
-      for (const [number, { asked, place }] of link.waiting) {
-        if (typeof asked === "string" || (place !== unsent && !mayRepeat(asked))) continue;
+      for (const [number, { asked, sequence }] of link.waiting) {
+        if (typeof asked === "string" || (sequence !== unsent && !mayRepeat(asked))) continue;
         link.waiting.delete(number);
         this.#waiting--;
         taken.push([number, asked]);
@@ -542,8 +542,8 @@ export class ForwardedRequests {
     for (const link of this.#links) {
       this.#ports.scheduler.cancel(link.absenceTimer);
       link.line = undefined;
-      for (const [number, { asked, place }] of link.waiting)
-        if (place === unsent) this.#refuse(link, number, asked, "the node is stopping");
+      for (const [number, { asked, sequence }] of link.waiting)
+        if (sequence === unsent) this.#refuse(link, number, asked, "the node is stopping");
         else if (!isContinued) this.#lose(link, number);
     }
   }

@@ -345,7 +345,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
   #describe(refused: Refused): MaceKenError {
     const { value } = refused;
     const { what: why, remedy } = refOfAnotherCopy(value) ?? { what: refused.why, remedy: refused.remedy };
-    const { path, what, remedy: ofPlace } = describePath(this.#root, value, "", this.#childrenOf);
+    const { path, what, remedy: remedyForPath } = describePath(this.#root, value, "", this.#childrenOf);
     const record = typeof value === "object" && value !== null ? classOfInstance(value) : undefined;
     const isUnknownClass = why === undefined && what.startsWith("an instance of") && record === undefined;
     const hint = isUnknownClass
@@ -354,7 +354,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
         ? ". What a constructor puts into a WeakMap is stored with the object. What a method adds later is a cache, and is not stored"
         : "";
     const isOfKind = why === undefined || record?.base.kind === "foreign";
-    const advice = ofPlace ?? remedy ?? (isOfKind ? adviceForStored(value) : undefined);
+    const advice = remedyForPath ?? remedy ?? (isOfKind ? adviceForStored(value) : undefined);
     return new MaceKenError("MK_VALUE_NOT_PERSISTENT", `${path || "a value"} is ${why ?? what}${hint}`, {
       ...(advice === undefined ? {} : { remedy: advice }),
       details: { path },

@@ -22,8 +22,8 @@ const name = "__macekenBarrier";
  * `asyncRuntime` is the member for durable async functions. It is passed in because `heap/` may not import `async/`.
  */
 export function installBarrier(asyncRuntime: object): void {
-  const place = globalThis as unknown as Record<string, unknown>;
-  if (place[name] !== undefined) return;
+  const globals = globalThis as unknown as Record<string, unknown>;
+  if (globals[name] !== undefined) return;
   Object.defineProperty(globalThis, name, {
     value: {
       w: touch,

@@ -39,15 +39,15 @@ function report(name: string): true {
   const errors = Error as { stackTraceLimit?: number | undefined };
   const { stackTraceLimit } = errors;
   errors.stackTraceLimit = 10;
-  const place = new Error();
+  const location = new Error();
   errors.stackTraceLimit = stackTraceLimit;
-  moduleWrites.set(name, place);
+  moduleWrites.set(name, location);
   runningHeap()!.note({
     message: `${name} is changed by a turn, but is not part of the state: a restart sets it back, and a Rejection does not undo the change. Keep it in a field of a service. If it is only a cache or a connection, this is fine`,
     fields: {
       // The engine looks for the place in source maps, which would make the turn slow.
       get at() {
-        return callerOf(place.stack ?? "");
+        return callerOf(location.stack ?? "");
       },
     },
   });

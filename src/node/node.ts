@@ -32,7 +32,7 @@ import { memoryLimits } from "./process/memory-limits.ts";
 import type { HttpAddresses, HttpPort } from "./server/node-http.ts";
 import { machineTime, nodeScheduler } from "./process/node-time.ts";
 import type { OpenedParts } from "./running/opened-parts.ts";
-import { openPlaces, openWire, transportTo } from "./running/open-peers.ts";
+import { openDiscovery, openWire, transportTo } from "./running/open-peers.ts";
 import type { OtherParts } from "./parts/other-parts.ts";
 import { OutsideEffects } from "./effects/outside-effects.ts";
 import { newIncarnation } from "./process/random-name.ts";
@@ -77,9 +77,9 @@ export async function start<S>(
     () => old?.close(),
     () => storage.release(),
   );
-  const places = await openPlaces(options, storage);
-  opened.closeWith(() => places?.close());
-  const listen = options.listen ?? (places && { host: places.host, port: 0 });
+  const discovery = await openDiscovery(options, storage);
+  opened.closeWith(() => discovery?.close());
+  const listen = options.listen ?? (discovery && { host: discovery.host, port: 0 });
   const parts: OtherParts | undefined =
     part && new (await import("./parts/other-parts.ts")).OtherParts(part, () => node);
 
@@ -93,7 +93,7 @@ export async function start<S>(
     scheduler: nodeScheduler,
     clock,
     watch,
-    peers: { get: (peer) => peers.get(peer) ?? places?.of(peer) },
+    peers: { get: (peer) => peers.get(peer) ?? discovery?.of(peer) },
     parts,
     random: Math.random,
     ownership: storage.log,
@@ -124,7 +124,7 @@ export async function start<S>(
   const restoredAs = found?.directory.manifest.restoredAs;
   const kernelOptions: KernelOptions = {
     ...options.kernel,
-    peering: { ...options.peering, key: options.isPlain ? "" : key, publishedKey: (peer) => places?.of(peer)?.key },
+    peering: { ...options.peering, key: options.isPlain ? "" : key, publishedKey: (peer) => discovery?.of(peer)?.key },
     random: Math.random,
     newIncarnation,
     ...(restoredAs === undefined ? {} : { restoredAs }),
@@ -235,7 +235,7 @@ export async function start<S>(
   // Standbys wait for this.
   storage.log?.disk.flush(() => {});
   // Not before the key is durable: peers pin it.
-  places?.publish({ ...node.address.listen!, key }, (peer) => {
+  discovery?.publish({ ...node.address.listen!, key }, (peer) => {
     transport.giveUpDial(peer, "it has moved");
     driver.step({ kind: "moved", peer });
   });

@@ -20,9 +20,9 @@ import { lockWorkingDirectory } from "./running/storage.ts";
 import { RenewableLock } from "./process/renewable-lock.ts";
 
 /** Where the log is: in a data directory, or in a database under the node's name. */
-export type LogPlace = { readonly directory: string } | { readonly url: string; readonly node: string };
+export type LogLocation = { readonly directory: string } | { readonly url: string; readonly node: string };
 
-interface OwnedPlace {
+interface OwnedLocation {
   readonly directory: string;
   readonly disk: Disk;
   /** Rejects when what is written now may never become durable. */
@@ -36,7 +36,7 @@ interface OwnedPlace {
 const awayMs = 10_000;
 
 export class StoppedNode {
-  readonly #place: OwnedPlace;
+  readonly #location: OwnedLocation;
   readonly #log: FoundLog;
   readonly #kernel: StoppedKernel;
   /** Answers commands like a running node (control-commands.ts). Nothing is durable before `commit`. */
@@ -46,19 +46,19 @@ export class StoppedNode {
   readonly #executed: () => number;
 
   /** Errors: MK_DIRECTORY_LOCKED if another process has the node, and those of a start. */
-  static async open(where: LogPlace): Promise<StoppedNode> {
-    const place = await ("url" in where ? ownDatabase(where.url, where.node) : ownDirectory(where.directory));
+  static async open(where: LogLocation): Promise<StoppedNode> {
+    const location = await ("url" in where ? ownDatabase(where.url, where.node) : ownDirectory(where.directory));
     try {
-      return new StoppedNode(place);
+      return new StoppedNode(location);
     } catch (error) {
-      await place.release();
+      await location.release();
       throw error;
     }
   }
 
   /** For a log that already belongs to this process. */
-  constructor(place: OwnedPlace) {
-    const { disk, directory } = (this.#place = place);
+  constructor(location: OwnedLocation) {
+    const { disk, directory } = (this.#location = location);
     const manifest = readManifest(disk, directory);
     if (manifest === null) throw neverStarted(directory);
     const log = (this.#log = findLog(
@@ -101,20 +101,20 @@ export class StoppedNode {
       log.flush();
     });
     try {
-      await Promise.race([written, ...(this.#place.fails === undefined ? [] : [this.#place.fails()])]);
+      await Promise.race([written, ...(this.#location.fails === undefined ? [] : [this.#location.fails()])]);
     } finally {
-      await this.#place.settle?.();
+      await this.#location.settle?.();
       await new Promise<void>((done) => (log === undefined ? done() : log.close(done)));
     }
   }
 
   /** Lets others have the node. */
   release(): Promise<void> {
-    return this.#place.release();
+    return this.#location.release();
   }
 }
 
-async function ownDirectory(path: string): Promise<OwnedPlace> {
+async function ownDirectory(path: string): Promise<OwnedLocation> {
   const manifest = readManifest(new NodeDisk(), path);
   if (manifest?.backup !== undefined) throw isBackup(path, manifest);
   const { directory, end } = writeAsOwner(path);
@@ -129,7 +129,7 @@ async function ownDirectory(path: string): Promise<OwnedPlace> {
   return { directory, disk: new NodeDisk(), release };
 }
 
-async function ownDatabase(url: string, node: string): Promise<OwnedPlace> {
+async function ownDatabase(url: string, node: string): Promise<OwnedLocation> {
   const { findDatabase, OwnedLog } = await import("../database/owned-log.ts");
   const { lock, found } = await lockWorkingDirectory(await findDatabase(url, node, 0));
   try {

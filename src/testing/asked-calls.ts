@@ -57,12 +57,12 @@ export class TestLine {
     try {
       return await work;
     } catch (error) {
-      this.place(error);
+      this.locate(error);
       throw error;
     }
   }
 
-  place(error: unknown): void {
+  locate(error: unknown): void {
     if (error instanceof Error) error.stack = `${error.name}: ${error.message}\n${programFrames(this.stack ?? "")}`;
   }
 }

@@ -213,7 +213,7 @@ export class SystemUnderTest {
       const line = new TestLine();
       node.submit(request, true).then(
         (outcome) => {
-          if (!outcome.ok) line.place(outcome.error);
+          if (!outcome.ok) line.locate(outcome.error);
           answered(outcome);
         },
         (error) => answered({ ok: false, error }),
@@ -352,7 +352,7 @@ export class SystemUnderTest {
       },
     );
     // The end of a block with `await using` has no line in the test's file.
-    this.#startLine.place(error);
+    this.#startLine.locate(error);
     throw error;
   }
 

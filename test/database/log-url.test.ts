@@ -9,7 +9,7 @@ import { planCommit } from "#maceken/database/commit-plan.js";
 import { parseLogUrl } from "#maceken/database/log-url.js";
 import { logTables } from "#maceken/database/tables.js";
 import { commandsTable } from "#maceken/node/operators/database-commands.js";
-import { placesTable } from "#maceken/node/places/database-places.js";
+import { discoveryTable } from "#maceken/node/places/database-places.js";
 import { machineTables } from "#maceken/node/places/machines-table.js";
 import { viewsTable } from "#maceken/node/places/views-table.js";
 import { partsTable } from "#maceken/node/places/parts-table.js";
@@ -86,7 +86,7 @@ test("without the package pg, the error has the line to type", async () => {
 });
 
 test("the page about missing tables has the statements", () => {
-  for (const statements of [logTables, commandsTable, placesTable, partsTable, machineTables, viewsTable])
+  for (const statements of [logTables, commandsTable, discoveryTable, partsTable, machineTables, viewsTable])
     assert.ok(readDocument("docs/errors/MK_DATABASE_TABLE.md").includes(statements), statements);
 });
 

@@ -5,7 +5,7 @@
  * No list of numbers covers every use of a random number. So the line that draws one is read: `random() < p` has two
  * outcomes, and `Math.floor(random() * 6)` six. Any other use is a gap.
  */
-import { type ProgramPlace, sourceOf } from "../verdict/program-place.ts";
+import { type SourceLocation, sourceOf } from "../verdict/program-place.ts";
 import type { SearchNotes } from "../verdict/search-notes.ts";
 
 const almostOne = 1 - 2 ** -53;
@@ -55,16 +55,16 @@ export class Chance {
     this.#combinations = 1;
   }
 
-  /** `place` is the line of the program that draws the number. */
-  random(place: ProgramPlace | undefined): number {
-    let numbers = place && coveringNumbers(place);
+  /** `location` is the line of the program that draws the number. */
+  random(location: SourceLocation | undefined): number {
+    let numbers = location && coveringNumbers(location);
     const max = this.#isClose ? limits.close : limits.usual;
     const fits = ({ length }: readonly number[]): boolean =>
       length === 2
         ? this.#combinations < limits.combinations
         : length <= max.numbers && this.#combinations * length <= max.combinations;
     if (numbers === undefined || !fits(numbers)) {
-      this.#notes.gap("chance", undefined, place?.name);
+      this.#notes.gap("chance", undefined, location?.name);
       numbers = this.#isClose && fits(spread) ? spread : fits(usual) ? usual : usual.slice(0, 1);
     }
     this.#combinations *= numbers.length;
@@ -118,15 +118,15 @@ const compared = new RegExp(
 );
 const scaled = new RegExp(String.raw`Math\.floor\((?:${draw} \* (\d+)|(\d+) \* ${draw})\)`);
 
-const byPlace = new WeakMap<ProgramPlace, readonly number[] | undefined>();
+const byLocation = new WeakMap<SourceLocation, readonly number[] | undefined>();
 
 /**
  * Returns a number for each outcome that this line can derive from a random number, or undefined if the outcomes are
  * not known.
  */
-function coveringNumbers(place: ProgramPlace): readonly number[] | undefined {
-  if (!byPlace.has(place)) byPlace.set(place, numbersFor(sourceOf(place)[place.line - 1] ?? ""));
-  return byPlace.get(place);
+function coveringNumbers(location: SourceLocation): readonly number[] | undefined {
+  if (!byLocation.has(location)) byLocation.set(location, numbersFor(sourceOf(location)[location.line - 1] ?? ""));
+  return byLocation.get(location);
 }
 
 function numbersFor(line: string): readonly number[] | undefined {

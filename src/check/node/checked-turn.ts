@@ -6,7 +6,7 @@ import { assert } from "../../base/assert.ts";
 import type { TrappedTurn } from "../../sim/time/turn-traps.ts";
 import { TimerState } from "../../turn/state/node-state.ts";
 import { type Coverage, type GapKind, turnCoverage } from "../verdict/gaps.ts";
-import { type ProgramPlace, programPlace, isCalledByProgram } from "../verdict/program-place.ts";
+import { type SourceLocation, programLocation, isCalledByProgram } from "../verdict/program-place.ts";
 import type { SearchNotes } from "../verdict/search-notes.ts";
 import type { Chance } from "./chance.ts";
 import { nativeDefineProperty } from "../../heap/objects/own-properties.ts";
@@ -26,9 +26,9 @@ export class CheckedTurn implements TrappedTurn {
   /** Whether the program has read the clock since this was set to false. */
   readsClock = false;
   /** The lines that request an effect, by the effect's name. */
-  readonly effectPlaces = new Map<string, Set<string>>();
+  readonly effectLocations = new Map<string, Set<string>>();
   /** The lines that set a periodic timer, by the timer's method. */
-  readonly timerPlaces = new Map<string, Set<string>>();
+  readonly timerLocations = new Map<string, Set<string>>();
   readonly #notes: SearchNotes;
   readonly #chance: Chance;
   readonly #traceCounts = new Map<string, number>();
@@ -48,7 +48,7 @@ export class CheckedTurn implements TrappedTurn {
   }
 
   random(): number {
-    return this.#chance.random(programPlace());
+    return this.#chance.random(programLocation());
   }
 
   /**
@@ -56,12 +56,12 @@ export class CheckedTurn implements TrappedTurn {
    * of `this.turn`.
    */
   #isOfProgram(): boolean {
-    return !/[/\\]croner[/\\]/.test(programPlace()?.file ?? "");
+    return !/[/\\]croner[/\\]/.test(programLocation()?.file ?? "");
   }
 
   /** Records that the handler sends a message to a node that the world does not have. */
   sendsToAbsent(node: string): void {
-    this.#notes.gap("absent", node, this.#place(`to ${node}`)?.name);
+    this.#notes.gap("absent", node, this.#locate(`to ${node}`)?.name);
   }
 
   readMember(turn: object, key: string): unknown {
@@ -86,16 +86,16 @@ export class CheckedTurn implements TrappedTurn {
     if (result instanceof TimerState) this.#timerSet(result);
     else if (name === "outside") {
       const effect = typeof args[0] === "string" ? args[0] : (args[0] as { readonly effect: string }).effect;
-      addPlace(this.effectPlaces, effect, this.#place(effect));
+      addLocation(this.effectLocations, effect, this.#locate(effect));
     }
     return result;
   }
 
   #timerSet(timer: TimerState): void {
     const { method, periodMs, timetable } = timer;
-    const place = periodMs === 0 ? undefined : this.#place(method);
-    addPlace(this.timerPlaces, method, place);
-    if (timetable?.cron !== undefined) this.#notes.gap("calendar", JSON.stringify(timetable.cron), place?.name);
+    const location = periodMs === 0 ? undefined : this.#locate(method);
+    addLocation(this.timerLocations, method, location);
+    if (timetable?.cron !== undefined) this.#notes.gap("calendar", JSON.stringify(timetable.cron), location?.name);
     this.watchTimer(timer);
   }
 
@@ -126,18 +126,18 @@ export class CheckedTurn implements TrappedTurn {
 
   #used(kind: GapKind): void {
     if (kind === "clock") this.readsClock = true;
-    this.#notes.gap(kind, undefined, this.#place(kind)?.name);
+    this.#notes.gap(kind, undefined, this.#locate(kind)?.name);
   }
 
-  #place(what: string): ProgramPlace | undefined {
+  #locate(what: string): SourceLocation | undefined {
     const key = `${this.handler} ${what}`;
     const traceCount = this.#traceCounts.get(key) ?? 0;
     if (traceCount >= maxTracesPerHandler) return undefined;
     this.#traceCounts.set(key, traceCount + 1);
-    return programPlace();
+    return programLocation();
   }
 }
 
-function addPlace(places: Map<string, Set<string>>, name: string, place: ProgramPlace | undefined): void {
-  if (place !== undefined) places.set(name, (places.get(name) ?? new Set<string>()).add(place.name));
+function addLocation(locations: Map<string, Set<string>>, name: string, location: SourceLocation | undefined): void {
+  if (location !== undefined) locations.set(name, (locations.get(name) ?? new Set<string>()).add(location.name));
 }

@@ -36,7 +36,7 @@ import { TurnExecutor, type TurnResult } from "../../turn/executor.ts";
 import { callOfInput, type TurnInput } from "../../turn/running/turn-input.ts";
 import { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import { nameOfService } from "../../turn/state/service-table.ts";
-import { programPlace, placeInFile } from "../verdict/program-place.ts";
+import { programLocation, locationInFile } from "../verdict/program-place.ts";
 import type { SearchNotes } from "../verdict/search-notes.ts";
 import { canonicalForm } from "./canonical-form.ts";
 import type { Chance } from "./chance.ts";
@@ -312,7 +312,7 @@ export class LoadedNode {
             else {
               notes.gap("volatile", what, undefined);
               whileMakingVolatiles(
-                () => notes.gap("volatile", what, placeOfField(field.name)),
+                () => notes.gap("volatile", what, locationOfField(field.name)),
                 () => field.make(object),
               );
             }
@@ -522,10 +522,12 @@ export function hasRestartHook(service: object): boolean {
  * Finds the line that declares a volatile field. While the field is initialised again, the stack only shows the first
  * line of its class.
  */
-function placeOfField(name: string): string | undefined {
-  const place = programPlace();
+function locationOfField(name: string): string | undefined {
+  const location = programLocation();
   return (
-    place && (placeInFile(place, place.line, (text) => text.includes(name) && /\bvolatile\b/.test(text)) ?? place.name)
+    location &&
+    (locationInFile(location, location.line, (text) => text.includes(name) && /\bvolatile\b/.test(text)) ??
+      location.name)
   );
 }
 

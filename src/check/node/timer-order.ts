@@ -195,12 +195,12 @@ function close(bounds: number[], size: number): void {
 
 /** Describes how a turn at the time `now` has changed the timers that had these ids. */
 export function timerChanges(before: readonly number[], timers: readonly TimerState[], now: number): TimerChange[] {
-  const places = before.length > maxTimers ? new Map(before.map((id, at) => [id, at])) : undefined;
+  const positions = before.length > maxTimers ? new Map(before.map((id, at) => [id, at])) : undefined;
   return timers.map((timer) => {
     const [min, max] = periodsOf(timer, now);
     let rank = 0;
     if (timers.length <= maxTimers) for (const { id } of timers) if (id < timer.id) rank++;
-    const from = places === undefined ? before.indexOf(timer.id) : (places.get(timer.id) ?? -1);
+    const from = positions === undefined ? before.indexOf(timer.id) : (positions.get(timer.id) ?? -1);
     const delay = timer.timetable?.cron === undefined ? Math.ceil(timer.dueAt - now) : undefined;
     return { from, min, max, delay, rank };
   });

@@ -20,7 +20,7 @@ import type { RanTurn } from "./loaded-node.ts";
 import type { Image } from "./object-images.ts";
 import type { NodeStates } from "./node-states.ts";
 import { PairTable } from "../tables/pair-table.ts";
-import { programPlace, placeOfUse, placeOfError, framesOf } from "../verdict/program-place.ts";
+import { programLocation, locationOfUse, locationOfError, framesOf } from "../verdict/program-place.ts";
 import { stateDifference } from "./state-difference.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import { classOfService, methodOf } from "../../service/service-class.ts";
@@ -166,7 +166,7 @@ export class TurnTable {
       .filter(([, { stack = "" }]) => stack.includes(`${method} `))
       .map(
         ([name, error]) =>
-          `; it changes ${shortName(name)} (${placeOfError(error)?.name}), which is not part of the state`,
+          `; it changes ${shortName(name)} (${locationOfError(error)?.name}), which is not part of the state`,
       )
       .join("");
     throw new MaceKenError(
@@ -250,9 +250,9 @@ export class TurnTable {
     this.#reorderings.set(this.#handler, traceCount + 1);
     const { reordered } = this.#states;
     const { node } = this.#states.moment(state);
-    const places = new Map<object, string | undefined>();
+    const locations = new Map<object, string | undefined>();
     const stop = node.watchWrites((object) => {
-      places.set(object, programPlace()?.name);
+      locations.set(object, programLocation()?.name);
     });
     const { images } = this.#run(state, event, laterMs).to;
     stop();
@@ -260,14 +260,14 @@ export class TurnTable {
     if (image === undefined) return;
     const path = node.pathTo(image.cell.object);
     // The write of an object that the turn has created is attributed to the first object that refers to it.
-    while (image !== undefined && places.get(image.cell.object) === undefined) {
+    while (image !== undefined && locations.get(image.cell.object) === undefined) {
       const { cell }: Image = image;
       image = images.slice(0, images.indexOf(image)).find(({ children }) => children.includes(cell));
     }
     const { notes } = this.#states.ports;
-    const place = image === undefined ? undefined : places.get(image.cell.object);
+    const location = image === undefined ? undefined : locations.get(image.cell.object);
     // If another turn has inserted the keys, any line of this turn is more helpful than none.
-    notes.gap("order", path, place ?? (notes.has("order") ? undefined : [...places.values()].find(Boolean)));
+    notes.gap("order", path, location ?? (notes.has("order") ? undefined : [...locations.values()].find(Boolean)));
   }
 
   /**
@@ -276,19 +276,20 @@ export class TurnTable {
    */
   linesOf(state: number, event: number): string[] {
     const { node } = this.#states.moment(state);
-    const places = new Set<string | undefined>();
+    const locations = new Set<string | undefined>();
     const stop = node.watchWrites(() => {
-      places.add(programPlace()?.name);
+      locations.add(programLocation()?.name);
     });
     this.#parts.chance.begin();
     this.#run(state, this.#parts.events.all[event]!, 0);
     stop();
-    places.delete(undefined);
+    locations.delete(undefined);
     const dot = this.#handler.lastIndexOf(".");
     const service = findService(node.state, this.#handler.slice(0, dot));
     const method = service && methodOf(service, this.#handler.slice(dot + 1));
-    if (places.size === 0 && method !== undefined) places.add(placeOfUse((trap) => method.call(trap, trap, trap)));
-    return [...places].filter((place) => place !== undefined);
+    if (locations.size === 0 && method !== undefined)
+      locations.add(locationOfUse((trap) => method.call(trap, trap, trap)));
+    return [...locations].filter((location) => location !== undefined);
   }
 
   #difference(one: TurnEffect, other: TurnEffect): string {
@@ -328,7 +329,7 @@ export function noteRestartHooks(states: NodeStates, state: number): void {
       notes.gap(
         "restart",
         name,
-        placeOfUse((trap) => hook.call(trap)),
+        locationOfUse((trap) => hook.call(trap)),
       );
   }
 }

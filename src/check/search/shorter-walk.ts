@@ -8,7 +8,7 @@ import { Successors, type Model, type Source } from "../tables/model.ts";
 /** One of the actions that a source has in a state. */
 interface Taken {
   readonly source: Source;
-  readonly place: number;
+  readonly position: number;
 }
 
 interface Path {
@@ -41,12 +41,12 @@ export function shorterWalk(
     steps++;
     successors.begin(state, 0, 0);
     model.expand(state, successors);
-    const places = new Map<Source, number>();
+    const positions = new Map<Source, number>();
     for (let at = 0; at < successors.count; at++) {
       const source = successors.sources[at]!;
-      const place = places.get(source) ?? 0;
-      places.set(source, place + 1);
-      const taken = { source, place };
+      const position = positions.get(source) ?? 0;
+      positions.set(source, position + 1);
+      const taken = { source, position };
       if (isMeant(taken, at)) return { taken, state: row(at).slice() };
     }
     return undefined;
@@ -55,10 +55,10 @@ export function shorterWalk(
   /** Takes the steps that are possible, up to the violation. */
   const attempt = (wanted: readonly Taken[]): Path | undefined => {
     const path = { states: [states[0]!], taken: [] as Taken[] };
-    for (const { source, place } of wanted) {
+    for (const { source, position } of wanted) {
       const from = path.states.at(-1)!;
       if (!leadsOn(from)) return undefined;
-      const found = next(from, (taken) => taken.source === source && taken.place === place);
+      const found = next(from, (taken) => taken.source === source && taken.position === position);
       if (found === undefined) continue;
       path.states.push(found.state);
       path.taken.push(found.taken);
@@ -68,7 +68,7 @@ export function shorterWalk(
   };
 
   const taken = states.slice(1).map((to, at) => {
-    const found = next(states[at]!, (_, index) => row(index).every((value, place) => value === to[place]));
+    const found = next(states[at]!, (_, index) => row(index).every((value, position) => value === to[position]));
     return found!.taken;
   });
   let best: Path = { states, taken };

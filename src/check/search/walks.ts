@@ -224,7 +224,7 @@ export class Walks {
 
   #stepsThrough(states: readonly Int32Array[]): StepTaken[] {
     return walkThrough(this.#model, states.length, (at, state) =>
-      states[at]!.every((value, place) => value === state[place]),
+      states[at]!.every((value, position) => value === state[position]),
     );
   }
 }

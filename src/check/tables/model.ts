@@ -94,15 +94,15 @@ export interface SearchRules {
  * A fingerprint has 64 bits, in two halves. It is the exclusive or of a hash of each (place, value), as in Zobrist
  * hashing, so that the cost of an update depends only on the size of the change.
  */
-export function hashLow(place: number, value: number): number {
-  let x = Math.imul(value ^ Math.imul(place + 1, 0x9e3779b1), 0x85ebca6b);
+export function hashLow(position: number, value: number): number {
+  let x = Math.imul(value ^ Math.imul(position + 1, 0x9e3779b1), 0x85ebca6b);
   x = Math.imul(x ^ (x >>> 15), 0x2c1b3c6d);
   x = Math.imul(x ^ (x >>> 12), 0x297a2d39);
   return x ^ (x >>> 15);
 }
 
-export function hashHigh(place: number, value: number): number {
-  let x = Math.imul(value ^ Math.imul(place + 1, 0x27d4eb2f), 0xc2b2ae35);
+export function hashHigh(position: number, value: number): number {
+  let x = Math.imul(value ^ Math.imul(position + 1, 0x27d4eb2f), 0xc2b2ae35);
   x = Math.imul(x ^ (x >>> 16), 0x21f0aaad);
   x = Math.imul(x ^ (x >>> 15), 0x735a2d97);
   return x ^ (x >>> 15);
@@ -187,18 +187,18 @@ export class Successors {
   }
 
   /** The newest successor's value at a place. */
-  at(place: number): number {
-    return this.rows[this.#row + place]!;
+  at(position: number): number {
+    return this.rows[this.#row + position]!;
   }
 
-  set(place: number, value: number): void {
-    const at = this.#row + place;
+  set(position: number, value: number): void {
+    const at = this.#row + position;
     const before = this.rows[at]!;
     if (before === value) return;
     this.rows[at] = value;
     const index = this.count - 1;
-    this.low[index]! ^= hashLow(place, before) ^ hashLow(place, value);
-    this.high[index]! ^= hashHigh(place, before) ^ hashHigh(place, value);
+    this.low[index]! ^= hashLow(position, before) ^ hashLow(position, value);
+    this.high[index]! ^= hashHigh(position, before) ^ hashHigh(position, value);
   }
 
   #grow(): void {

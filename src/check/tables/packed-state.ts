@@ -12,12 +12,12 @@ export function maxPackedLength(width: number): number {
 export function pack(rows: Int32Array, from: number, width: number, packed: Int32Array, at: number): number {
   const bitWords = (width + 31) >>> 5;
   let end = at + bitWords;
-  for (let word = 0, place = 0; word < bitWords; word++) {
+  for (let word = 0, position = 0; word < bitWords; word++) {
     let bits = 0;
-    for (const last = Math.min(place + 32, width); place < last; place++) {
-      const value = rows[from + place]!;
+    for (const last = Math.min(position + 32, width); position < last; position++) {
+      const value = rows[from + position]!;
       if (value === 0) continue;
-      bits |= 1 << (place & 31);
+      bits |= 1 << (position & 31);
       packed[end++] = value;
     }
     packed[at + word] = bits;

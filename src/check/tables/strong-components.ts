@@ -17,21 +17,21 @@ export function* strongComponents(
    * The entry of a state is 0 if it was not entered, -1 if its component is complete, and otherwise its index on the
    * stack plus 1.
    */
-  let places = new Int32Array(1024);
+  let positions = new Int32Array(1024);
   const stack: number[] = [];
   /** The depth-first path as triples: a state, its next transition, and its lowlink. */
   const path: number[] = [];
   const enter = (state: number): void => {
-    if (state >= places.length) {
-      const before = places;
-      places = new Int32Array(2 * state);
-      places.set(before);
+    if (state >= positions.length) {
+      const before = positions;
+      positions = new Int32Array(2 * state);
+      positions.set(before);
     }
-    places[state] = stack.push(state);
+    positions[state] = stack.push(state);
     path.push(state, graph.begins(state), stack.length);
   };
   for (const root of states) {
-    if ((places[root] ?? 0) !== 0 || !isPart(root)) continue;
+    if ((positions[root] ?? 0) !== 0 || !isPart(root)) continue;
     enter(root);
     while (path.length > 0) {
       const top = path.length - 3;
@@ -39,17 +39,17 @@ export function* strongComponents(
       if (path[top + 1]! < graph.begins(state + 1)) {
         const target = graph.target(path[top + 1]!);
         path[top + 1]!++;
-        const place = places[target] ?? 0;
-        if (place > 0) path[top + 2] = Math.min(path[top + 2]!, place);
-        else if (place === 0 && isPart(target)) enter(target);
+        const position = positions[target] ?? 0;
+        if (position > 0) path[top + 2] = Math.min(path[top + 2]!, position);
+        else if (position === 0 && isPart(target)) enter(target);
         continue;
       }
       const low = path[top + 2]!;
       path.length = top;
       if (top > 0) path[top - 1] = Math.min(path[top - 1]!, low);
-      if (low !== places[state]) continue;
+      if (low !== positions[state]) continue;
       const component = stack.splice(low - 1).reverse();
-      for (const member of component) places[member] = -1;
+      for (const member of component) positions[member] = -1;
       yield component;
     }
   }

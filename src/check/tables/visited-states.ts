@@ -9,7 +9,7 @@ import { FoundPaths } from "./found-paths.ts";
 
 const shardBits = 8;
 /** The bits of a fingerprint's upper half that say where in its shard it belongs. */
-const placeBits = 32 - shardBits;
+const slotBits = 32 - shardBits;
 const firstCapacity = 16;
 const fullestShare = 0.85;
 const growth = 1.15;
@@ -73,7 +73,7 @@ export class VisitedStates {
   add(low: number, high: number, parent: number, action: number, word = 0): number {
     // 0 would mark an empty slot, so 1 is used in its place.
     if (high === 0) high = 1;
-    const shard = this.#shards[high >>> placeBits]!;
+    const shard = this.#shards[high >>> slotBits]!;
     if (this.#find(shard, low, high)) return -1;
     const number = this.paths.note(parent, action);
     this.count++;
@@ -103,13 +103,13 @@ export class VisitedStates {
 
   has(low: number, high: number): boolean {
     if (high === 0) high = 1;
-    return this.#find(this.#shards[high >>> placeBits]!, low, high);
+    return this.#find(this.#shards[high >>> slotBits]!, low, high);
   }
 
   /** Finds the fingerprint and returns true, or finds the slot where it has to go and returns false. */
   #find({ slots, capacity }: Shard, low: number, high: number): boolean {
     const width = this.#slotWidth;
-    let at = placeOf(high, capacity) * width;
+    let at = slotOf(high, capacity) * width;
     let there = slots[at + 1]!;
     // All upper halves in a shard have the same sign, so comparing them as signed integers keeps their order.
     while (there !== 0 && (there < high || (there === high && slots[at]! < low))) {
@@ -162,7 +162,7 @@ export class VisitedStates {
       for (let from = 0; from < before.length; from += width) {
         const high = before[from + 1]!;
         if (high === 0) continue;
-        const at = Math.max(placeOf(high, capacity) * width, end);
+        const at = Math.max(slotOf(high, capacity) * width, end);
         after[at] = before[from]!;
         after[at + 1] = high;
         if (width === 3) after[at + 2] = before[from + 2]!;
@@ -178,6 +178,6 @@ export class VisitedStates {
  * The slot where a fingerprint belongs, in proportion to its value. The capacity need not be a power of two, so a table
  * can grow by less than a factor of two.
  */
-function placeOf(high: number, capacity: number): number {
-  return ((high & ((1 << placeBits) - 1)) * capacity * 2 ** -placeBits) | 0;
+function slotOf(high: number, capacity: number): number {
+  return ((high & ((1 << slotBits) - 1)) * capacity * 2 ** -slotBits) | 0;
 }

@@ -63,10 +63,10 @@ export class Explorer {
   }
 
   /** Takes the turn with this place in `next`, and forgets the steps that came after. */
-  take(step: number, place: number): Explored {
+  take(step: number, position: number): Explored {
     return withTraps(() => {
       const kept = this.#taken.slice(0, step + 1);
-      this.#taken = walkActions(this.#model, [...kept.map(({ action }) => action), place]);
+      this.#taken = walkActions(this.#model, [...kept.map(({ action }) => action), position]);
       const rules = new WorldRules(this.#model);
       const { state } = this.#taken.at(-1)!;
       const what = rules.stepsFrom?.(kept.at(-1)!.state)(state) ?? rules.violation(state) ?? "";

@@ -27,11 +27,11 @@ let needle = "";
 let causesOf = -1;
 let chosen = -1;
 /**
- * `visible` has the steps that are shown, `place` the vertical position of each step, and `x` the horizontal position
+ * `visible` has the steps that are shown, `selected` the vertical position of each step, and `x` the horizontal position
  * of each shown node.
  */
 let visible: number[] = [];
-let place: number[] = [];
+let selected: number[] = [];
 let x = new Map<string, number>();
 let clientX = 0;
 let drawnFrom = 0;
@@ -79,7 +79,7 @@ function arrange(): void {
   const causes = causesOf < 0 ? undefined : past(causesOf);
   if (needle !== "") texts ??= rows.map((row) => row.textContent!.toLowerCase());
   visible = [];
-  place = [];
+  selected = [];
   rows.forEach((row, at) => {
     const isShown =
       !hidden.has(steps[at]!.node) &&
@@ -87,7 +87,7 @@ function arrange(): void {
       (needle === "" || texts![at]!.includes(needle));
     if (row.hidden === isShown) row.hidden = !isShown;
     if (!isShown) return;
-    place[at] = visible.length * rowHeight + rowHeight / 2;
+    selected[at] = visible.length * rowHeight + rowHeight / 2;
     visible.push(at);
   });
   const shown = nodes.filter((node) => !hidden.has(node));
@@ -160,8 +160,8 @@ function cross(cx: number, cy: number, size: number): string {
 
 /** The arrow of a message. If one of its ends is not shown or not in this trace, only the other end is drawn. */
 function messageMarkup(message: MessagePath, index: number): string {
-  const y1 = place[message.sentAt];
-  const y2 = message.consumedAt === undefined ? undefined : place[message.consumedAt];
+  const y1 = selected[message.sentAt];
+  const y2 = message.consumedAt === undefined ? undefined : selected[message.consumedAt];
   if (y1 === undefined && y2 === undefined) return "";
   const id = `w${index}`;
   const own = colour(message.from);
@@ -183,7 +183,7 @@ function messageMarkup(message: MessagePath, index: number): string {
 
 function stepMarkup(at: number): string {
   const step = steps[at];
-  const y = place[at];
+  const y = selected[at];
   if (step.node === "") return "";
   const here = x.get(step.node)!;
   let shape = "";
@@ -201,8 +201,8 @@ function loopMarkup(): string {
   if (circleFrom === undefined) return "";
   const inside = visible.filter((at) => at > circleFrom);
   if (inside.length === 0) return "";
-  let top = place[inside[0]!]!;
-  let bottom = place[inside.at(-1)!]!;
+  let top = selected[inside[0]!]!;
+  let bottom = selected[inside.at(-1)!]!;
   const a = gutter + 14;
   const b = gutter + 4;
   if (top === bottom) {
@@ -225,14 +225,14 @@ function draw(): void {
   drawnFrom = Math.max(0, top - scroller.clientHeight);
   drawnTo = bottom + scroller.clientHeight;
   const markup: string[] = [];
-  const begin = place[0] ?? 0;
+  const begin = selected[0] ?? 0;
   if (hasClients) markup.push(path("", "lane", line(clientX, 0, clientX, height)));
   for (const [node, at] of x) markup.push(path("", `lane ${colour(node)}`, line(at, begin, at, height)));
-  if (place[0] !== undefined && x.size > 0)
+  if (selected[0] !== undefined && x.size > 0)
     markup.push(path("", "birth", line(Math.min(...x.values()) - 8, begin, Math.max(...x.values()) + 8, begin)));
   messages.forEach((message, index) => {
-    const y1 = place[message.sentAt];
-    const y2 = message.consumedAt === undefined ? undefined : place[message.consumedAt];
+    const y1 = selected[message.sentAt];
+    const y2 = message.consumedAt === undefined ? undefined : selected[message.consumedAt];
     const from = y1 ?? y2;
     const to = y2 ?? (y1 === undefined ? undefined : y1 + rowHeight);
     if (from !== undefined && to !== undefined && from <= drawnTo && to >= drawnFrom)
@@ -265,7 +265,7 @@ function choose(step: number, scrolls: boolean): void {
   list.setAttribute("aria-activedescendant", `s${step}`);
   light(step, true);
   showStep(step);
-  if (scrolls) reveal(place[step]!);
+  if (scrolls) reveal(selected[step]!);
 }
 
 function reveal(y: number): void {
@@ -405,7 +405,7 @@ function toggleCauses(): void {
   causesOf = causesOf < 0 ? chosen : -1;
   element("causes").setAttribute("aria-pressed", String(causesOf >= 0));
   arrange();
-  if (place[chosen] !== undefined) reveal(place[chosen]!);
+  if (selected[chosen] !== undefined) reveal(selected[chosen]!);
 }
 
 const keys: Readonly<Record<string, () => void>> = {

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { buildUrl, packageUrl } from "../../base/package-place-node.ts";
 
-export interface ProgramPlace {
+export interface SourceLocation {
   /** The file and the line, such as `shop.ts:12`. */
   readonly name: string;
   readonly file: string;
@@ -30,15 +30,15 @@ function isOwn(file: string): boolean {
  * The known places, by position in the running code. Formatting a stack reads source maps, so it is done once for each
  * position.
  */
-const known = new Map<string, ProgramPlace | undefined>();
+const known = new Map<string, SourceLocation | undefined>();
 
 /** The innermost line of the program on the stack. */
-export function programPlace(): ProgramPlace | undefined {
+export function programLocation(): SourceLocation | undefined {
   const sites = stackAs((_, sites) => sites) as unknown as readonly NodeJS.CallSite[];
   const at = sites.findIndex((site) => !isOwn(site.getFileName() ?? ""));
   if (at < 0) return undefined;
   const key = `${sites[at]!.getFileName()}:${sites[at]!.getPosition()}`;
-  if (!known.has(key)) known.set(key, placeIn(framesOf(stackAs(Error.prepareStackTrace))[at]));
+  if (!known.has(key)) known.set(key, locationIn(framesOf(stackAs(Error.prepareStackTrace))[at]));
   return known.get(key);
 }
 
@@ -66,7 +66,7 @@ export function framesOf(stack: string): string[] {
   return stack.split("\n").filter((line) => /^\s*at /.test(line));
 }
 
-function placeIn(frame = ""): ProgramPlace | undefined {
+function locationIn(frame = ""): SourceLocation | undefined {
   const [, file, line] = /(?:\(|at )([^()]+):(\d+):\d+\)?$/.exec(frame) ?? [];
   if (file === undefined) return undefined;
   const path = file.startsWith("file:") ? fileURLToPath(file) : file;
@@ -74,17 +74,17 @@ function placeIn(frame = ""): ProgramPlace | undefined {
 }
 
 /** The innermost line of the program in the stack of an error. */
-export function placeOfError({ stack = "" }: Error): ProgramPlace | undefined {
+export function locationOfError({ stack = "" }: Error): SourceLocation | undefined {
   return framesOf(stack)
-    .map((frame) => placeIn(frame))
-    .find((place) => place !== undefined && !isOwn(place.file));
+    .map((frame) => locationIn(frame))
+    .find((location) => location !== undefined && !isOwn(location.file));
 }
 
 /** Calls a function of the program with an object that ends it at the first use, and returns the line of that use. */
-export function placeOfUse(use: (trap: never) => unknown): string | undefined {
-  let place: ProgramPlace | undefined;
+export function locationOfUse(use: (trap: never) => unknown): string | undefined {
+  let location: SourceLocation | undefined;
   const stop = (): never => {
-    place ??= programPlace();
+    location ??= programLocation();
     throw new Error("the place is found");
   };
   try {
@@ -92,15 +92,15 @@ export function placeOfUse(use: (trap: never) => unknown): string | undefined {
     if (result instanceof Promise) result.catch(() => {});
   } catch (error) {
     // Access to a private field bypasses the proxy and throws, so the error's stack has the line.
-    if (error instanceof Error) place ??= placeOfError(error);
+    if (error instanceof Error) location ??= locationOfError(error);
   }
-  return place?.name;
+  return location?.name;
 }
 
 const sources = new Map<string, readonly string[]>();
 
 /** Returns the lines of the file, or none if it cannot be read. */
-export function sourceOf({ file }: ProgramPlace): readonly string[] {
+export function sourceOf({ file }: SourceLocation): readonly string[] {
   let lines = sources.get(file);
   if (lines !== undefined) return lines;
   try {
@@ -113,7 +113,11 @@ export function sourceOf({ file }: ProgramPlace): readonly string[] {
 }
 
 /** The first line of the place's file, from line `from` on, for which `isIt` is true. */
-export function placeInFile(place: ProgramPlace, from: number, isIt: (text: string) => boolean): string | undefined {
-  const at = sourceOf(place).findIndex((text, index) => index + 1 >= from && isIt(text));
-  return at < 0 ? undefined : place.name.replace(/\d+$/, String(at + 1));
+export function locationInFile(
+  location: SourceLocation,
+  from: number,
+  isIt: (text: string) => boolean,
+): string | undefined {
+  const at = sourceOf(location).findIndex((text, index) => index + 1 >= from && isIt(text));
+  return at < 0 ? undefined : location.name.replace(/\d+$/, String(at + 1));
 }

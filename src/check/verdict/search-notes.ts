@@ -15,17 +15,17 @@ export class SearchNotes {
   readonly #gaps = new Map<GapKind, NotedGap>();
 
   /**
-   * Records a gap. `name` is the field, timer, effect, node or property that it is about, and `place` a line of the
+   * Records a gap. `name` is the field, timer, effect, node or property that it is about, and `location` a line of the
    * program.
    */
-  gap(kind: GapKind, name: string | undefined, place: string | undefined): void {
+  gap(kind: GapKind, name: string | undefined, location: string | undefined): void {
     let noted = this.#gaps.get(kind);
     if (noted === undefined) {
       noted = { names: new Set(), places: new Set() };
       this.#gaps.set(kind, noted);
     }
     if (name !== undefined) noted.names.add(name);
-    if (place !== undefined) noted.places.add(place);
+    if (location !== undefined) noted.places.add(location);
   }
 
   has(kind: GapKind, name?: string): boolean {
@@ -50,7 +50,7 @@ export class SearchNotes {
     if (noted === undefined) return;
     this.gap(kind, undefined, undefined);
     for (const name of noted.names) this.gap(kind, name, undefined);
-    for (const place of noted.places) this.gap(kind, undefined, place);
+    for (const location of noted.places) this.gap(kind, undefined, location);
   }
 
   get gaps(): CheckGap[] {

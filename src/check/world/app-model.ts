@@ -269,14 +269,14 @@ export class AppModel implements Model {
     const count = this.#whatMayHappen(state, open);
     const losses = [...this.#losses.in(state)];
     // A restart that nobody would notice has no effects.
-    const places = placesWhere(
+    const positions = positionsWhere(
       count,
       (at) => (open[at + 2]! & sourceFlag.optional) === 0 || this.#effectsOf(state, open, at).length > 0,
     );
-    if (places.length + losses.length === 0) return;
-    const chosen = choose(places.length + losses.length);
-    const at = places[chosen];
-    if (at === undefined) return this.#losses.apply(losses[chosen - places.length]!, state, successors);
+    if (positions.length + losses.length === 0) return;
+    const chosen = choose(positions.length + losses.length);
+    const at = positions[chosen];
+    if (at === undefined) return this.#losses.apply(losses[chosen - positions.length]!, state, successors);
     const effects = this.#effectsOf(state, open, at);
     this.#apply(state, open, at, effects.length === 1 ? effects[0]! : effects[choose(effects.length)]!, successors);
   }
@@ -299,7 +299,7 @@ export class AppModel implements Model {
     const agendaAt = (at: number): Agenda => this.nodes[open[at]!]!.agenda(state[open[at]!]!);
     const periodicAt = (at: number): string | undefined =>
       agendaAt(at).events.find(({ event }) => event === open[at + 1])?.periodic;
-    const places = placesWhere(count, (at) => {
+    const positions = positionsWhere(count, (at) => {
       if ((open[at + 2]! & sourceFlag.optional) !== 0) return false;
       const name = periodicAt(at);
       if (name === undefined) return onlyTimers !== true;
@@ -308,8 +308,8 @@ export class AppModel implements Model {
       const waits = waitsForPeriodic || this.nodes[open[at]!]!.periodicIn(state[open[at]!]!).some(isWanted);
       return isWanted(name) || (waits && !events.some(({ periodic }) => isWanted(periodic)));
     });
-    if (places.length === 0) return undefined;
-    const at = places[choose(places.length)]!;
+    if (positions.length === 0) return undefined;
+    const at = positions[choose(positions.length)]!;
     const periodic = periodicAt(at);
     const timer = this.events.all[open[at + 1]!]!;
     if (timer.kind === "timer" && mayBeLate === true && this.refined.time === true && choose(4) === 0)
@@ -329,11 +329,11 @@ export class AppModel implements Model {
   #whatMayHappen(state: Int32Array, open: number[], blocked?: number[]): number {
     const { nodes, messages, clients, layout } = this;
     let count = 0;
-    const add = (node: number, event: number, source: number, place: number, counter: number): void => {
+    const add = (node: number, event: number, source: number, position: number, counter: number): void => {
       open[count++] = node;
       open[count++] = event;
       open[count++] = source;
-      open[count++] = place;
+      open[count++] = position;
       open[count++] = counter;
     };
     const block = (source: number): void => {
@@ -351,20 +351,20 @@ export class AppModel implements Model {
       }
       if (agenda.isUrgent) for (const source of agenda.blocked) block(this.#sourceOf(number, source));
       for (const from of node.senders) {
-        const place = layout.queue(from, number);
-        if (state[place] === 0) continue;
+        const position = layout.queue(from, number);
+        if (state[position] === 0) continue;
         const source = this.#sourceOf(number, ownSourceCount + from);
         if (agenda.isUrgent) block(source);
-        else add(number, this.messageEvent(from, messages.head(state[place]!)), source, place, -1);
+        else add(number, this.messageEvent(from, messages.head(state[position]!)), source, position, -1);
       }
     }
     for (let client = 0; client < clients.names.length; client++) {
-      const place = layout.client(client);
-      const call = clients.next(client, state[place]!);
+      const position = layout.client(client);
+      const call = clients.next(client, state[position]!);
       const source = this.#sourceOf(nodes.length, client);
-      if (call === null) this.hasWaited ||= clients.states.isWaiting(state[place]!);
+      if (call === null) this.hasWaited ||= clients.states.isWaiting(state[position]!);
       else if (nodes[call.node]!.agenda(state[call.node]!).isUrgent) block(source);
-      else add(call.node, call.event, source, place, -1);
+      else add(call.node, call.event, source, position, -1);
     }
     return count;
   }
@@ -378,8 +378,8 @@ export class AppModel implements Model {
     this.#hasStopped = true;
     if (this.notes.has("firings", timer)) return;
     this.notes.gap("firings", timer, undefined);
-    for (const place of this.#turn.timerPlaces.get(timer.slice(timer.lastIndexOf(".") + 1)) ?? [])
-      this.notes.gap("firings", timer, place);
+    for (const position of this.#turn.timerLocations.get(timer.slice(timer.lastIndexOf(".") + 1)) ?? [])
+      this.notes.gap("firings", timer, position);
   }
 
   /** Whether one of the turns that can come next reads the clock. */
@@ -417,7 +417,7 @@ export class AppModel implements Model {
     const { messages, clients, layout } = this;
     const node = open[at]!;
     const source = open[at + 2]!;
-    const place = open[at + 3]!;
+    const position = open[at + 3]!;
     const counter = open[at + 4]!;
     successors.add(source);
     // A timer that is cancelled in time need not fire.
@@ -427,10 +427,10 @@ export class AppModel implements Model {
     successors.set(node, effect.to);
     const { sent, answered } = effect;
     this.send(node, sent, successors);
-    if (place >= layout.client(0)) successors.set(place, clients.states.call(successors.at(place)));
+    if (position >= layout.client(0)) successors.set(position, clients.states.call(successors.at(position)));
     // Messages of a node to itself are in the node's state, so the turn has not added to the queue that it consumes
     // from.
-    else if (place >= 0) successors.set(place, messages.tail(state[place]!));
+    else if (position >= 0) successors.set(position, messages.tail(state[position]!));
     for (let i = 0; i < answered.length; i += 2) clients.answer(answered[i]!, answered[i + 1]!, successors);
     if (effect.failure !== undefined) successors.set(layout.failure, this.#failureNumber(effect.failure));
   }
@@ -488,7 +488,7 @@ export class AppModel implements Model {
   isQuiet(state: Int32Array): boolean {
     const { nodes, clients, layout } = this;
     for (const node of nodes) if (!node.agenda(state[node.number]!).isIdle) return false;
-    for (let place = nodes.length; place < layout.client(0); place++) if (state[place] !== 0) return false;
+    for (let position = nodes.length; position < layout.client(0); position++) if (state[position] !== 0) return false;
     const isQuiet = clients.names.every((_, client) => clients.next(client, state[layout.client(client)]!) === null);
     this.wasQuiet ||= isQuiet;
     return isQuiet;
@@ -496,7 +496,7 @@ export class AppModel implements Model {
 
   /** Records the gaps that only a complete search can know. */
   noteRest(): void {
-    if (!this.wasQuiet) for (const [name, place] of this.askingForQuiet) this.notes.gap("quiet", name, place);
+    if (!this.wasQuiet) for (const [name, position] of this.askingForQuiet) this.notes.gap("quiet", name, position);
     for (const [node, { parts }] of this.definition.nodes) {
       const used = this.nodes.filter(({ name, turns }) => turns.hasKeys && this.members.get(name)!.node === node);
       if (parts !== undefined && used.length < 2) this.notes.gap("parts", node, undefined);
@@ -609,8 +609,8 @@ export class AppModel implements Model {
 }
 
 /** Returns the indexes in `open` of the events for which `isWanted` is true. */
-function placesWhere(count: number, isWanted: (at: number) => boolean): number[] {
-  const places: number[] = [];
-  for (let at = 0; at < count; at += openWidth) if (isWanted(at)) places.push(at);
-  return places;
+function positionsWhere(count: number, isWanted: (at: number) => boolean): number[] {
+  const positions: number[] = [];
+  for (let at = 0; at < count; at += openWidth) if (isWanted(at)) positions.push(at);
+  return positions;
 }

@@ -8,7 +8,7 @@ import { WorldNames, type MessageView, type WorldView, messageView } from "../..
 import { memberWith } from "../../sim/world/members.ts";
 import type { AppModel } from "./app-model.ts";
 import { findService } from "../../turn/state/service-table.ts";
-import { programPlace } from "../verdict/program-place.ts";
+import { programLocation } from "../verdict/program-place.ts";
 
 /** The levels of what a predicate has read: only services, also the answers that clients got, or anything. */
 export const readScopes = { services: 0, answers: 1, all: 2 } as const;
@@ -42,7 +42,7 @@ export class AppView implements WorldView {
   }
 
   /** The places in a state that belong to nodes, and those that belong to clients. */
-  get places(): { readonly nodes: readonly number[]; readonly clients: readonly number[] } {
+  get positions(): { readonly nodes: readonly number[]; readonly clients: readonly number[] } {
     return {
       nodes: this.#members.map((_, node) => node),
       clients: this.#model.clients.names.map((_, client) => this.#model.layout.client(client)),
@@ -80,9 +80,9 @@ export class AppView implements WorldView {
     return service;
   }
 
-  #reads(place: number): void {
+  #reads(position: number): void {
     if (this.#model.symmetry !== undefined && !(this.#hasReportedQuiet && this.looked === readScopes.all))
-      this.read.add(place);
+      this.read.add(position);
   }
 
   get messages(): readonly MessageView[] {
@@ -126,7 +126,8 @@ export class AppView implements WorldView {
   get isQuiet(): boolean {
     this.looked = readScopes.all;
     const { askingForQuiet } = this.#model;
-    if (this.reader !== "" && !askingForQuiet.has(this.reader)) askingForQuiet.set(this.reader, programPlace()?.name);
+    if (this.reader !== "" && !askingForQuiet.has(this.reader))
+      askingForQuiet.set(this.reader, programLocation()?.name);
     this.#hasReportedQuiet = !this.isRestless && this.#model.isQuiet(this.#state);
     return this.#hasReportedQuiet;
   }

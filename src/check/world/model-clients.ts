@@ -94,11 +94,11 @@ export class ModelClients {
   /** Gives a client this outcome in the newest successor. */
   answer(request: number, outcome: number, successors: Successors): void {
     const client = this.clientOf(request);
-    const place = this.#layout.client(client);
-    if (this.#layout.hasBackup && this.awaited(client, successors.at(place))?.request !== request) return;
+    const position = this.#layout.client(client);
+    if (this.#layout.hasBackup && this.awaited(client, successors.at(position))?.request !== request) return;
     for (let property = 0; property < this.linear.length; property++)
       this.#judge(property, client, outcome, successors);
-    successors.set(place, this.states.answer(successors.at(place), outcome));
+    successors.set(position, this.states.answer(successors.at(position), outcome));
   }
 
   /** Fails the calls that wait for this node in the newest successor. */
@@ -127,7 +127,10 @@ export class ModelClients {
     }
     if (id < 0) return;
     this.#notes.reached.add(rules.name);
-    const place = this.#layout.linear(property);
-    successors.set(place, rules.answered(successors.at(place), waiting, id, names[client]!, states.outcome(outcome)));
+    const position = this.#layout.linear(property);
+    successors.set(
+      position,
+      rules.answered(successors.at(position), waiting, id, names[client]!, states.outcome(outcome)),
+    );
   }
 }

@@ -109,21 +109,25 @@ export class ModelNode {
     if (state.local.size > 0) add({ kind: "local" }, "local", ownSource.local);
     const timers = [...state.timers.values()];
     const { due } = this.states.moment(number).timers;
-    for (const place of due) {
-      const { id, periodMs } = timers[place]!;
+    for (const position of due) {
+      const { id, periodMs } = timers[position]!;
       const periodic = periodMs === 0 ? undefined : this.#timerName(id, state);
-      const source = ownSource.timer | (place === due[0] ? 0 : sourceFlag.passing);
-      add({ kind: "timer", place }, `t ${place}`, source, periodic);
+      const source = ownSource.timer | (position === due[0] ? 0 : sourceFlag.passing);
+      add({ kind: "timer", place: position }, `t ${position}`, source, periodic);
     }
-    let place = 0;
+    let position = 0;
     for (const { name, args, call } of state.effects.values()) {
       const outcomes = this.#parts.outcomesOf(name, args);
       if (outcomes.every(({ ok }) => ok)) this.#noteSuccess(number, { name, args, call });
       for (const outcome of outcomes) {
-        const key = `e ${place} ${this.#parts.clients.outcomeNumber(outcome)}`;
-        add({ kind: "effect", place, outcome }, key, ownSource.effect | (place === 0 ? 0 : sourceFlag.passing));
+        const key = `e ${position} ${this.#parts.clients.outcomeNumber(outcome)}`;
+        add(
+          { kind: "effect", place: position, outcome },
+          key,
+          ownSource.effect | (position === 0 ? 0 : sourceFlag.passing),
+        );
       }
-      place++;
+      position++;
     }
     const isUrgent = readyDeferred(node) !== undefined;
     const blocked = isUrgent ? events.splice(0).map(({ source }) => source) : [];
@@ -165,7 +169,7 @@ export class ModelNode {
     if (!isAwaited || (policyOf(app.effects[name]).tries === Infinity && this.#parts.isDeclared(name))) return;
     // The gap names the arguments, because the world may let the effect fail with other ones.
     notes.gap("effect", this.#parts.isDeclared(name) ? `${name}(${formatValues(args)})` : name, undefined);
-    for (const place of turn.effectPlaces.get(name) ?? []) notes.gap("effect", undefined, place);
+    for (const position of turn.effectLocations.get(name) ?? []) notes.gap("effect", undefined, position);
   }
 
   /** Whether the search restarts the node in this state. Only volatile fields and `restarted()` can notice that. */

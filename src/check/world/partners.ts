@@ -13,7 +13,7 @@ export class Partners {
    * For each place in a state, the place to which the swap moves its value. It is -1 for the count of a timer whose
    * partner is not counted.
    */
-  readonly places: readonly number[];
+  readonly positions: readonly number[];
   /** The partner of each state of each node. */
   readonly states: readonly number[][];
   readonly messages: number[] = [];
@@ -29,23 +29,23 @@ export class Partners {
     this.swap = swap;
     this.states = model.nodes.map(() => []);
     this.#model = model;
-    const places = Array.from({ length: width }, (_, place) => place);
+    const positions = Array.from({ length: width }, (_, position) => position);
     for (const [node, partner] of swap.nodes.entries()) {
-      places[node] = partner;
-      for (const [to, its] of swap.nodes.entries()) places[layout.queue(node, to)] = layout.queue(partner, its);
+      positions[node] = partner;
+      for (const [to, its] of swap.nodes.entries()) positions[layout.queue(node, to)] = layout.queue(partner, its);
     }
-    for (const [client, partner] of swap.clients.entries()) places[layout.client(client)] = layout.client(partner);
+    for (const [client, partner] of swap.clients.entries()) positions[layout.client(client)] = layout.client(partner);
     for (const timer of refined.bounded ?? [])
-      places[model.counterOf(timer)] = model.counterOf(wordsSwapped(swap)(timer));
-    this.places = places;
+      positions[model.counterOf(timer)] = model.counterOf(wordsSwapped(swap)(timer));
+    this.positions = positions;
   }
 
   /** The partner of the value that a state has at this place. */
-  ofValue(place: number, value: number): number {
+  ofValue(position: number, value: number): number {
     const { nodes, layout } = this.#model;
-    if (place < nodes.length) return known(this.states[place]![value]);
-    if (place < layout.client(0)) return this.#ofQueue(value);
-    return place < layout.linear(0) ? this.ofClient(value) : value;
+    if (position < nodes.length) return known(this.states[position]![value]);
+    if (position < layout.client(0)) return this.#ofQueue(value);
+    return position < layout.linear(0) ? this.ofClient(value) : value;
   }
 
   #ofQueue(queue: number): number {

@@ -14,33 +14,33 @@ const verdicts = { nothing: 0, true: 1, otherwise: 2 } as const;
 
 /** Results of predicates, by the values that a state has at some of its places. */
 class Remembered {
-  readonly #places: readonly number[];
+  readonly #positions: readonly number[];
   readonly #predicates: number;
   /** The key of each entry: the values at these places, each plus 1. */
   readonly #keys: Int32Array;
   /** The result of each predicate in each entry. */
   readonly said: Uint8Array;
 
-  constructor(places: readonly number[], predicates: number) {
-    this.#places = places;
+  constructor(positions: readonly number[], predicates: number) {
+    this.#positions = positions;
     this.#predicates = predicates;
-    this.#keys = new Int32Array(entries * places.length);
+    this.#keys = new Int32Array(entries * positions.length);
     this.said = new Uint8Array(entries * predicates);
   }
 
   /** The index in `said` where the results for such a state begin. Replaces the entry if it is for other values. */
   entryOf(state: Int32Array): number {
-    const places = this.#places;
-    const width = places.length;
+    const positions = this.#positions;
+    const width = positions.length;
     const keys = this.#keys;
     let hash = 0;
-    for (let i = 0; i < width; i++) hash ^= hashLow(i, state[places[i]!]!);
+    for (let i = 0; i < width; i++) hash ^= hashLow(i, state[positions[i]!]!);
     const entry = (hash >>> 0) % entries;
     const at = entry * width;
     const from = entry * this.#predicates;
     for (let i = 0; i < width; i++) {
-      if (keys[at + i] === state[places[i]!]! + 1) continue;
-      for (let each = 0; each < width; each++) keys[at + each] = state[places[each]!]! + 1;
+      if (keys[at + i] === state[positions[i]!]! + 1) continue;
+      for (let each = 0; each < width; each++) keys[at + each] = state[positions[each]!]! + 1;
       this.said.fill(verdicts.nothing, from, from + this.#predicates);
       break;
     }
@@ -63,7 +63,7 @@ export class PredicateMemory {
   constructor(view: AppView, predicates: readonly Predicate[]) {
     this.#view = view;
     for (const predicate of predicates) this.#predicates.set(predicate, this.#predicates.size);
-    const { nodes, clients } = view.places;
+    const { nodes, clients } = view.positions;
     this.#services = new Remembered(nodes, this.#predicates.size);
     this.#answers = new Remembered([...nodes, ...clients], this.#predicates.size);
     this.#readsAnswers = predicates.map(() => false);

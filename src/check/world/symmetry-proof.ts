@@ -11,7 +11,7 @@ import { readPayload } from "../../turn/state/payload.ts";
 import { formatNodeEvent } from "../node/node-events.ts";
 import { PairTable } from "../tables/pair-table.ts";
 import type { TurnEffect } from "../node/turn-table.ts";
-import { placeOfError, sourceOf } from "../verdict/program-place.ts";
+import { locationOfError, sourceOf } from "../verdict/program-place.ts";
 import type { AppModel } from "./app-model.ts";
 import { type Compared, Likeness, matchQuality } from "./likeness.ts";
 import type { OwnEvent } from "./model-node.ts";
@@ -64,7 +64,7 @@ export class SymmetryProof {
     this.#likeness = new Likeness(swaps);
     this.#turns = model.nodes.map(() => new PairTable());
     this.partners = swaps.map((swap) => new Partners(model, swap));
-    if (this.partners.some(({ places }) => places.includes(-1))) this.failure = "unproven";
+    if (this.partners.some(({ positions: locations }) => locations.includes(-1))) this.failure = "unproven";
     const moves = model.births.map((births) =>
       births.map(({ state, sent, drawn }): Move => ({ to: state, sent, drawn, answered: [], failure: undefined })),
     );
@@ -99,19 +99,19 @@ export class SymmetryProof {
   }
 
   /** Records that the proof has failed. `places` are the responsible lines of the program. */
-  refute(why: string, places: readonly (string | undefined)[]): void {
+  refute(why: string, locations: readonly (string | undefined)[]): void {
     if (this.failure !== undefined) return;
     const { notes, refined, definition } = this.#model;
     if (refined.order !== true && notes.has("order")) this.failure = "order";
     else {
       this.failure = "broken";
-      for (const place of [...places, lineOfSymmetric(declaredAt.get(definition.symmetric))])
-        notes.gap("symmetry", why, place);
+      for (const location of [...locations, lineOfSymmetric(declaredAt.get(definition.symmetric))])
+        notes.gap("symmetry", why, location);
     }
   }
 
-  #fail(match: Match, why: string, places: readonly string[] = []): void {
-    if (match === "unlike") this.refute(why, places);
+  #fail(match: Match, why: string, locations: readonly string[] = []): void {
+    if (match === "unlike") this.refute(why, locations);
     else this.failure ??= "unproven";
   }
 
@@ -173,7 +173,7 @@ export class SymmetryProof {
    */
   #kindOf({ event, periodic }: OwnEvent, partners?: Partners): string {
     const counter = this.#model.counterOf(periodic);
-    return `${this.#model.events.all[event]!.kind} ${counter < 0 ? "" : (partners?.places[counter] ?? counter)}`;
+    return `${this.#model.events.all[event]!.kind} ${counter < 0 ? "" : (partners?.positions[counter] ?? counter)}`;
   }
 
   /** Adds the turn's partners to `next`. */
@@ -322,8 +322,8 @@ function paired(
 
 /** Finds the line that declares the symmetry. `declaration` is an error that was created where `world` was called. */
 function lineOfSymmetric(declaration: Error | undefined): string | undefined {
-  const place = declaration && placeOfError(declaration);
-  if (place === undefined) return undefined;
-  const line = sourceOf(place).findIndex((text, at) => at + 1 >= place.line && /\bsymmetric\b/.test(text));
-  return line < 0 ? place.name : place.name.replace(/\d+$/, String(line + 1));
+  const location = declaration && locationOfError(declaration);
+  if (location === undefined) return undefined;
+  const line = sourceOf(location).findIndex((text, at) => at + 1 >= location.line && /\bsymmetric\b/.test(text));
+  return line < 0 ? location.name : location.name.replace(/\d+$/, String(line + 1));
 }

@@ -20,7 +20,7 @@ const maxPassed = 100_000;
 /** An exchange is a permutation that is composed of swaps. */
 interface Exchange {
   /** For each place in a state, the place to which the exchange moves its value. */
-  readonly places: readonly number[];
+  readonly positions: readonly number[];
   /** For each swap, the exchange that results from applying it after this one. */
   readonly next: number[];
 }
@@ -49,7 +49,7 @@ export class Symmetry implements ModelSymmetry {
    * A cache for `everyImage`: the places that have been read with all their partners, and the values there that have
    * passed the test.
    */
-  #read = { count: 0, places: [] as readonly number[] };
+  #read = { count: 0, positions: [] as readonly number[] };
   readonly #passed = new Set<string>();
 
   /** Errors: MK_WORLD_INVALID. */
@@ -57,18 +57,18 @@ export class Symmetry implements ModelSymmetry {
     this.#model = model;
     this.proof = new SymmetryProof(model, swaps);
     this.#image = new Int32Array(model.width);
-    const all: Exchange[] = [{ places: [...this.#image.keys()], next: [] }];
+    const all: Exchange[] = [{ positions: [...this.#image.keys()], next: [] }];
     this.#exchanges = all;
-    const keyOf = (places: readonly number[]): string =>
-      `${places.slice(0, model.nodes.length)} ${places.slice(model.layout.client(0), model.layout.linear(0))}`;
-    const numbers = new Map([[keyOf(all[0]!.places), 0]]);
-    for (const { places, next } of all)
+    const keyOf = (positions: readonly number[]): string =>
+      `${positions.slice(0, model.nodes.length)} ${positions.slice(model.layout.client(0), model.layout.linear(0))}`;
+    const numbers = new Map([[keyOf(all[0]!.positions), 0]]);
+    for (const { positions, next } of all)
       for (const partners of this.proof.partners) {
-        const after = places.map((place) => partners.places[place]!);
+        const after = positions.map((position) => partners.positions[position]!);
         const key = keyOf(after);
         if (!numbers.has(key)) {
           numbers.set(key, all.length);
-          all.push({ places: after, next: [] });
+          all.push({ positions: after, next: [] });
         }
         next.push(numbers.get(key)!);
         if (all.length > maxExchanges)
@@ -121,10 +121,10 @@ export class Symmetry implements ModelSymmetry {
   #addChanges(prints: Int32Array, rows: Int32Array, from: number): void {
     const expanded = this.#expanded;
     const count = this.#exchanges.length;
-    for (let place = 0; place < expanded.length; place++) {
-      if (rows[from + place] === expanded[place]) continue;
-      const before = expanded[place]! < 0 ? this.#nothing : this.#rowOf(place, expanded[place]!);
-      const after = this.#rowOf(place, rows[from + place]!);
+    for (let position = 0; position < expanded.length; position++) {
+      if (rows[from + position] === expanded[position]) continue;
+      const before = expanded[position]! < 0 ? this.#nothing : this.#rowOf(position, expanded[position]!);
+      const after = this.#rowOf(position, rows[from + position]!);
       for (let at = 0; at < 2 * count; at++) prints[at]! ^= before[count + at]! ^ after[count + at]!;
     }
   }
@@ -139,15 +139,15 @@ export class Symmetry implements ModelSymmetry {
       return true;
     const prints = this.#prints;
     const image = this.#image;
-    const filled = [...state.keys()].filter((place) => state[place] !== 0 || place < this.#model.nodes.length);
-    const rows = filled.map((place) => this.#rowOf(place, state[place]!));
+    const filled = [...state.keys()].filter((position) => state[position] !== 0 || position < this.#model.nodes.length);
+    const rows = filled.map((position) => this.#rowOf(position, state[position]!));
     const seen = new Map([[prints[0]!, prints[1]!]]);
     for (let exchange = 1; exchange < this.#exchanges.length; exchange++) {
       if (seen.get(prints[2 * exchange]!) === prints[2 * exchange + 1]) continue;
       seen.set(prints[2 * exchange]!, prints[2 * exchange + 1]!);
-      const { places } = this.#exchanges[exchange]!;
+      const { positions } = this.#exchanges[exchange]!;
       image.fill(0);
-      for (let at = 0; at < filled.length; at++) image[places[filled[at]!]!] = rows[at]![exchange]!;
+      for (let at = 0; at < filled.length; at++) image[positions[filled[at]!]!] = rows[at]![exchange]!;
       if (!test(image)) return false;
     }
     if (this.#passed.size >= maxPassed) this.#passed.clear();
@@ -158,27 +158,28 @@ export class Symmetry implements ModelSymmetry {
   /** The values that images of the state have at these places. */
   #keyOf(state: Int32Array, read: ReadonlySet<number>): string {
     if (this.#read.count !== read.size) {
-      const places = new Set(read);
-      for (const place of places) for (const partners of this.proof.partners) places.add(partners.places[place]!);
-      this.#read = { count: read.size, places: [...places] };
+      const positions = new Set(read);
+      for (const position of positions)
+        for (const partners of this.proof.partners) positions.add(partners.positions[position]!);
+      this.#read = { count: read.size, positions: [...positions] };
     }
     let key = `${read.size}`;
-    for (const place of this.#read.places) key += ` ${state[place]}`;
+    for (const position of this.#read.positions) key += ` ${state[position]}`;
     return key;
   }
 
-  #rowOf(place: number, value: number): Int32Array {
+  #rowOf(position: number, value: number): Int32Array {
     // An empty queue or a zero counter stays 0 under every exchange.
-    if (value === 0 && place >= this.#model.nodes.length) return this.#nothing;
-    const known = this.#rowNumbers.get(place, value);
+    if (value === 0 && position >= this.#model.nodes.length) return this.#nothing;
+    const known = this.#rowNumbers.get(position, value);
     if (known >= 0) return this.#rows[known]!;
     const { partners } = this.proof;
     const count = this.#exchanges.length;
     const row = new Int32Array(3 * count).fill(-1);
     row[0] = value;
     for (let exchange = 0; exchange < count; exchange++) {
-      const { places, next } = this.#exchanges[exchange]!;
-      const at = places[place]!;
+      const { positions, next } = this.#exchanges[exchange]!;
+      const at = positions[position]!;
       const its = row[exchange]!;
       row[count + 2 * exchange] = hashLow(at, its) ^ hashLow(at, 0);
       row[count + 2 * exchange + 1] = hashHigh(at, its) ^ hashHigh(at, 0);
@@ -189,7 +190,7 @@ export class Symmetry implements ModelSymmetry {
         else row[next[swap]!] = partner;
       }
     }
-    this.#rowNumbers.set(place, value, this.#rows.length);
+    this.#rowNumbers.set(position, value, this.#rows.length);
     this.#rows.push(row);
     return row;
   }

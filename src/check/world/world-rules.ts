@@ -19,7 +19,7 @@ import {
 } from "../../sim/world/world-definition.ts";
 import { lookAhead, stepsAhead } from "./look-ahead.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
-import { placeOfUse } from "../verdict/program-place.ts";
+import { locationOfUse } from "../verdict/program-place.ts";
 
 /** A watcher is notified of each state, in order, to check liveness properties. */
 export interface PathWatch {
@@ -120,7 +120,7 @@ export class WorldRules implements SearchRules {
     const what = this.broken === "" ? "the constraint" : `the property ${JSON.stringify(this.broken)}`;
     const predicate =
       this.broken === "" ? definition.constraint : this.#always.find(({ name }) => name === this.broken)?.holds;
-    symmetry.proof.refute(`${what} tells its members apart`, [predicate && placeOfUse(predicate)]);
+    symmetry.proof.refute(`${what} tells its members apart`, [predicate && locationOfUse(predicate)]);
   }
 
   /** Whether the predicate fails only because the world is quiet, and periodic timers would still make it true. */
@@ -191,7 +191,7 @@ export class WorldRules implements SearchRules {
     if (this.#memory.holds(constraint)) return true;
     const { notes } = this.#model;
     if (!notes.has("constraint") && !this.#model.isOver(state))
-      notes.gap("constraint", undefined, placeOfUse(constraint));
+      notes.gap("constraint", undefined, locationOfUse(constraint));
     return false;
   }
 }

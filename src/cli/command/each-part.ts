@@ -32,16 +32,16 @@ export interface PartLog {
 }
 
 /** Returns undefined for any other node, also for a single part. Errors: those of reading the directory or the database. */
-export async function partsAt(place: string, log: string | undefined): Promise<NodeInParts | undefined> {
+export async function partsAt(location: string, log: string | undefined): Promise<NodeInParts | undefined> {
   if (log === undefined) {
-    const found = readParts(place);
+    const found = readParts(location);
     if (found === undefined) return undefined;
-    return { name: found.name, log, places: Array.from({ length: found.count }, (_, i) => partDirectory(place, i)) };
+    return { name: found.name, log, places: Array.from({ length: found.count }, (_, i) => partDirectory(location, i)) };
   }
   const { partsInDatabase } = await import("../../node/places/parts-table.ts");
-  const length = await partsInDatabase(log, place);
+  const length = await partsInDatabase(log, location);
   if (length === undefined) return undefined;
-  return { name: place, log, places: Array.from({ length }, (_, i) => nameOfPart(place, i)) };
+  return { name: location, log, places: Array.from({ length }, (_, i) => nameOfPart(location, i)) };
 }
 
 /** The same error, which also says in which part it happened. */

@@ -5,10 +5,10 @@
  */
 import type { CommandInput, CommandSpec, OptionSpec } from "./command.ts";
 import type { NodeLogs } from "./each-part.ts";
-import type { LogPlace } from "../../node/stopped-node.ts";
+import type { LogLocation } from "../../node/stopped-node.ts";
 
 /** For each directory that holds only a copy of a log, the place of the original in its database. */
-export const copiedLogs = new Map<string, Extract<LogPlace, { readonly url: string }>>();
+export const copiedLogs = new Map<string, Extract<LogLocation, { readonly url: string }>>();
 
 export const logOption: OptionSpec = {
   type: "string",
@@ -24,10 +24,10 @@ export function withLogOption(command: CommandSpec): CommandSpec {
     ...command,
     async run(input) {
       const { log } = input.values;
-      const place = input.arguments["DIR"];
-      if (place === undefined || log === undefined) return command.run(input);
+      const location = input.arguments["DIR"];
+      if (location === undefined || log === undefined) return command.run(input);
       const { nameOfLog } = await import("./each-part.ts");
-      return command.run({ ...input, arguments: { ...input.arguments, DIR: await nameOfLog(place, log) } });
+      return command.run({ ...input, arguments: { ...input.arguments, DIR: await nameOfLog(location, log) } });
     },
   };
 }
@@ -46,9 +46,10 @@ export async function withNode<T>(
   const { log } = input.values;
   const given = input.arguments["DIR"]!;
   const whole = await partsAt(given, log);
-  if (whole !== undefined) return action({ whole, log, parts: whole.places.map((place, index) => ({ index, place })) });
-  const inDirectory = (place: string): Promise<T> =>
-    action({ whole, log: undefined, parts: [{ index: undefined, place }] });
+  if (whole !== undefined)
+    return action({ whole, log, parts: whole.places.map((location, index) => ({ index, place: location })) });
+  const inDirectory = (location: string): Promise<T> =>
+    action({ whole, log: undefined, parts: [{ index: undefined, place: location }] });
   return withDirectory(log === undefined ? given : await nameOfLog(given, log), log, inDirectory, orStandby);
 }
 
@@ -57,15 +58,15 @@ export async function withNode<T>(
  * that node, or a copy that is removed afterwards. `orStandby`: see `readCopy`.
  */
 export async function withDirectory<T>(
-  place: string,
+  location: string,
   log: string | undefined,
   action: (directory: string) => Promise<T>,
   orStandby = false,
 ): Promise<T> {
-  if (log === undefined) return action(place);
+  if (log === undefined) return action(location);
   const { readCopy } = await import("../../database/read-copy.ts");
-  const copy = await readCopy(log, place, orStandby);
-  copiedLogs.set(copy.directory, { url: log, node: place });
+  const copy = await readCopy(log, location, orStandby);
+  copiedLogs.set(copy.directory, { url: log, node: location });
   try {
     return await action(copy.directory);
   } finally {

@@ -33,12 +33,12 @@ export function missingModule(error: {
     .join("/");
   if (!packageName.test(name)) {
     return {
-      message: `${place(from, wanted)}: there is no package ${wanted}`,
+      message: `${locate(from, wanted)}: there is no package ${wanted}`,
       remedy:
         'Import files by relative paths with their endings ("./bank.ts"): aliases of tsconfig.json are unknown at run time.',
     };
   }
-  return { message: `${place(from, name)}: the package ${name} is not installed`, remedy: `npm install ${name}` };
+  return { message: `${locate(from, name)}: the package ${name} is not installed`, remedy: `npm install ${name}` };
 }
 
 function missingFile(wanted: string, from: string): MissingModule {
@@ -48,7 +48,7 @@ function missingFile(wanted: string, from: string): MissingModule {
       ? "Check the path in that import."
       : `Write the file's whole name in the import: it is called ${relative(process.cwd(), wanted + ending)}.`;
   return {
-    message: `${place(from, wanted.slice(wanted.lastIndexOf("/") + 1))}: there is no file ${relative(process.cwd(), wanted)}`,
+    message: `${locate(from, wanted.slice(wanted.lastIndexOf("/") + 1))}: there is no file ${relative(process.cwd(), wanted)}`,
     remedy,
   };
 }
@@ -57,7 +57,7 @@ function missingFile(wanted: string, from: string): MissingModule {
  * The place of the import, such as `bank.ts:3`. The line is the first one with the name in a string, and is left out if
  * there is none.
  */
-function place(from: string, name: string): string {
+function locate(from: string, name: string): string {
   const shown = relative(process.cwd(), from) || from;
   try {
     const quoted = new RegExp(`["'](?:[^"']*/)?${name.replace(/[.*+?^${}()|[\]\\]/g, "\\$&")}["'/]`);

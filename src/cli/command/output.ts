@@ -51,7 +51,7 @@ export function printError(error: unknown, json: boolean): void {
 function errorAsText(error: unknown): string {
   if (error instanceof MaceKenError) {
     const debug = process.env["DEBUG"] === undefined ? "" : `\n${error.stack ?? ""}`;
-    return `${error.code}: ${messageText(error)}${placeOf(error)}\n  remedy: ${error.remedy}${debug}`;
+    return `${error.code}: ${messageText(error)}${locationOf(error)}\n  remedy: ${error.remedy}${debug}`;
   }
   const what = error instanceof Error ? (error.stack ?? `${error.name}: ${error.message}`) : String(error);
   return `internal error: ${what}\n  remedy: This is a bug in maceken: please report it with these lines.`;
@@ -66,11 +66,11 @@ function messageText({ code, message, cause }: MaceKenError): string {
   return message.replace(quoted, () => visibleLine(quoted));
 }
 
-const codesWithPlace: ReadonlySet<string> = new Set(["MK_START_FAILED", "MK_UPGRADE_FAILED", "MK_WORLD_INVALID"]);
+const codesWithLocation: ReadonlySet<string> = new Set(["MK_START_FAILED", "MK_UPGRADE_FAILED", "MK_WORLD_INVALID"]);
 
 /** The lines of the program that threw in a start, or in a function of a world. */
-function placeOf({ code, cause }: MaceKenError): string {
-  if (!codesWithPlace.has(code) || !(cause instanceof Error)) return "";
+function locationOf({ code, cause }: MaceKenError): string {
+  if (!codesWithLocation.has(code) || !(cause instanceof Error)) return "";
   const frames = programFrames(ownStackOf(cause) ?? "", "");
   return frames === "" ? "" : `\n${frames}`;
 }

@@ -24,20 +24,20 @@ export async function withTarget<T>(
   action: (target: TargetDirectory) => Promise<T>,
   { acceptsLoss = false } = {},
 ): Promise<T> {
-  const place = input.arguments["DIR"]!;
+  const location = input.arguments["DIR"]!;
   const { log } = input.values;
   if (log === undefined) {
-    const directory = resolve(place);
+    const directory = resolve(location);
     return action({ directory, shown: directory, disk: new NodeDisk(), keep() {}, async store() {} });
   }
   const { findDatabase, OwnedLog } = await import("../../database/owned-log.ts");
-  const found = await findDatabase(log, place, 0);
+  const found = await findDatabase(log, location, 0);
   const owned = await OwnedLog.open(found, () => {}, acceptsLoss);
   const { disk } = owned;
   try {
     const done = await action({
       directory: found.directory,
-      shown: `the log of ${place} in ${found.url.shown}`,
+      shown: `the log of ${location} in ${found.url.shown}`,
       disk,
       keep: (path) => disk.adopt(path),
       store: () => owned.store(),

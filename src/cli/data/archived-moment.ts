@@ -58,22 +58,22 @@ function marksOf({ channels }: KernelView): Map<string, PeerMarks> {
 }
 
 /** Whether the argument of `restore` is an archive and not a backup. */
-export async function isArchive(place: string, input: CommandInput): Promise<boolean> {
-  if (input.values["at"] !== undefined || place.includes("://")) return true;
+export async function isArchive(location: string, input: CommandInput): Promise<boolean> {
+  if (input.values["at"] !== undefined || location.includes("://")) return true;
   const disk = new NodeDisk();
-  if (withLogErrors(() => disk.kind(place)) !== "directory" || readManifest(disk, place) !== null) return false;
-  return (await stretchesIn(openStore(place))).length > 0;
+  if (withLogErrors(() => disk.kind(location)) !== "directory" || readManifest(disk, location) !== null) return false;
+  return (await stretchesIn(openStore(location))).length > 0;
 }
 
 /** `action` gets one moment, or one for each part of a node in parts. `target`: the directory beside which there is room; undefined if none is written. */
 export async function withArchived<T>(
   command: CommandSpec,
   input: CommandInput,
-  place: string,
+  location: string,
   target: string | undefined,
   action: (moments: readonly ArchivedMoment[]) => Promise<T>,
 ): Promise<T> {
-  const store = openStore(place);
+  const store = openStore(location);
   const all = await stretchesIn(store);
   const name = nodeIn(command, all, input.values["name"]);
   const wanted = parseMoment(command, input.values["at"]);

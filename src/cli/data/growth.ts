@@ -125,8 +125,8 @@ async function shownDatabase(log: string, name: string): Promise<string> {
   return `the log of ${name} in ${parseLogUrl(log).shown}`;
 }
 
-async function logsAt(place: string, log: string | undefined): Promise<StoredLogs> {
-  return { log, places: (await partsAt(place, log))?.places ?? [place] };
+async function logsAt(location: string, log: string | undefined): Promise<StoredLogs> {
+  return { log, places: (await partsAt(location, log))?.places ?? [location] };
 }
 
 /** Returns undefined if the logs are a node's own data and have the fingerprint. `shown` names their location in the reason. */
@@ -136,7 +136,7 @@ async function whyDifferent(
   shown: string,
 ): Promise<string | undefined> {
   const found: (string | undefined)[] = [];
-  for (const place of places) found.push(await readIfThere(place, log, ownFingerprint));
+  for (const location of places) found.push(await readIfThere(location, log, ownFingerprint));
   if (found.includes(undefined)) return `${shown} has no complete data on which the node could start`;
   if (found.join(" ") !== fingerprint)
     return `the data in ${shown} do not end where the backup ends, so the node has run or was changed since`;
@@ -149,8 +149,8 @@ async function whyDifferent(
 async function hasAnyRun({ log, places }: StoredLogs, ends: readonly LogEnd[]): Promise<boolean> {
   const fingerprintIfStarted = (directory: string): string | undefined =>
     readManifest(new NodeDisk(), directory)?.restoredAs === undefined ? ownFingerprint(directory) : undefined;
-  for (const [index, place] of places.entries()) {
-    const found = await readIfThere(place, log, fingerprintIfStarted);
+  for (const [index, location] of places.entries()) {
+    const found = await readIfThere(location, log, fingerprintIfStarted);
     if (found !== undefined && found !== ends[index]?.fingerprint) return true;
   }
   return false;
@@ -165,12 +165,12 @@ function isUnreadable(error: unknown): boolean {
 
 /** Returns undefined if the log is missing or unreadable. */
 async function readIfThere(
-  place: string,
+  location: string,
   log: string | undefined,
   read: (directory: string) => string | undefined,
 ): Promise<string | undefined> {
   try {
-    return await withDirectory(place, log, async (directory) => read(directory));
+    return await withDirectory(location, log, async (directory) => read(directory));
   } catch (error) {
     if (isUnreadable(error)) return undefined;
     throw error;
@@ -224,7 +224,7 @@ async function retireLogs(
   };
   if (log !== undefined) return withTargets(input, log, places, async (targets) => retire(targets));
   const locked = sources.map(({ directory }) => realpathSync(directory));
-  const directories = places.map((place) => realpathSync(place));
+  const directories = places.map((location) => realpathSync(location));
   const locks: DirectoryLock[] = [];
   try {
     for (const directory of directories) if (!locked.includes(directory)) locks.push(await lockDirectory(directory));

@@ -109,10 +109,10 @@ export function formatRestored(restored: Restored): string {
   const old = parts?.slice(0, before!.parts).map((part) => part.turn) ?? [turn];
   const moment = old.length === 1 ? `turn ${turn}` : `its parts' turns ${old.join(", ")}`;
   const that = old.length === 1 ? "that turn" : "these";
-  const place = directory === undefined ? ": nothing was written" : `, ${readableBytes(bytes!)}, in ${directory}`;
+  const location = directory === undefined ? ": nothing was written" : `, ${readableBytes(bytes!)}, in ${directory}`;
   const turns = lostTurns === 1 ? "1 more turn" : `${lostTurns} more turns`;
   const { keepsIncarnation = false, whyRestored, endsFirst, retired } = restored;
-  const lines = [`${name} as of ${moment}${at === null ? "" : `, ${at}`}${place}`];
+  const lines = [`${name} as of ${moment}${at === null ? "" : `, ${at}`}${location}`];
   if (whyRestored !== undefined) lines.push(`This is a restore, and ${name} gets a new data id: ${whyRestored}.`);
   lines.push(
     keepsIncarnation

@@ -11,7 +11,7 @@ import { lockOwner, nameOfOwner } from "../../log/disk/directory-lock-node.ts";
 import type { LockOwner } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { requireDirectory, readDirectory, whileRunning } from "../../observe/log/read-directory.ts";
-import type { LogPlace, StoppedNode } from "../../node/stopped-node.ts";
+import type { LogLocation, StoppedNode } from "../../node/stopped-node.ts";
 import { foreignOwner } from "../../node/operators/directory-owner.ts";
 import { loadApp } from "../command/load-app.ts";
 import { copiedLogs } from "../command/log-option.ts";
@@ -103,11 +103,11 @@ export async function operate<T>(path: string, action: (order: Order) => Promise
   }
 }
 
-async function openStopped(place: LogPlace): Promise<StoppedNode> {
+async function openStopped(location: LogLocation): Promise<StoppedNode> {
   const { installRuntime } = await import("../../async/install.ts");
   installRuntime();
   const { StoppedNode } = await import("../../node/stopped-node.ts");
-  return StoppedNode.open(place);
+  return StoppedNode.open(location);
 }
 
 type Send = (request: ControlRequest) => Promise<unknown>;

@@ -9,8 +9,8 @@ import {
   type NodeFindings,
 } from "../../node/operators/find-client.ts";
 import type { EffectReport } from "../../observe/state/effects.ts";
-import { callHit, effectHit, Hits, letterHit, placeHit, timerHit, type Hit } from "../../observe/state/hits.ts";
-import type { FoundPlace } from "../../observe/state/search-state.ts";
+import { callHit, effectHit, Hits, letterHit, valueHit, timerHit, type Hit } from "../../observe/state/hits.ts";
+import type { FoundValue } from "../../observe/state/search-state.ts";
 import type { SuspendedCallReport } from "../../observe/state/suspended.ts";
 import type { TimerReport } from "../../observe/state/timers.ts";
 import { matchingWord } from "../../observe/words/word-match.ts";
@@ -63,11 +63,11 @@ export async function findInOlder(line: DashboardLine, word: string): Promise<No
   const peers: string[] = [];
   await Promise.all([
     part("services", async () => {
-      const { found, more } = await ask<{ found: readonly FoundPlace[]; more: boolean }>({
+      const { found, more } = await ask<{ found: readonly FoundValue[]; more: boolean }>({
         command: "search",
         text: word,
       });
-      for (const place of found) if (isMeant(place)) hits.add(placeHit(place));
+      for (const location of found) if (isMeant(location)) hits.add(valueHit(location));
       if (more) hits.haveMore("state");
     }),
     list<SuspendedCallReport>(
@@ -90,7 +90,7 @@ export async function findInOlder(line: DashboardLine, word: string): Promise<No
   return { node, peers, ...hits };
 
   /** Its search also finds a number within a longer one. A text that is cut may have the word in the rest. */
-  function isMeant({ path, text }: FoundPlace): boolean {
+  function isMeant({ path, text }: FoundValue): boolean {
     return matches(path) || matches(text) || text.includes("…") || !/^\d|\d$/.test(word);
   }
 }

@@ -4,7 +4,7 @@
  * file contains no behaviour.
  */
 
-import type { AwaitDetails, AwaitPlace } from "../../base/frame-class.ts";
+import type { AwaitDetails, AwaitSite } from "../../base/frame-class.ts";
 
 /**
  * Runs a function from one await to the next. Returns `waiting` if it waits again. If `failed` is true, `value` is
@@ -23,7 +23,7 @@ export interface AsyncRuntime {
    * Definition: called once for each function, from the static block at the end of its class. Returns `frames`, which
    * the heap knows from then on. `owner` is the class, or the module's path for a function that belongs to the module.
    * `lines` contains the line of each await in the original file; `inBlocks` lists the awaits that are in a `catch` or
-   * `finally` block. `places` and `details` are called when a frame is stored for the first time (await-places.ts).
+   * `finally` block. `sites` and `details` are called when a frame is stored for the first time (await-places.ts).
    */
   f(
     frames: FrameClass,
@@ -33,7 +33,7 @@ export interface AsyncRuntime {
     hash: string,
     lines: readonly number[],
     inBlocks?: readonly number[],
-    places?: () => readonly AwaitPlace[],
+    sites?: () => readonly AwaitSite[],
     details?: () => AwaitDetails,
   ): FrameClass;
 

@@ -26,7 +26,7 @@ import type { CodeWarning } from "../text/warnings.ts";
 import { asyncContinuation, findAsyncContinuations } from "./async-continuations.ts";
 import { AsyncNames, choosePrefix, runtime } from "./async-names.ts";
 import { isDurable, Storage } from "./async-storage.ts";
-import { AwaitPlaces } from "./await-places.ts";
+import { AwaitSites } from "./await-places.ts";
 import { lowerFunction } from "./await-statements.ts";
 import { outputOf, type OutputPiece } from "./step-output.ts";
 import { type AsyncUnit, type CompiledInner, StepWriter } from "./step-writer.ts";
@@ -102,7 +102,7 @@ function noDefinitions(titles = new Set<string>()): Definitions {
 }
 
 /** Where variables can be declared for a class: before the statement that has it, or around the body of an arrow. */
-interface DeclarationPlace {
+interface DeclarationSite {
   readonly node: Node;
   readonly how: "var" | "let" | "arrow";
 }
@@ -147,8 +147,8 @@ class AsyncModule {
     this.#names = new ModuleNames(input.program);
   }
 
-  visit(node: Node, place: DeclarationPlace | undefined): void {
-    if (isClass(node)) this.#class(node, place);
+  visit(node: Node, site: DeclarationSite | undefined): void {
+    if (isClass(node)) this.#class(node, site);
     else if (node.type === "CallExpression" && isCallOf("durable", node, this.#durable)) this.#durableCall(node);
     if (statementLists.has(node.type)) {
       const how = node.type === "Program" ? "var" : "let";
@@ -161,11 +161,11 @@ class AsyncModule {
       for (const parameter of node["params"] as Node[]) this.visit(parameter, undefined);
       return this.visit(body, { node: body, how: "arrow" });
     }
-    const inner = isFunction(node) ? undefined : place;
+    const inner = isFunction(node) ? undefined : site;
     forEachChild(node, (child) => this.visit(child, inner));
   }
 
-  #class(node: Node, place: DeclarationPlace | undefined): void {
+  #class(node: Node, site: DeclarationSite | undefined): void {
     const methods = (node["body"].body as Node[]).filter(
       (member) =>
         member.type === "MethodDefinition" &&
@@ -179,7 +179,7 @@ class AsyncModule {
       for (const member of node["body"].body as Node[])
         if (member.type === "MethodDefinition" && member["static"] !== true && !isDurable(member["value"]))
           this.#requireNoAwaitInside(member["value"]);
-    if (methods.length === 0 || place === undefined) return;
+    if (methods.length === 0 || site === undefined) return;
     const definitions = noDefinitions();
     const text = this.#input.code.slice(node.start, node.end);
     const usesTurns = isService || (node["superClass"] !== null && /\bthis\.turn\.|\bstatic messages\b/.test(text));
@@ -193,7 +193,7 @@ class AsyncModule {
       end,
       pieces: [`;static{const ${this.#prefix}o={${home}`, ...definitions.steps, `};${definitions.calls.join("")}}`],
     });
-    this.#declare(place, definitions.variables);
+    this.#declare(site, definitions.variables);
   }
 
   /**
@@ -216,7 +216,7 @@ class AsyncModule {
    * Declares the variables in the nearest list of statements, so that a class that is evaluated twice gets separate
    * functions each time.
    */
-  #declare({ node: { start, end }, how }: DeclarationPlace, variables: readonly string[]): void {
+  #declare({ node: { start, end }, how }: DeclarationSite, variables: readonly string[]): void {
     const list = variables.join(",");
     if (how !== "arrow") return void this.edits.push({ start, end: start, pieces: [`${how} ${list};`] });
     this.edits.push({ start, end: start, pieces: [`{let ${list};return (`] }, { start: end, end, pieces: [")}"] });
@@ -303,8 +303,8 @@ class AsyncModule {
       code,
       storage,
       names: new AsyncNames(code, this.#prefix, variables.free),
-      places: new AwaitPlaces(code, outermost, storage, "plain"),
-      formerPlaces: formerSpellings.map((spelling) => new AwaitPlaces(code, outermost, storage, spelling)),
+      sites: new AwaitSites(code, outermost, storage, "plain"),
+      formerSites: formerSpellings.map((spelling) => new AwaitSites(code, outermost, storage, spelling)),
       methods: owner.methods,
       changing: this.#changing,
       compileInner: (node) => {
@@ -320,7 +320,7 @@ class AsyncModule {
         lowerFunction(writer);
         const output = outputOf(writer);
         const lines: number[] = [];
-        for (const [at, place] of output.waits) lines[at] = lineOf(place);
+        for (const [at, site] of output.waits) lines[at] = lineOf(site);
         const inBlocks = output.waits.flatMap(([at, , isInBlock]) => (isInBlock ? [at] : []));
         definitions.variables.push(frames);
         definitions.waits.push(...output.kept);
@@ -329,7 +329,7 @@ class AsyncModule {
         definitions.titles.add(title);
         definitions.steps.push(step, ...output.step, ",\n");
         definitions.calls.push(
-          `${frames}=${runtime}.f(${output.frames},${this.#prefix}o[${step}],${owner.text},${JSON.stringify(title)},"${hash}",[${Array.from(lines, (line) => line ?? 0).join(",")}],[${inBlocks.join(",")}]${output.places.length === 0 ? "" : `,()=>${JSON.stringify(output.places)},()=>(${JSON.stringify(output.details)})`});`,
+          `${frames}=${runtime}.f(${output.frames},${this.#prefix}o[${step}],${owner.text},${JSON.stringify(title)},"${hash}",[${Array.from(lines, (line) => line ?? 0).join(",")}],[${inBlocks.join(",")}]${output.sites.length === 0 ? "" : `,()=>${JSON.stringify(output.sites)},()=>(${JSON.stringify(output.details)})`});`,
         );
         return inner;
       },

@@ -184,7 +184,7 @@ function when(writer: StepWriter, test: readonly Piece[], then: () => void): voi
   const end = writer.label();
   writer.jumpUnless(test, end);
   then();
-  writer.place(end);
+  writer.markLabel(end);
 }
 
 /** For each operator, the condition under which the right side is evaluated. */
@@ -208,9 +208,9 @@ function conditional(writer: StepWriter, node: Node): Piece[] {
   writer.jumpUnless(lower(writer, node["test"]), otherwise);
   writer.set(slot, lower(writer, node["consequent"]));
   writer.jump(end);
-  writer.place(otherwise);
+  writer.markLabel(otherwise);
   writer.set(slot, lower(writer, node["alternate"]));
-  writer.place(end);
+  writer.markLabel(end);
   return [use(slot)];
 }
 
@@ -232,15 +232,15 @@ function assignment(writer: StepWriter, node: Node): Piece[] {
     if (waitsLater || index < last) texts.set(part, [keep(writer, part, lower(writer, part))]);
     else if (index === last) texts.set(part, lower(writer, part));
   });
-  const place = (): Piece[] => (left.type === "Identifier" ? assigned(writer, left) : render(writer, left, texts));
-  if (operator === "=") return ["(", ...place(), "=", ...lower(writer, node["right"]), ")"];
-  if (!waitsLater) return ["(", ...place(), operator, ...lower(writer, node["right"]), ")"];
+  const target = (): Piece[] => (left.type === "Identifier" ? assigned(writer, left) : render(writer, left, texts));
+  if (operator === "=") return ["(", ...target(), "=", ...lower(writer, node["right"]), ")"];
+  if (!waitsLater) return ["(", ...target(), operator, ...lower(writer, node["right"]), ")"];
   const old = writer.temporary(left, "value");
-  writer.set(old, left.type === "Identifier" ? render(writer, left) : place());
+  writer.set(old, left.type === "Identifier" ? render(writer, left) : target());
   const short = needsRight[operator.slice(0, -1)];
   if (short === undefined)
-    return ["(", ...place(), "=", use(old), operator.slice(0, -1), "(", ...lower(writer, node["right"]), "))"];
-  when(writer, short(old), () => writer.set(old, [...place(), "=", ...lower(writer, node["right"])]));
+    return ["(", ...target(), "=", use(old), operator.slice(0, -1), "(", ...lower(writer, node["right"]), "))"];
+  when(writer, short(old), () => writer.set(old, [...target(), "=", ...lower(writer, node["right"])]));
   return [use(old)];
 }
 
@@ -290,7 +290,7 @@ function chain(writer: StepWriter, node: Node): Piece[] {
     writer.set(value, [use(value), ...member, "(", ...list(writer, next["arguments"]), ")"]);
     i++;
   }
-  writer.place(end);
+  writer.markLabel(end);
   return [use(value)];
 }
 
@@ -310,5 +310,5 @@ function leaveIfNone(writer: StepWriter, value: Slot, end: Label, member: readon
   writer.add("branch", [use(value), ...member, "!=null"], { to: present });
   writer.set(value, ["void 0"]);
   writer.jump(end);
-  writer.place(present);
+  writer.markLabel(present);
 }

@@ -3,7 +3,7 @@
  * (async/moved-frames.ts): what is awaited, which loops and `try` blocks are open around it, and what the fields of the
  * frame hold. Positions, blanks and `if` do not count. Has no influence on the compiled steps.
  */
-import type { AwaitCall, AwaitPlace } from "../../base/frame-class.ts";
+import type { AwaitCall, AwaitSite } from "../../base/frame-class.ts";
 import { bare, forEachChild, isFunction, isLoop, type Node, shortText, someChild } from "../text/ast.ts";
 import { contentHash } from "../text/content-hash.ts";
 import { Scope, Variable } from "../text/scopes.ts";
@@ -21,7 +21,7 @@ interface OpenBlock {
 /** The variable in which a block with `using` has its resources. */
 const usingContext = /^_usingCtx\d*$/;
 
-export class AwaitPlaces {
+export class AwaitSites {
   readonly #code: string;
   readonly #outermost: Node;
   readonly #storage: Storage;
@@ -54,7 +54,7 @@ export class AwaitPlaces {
    * `node`: an `await`, or a `for await`. `live`: what the frame holds meanwhile, because it is needed later. `spare`:
    * variables that it also holds if their values are small.
    */
-  describe(at: number, node: Node, live: Iterable<Slot>, spare: readonly Slot[]): AwaitPlace {
+  describe(at: number, node: Node, live: Iterable<Slot>, spare: readonly Slot[]): AwaitSite {
     this.#keys ??= this.#makeKeys();
     const fields = new Map<string, string>();
     const blocks = this.#blocksAround(node);
@@ -99,7 +99,7 @@ export class AwaitPlaces {
     const owner = variables.functionAround(node);
     const own = this.#awaits.filter((each) => variables.functionAround(each) === owner);
     const [start = node.start] = this.#writtenAt(node);
-    return own.flatMap((each) => this.#writtenAt(each)).filter((place) => place <= start).length;
+    return own.flatMap((each) => this.#writtenAt(each)).filter((position) => position <= start).length;
   }
 
   #writtenAt(node: Node): number[] {
@@ -238,9 +238,9 @@ export class AwaitPlaces {
     }
     if (!visible.includes(variable)) return undefined;
     const set = visible.filter((each) => this.#hasValue(each, node, blocks));
-    const place = set.indexOf(variable);
-    if (place < 0) return `${variable.field}?`;
-    return set.length === 1 ? variable.field : `${variable.field}^${place + 1}/${set.length}`;
+    const position = set.indexOf(variable);
+    if (position < 0) return `${variable.field}?`;
+    return set.length === 1 ? variable.field : `${variable.field}^${position + 1}/${set.length}`;
   }
 
   #hasValue({ kind, scope, declaration }: Variable, node: Node, blocks: readonly OpenBlock[]): boolean {

@@ -54,10 +54,10 @@ function openScope(writer: StepWriter, node: Node): void {
 }
 
 function assignVariable(writer: StepWriter, variable: Variable, value: readonly Piece[]): void {
-  const place = writer.reference(variable, false, undefined, true)!;
-  const [first] = place;
-  if (place.length === 1) writer.set((first as { slot: Slot }).slot, value);
-  else writer.code([...place, "=", ...value]);
+  const target = writer.reference(variable, false, undefined, true)!;
+  const [first] = target;
+  if (target.length === 1) writer.set((first as { slot: Slot }).slot, value);
+  else writer.code([...target, "=", ...value]);
 }
 
 function assignPattern(writer: StepWriter, pattern: Node, value: readonly Piece[]): void {
@@ -108,7 +108,7 @@ function lowerStatement(writer: StepWriter, node: Node): void {
       const end = writer.label();
       setJumps(writer, node, end);
       lowerStatement(writer, node["body"]);
-      return writer.place(end);
+      return writer.markLabel(end);
     }
     case "WhileStatement":
     case "DoWhileStatement":
@@ -184,31 +184,31 @@ function ifStatement(writer: StepWriter, node: Node): void {
   const otherwise = writer.label();
   writer.jumpUnless(lower(writer, test), otherwise);
   lowerStatement(writer, consequent);
-  if (alternate === null) return writer.place(otherwise);
+  if (alternate === null) return writer.markLabel(otherwise);
   const end = writer.label();
   writer.jump(end);
-  writer.place(otherwise);
+  writer.markLabel(otherwise);
   lowerStatement(writer, alternate);
-  writer.place(end);
+  writer.markLabel(end);
 }
 
 function whileStatement(writer: StepWriter, node: Node): void {
   const isDo = node.type === "DoWhileStatement";
   const [begin, next, end] = [writer.label(), writer.label(), writer.label()];
   setJumps(writer, node, end, next);
-  writer.place(begin);
+  writer.markLabel(begin);
   if (!isDo) {
-    writer.place(next);
+    writer.markLabel(next);
     writer.jumpUnless(lower(writer, node["test"]), end);
     lowerStatement(writer, node["body"]);
     writer.jump(next);
   } else {
     lowerStatement(writer, node["body"]);
-    writer.place(next);
+    writer.markLabel(next);
     writer.jumpUnless(lower(writer, node["test"]), end);
     writer.jump(begin);
   }
-  writer.place(end);
+  writer.markLabel(end);
 }
 
 /** Copies the shared variables of the loop's head for each iteration, as the language requires. */
@@ -228,14 +228,14 @@ function forStatement(writer: StepWriter, node: Node): void {
   const [begin, next, end] = [writer.label(), writer.label(), writer.label()];
   setJumps(writer, node, end, next);
   renew(writer, node);
-  writer.place(begin);
+  writer.markLabel(begin);
   if (test !== null) writer.jumpUnless(lower(writer, test), end);
   lowerStatement(writer, body);
-  writer.place(next);
+  writer.markLabel(next);
   renew(writer, node);
   if (update !== null) expressionStatement(writer, update);
   writer.jump(begin);
-  writer.place(end);
+  writer.markLabel(end);
 }
 
 function switchStatement(writer: StepWriter, node: Node): void {
@@ -253,10 +253,10 @@ function switchStatement(writer: StepWriter, node: Node): void {
     if (test !== null) writer.add("branch", [use(value), "===(", ...lower(writer, test), ")"], { to: label });
   writer.jump(cases.find(({ test }) => test === null)?.label ?? end);
   for (const { body, label } of cases) {
-    writer.place(label);
+    writer.markLabel(label);
     lowerAll(writer, body);
   }
-  writer.place(end);
+  writer.markLabel(end);
 }
 
 // ---- code that must run on the way out of a block
@@ -279,10 +279,10 @@ function withFinally(writer: StepWriter, node: Node, onThrow: Label, body: () =>
 
 /** Remembers an error and leads it to the same place as every other way out. */
 function receive(writer: StepWriter, way: Finally, onThrow: Label): void {
-  writer.place(onThrow);
+  writer.markLabel(onThrow);
   writer.set(way.how, ["1"]);
   writer.set(way.value, [writer.unit.names.caught]);
-  writer.place(way.entry);
+  writer.markLabel(way.entry);
 }
 
 /** Continues to where control was going before. */
@@ -324,7 +324,7 @@ function tryCatch(writer: StepWriter, block: Node, clause: Node): void {
   lowerStatement(writer, block);
   writer.handler = outer;
   writer.jump(end);
-  writer.place(onThrow);
+  writer.markLabel(onThrow);
   const { caught, frame } = writer.unit.names;
   writer.code([`${caught}=${runtime}.e(${frame},${++writer.catches},${caught})`]);
   const { param, body } = clause;
@@ -335,7 +335,7 @@ function tryCatch(writer: StepWriter, block: Node, clause: Node): void {
   } else if (param === null) lowerStatement(writer, body);
   else writer.code(["{let ", ...render(writer, param), `=${caught};`, ...render(writer, body), "}"]);
   writer.code([`${runtime}.l(${frame})`]);
-  writer.place(end);
+  writer.markLabel(end);
 }
 
 // ---- for … in, for … of, for await
@@ -351,7 +351,7 @@ function iteration(writer: StepWriter, node: Node): void {
     method === undefined ? ")" : `,"${method}")`,
   ]);
   const [next, end, onThrow] = [writer.label(), writer.label(), writer.label()];
-  writer.place(next);
+  writer.markLabel(next);
   let got: readonly Piece[] = [result];
   if (waits) got = writer.wait([use(iterator), ".next()"], node);
   else writer.code([`${result}=`, use(iterator), ".next();"]);
@@ -371,7 +371,7 @@ function iteration(writer: StepWriter, node: Node): void {
   if (waits) inBlock(writer, () => waitForEnd(writer, way, close, node));
   else writer.code(close);
   passOn(writer, way);
-  writer.place(end);
+  writer.markLabel(end);
 }
 
 /**
@@ -407,7 +407,7 @@ function waitForEnd(writer: StepWriter, way: Finally, close: readonly Piece[], n
   writer.wait([use(closing)], node, true);
   writer.handler = outer;
   writer.jump(over);
-  writer.place(onThrow);
+  writer.markLabel(onThrow);
   writer.code(["if(", use(way.how), `!==1)throw ${writer.unit.names.caught};`]);
-  writer.place(over);
+  writer.markLabel(over);
 }

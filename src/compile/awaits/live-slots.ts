@@ -22,14 +22,14 @@ interface Way {
 
 export class Flow {
   readonly instructions: readonly Instruction[];
-  readonly #places = new Map<Label, number>();
+  readonly #positions = new Map<Label, number>();
   readonly #ways: readonly (readonly Way[])[];
   readonly reached: ReadonlySet<number>;
 
   constructor(instructions: readonly Instruction[]) {
     this.instructions = instructions;
     instructions.forEach(({ kind, to }, at) => {
-      if (kind === "label") this.#places.set(to!, at);
+      if (kind === "label") this.#positions.set(to!, at);
     });
     this.#ways = instructions.map((instruction, at) => this.#waysFrom(instruction, at));
     this.reached = this.#reach();
@@ -39,9 +39,9 @@ export class Flow {
     const ways: Way[] = [];
     const add = (next: number, sets: readonly Slot[] = []): void => void ways.push({ to: next, sets: bitsOf(sets) });
     if (kind !== "jump" && kind !== "end" && at + 1 < this.instructions.length) add(at + 1);
-    if (kind === "jump" || kind === "branch") add(this.#places.get(to!)!);
-    for (const { label, sets } of labelsOf(text)) add(this.#places.get(label)!, sets);
-    if (handler !== undefined && kind !== "label" && kind !== "jump") add(this.#places.get(handler)!);
+    if (kind === "jump" || kind === "branch") add(this.#positions.get(to!)!);
+    for (const { label, sets } of labelsOf(text)) add(this.#positions.get(label)!, sets);
+    if (handler !== undefined && kind !== "label" && kind !== "jump") add(this.#positions.get(handler)!);
     return ways;
   }
 
@@ -80,7 +80,7 @@ export class Flow {
       for (let at = instructions.length - 1; at >= 0; at--) {
         if (!this.reached.has(at)) continue;
         const { sets, handler } = instructions[at]!;
-        const onThrow = handler === undefined ? 0n : before[this.#places.get(handler)!]!;
+        const onThrow = handler === undefined ? 0n : before[this.#positions.get(handler)!]!;
         let live = this.#after(at, before);
         for (const { index } of sets) live &= ~(1n << BigInt(index));
         live |= used[at]! | onThrow;

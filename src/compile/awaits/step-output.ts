@@ -3,7 +3,7 @@
  * needed, it is inside a loop, which jumps go through, and a `try`, which finds the handler of an error. Also writes
  * the class of the function's frames.
  */
-import { type AwaitCall, type AwaitDetails, type AwaitPlace, sparesField } from "../../base/frame-class.ts";
+import { type AwaitCall, type AwaitDetails, type AwaitSite, sparesField } from "../../base/frame-class.ts";
 import type { Wait } from "./await-warnings.ts";
 import { type Node, shortText, type TextRange } from "../text/ast.ts";
 import { runtime } from "./async-names.ts";
@@ -20,8 +20,8 @@ export interface StepOutput {
   /** Parameters and body of the step, written like those of a method. */
   readonly step: readonly OutputPiece[];
   /** For each value of `$at`: where in the source the function waits. */
-  readonly waits: readonly (readonly [at: number, place: number, isInBlock: boolean])[];
-  readonly places: readonly AwaitPlace[];
+  readonly waits: readonly (readonly [at: number, site: number, isInBlock: boolean])[];
+  readonly sites: readonly AwaitSite[];
   readonly details: AwaitDetails;
   readonly kept: readonly Wait[];
 }
@@ -46,8 +46,8 @@ class StepPrinter {
   /** Slots that the frame has a field for. */
   readonly #fields: readonly Slot[];
   readonly #waits: [number, number, boolean][] = [];
-  readonly #places: AwaitPlace[] = [];
-  readonly #formerPlaces = new Map<string, AwaitPlace>();
+  readonly #sites: AwaitSite[] = [];
+  readonly #formerSites = new Map<string, AwaitSite>();
   readonly #calls: AwaitCall[] = [];
   #usesLoop = false;
   #usesHandlers = false;
@@ -55,8 +55,8 @@ class StepPrinter {
   constructor(writer: StepWriter) {
     this.#writer = writer;
     this.#flow = new Flow(writer.instructions);
-    const { places } = writer.unit;
-    this.#facts = this.#flow.waits(writer.slots, (slot, { awaits }) => places.hasValue(slot, awaits!));
+    const { sites } = writer.unit;
+    this.#facts = this.#flow.waits(writer.slots, (slot, { awaits }) => sites.hasValue(slot, awaits!));
     const kept = new Set<Slot>();
     for (const { live, spare } of this.#facts.values())
       for (const slot of [...live, ...spare]) if (slot.remake === undefined) kept.add(slot);
@@ -65,7 +65,7 @@ class StepPrinter {
 
   print(): StepOutput {
     const { names } = this.#writer.unit;
-    this.#numberPlaces();
+    this.#numberSites();
     const body = this.#body();
     const head = `${this.#usesLoop || this.#usesHandlers ? `${names.loop}:for(;;)` : ""}${this.#usesHandlers ? "try{" : ""}switch(${names.next}){case 0:`;
     const caught = `${names.caught}$`;
@@ -82,7 +82,7 @@ class StepPrinter {
         `${tail}}`,
       ],
       waits: this.#waits,
-      places: this.#places,
+      sites: this.#sites,
       details: this.#details(),
       kept: Array.from(this.#facts, ([{ awaits }, { live }]) => ({ node: awaits!, live })),
     };
@@ -95,21 +95,21 @@ class StepPrinter {
     );
     return {
       calls: this.#calls,
-      ...(this.#formerPlaces.size === 0 ? {} : { former: [...this.#formerPlaces.values()] }),
+      ...(this.#formerSites.size === 0 ? {} : { former: [...this.#formerSites.values()] }),
       ...(temporaries.length === 0 ? {} : { temporaries: Object.fromEntries(temporaries) }),
     };
   }
 
   #describe(at: number, node: Node, kept: readonly Slot[], spare: readonly Slot[]): void {
-    const { places, formerPlaces } = this.#writer.unit;
-    const place = places.describe(at, node, kept, spare);
-    this.#places.push(place);
-    this.#calls.push(places.describeCall(at, node));
-    for (const former of formerPlaces.map((each) => each.describe(at, node, kept, spare)))
-      if (former.join() !== place.join()) this.#formerPlaces.set(former.join(), former);
+    const { sites, formerSites } = this.#writer.unit;
+    const site = sites.describe(at, node, kept, spare);
+    this.#sites.push(site);
+    this.#calls.push(sites.describeCall(at, node));
+    for (const former of formerSites.map((each) => each.describe(at, node, kept, spare)))
+      if (former.join() !== site.join()) this.#formerSites.set(former.join(), former);
   }
 
-  #numberPlaces(): void {
+  #numberSites(): void {
     const used = this.#flow.usedLabels();
     let count = 0;
     this.#writer.instructions.forEach((instruction, at) => {

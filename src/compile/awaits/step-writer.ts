@@ -8,7 +8,7 @@ import type { Node } from "../text/ast.ts";
 import type { Scope, Variable } from "../text/scopes.ts";
 import type { AsyncNames } from "./async-names.ts";
 import type { Storage } from "./async-storage.ts";
-import type { AwaitPlaces } from "./await-places.ts";
+import type { AwaitSites } from "./await-places.ts";
 import type { Instruction, Label, Piece, Slot } from "./step-text.ts";
 
 /** The data that an outermost async function shares with all functions inside it. */
@@ -16,9 +16,9 @@ export interface AsyncUnit {
   readonly code: string;
   readonly storage: Storage;
   readonly names: AsyncNames;
-  readonly places: AwaitPlaces;
+  readonly sites: AwaitSites;
   /** The same in the spellings by which earlier releases may have known the awaits. */
-  readonly formerPlaces: readonly AwaitPlaces[];
+  readonly formerSites: readonly AwaitSites[];
   /** The methods of the function's class. The names of generators also appear after a `*`. */
   readonly methods: ReadonlySet<string>;
   /** All names that are assigned to somewhere in the module, so that they may not be constants. */
@@ -210,7 +210,7 @@ export class StepWriter {
     return { handler: this.handler };
   }
 
-  place(label: Label): void {
+  markLabel(label: Label): void {
     assert(label.handler === this.handler, "a label is placed where its handler is in force");
     this.add("label", [], { to: label });
   }

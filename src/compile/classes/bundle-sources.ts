@@ -13,7 +13,7 @@ import { Lines } from "../text/lines.ts";
 import { type ClassName, classNamesOf } from "./class-names.ts";
 
 /** A place in a source. Line and column count from zero. */
-interface OriginalPlace {
+interface OriginalPosition {
   readonly source: string;
   readonly line: number;
   readonly column: number;
@@ -64,13 +64,13 @@ export class BundleSources {
   nameOf(definition: Node): OriginalName | undefined {
     // Terser maps an anonymous class by its parts only.
     const keys = (definition["body"].body as Node[]).map(({ key }) => key);
-    let place: OriginalPlace | undefined;
+    let position: OriginalPosition | undefined;
     for (const part of [definition, definition["id"], definition["superClass"], ...keys])
-      if (part) place ??= this.#placeOf(part.start);
-    const found = place && this.#classesOf(place.source)?.classAt(place.line, place.column);
-    if (place === undefined || found === undefined) return undefined;
+      if (part) position ??= this.#positionOf(part.start);
+    const found = position && this.#classesOf(position.source)?.classAt(position.line, position.column);
+    if (position === undefined || found === undefined) return undefined;
     const { name, former } = found.name;
-    const file = this.#fileOf(place.source);
+    const file = this.#fileOf(position.source);
     const path = classPathOf(file);
     return {
       name: `${path}#${name}`,
@@ -84,10 +84,10 @@ export class BundleSources {
     // SWC maps what follows the "#", Terser what stands before the name.
     const { start }: Node = node["key"] ?? node;
     // Turbopack may map the "#" of a class's first member to the class.
-    const inName = node["key"]?.type === "PrivateIdentifier" ? this.#placeOf(start + 1) : undefined;
-    const first = this.#placeOf(start) ?? this.#placeOf(start + 1) ?? this.#placeOf(node.start);
-    for (const place of [first, inName]) {
-      const name = place && this.#classesOf(place.source)?.privateAt(place.line, place.column);
+    const inName = node["key"]?.type === "PrivateIdentifier" ? this.#positionOf(start + 1) : undefined;
+    const first = this.#positionOf(start) ?? this.#positionOf(start + 1) ?? this.#positionOf(node.start);
+    for (const position of [first, inName]) {
+      const name = position && this.#classesOf(position.source)?.privateAt(position.line, position.column);
       if (name !== undefined) return name;
     }
     return undefined;
@@ -101,8 +101,8 @@ export class BundleSources {
   }
 
   /** Undefined if the map has no entry for exactly this place. */
-  #placeOf(offset: number): OriginalPlace | undefined {
-    const [line, column] = this.#lines.placeOf(offset);
+  #positionOf(offset: number): OriginalPosition | undefined {
+    const [line, column] = this.#lines.positionOf(offset);
     const entry = this.#map.findEntry(line, column);
     if (!("originalSource" in entry) || entry.generatedLine !== line || entry.generatedColumn !== column)
       return undefined;

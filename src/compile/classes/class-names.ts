@@ -22,16 +22,16 @@ interface FoundClass {
   /** The class's own name, or that of the variable or property that holds it. */
   readonly written: string | undefined;
   /** The name of what is around the class. */
-  readonly place: string | undefined;
+  readonly location: string | undefined;
   readonly former: string | undefined;
 }
 
 /** Of all classes, in the order of the text. `classPath`: that of the module. */
 export function classNamesOf(program: Node, code: string, classPath: string): ReadonlyMap<Node, ClassName> {
   const source = new SourceNames(code, classPath);
-  const classes = findClasses(program).map(({ definition, written, place, former }) => {
+  const classes = findClasses(program).map(({ definition, written, location, former }) => {
     const name = source.of(written) ?? source.givenTo(definition);
-    const around = source.of(place);
+    const around = source.of(location);
     const anonymous = around === undefined ? "anonymous" : `${around}.anonymous`;
     return { definition, former, name: name ?? anonymous, isAnonymous: name === undefined };
   });
@@ -53,15 +53,15 @@ function findClasses(program: Node): readonly FoundClass[] {
   const found: FoundClass[] = [];
   const givenNames = new Map<Node, string>();
   const formers = new Map<Node, string>();
-  const visit = (node: Node, place: string | undefined): void => {
+  const visit = (node: Node, location: string | undefined): void => {
     if (node["declare"] === true) return;
-    let inner = place;
+    let inner = location;
     if (isClass(node)) {
       const own: string | undefined = node["id"]?.name;
       found.push({
         definition: node,
         written: own ?? givenNames.get(node),
-        place,
+        location,
         former: own ?? formers.get(node),
       });
     } else {

@@ -92,10 +92,13 @@ export class LoweredModule {
       for (const call of each["expression"] === true ? [bare(each["body"])] : expressionsOf(each["body"].body)) {
         if (call.type !== "CallExpression") continue;
         const called = bare(call["callee"]);
-        const places = (call["arguments"] as Node[]).flatMap(({ name }, place) => (name === parameter ? [place] : []));
+        const positions = (call["arguments"] as Node[]).flatMap(({ name }, position) =>
+          name === parameter ? [position] : [],
+        );
         const table = fillsTable(call) ? bare(called["object"]) : undefined;
-        if (table === undefined) found.push(...places.flatMap((place) => this.tablesWithArgument(called, place, seen)));
-        else if (places.includes(0) && this.#isTopLevel(table["name"], each)) found.push(table);
+        if (table === undefined)
+          found.push(...positions.flatMap((position) => this.tablesWithArgument(called, position, seen)));
+        else if (positions.includes(0) && this.#isTopLevel(table["name"], each)) found.push(table);
       }
     }
     return found;

@@ -79,7 +79,7 @@ function objectsIn(program: Node): Map<string, string> {
 }
 
 /** What a node is inside of. */
-interface Place {
+interface Surrounding {
   readonly scope: Scope | undefined;
   readonly isInFunction: boolean;
   /** Whether `this` is a class. */
@@ -89,18 +89,23 @@ interface Place {
 }
 
 /** `outer`: the place of `parent`. */
-function placeOf(child: Node, parent: Node, scope: Scope | undefined, outer: Place): Place {
-  let place = scope === outer.scope ? outer : { ...outer, scope };
+function locationOf(child: Node, parent: Node, scope: Scope | undefined, outer: Surrounding): Surrounding {
+  let surrounding = scope === outer.scope ? outer : { ...outer, scope };
   const isStatic = parent["static"] === true;
   if (parent.type === "IfStatement" && child === parent["consequent"])
-    place = { ...place, missing: missingIn(parent["test"]) ?? place.missing };
+    surrounding = { ...surrounding, missing: missingIn(parent["test"]) ?? surrounding.missing };
   // An initialiser runs whenever an object is made.
   if (parent.type === "PropertyDefinition" && child === parent["value"])
-    place = { ...place, isInFunction: place.isInFunction || !isStatic, isStatic };
-  if (!isFunction(child)) return place;
+    surrounding = { ...surrounding, isInFunction: surrounding.isInFunction || !isStatic, isStatic };
+  if (!isFunction(child)) return surrounding;
   const isMethod = parent.type === "MethodDefinition" && child === parent["value"];
   const keepsThis = child.type === "ArrowFunctionExpression";
-  return { scope, isInFunction: true, isStatic: isMethod ? isStatic : keepsThis && place.isStatic, missing: undefined };
+  return {
+    scope,
+    isInFunction: true,
+    isStatic: isMethod ? isStatic : keepsThis && surrounding.isStatic,
+    missing: undefined,
+  };
 }
 
 class ScopeReader implements ModuleScope {
@@ -124,61 +129,69 @@ class ScopeReader implements ModuleScope {
     this.#visit(program, { scope: undefined, isInFunction: false, isStatic: false, missing: undefined });
   }
 
-  #visit(node: Node, place: Place): void {
+  #visit(node: Node, surrounding: Surrounding): void {
     switch (node.type) {
       case "AssignmentExpression":
-        this.#assignment(node, place);
+        this.#assignment(node, surrounding);
         break;
       case "UpdateExpression":
-        this.#target(node, bare(node["argument"]), place);
+        this.#target(node, bare(node["argument"]), surrounding);
         break;
       case "UnaryExpression":
-        if (node["operator"] === "delete") this.#member(bare(node["argument"]), place);
+        if (node["operator"] === "delete") this.#member(bare(node["argument"]), surrounding);
         break;
       case "ForInStatement":
       case "ForOfStatement":
-        if (node["left"].type !== "VariableDeclaration") this.#target(node["right"], bare(node["left"]), place);
+        if (node["left"].type !== "VariableDeclaration") this.#target(node["right"], bare(node["left"]), surrounding);
         break;
       case "CallExpression": {
         const callee = bare(node["callee"]);
         if (callee.type === "MemberExpression" && !callee["computed"] && changers.has(callee["property"].name))
-          this.#object(callee["object"], place);
+          this.#object(callee["object"], surrounding);
       }
     }
-    this.#scopes.enter(node, place.scope, (child, scope) => this.#visit(child, placeOf(child, node, scope, place)));
+    this.#scopes.enter(node, surrounding.scope, (child, scope) =>
+      this.#visit(child, locationOf(child, node, scope, surrounding)),
+    );
   }
 
-  #isOfModule(name: string, { scope }: Place): boolean {
+  #isOfModule(name: string, { scope }: Surrounding): boolean {
     return this.#variables.has(name) && this.#scopes.find(name, scope) === undefined;
   }
 
-  #assignment(node: Node, place: Place): void {
+  #assignment(node: Node, surrounding: Surrounding): void {
     const left = bare(node["left"]);
     // `??=` makes a value when it is needed, and would make it again after a restart.
     const isMaking = node["operator"] === "??=" || node["operator"] === "||=";
-    this.#target(node, left, isMaking ? { ...place, missing: left["name"] as string | undefined } : place, isMaking);
+    this.#target(
+      node,
+      left,
+      isMaking ? { ...surrounding, missing: left["name"] as string | undefined } : surrounding,
+      isMaking,
+    );
   }
 
   /** `target` gets another value. `node` is the expression to which a check can be added. */
-  #target(node: Node, target: Node, place: Place, isMaking = false): void {
-    if (target.type === "MemberExpression") return isMaking ? undefined : this.#member(target, place);
+  #target(node: Node, target: Node, surrounding: Surrounding, isMaking = false): void {
+    if (target.type === "MemberExpression") return isMaking ? undefined : this.#member(target, surrounding);
     for (const { name } of namesIn(target)) {
-      if (!this.#isOfModule(name, place) || place.missing === name) continue;
+      if (!this.#isOfModule(name, surrounding) || surrounding.missing === name) continue;
       this.constants.delete(name);
-      if (place.isInFunction && !cacheName.test(name)) this.#write(node, { name, object: undefined, isStatic: false });
+      if (surrounding.isInFunction && !cacheName.test(name))
+        this.#write(node, { name, object: undefined, isStatic: false });
     }
   }
 
-  #member(member: Node, place: Place): void {
+  #member(member: Node, surrounding: Surrounding): void {
     if (member.type !== "MemberExpression") return;
     const object = bare(member["object"]);
     const key: Node = member["property"];
-    if (!place.isInFunction) return;
-    if (isMaybeClass(object, place) && !member["computed"] && key.type === "Identifier") {
+    if (!surrounding.isInFunction) return;
+    if (isMaybeClass(object, surrounding) && !member["computed"] && key.type === "Identifier") {
       if (cacheName.test(key["name"])) return;
       const text = this.#code.slice(object.start, object.end);
       this.#write(object, { name: key["name"], object: text, isStatic: true });
-    } else this.#object(object, place);
+    } else this.#object(object, surrounding);
   }
 
   #write(node: Node, write: ModuleWrite): void {
@@ -188,17 +201,17 @@ class ScopeReader implements ModuleScope {
   }
 
   /** The object's content changes. */
-  #object(node: Node, place: Place): void {
+  #object(node: Node, surrounding: Surrounding): void {
     const object = bare(node);
-    if (object.type !== "Identifier" || !place.isInFunction) return;
+    if (object.type !== "Identifier" || !surrounding.isInFunction) return;
     const name: string = object["name"];
-    if (this.#isOfModule(name, place) && !cacheName.test(name))
+    if (this.#isOfModule(name, surrounding) && !cacheName.test(name))
       this.#write(object, { name, object: name, isStatic: false });
   }
 }
 
 /** `Order`, `this` in a static method, `this.constructor`. */
-function isMaybeClass(object: Node, { isStatic }: Place): boolean {
+function isMaybeClass(object: Node, { isStatic }: Surrounding): boolean {
   if (object.type === "Identifier") return /^[A-Z]/.test(object["name"]);
   if (object.type === "ThisExpression") return isStatic;
   return (

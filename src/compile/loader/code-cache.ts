@@ -54,9 +54,9 @@ export function loadWithCodeCache(): void {
   const filename = process.getBuiltinModule("node:url").fileURLToPath(url);
   const Module = process.getBuiltinModule("node:module");
   const module = new Module(filename) as unknown as CommonJsModule;
-  const place = globalThis as { [startScript]?: () => unknown };
+  const globals = globalThis as { [startScript]?: () => unknown };
   let hasRun = false;
-  place[startScript] = () => {
+  globals[startScript] = () => {
     hasRun = true;
     return runScript(bytes.toString("latin1"), url.href, described.sum);
   };
@@ -67,7 +67,7 @@ export function loadWithCodeCache(): void {
     // Another tool may have replaced `_compile` with one that knows only CommonJS.
     if (hasRun) throw error;
   }
-  delete place[startScript];
+  delete globals[startScript];
 }
 
 function runScript(source: string, filename: string, sum: number): unknown {

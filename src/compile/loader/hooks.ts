@@ -26,18 +26,18 @@ export function initialize(data: { cacheDirectory: string | undefined; options: 
  * so they are compiled. The runtime that they then need is loaded when the first of them asks for it.
  */
 function offerRuntime(): void {
-  const place = globalThis as unknown as Record<string, unknown>;
-  Object.defineProperty(place, barrierName, {
+  const globals = globalThis as unknown as Record<string, unknown>;
+  Object.defineProperty(globals, barrierName, {
     configurable: true,
     get() {
-      delete place[barrierName];
+      delete globals[barrierName];
       try {
         withoutWarnings(() => createRequire(import.meta.url)("maceken/runtime"));
       } catch (error) {
         // The compiler, which shares files with the runtime, is loading it at this moment.
         if ((error as { code?: unknown }).code !== "ERR_REQUIRE_CYCLE_MODULE") throw error;
       }
-      return place[barrierName];
+      return globals[barrierName];
     },
   });
 }

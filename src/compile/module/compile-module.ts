@@ -115,9 +115,9 @@ export function compileModule({
   const written = given === undefined || stripped !== undefined ? parse(typeless, filename, format) : given;
   // What is at module scope in a bundle has names of the bundler or minifier, so nothing can be stored under them.
   const isRestored = given !== undefined && stripped !== undefined;
-  const place = (offset: number): number =>
+  const position = (offset: number): number =>
     stripped?.map === undefined ? offset : originalOffset(text, typeless, offset, stripped.map);
-  const durable = refusing("MK_AWAIT_UNSUPPORTED", filename, text, place, () => {
+  const durable = refusing("MK_AWAIT_UNSUPPORTED", filename, text, position, () => {
     if (!typeless.includes("async") || !isOwnModule(filename, typeless)) return undefined;
     return makeDurable({
       code: typeless,
@@ -135,13 +135,13 @@ export function compileModule({
   const script = isRetired ? retireModule(current, parse(current, filename, format).program) : current;
   const parsed = script === typeless ? written : parse(script, filename, format);
   const edits = new Edits(script);
-  const placeInScript = (offset: number): number =>
-    place(durableMap === undefined ? offset : originalOffset(typeless, script, offset, durableMap));
+  const offsetInScript = (offset: number): number =>
+    position(durableMap === undefined ? offset : originalOffset(typeless, script, offset, durableMap));
   const owner = isRetired || isRestored ? "unknown" : isOwnModule(filename, typeless) ? "program" : "library";
   const load =
     file !== undefined && (owner === "program" || isRestored) ? moduleLoad(text, format, isServed) : undefined;
   const announced = { load: load?.value, file: load && `{file:${file},load:${load.value}}` };
-  const barrier = refusing("MK_COMPILE_FAILED", filename, text, placeInScript, () =>
+  const barrier = refusing("MK_COMPILE_FAILED", filename, text, offsetInScript, () =>
     writeBarrier({ code: script, format, classPath, owner, ...announced, layerModule, ...parsed }, edits),
   );
   if (isSource && owner === "program") markOptionalParameters(text, filename, parsed.program, edits);
@@ -156,12 +156,15 @@ export function compileModule({
   const warningAt = (offset: number, message: string): string => `${filename}:${lineAt(text, offset)}: ${message}`;
   const warnings = new Map<string, string | undefined>();
   for (const { offset, message, condition } of isRetired ? [] : (durable?.warnings ?? []))
-    warnings.set(warningAt(place(offset), message), condition);
+    warnings.set(warningAt(position(offset), message), condition);
   for (const { offset, message } of barrier.warnings)
-    warnings.set(warningAt(placeInScript(offset), message), undefined);
+    warnings.set(warningAt(offsetInScript(offset), message), undefined);
   const lost = isMisread ? lostCharacter(typeless, written.comments()) : undefined;
   if (lost !== undefined)
-    warnings.set(warningAt(place(lost), "characters are lost here, because the file is not saved as UTF-8"), undefined);
+    warnings.set(
+      warningAt(position(lost), "characters are lost here, because the file is not saved as UTF-8"),
+      undefined,
+    );
   const prelude = loadRuntime + (stripped?.helper ?? "") + barrier.prelude + warningText(warnings);
   if (edits.empty && prelude === "") {
     return { code: script, map: stripped?.map === undefined ? null : { ...stripped.map, sources: [filename] } };
@@ -220,7 +223,7 @@ function refusing<T>(
   code: "MK_COMPILE_FAILED" | "MK_AWAIT_UNSUPPORTED",
   filename: string,
   text: string,
-  place: (offset: number) => number,
+  position: (offset: number) => number,
   work: () => T,
 ): T {
   try {
@@ -230,8 +233,8 @@ function refusing<T>(
       throw compileError(
         filename,
         text,
-        place(error.offset),
-        error.describe((offset) => lineAt(text, place(offset))),
+        position(error.offset),
+        error.describe((offset) => lineAt(text, position(offset))),
         code,
         // The syntax is right here, so the usual remedy of MK_COMPILE_FAILED (fix the syntax error) would mislead.
         error.remedy ?? (code === "MK_COMPILE_FAILED" ? "Write what the message names in another way." : undefined),
@@ -284,13 +287,13 @@ function combine(outer: SourceMapV3, inner: SourceMapV3, filename: string): Sour
  */
 function originalOffset(original: string, script: string, offset: number, map: SourceMapV3): number {
   const before = script.slice(0, offset).split("\n");
-  const place: SourceMapInput = {
+  const position: SourceMapInput = {
     version: 3,
     sources: ["stripped"],
     names: [],
     mappings: [[[0, 0, before.length - 1, before.at(-1)?.length ?? 0]]],
   };
-  const composed = remapping([place, map as SourceMapInput], () => null, { decodedMappings: true });
+  const composed = remapping([position, map as SourceMapInput], () => null, { decodedMappings: true });
   const [, , line = 0, column = 0] = (composed.mappings as number[][][])[0]?.[0] ?? [];
   return original.split("\n").slice(0, line).join("\n").length + (line > 0 ? 1 : 0) + column;
 }

@@ -42,7 +42,7 @@ export function withCallsInPlace(compiled: CompiledModule, format: ModuleFormat)
   let from = code.startsWith("#!") ? code.indexOf("\n") + 1 : 0;
   let line = lines.lineOf(from);
   for (const at of calls.sort((a, b) => a - b)) {
-    const [ownLine, ownColumn] = lines.placeOf(at);
+    const [ownLine, ownColumn] = lines.positionOf(at);
     const [, , wanted, column] = segments[ownLine]?.find(([each]) => each === ownColumn) ?? [];
     if (wanted === undefined) continue;
     const within = ({ start }: TextRange): boolean => start >= from && start < at;

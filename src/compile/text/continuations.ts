@@ -6,7 +6,7 @@
 import { bare, isFunction, type Node } from "./ast.ts";
 
 /** For the methods of `this.turn` that take a continuation: which argument that is, and where those for it begin. */
-const places: ReadonlyMap<string, { readonly at: number; readonly rest: number }> = new Map([
+const positions: ReadonlyMap<string, { readonly at: number; readonly rest: number }> = new Map([
   ["when", { at: 1, rest: 2 }],
   ["schedule", { at: 0, rest: 2 }],
   ["every", { at: 0, rest: 2 }],
@@ -56,7 +56,7 @@ export interface MethodCall {
 /** The argument of a call that is a continuation, as it is written. */
 export function continuationArgument(code: string, call: Node): Node | undefined {
   const [first] = continuationsIn(code, call);
-  return first === undefined ? undefined : call["arguments"][places.get(first.taker)!.at];
+  return first === undefined ? undefined : call["arguments"][positions.get(first.taker)!.at];
 }
 
 /** What a call passes as a continuation; several if a condition chooses. None for other calls. */
@@ -64,8 +64,8 @@ export function continuationsIn(code: string, call: Node): Continuation[] {
   const callee = bare(call["callee"]);
   if (callee.type !== "MemberExpression" || callee["computed"]) return [];
   const taker: string = callee["property"].name;
-  const place = places.get(taker);
-  if (place === undefined) return [];
+  const position = positions.get(taker);
+  if (position === undefined) return [];
   const turn = bare(callee["object"]);
   const isProperty = turn.type === "MemberExpression" && !turn["computed"];
   const variable: Node = isProperty && sharedVariables.test(turn["object"].name ?? "") ? turn["property"] : turn;
@@ -74,8 +74,8 @@ export function continuationsIn(code: string, call: Node): Continuation[] {
   const service = isMember ? textOf(code, turn["object"]) : "this";
   const args: readonly Node[] = call["arguments"];
   const isSpread = args.some(({ type }) => type === "SpreadElement");
-  const given = isSpread ? undefined : Math.max(0, args.length - place.rest) + Number(taker === "when");
-  const written = args[place.at];
+  const given = isSpread ? undefined : Math.max(0, args.length - position.rest) + Number(taker === "when");
+  const written = args[position.at];
   return written === undefined ? [] : choices(written).map((node) => ({ node, taker, service, given }));
 }
 

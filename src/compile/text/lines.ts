@@ -17,7 +17,7 @@ export class Lines {
     return low;
   }
 
-  placeOf(offset: number): readonly [line: number, column: number] {
+  positionOf(offset: number): readonly [line: number, column: number] {
     const line = this.lineOf(offset);
     return [line, offset - this.#starts[line]!];
   }

@@ -61,6 +61,6 @@ export class MappedText {
   }
 
   #map(at: number): void {
-    this.mappings.at(-1)!.push([this.#column, 0, ...this.#lines.placeOf(at)]);
+    this.mappings.at(-1)!.push([this.#column, 0, ...this.#lines.positionOf(at)]);
   }
 }

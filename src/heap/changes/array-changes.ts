@@ -37,7 +37,7 @@ export class ArrayChanges {
   mayBeSparse = false;
   /** Whether an untracked write had changed the length before the turn, so that the log needs the whole array. */
   hasUnloggedLength = false;
-  #places: Map<number, number> | undefined = undefined;
+  #positions: Map<number, number> | undefined = undefined;
 
   constructor(array: unknown[]) {
     this.array = array;
@@ -87,7 +87,7 @@ export class ArrayChanges {
     this.whole = whole;
     this.oldIndexes = noIndexes;
     this.oldValues = noValues;
-    this.#places = undefined;
+    this.#positions = undefined;
   }
 
   /** If more elements change, all are kept. */
@@ -107,22 +107,22 @@ export class ArrayChanges {
     if (count >= this.#maxKept) return this.keepAll();
     this.oldIndexes.push(index);
     this.oldValues.push(value);
-    if (this.#places !== undefined) this.#places.set(index, count);
-    else if (count >= maxSearched) this.#places = new Map(this.oldIndexes.map((old, place) => [old, place]));
+    if (this.#positions !== undefined) this.#positions.set(index, count);
+    else if (count >= maxSearched) this.#positions = new Map(this.oldIndexes.map((old, position) => [old, position]));
   }
 
   #isKept(index: number): boolean {
-    if (this.#places !== undefined) return this.#places.has(index);
+    if (this.#positions !== undefined) return this.#positions.has(index);
     const { oldIndexes } = this;
     for (let i = 0; i < oldIndexes.length; i++) if (oldIndexes[i] === index) return true;
     return false;
   }
 
   /** The positions in `oldIndexes` and `oldValues`, sorted by old index. */
-  get placesInOrder(): number[] {
+  get positionsInOrder(): number[] {
     const { oldIndexes } = this;
-    const places = oldIndexes.map((_, place) => place);
-    return places.length === 1 ? places : places.sort((a, b) => oldIndexes[a]! - oldIndexes[b]!);
+    const positions = oldIndexes.map((_, position) => position);
+    return positions.length === 1 ? positions : positions.sort((a, b) => oldIndexes[a]! - oldIndexes[b]!);
   }
 
   undo(): void {
@@ -133,11 +133,11 @@ export class ArrayChanges {
     }
     for (let end = this.front.length; end > 0; end -= maxArguments)
       array.unshift(...this.front.slice(Math.max(0, end - maxArguments), end));
-    for (const place of this.placesInOrder) {
-      const index = this.oldIndexes[place]!;
+    for (const position of this.positionsInOrder) {
+      const index = this.oldIndexes[position]!;
       // Elements are written one after the other, because a gap would make the array sparse for the engine.
-      if (index < array.length) array[index] = this.oldValues[place];
-      else array.push(this.oldValues[place]);
+      if (index < array.length) array[index] = this.oldValues[position];
+      else array.push(this.oldValues[position]);
     }
     array.length = this.length;
   }

@@ -177,10 +177,10 @@ export class ClassRecord {
   }
 
   /** Sets one of the private fields that the class itself declares. The barrier does not notice it. */
-  setPrivate(object: object, place: number, value: unknown): void {
+  setPrivate(object: object, position: number, value: unknown): void {
     const privates = this.info!.privates!;
     const values = privates.get(object);
-    values[place] = value;
+    values[position] = value;
     privates.set(object, values);
   }
 }

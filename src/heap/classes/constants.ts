@@ -38,7 +38,7 @@ interface StaticField {
 /** A constant whose fields can change. */
 interface Instance {
   /** For a single instance, its name. */
-  readonly place: StaticField | string;
+  readonly location: StaticField | string;
   readonly fingerprint: string;
 }
 
@@ -94,12 +94,12 @@ export function* noteInstances(classes: readonly ClassRecord[]): Iterable<object
         yield value;
 }
 
-function noteInstance(value: object, place: StaticField | string): boolean {
+function noteInstance(value: object, location: StaticField | string): boolean {
   if (instances.has(value)) return false;
   const own = classOfInstance(value);
   if (own === undefined || own.base.kind !== "object" || own.volatiles.size > 0) return false;
   if (!isGenuine(value, "instance", own)) return false;
-  instances.set(value, { place, fingerprint: hashOfFields(value) });
+  instances.set(value, { location, fingerprint: hashOfFields(value) });
   classesWithInstances.add(own);
   return true;
 }
@@ -131,9 +131,9 @@ export interface NamedInstance {
 export function instanceOf(object: object): NamedInstance | undefined {
   const known = instances.get(object);
   if (known === undefined) return undefined;
-  const { place, fingerprint } = known;
-  const isStatic = typeof place !== "string";
-  return { name: isStatic ? nameOfStatic(place) : place, isStatic, fingerprint };
+  const { location, fingerprint } = known;
+  const isStatic = typeof location !== "string";
+  return { name: isStatic ? nameOfStatic(location) : location, isStatic, fingerprint };
 }
 
 /**
@@ -216,12 +216,12 @@ export function constantNamed(name: string, fingerprint: string): object | undef
 }
 
 function isSingle(object: object): boolean {
-  return typeof instances.get(object)?.place === "string";
+  return typeof instances.get(object)?.location === "string";
 }
 
 /** Everything that the program holds by name: the variables of modules, and the static fields of classes. */
 export function* namedObjects(): Iterable<readonly [name: string, object: object]> {
-  for (const place of statics.values()) if (isInUse(place.record)) yield [nameOfStatic(place), place.value];
+  for (const location of statics.values()) if (isInUse(location.record)) yield [nameOfStatic(location), location.value];
   for (const path of modules.keys()) yield* objectsOfModule(path);
 }
 

@@ -108,7 +108,7 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
   }
 
   /** Writes the value of a field, key or element. `place` tells it from the other ones of its object. */
-  writeSlotAt(_place: unknown, value: unknown): void {
+  writeSlotAt(_slot: unknown, value: unknown): void {
     this.writeSlot(value);
   }
 

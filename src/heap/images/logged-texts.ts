@@ -16,7 +16,7 @@ const maxLength = 16 * 1024 * 1024;
 interface Texts {
   readonly id: number;
   readonly shape: Shape;
-  readonly byPlace: Map<unknown, string>;
+  readonly bySlot: Map<unknown, string>;
 }
 
 export class LoggedTexts {
@@ -35,7 +35,7 @@ export class LoggedTexts {
     this.#object = object;
     this.#id = id;
     this.#shape = shape;
-    this.#texts = known?.id === id && known.shape === shape ? known.byPlace : undefined;
+    this.#texts = known?.id === id && known.shape === shape ? known.bySlot : undefined;
     if (known !== undefined && this.#texts === undefined) this.forget(object);
   }
 
@@ -49,27 +49,27 @@ export class LoggedTexts {
   }
 
   /** The places of the current object have moved or are gone. */
-  forgetPlaces(): void {
+  forgetSlots(): void {
     this.#texts?.clear();
   }
 
   /** The place no longer exists, or gets a value that is written whole. */
-  forgetPlace(place: unknown): void {
-    this.#texts?.delete(place);
+  forgetSlot(slot: unknown): void {
+    this.#texts?.delete(slot);
   }
 
   /**
    * Notes the new value of a place. If the value begins with the string that the log has there, writes the rest as a slot
    * and returns its length. Otherwise the caller must write the slot.
    */
-  append(writer: Writer, place: unknown, value: unknown): number | undefined {
+  append(writer: Writer, slot: unknown, value: unknown): number | undefined {
     if (typeof value !== "string" || value.length < minLength || value.length > maxLength) {
-      this.forgetPlace(place);
+      this.forgetSlot(slot);
       return undefined;
     }
     const texts = this.#texts ?? this.#begin();
-    const before = texts?.get(place);
-    texts?.set(place, value);
+    const before = texts?.get(slot);
+    texts?.set(slot, value);
     // `startsWith` compares character by character, which takes ten times as long.
     if (before === undefined || value.slice(0, before.length) !== before) return undefined;
     this.wasUsed = true;
@@ -83,7 +83,7 @@ export class LoggedTexts {
     if (this.#object === undefined) return undefined;
     this.#texts = new Map();
     this.#ofObjects ??= new WeakMap();
-    this.#ofObjects.set(this.#object, { id: this.#id, shape: this.#shape!, byPlace: this.#texts });
+    this.#ofObjects.set(this.#object, { id: this.#id, shape: this.#shape!, bySlot: this.#texts });
     return this.#texts;
   }
 }

@@ -17,7 +17,7 @@ export interface ChangeWriter {
   loadBytes: number;
   readonly texts: LoggedTexts;
   writeSlot(value: unknown): void;
-  writeSlotAt(place: unknown, value: unknown): void;
+  writeSlotAt(slot: unknown, value: unknown): void;
   /** True for an object that a reader of the log does not know. */
   isUnknown(value: unknown): boolean;
 }
@@ -39,13 +39,13 @@ export function writeKeyedChanges(patch: ChangeWriter, changes: KeyedChanges): n
     count++;
     writer.u8(puts(kind) ? operation.set : kind);
     if (kind === operation.clear) {
-      patch.texts.forgetPlaces();
+      patch.texts.forgetSlots();
       continue;
     }
     if (kind === operation.insert) inserted++;
     else if (kind === operation.delete) deleted++;
     patch.writeSlot(key);
-    if (kind === operation.insert || kind === operation.delete) patch.texts.forgetPlace(key);
+    if (kind === operation.insert || kind === operation.delete) patch.texts.forgetSlot(key);
     if (!puts(kind) || !changes.hasValues) continue;
     if (kind === operation.insert) patch.writeSlot(changes.get(key));
     else patch.writeSlotAt(key, changes.get(key));
@@ -62,12 +62,12 @@ export function writeArrayChanges(patch: ChangeWriter, changes: ArrayChanges): v
   const { array, whole, front } = changes;
   patch.loadBytes += Math.max(0, array.length - changes.length) * addedElementBytes;
   const shift = front.length;
-  if (shift > 0 || array.length < changes.length) patch.texts.forgetPlaces();
+  if (shift > 0 || array.length < changes.length) patch.texts.forgetSlots();
   if (whole !== undefined) return writeArrayDifference(patch, array, whole);
   const changed: number[] = [];
-  for (const place of changes.placesInOrder) {
-    const index = changes.oldIndexes[place]! - shift;
-    if (index < array.length && !Object.is(array[index], changes.oldValues[place])) changed.push(index);
+  for (const slot of changes.positionsInOrder) {
+    const index = changes.oldIndexes[slot]! - shift;
+    if (index < array.length && !Object.is(array[index], changes.oldValues[slot])) changed.push(index);
   }
   for (let index = changes.length - shift; index < array.length; index++) changed.push(index);
   writeElements(patch, array, shift, changed, changes.length - shift);
@@ -98,7 +98,7 @@ function writeArrayDifference(patch: ChangeWriter, array: readonly unknown[], be
     for (let i = 0; i < array.length; i++) if (!Object.is(array[i], before[i])) changed.push(i);
     return writeElements(patch, array, 0, changed, before.length);
   }
-  patch.texts.forgetPlaces();
+  patch.texts.forgetSlots();
   const shorter = Math.min(array.length, before.length);
   let same = 0;
   while (same < shorter && Object.is(array[same], before[same])) same++;

@@ -234,8 +234,8 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
     throw new Refused(object, "an object whose prototype was changed");
   }
 
-  override writeSlotAt(place: unknown, value: unknown): void {
-    const appended = this.texts.append(this.writer, place, value);
+  override writeSlotAt(slot: unknown, value: unknown): void {
+    const appended = this.texts.append(this.writer, slot, value);
     if (appended === undefined) this.writeSlot(value);
     else this.loadBytes += textBytes(2 * appended) + joinedTextBytes;
   }

@@ -103,7 +103,7 @@ export function storedPrivates(
 }
 
 /** The private fields in images of the shape that their class no longer has, with their places among an image's private values. */
-export function droppedPrivates(shape: Shape): { readonly name: string; readonly place: number }[] {
+export function droppedPrivates(shape: Shape): { readonly name: string; readonly position: number }[] {
   const kept = new Set(
     shape.record!.withPrivates.flatMap((each) => {
       const { className, names } = storedPrivates(shape, each);
@@ -112,7 +112,7 @@ export function droppedPrivates(shape: Shape): { readonly name: string; readonly
   );
   return shape.classes
     .flatMap(({ className, privates }) => privates.map((name) => ({ className, name })))
-    .flatMap(({ className, name }, place) => (kept.has(`${className} ${name}`) ? [] : [{ name, place }]));
+    .flatMap(({ className, name }, position) => (kept.has(`${className} ${name}`) ? [] : [{ name, position }]));
 }
 
 /** The values of an object's dropped private fields, by name, until `renamedFields` has moved them (field-moves.ts). */
@@ -128,38 +128,41 @@ class PrivatesPlan {
 
   constructor(shape: Shape) {
     this.#dropped = !shape.isCurrent && shape.record!.renamedFields.length > 0 ? droppedPrivates(shape) : [];
-    const places = new Map<string, number>();
+    const positions = new Map<string, number>();
     let count = 0;
     for (const { className, privates } of shape.classes)
-      for (const field of privates) places.set(`${className} ${field}`, count++);
+      for (const field of privates) positions.set(`${className} ${field}`, count++);
     this.count = count;
     this.#targets = (shape.record?.withPrivates ?? []).map((record) => {
       const { className, names } = storedPrivates(shape, record);
       return {
         record,
-        from: record.info!.privates!.names.map((field) => places.get(`${className} ${names.get(field)}`) ?? -1),
+        from: record.info!.privates!.names.map((field) => positions.get(`${className} ${names.get(field)}`) ?? -1),
       };
     });
   }
 
   /** What the object has for the value at this place of an image; undefined if its class has dropped the field and renames none. */
-  valueAt(object: object, place: number): unknown {
-    const target = this.#targets.find(({ from }) => from.includes(place));
+  valueAt(object: object, position: number): unknown {
+    const target = this.#targets.find(({ from }) => from.includes(position));
     if (target === undefined) {
-      const dropped = this.#dropped.find((each) => each.place === place);
+      const dropped = this.#dropped.find((each) => each.position === position);
       return dropped && droppedValues.get(object)?.[dropped.name];
     }
-    return target.record.info!.privates!.get(object)[target.from.indexOf(place)];
+    return target.record.info!.privates!.get(object)[target.from.indexOf(position)];
   }
 
   /** A private field that the image does not have is undefined for now (outdated-objects.ts). */
   apply(object: object, values: readonly unknown[]): void {
     if (this.#dropped.length > 0)
-      droppedValues.set(object, Object.fromEntries(this.#dropped.map(({ name, place }) => [name, values[place]])));
+      droppedValues.set(
+        object,
+        Object.fromEntries(this.#dropped.map(({ name, position }) => [name, values[position]])),
+      );
     for (const { record, from } of this.#targets)
       record.info!.privates!.set(
         object,
-        from.map((place) => (place < 0 ? undefined : values[place])),
+        from.map((position) => (position < 0 ? undefined : values[position])),
       );
   }
 }

@@ -10,7 +10,7 @@ import type { Shape } from "../objects/shapes.ts";
 import { droppedPrivates, droppedValues, storedPrivates } from "./class-resolver.ts";
 
 /** A field that a class has now. */
-export interface FieldPlace {
+export interface FieldSlot {
   readonly name: string;
   readonly record: ClassRecord;
   /** The place among the private fields of its class, -1 for a public field. */
@@ -20,7 +20,7 @@ export interface FieldPlace {
 interface FieldMove {
   readonly from: string;
   readonly isPrivate: boolean;
-  readonly to: FieldPlace;
+  readonly to: FieldSlot;
 }
 
 export interface FieldMoves {
@@ -96,12 +96,12 @@ function isSameField(stored: string, written: string): boolean {
 }
 
 /** A stored field that the class or an ancestor declares, or sets in its constructor. */
-export function findField(type: ClassRecord, name: string): FieldPlace | undefined {
+export function findField(type: ClassRecord, name: string): FieldSlot | undefined {
   for (const record of type.chain.toReversed()) {
     const { privates, fields, assigned } = record.info ?? {};
-    const place = privates?.names.findIndex((each) => each === name || isSameField(each, name)) ?? -1;
-    if (place >= 0) return { name: privates!.names[place]!, record, place };
-    if (fields?.includes(name) === true || assigned?.includes(name) === true) return { name, record, place };
+    const position = privates?.names.findIndex((each) => each === name || isSameField(each, name)) ?? -1;
+    if (position >= 0) return { name: privates!.names[position]!, record, place: position };
+    if (fields?.includes(name) === true || assigned?.includes(name) === true) return { name, record, place: position };
   }
   const record = constructedBy(type).get(name)?.record;
   return record && { name, record, place: -1 };
@@ -118,20 +118,20 @@ export function hasProperty(shape: Shape, name: string): boolean {
 }
 
 /** Whether images of the shape hold the field. */
-export function hasField(shape: Shape, { name, record, place }: FieldPlace): boolean {
-  return place < 0 ? hasProperty(shape, name) : storedPrivates(shape, record).names.has(name);
+export function hasField(shape: Shape, { name, record, place: position }: FieldSlot): boolean {
+  return position < 0 ? hasProperty(shape, name) : storedPrivates(shape, record).names.has(name);
 }
 
 /** Reads the field without running a getter. */
-export function readField(object: object, { name, record, place }: FieldPlace): unknown {
-  if (place >= 0) return record.info!.privates!.get(object)[place];
+export function readField(object: object, { name, record, place: position }: FieldSlot): unknown {
+  if (position >= 0) return record.info!.privates!.get(object)[position];
   return Object.hasOwn(object, name) ? (object as Properties)[name] : undefined;
 }
 
 /** The barrier does not notice it. */
-export function writeField(object: object, { name, record, place }: FieldPlace, value: unknown): void {
-  if (place < 0) setOwn(object, name, value);
-  else record.setPrivate(object, place, value);
+export function writeField(object: object, { name, record, place: position }: FieldSlot, value: unknown): void {
+  if (position < 0) setOwn(object, name, value);
+  else record.setPrivate(object, position, value);
 }
 
 /** Sets the new fields and keeps the old ones, which is all that a standby needs to answer. */

@@ -8,7 +8,7 @@ import { StandInRecord } from "../classes/class-registry.ts";
 import { type ConstructedFields, isLeftSince, wasConstructed } from "../classes/constructed-fields.ts";
 import type { Properties } from "../objects/own-properties.ts";
 import type { Shape } from "../objects/shapes.ts";
-import { type FieldPlace, findField, hasField, hasProperty, isDeclaredIn, movesOf, readField } from "./field-moves.ts";
+import { type FieldSlot, findField, hasField, hasProperty, isDeclaredIn, movesOf, readField } from "./field-moves.ts";
 import type { LoadedObjects } from "./loaded-objects.ts";
 import type { ClassChange } from "./outdated-objects.ts";
 
@@ -176,7 +176,7 @@ function blockedChecks(shape: Shape, { name: className }: ClassRecord): FieldChe
 /** `left`: the public fields that are gone. */
 function replacedChecks(type: ClassRecord, left: readonly string[], change: ClassChange): FieldCheck[] {
   let gone = [...left, ...change.dropped];
-  const added: FieldPlace[] = [];
+  const added: FieldSlot[] = [];
   for (const name of new Set([...change.added, ...change.unset])) {
     const field = findField(type, name);
     if (field === undefined) continue;
@@ -193,11 +193,11 @@ class ReplacedCheck implements FieldCheck {
   readonly objects: object[] = [];
   readonly #className: string;
   readonly #gone: readonly string[];
-  readonly #added: readonly FieldPlace[];
+  readonly #added: readonly FieldSlot[];
   /** For each new field, what each object got from the initialiser. */
   #initial: readonly { readonly values: readonly unknown[]; readonly sizes: readonly number[] }[] = [];
 
-  constructor(className: string, gone: readonly string[], added: readonly FieldPlace[]) {
+  constructor(className: string, gone: readonly string[], added: readonly FieldSlot[]) {
     this.#className = className;
     this.#gone = gone;
     this.#added = added;
@@ -220,7 +220,7 @@ class ReplacedCheck implements FieldCheck {
     return [{ risk: { className: this.#className, kind: "replaced", gone, added }, objects }];
   }
 
-  #wasSet(field: FieldPlace, index: number): boolean {
+  #wasSet(field: FieldSlot, index: number): boolean {
     const { values, sizes } = this.#initial[index]!;
     return this.objects.some((object, i) => {
       const value = readField(object, field);
@@ -238,7 +238,7 @@ function sizeOf(value: unknown): number {
 /** `isMoved`: the loaded objects have the value under another name. */
 function retypedCheck(
   { name: className }: ClassRecord,
-  field: FieldPlace,
+  field: FieldSlot,
   declared: ValueKind,
   isMoved: boolean,
 ): FieldCheck {

@@ -29,7 +29,7 @@ export interface StoredGrowth {
 /** The private fields that a class has gained: where they are among its private fields, and what they hold. */
 interface NewPrivates {
   readonly record: ClassRecord;
-  readonly places: readonly number[];
+  readonly positions: readonly number[];
   readonly values: readonly unknown[];
 }
 
@@ -68,7 +68,7 @@ export class Growth {
       const kind = this.#kinds[i];
       setOwn(object, this.#keys[i]!, kind === undefined ? this.#values[i] : makePart(kind, this.#shapes));
     }
-    for (const { record, places, values } of this.#privates) setPrivates(record, object, places, values);
+    for (const { record, positions, values } of this.#privates) setPrivates(record, object, positions, values);
     if (this.#dropped !== undefined) droppedValues.set(object, { ...this.#dropped, ...droppedValues.get(object) });
   }
 
@@ -80,7 +80,7 @@ export class Growth {
   /** Call it in the turn whose patch says what the objects got. */
   get stored(): StoredGrowth {
     const like = makeBare(this.to.record!) as Properties;
-    for (const { record, places, values } of this.#privates) setPrivates(record, like, places, values);
+    for (const { record, positions, values } of this.#privates) setPrivates(record, like, positions, values);
     for (const key of this.from.keys) setOwn(like, key, null);
     for (let i = 0; i < this.#keys.length; i++) {
       const kind = this.#kinds[i];
@@ -93,11 +93,11 @@ export class Growth {
 function setPrivates(
   { info }: ClassRecord,
   object: object,
-  places: readonly number[],
+  positions: readonly number[],
   values: readonly unknown[],
 ): void {
   const all = info!.privates!.get(object);
-  for (let i = 0; i < places.length; i++) all[places[i]!] = values[i];
+  for (let i = 0; i < positions.length; i++) all[positions[i]!] = values[i];
   info!.privates!.set(object, all);
 }
 
@@ -106,9 +106,9 @@ function newPrivates(from: Shape, to: Shape, source: object): NewPrivates[] {
   return to.record!.withPrivates.flatMap((record) => {
     const [before, after] = [from, to].map((shape) => storedPrivates(shape, record).names) as [Names, Names];
     const { names, get } = record.info!.privates!;
-    const places = [...names.keys()].filter((i) => after.has(names[i]!) && !before.has(names[i]!));
-    const all = places.length === 0 ? [] : get(source);
-    return places.length === 0 ? [] : [{ record, places, values: places.map((place) => all[place]) }];
+    const positions = [...names.keys()].filter((i) => after.has(names[i]!) && !before.has(names[i]!));
+    const all = positions.length === 0 ? [] : get(source);
+    return positions.length === 0 ? [] : [{ record, positions, values: positions.map((position) => all[position]) }];
   });
 }
 
@@ -138,16 +138,16 @@ export function growthOf(from: Shape, shapes: ShapeTable): Growth | undefined {
   if (hasMoves(from)) return undefined;
   const source = makeBare(record) as Properties;
   const added: string[] = [];
-  for (const { name, record: owner, place } of newFields(from, new Set())) {
+  for (const { name, record: owner, place: position } of newFields(from, new Set())) {
     if (name in record.type.prototype) return undefined;
     const make = owner.initialisers[name];
     if (make !== undefined && owner.info?.uniform?.includes(name) !== true) return undefined;
     try {
       const value = make?.call(undefined as never);
-      const isOwn = place < 0 && isEmpty(value) && value !== make!.call(undefined as never);
+      const isOwn = position < 0 && isEmpty(value) && value !== make!.call(undefined as never);
       if (!isValue(value) && !isOwn) return undefined;
-      if (place >= 0) {
-        owner.setPrivate(source, place, value);
+      if (position >= 0) {
+        owner.setPrivate(source, position, value);
         continue;
       }
       source[name] = value;

@@ -18,7 +18,7 @@ import {
 } from "../classes/constructed-fields.ts";
 import type { Shape, ShapeTable, StoredClass } from "../objects/shapes.ts";
 import { currentNameOf, droppedPrivates, storedPrivates } from "./class-resolver.ts";
-import { type FieldPlace, hasMoves, moveFields, movesOf, writeField } from "./field-moves.ts";
+import { type FieldSlot, hasMoves, moveFields, movesOf, writeField } from "./field-moves.ts";
 import type { Growth } from "./growth.ts";
 
 /** How a class differs from its stored objects, for people. */
@@ -43,7 +43,7 @@ export interface ClassChange {
 
 /** What the objects of one shape lack. `added` and `unset` are as in `ClassChange`. */
 interface MissingFields {
-  readonly added: readonly FieldPlace[];
+  readonly added: readonly FieldSlot[];
   readonly unset: readonly string[];
 }
 
@@ -202,14 +202,14 @@ function missingFields(
  * make them. Shapes do not say which fields a constructor assigned. Such a field is new if it is not in `seen`: no stored
  * object of the class has ever had it.
  */
-export function newFields(shape: Shape, seen: ReadonlySet<string>, constructed?: ConstructedFields): FieldPlace[] {
+export function newFields(shape: Shape, seen: ReadonlySet<string>, constructed?: ConstructedFields): FieldSlot[] {
   const made = constructed?.get(shape.storedName!);
   const stored = new Map(shape.classes.map((each) => [currentNameOf(each.className), each]));
-  const fields: FieldPlace[] = [];
+  const fields: FieldSlot[] = [];
   for (const record of shape.record!.chain) {
     const before: StoredClass | undefined = stored.get(record.name);
     const { names } = storedPrivates(shape, record);
-    const found: FieldPlace[] = [];
+    const found: FieldSlot[] = [];
     for (const name of record.info?.fields ?? []) {
       const isPrivate = name.startsWith("#");
       if (isPrivate ? names.has(name) : before?.fields.includes(name) === true || shape.keys.includes(name)) continue;

@@ -11,7 +11,7 @@ const maxListLength = pageIds / 16;
 
 interface Page {
   /** A sorted list of `count` places, or a bitmap if `count` is above `maxListLength`. */
-  places: Uint16Array;
+  positions: Uint16Array;
   count: number;
 }
 
@@ -29,10 +29,10 @@ export class IdSet {
   has(id: number): boolean {
     const page = this.#page(Math.floor(id / pageIds));
     if (page === undefined) return false;
-    const place = id % pageIds;
-    if (page.count > maxListLength) return ((page.places[place >>> 4]! >>> (place & 15)) & 1) === 1;
-    const at = findPlace(page, place);
-    return at < page.count && page.places[at] === place;
+    const position = id % pageIds;
+    if (page.count > maxListLength) return ((page.positions[position >>> 4]! >>> (position & 15)) & 1) === 1;
+    const at = findPosition(page, position);
+    return at < page.count && page.positions[at] === position;
   }
 
   /** Returns true if the ID was not in the set yet. */
@@ -40,7 +40,7 @@ export class IdSet {
     const number = Math.floor(id / pageIds);
     let page = this.#page(number);
     if (page === undefined) {
-      page = { places: new Uint16Array(4), count: 0 };
+      page = { positions: new Uint16Array(4), count: 0 };
       this.#pages.set(number, page);
       this.#last = page;
     }
@@ -59,48 +59,48 @@ export class IdSet {
 }
 
 /** Where the place is in the list, or would be. */
-function findPlace({ places, count }: Page, place: number): number {
+function findPosition({ positions: places, count }: Page, position: number): number {
   // Ids mostly come in order.
-  if (count === 0 || places[count - 1]! < place) return count;
+  if (count === 0 || places[count - 1]! < position) return count;
   let from = 0;
   let to = count - 1;
   while (from < to) {
     const middle = (from + to) >>> 1;
-    if (places[middle]! < place) from = middle + 1;
+    if (places[middle]! < position) from = middle + 1;
     else to = middle;
   }
   return from;
 }
 
-function insert(page: Page, place: number): boolean {
-  const { places, count } = page;
-  const at = findPlace(page, place);
-  if (at < count && places[at] === place) return false;
+function insert(page: Page, position: number): boolean {
+  const { positions: places, count } = page;
+  const at = findPosition(page, position);
+  if (at < count && places[at] === position) return false;
   if (count === maxListLength) {
     toBitmap(page);
-    return setBit(page, place);
+    return setBit(page, position);
   }
   if (count === places.length) {
-    page.places = new Uint16Array(count * 2);
-    page.places.set(places);
+    page.positions = new Uint16Array(count * 2);
+    page.positions.set(places);
   }
-  page.places.copyWithin(at + 1, at, count);
-  page.places[at] = place;
+  page.positions.copyWithin(at + 1, at, count);
+  page.positions[at] = position;
   page.count++;
   return true;
 }
 
 function toBitmap(page: Page): void {
   const bits = new Uint16Array(pageIds / 16);
-  for (let i = 0; i < page.count; i++) bits[page.places[i]! >>> 4]! |= 1 << (page.places[i]! & 15);
-  page.places = bits;
+  for (let i = 0; i < page.count; i++) bits[page.positions[i]! >>> 4]! |= 1 << (page.positions[i]! & 15);
+  page.positions = bits;
 }
 
-function setBit(page: Page, place: number): boolean {
-  const bit = 1 << (place & 15);
-  const word = page.places[place >>> 4]!;
+function setBit(page: Page, position: number): boolean {
+  const bit = 1 << (position & 15);
+  const word = page.positions[position >>> 4]!;
   if ((word & bit) !== 0) return false;
-  page.places[place >>> 4] = word | bit;
+  page.positions[position >>> 4] = word | bit;
   page.count++;
   return true;
 }

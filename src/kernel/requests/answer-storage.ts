@@ -206,10 +206,10 @@ export class AnswerStorage {
   // ---- from files back into memory
 
   /** Reads the answer to this request from its file. */
-  read(request: number, place: number): void {
-    const file = Math.floor(place / answersInFile);
+  read(request: number, position: number): void {
+    const file = Math.floor(position / answersInFile);
     const waiting = this.#reading.get(file);
-    const one = { request, at: place % answersInFile };
+    const one = { request, at: position % answersInFile };
     if (waiting !== undefined) {
       waiting.push(one);
       return;

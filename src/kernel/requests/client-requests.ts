@@ -29,7 +29,7 @@ export interface RequestLimits {
   readonly idempotencyKeepMs: number;
 }
 
-type AnswerPlaces = Pick<AnswerStorage, "refusal" | "read">;
+type AnswerReader = Pick<AnswerStorage, "refusal" | "read">;
 
 /** What to do with a request before it becomes a turn. */
 export type Admission =
@@ -50,10 +50,10 @@ export class ClientRequests {
   readonly #waiters = new Map<string, number[]>();
   readonly #pageKeys = new PageKeys();
   readonly #limits: RequestLimits;
-  readonly #answers: AnswerPlaces;
+  readonly #answers: AnswerReader;
   readonly #app: Pick<AppDefinition, "nameOf" | "usualSpelling">;
 
-  constructor(limits: RequestLimits, answers: AnswerPlaces, app: Pick<AppDefinition, "nameOf" | "usualSpelling">) {
+  constructor(limits: RequestLimits, answers: AnswerReader, app: Pick<AppDefinition, "nameOf" | "usualSpelling">) {
     this.#limits = limits;
     this.#answers = answers;
     this.#app = app;

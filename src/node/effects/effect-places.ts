@@ -7,13 +7,13 @@
 import { Queue } from "../../base/queue.ts";
 import type { EffectPolicy } from "../../service/effect.ts";
 
-export interface Placed {
+export interface SlotUser {
   isAbandoned: boolean;
   /** It waits for a place. */
   isQueued: boolean;
 }
 
-interface Place {
+interface Slot {
   /** One that is at work, and those that wait for it. */
   users: number;
 }
@@ -24,7 +24,7 @@ interface Below<R> {
   readonly above: readonly R[];
 }
 
-export interface PlacePorts<R> {
+export interface SlotPorts<R> {
   /** Resolves when the run needs its place no more. */
   start(run: R): Promise<void>;
   /** Then no run starts until `next` is called. */
@@ -34,17 +34,17 @@ export interface PlacePorts<R> {
   stuck(run: R): void;
 }
 
-export class EffectPlaces<R extends Placed> {
+export class EffectSlots<R extends SlotUser> {
   readonly policy: EffectPolicy;
-  readonly #ports: PlacePorts<R>;
+  readonly #ports: SlotPorts<R>;
   readonly #waiting = new Queue<R>();
   #below: Below<R>[] = [];
-  readonly #running = new Map<R, Place>();
+  readonly #running = new Map<R, Slot>();
   #taken = 0;
   /** Until it ends, no other try may start. */
   spacing: object | undefined;
 
-  constructor(policy: EffectPolicy, ports: PlacePorts<R>) {
+  constructor(policy: EffectPolicy, ports: SlotPorts<R>) {
     this.policy = policy;
     this.#ports = ports;
   }
@@ -68,9 +68,9 @@ export class EffectPlaces<R extends Placed> {
   next(): void {
     while (this.spacing === undefined && !this.#ports.isStopped()) {
       const isFull = this.#taken >= this.policy.concurrency;
-      const place = isFull ? this.#lent() : { run: this.#first(), place: { users: 0 } };
-      if (place?.run === undefined) return;
-      this.#begin(place.run, place.place);
+      const slot = isFull ? this.#lent() : { run: this.#first(), slot: { users: 0 } };
+      if (slot?.run === undefined) return;
+      this.#begin(slot.run, slot.slot);
     }
   }
 
@@ -81,7 +81,7 @@ export class EffectPlaces<R extends Placed> {
   }
 
   /** A run for which another one waits, and the place of that one, if nobody else uses it. */
-  #lent(): { readonly run: R; readonly place: Place } | undefined {
+  #lent(): { readonly run: R; readonly slot: Slot } | undefined {
     if (this.#below.length === 0) return undefined;
     this.#below = this.#below.filter(({ run }) => run.isQueued && !run.isAbandoned);
     const lenders = new Set<R>();
@@ -90,16 +90,16 @@ export class EffectPlaces<R extends Placed> {
       if (at < 0) continue;
       const lender = above[at]!;
       lenders.add(lender);
-      const place = this.#running.get(lender)!;
+      const slot = this.#running.get(lender)!;
       // Those above wait in the same place. If it has more users, another one is at work there.
-      const waiting = above.filter((each) => this.#running.get(each) === place).length;
-      if (!this.policy.isLimited && place.users === waiting) return { run, place };
+      const waiting = above.filter((each) => this.#running.get(each) === slot).length;
+      if (!this.policy.isLimited && slot.users === waiting) return { run, slot };
     }
     if (this.policy.isLimited && lenders.size === this.#running.size) this.#ports.stuck(this.#below[0]!.run);
     return undefined;
   }
 
-  #begin(run: R, place: Place): void {
+  #begin(run: R, slot: Slot): void {
     run.isQueued = false;
     const { spacingMs } = this.policy;
     if (spacingMs > 0)
@@ -107,11 +107,11 @@ export class EffectPlaces<R extends Placed> {
         this.spacing = undefined;
         this.next();
       });
-    if (place.users++ === 0) this.#taken++;
-    this.#running.set(run, place);
+    if (slot.users++ === 0) this.#taken++;
+    this.#running.set(run, slot);
     void this.#ports.start(run).finally(() => {
       this.#running.delete(run);
-      if (--place.users === 0) this.#taken--;
+      if (--slot.users === 0) this.#taken--;
       this.next();
     });
   }

@@ -18,7 +18,7 @@ import { type EffectPolicy, hasPolicy, policyOf } from "../../service/effect.ts"
 import type { Outside, EffectContext } from "../../service/turn-context.ts";
 import { copyValue } from "../../turn/state/payload.ts";
 import { runInEffectContext } from "./asking-effects.ts";
-import { EffectPlaces } from "./effect-places.ts";
+import { EffectSlots } from "./effect-places.ts";
 import type { EffectWatch } from "./effect-watch.ts";
 import type { Watchdog } from "../watching/watchdog.ts";
 
@@ -132,7 +132,7 @@ class Try {
 
 /** One effect of the app. */
 interface Kind {
-  readonly places: EffectPlaces<Run>;
+  readonly slots: EffectSlots<Run>;
   /** So many of its next tries are looked at: do they call a node? */
   observed: number;
 }
@@ -235,7 +235,7 @@ export class OutsideEffects {
 
   /** Effects of this name may start again. */
   resume(name: string): void {
-    this.#kinds.get(name)?.places.next();
+    this.#kinds.get(name)?.slots.next();
   }
 
   #isPaused(name: string): boolean {
@@ -249,28 +249,28 @@ export class OutsideEffects {
       this.#timers.cancel(pause?.timer);
       enterContext(context, () => current?.end());
     }
-    for (const { places } of this.#kinds.values()) {
-      places.clear();
-      this.#timers.cancel(places.spacing);
+    for (const { slots } of this.#kinds.values()) {
+      slots.clear();
+      this.#timers.cancel(slots.spacing);
     }
   }
 
   #queue(run: Run): void {
     run.pause = undefined;
-    const { places } = this.#kindOf(run.name);
-    places.add(run, () => this.#above(run).filter(({ name }) => name === run.name));
+    const { slots } = this.#kindOf(run.name);
+    slots.add(run, () => this.#above(run).filter(({ name }) => name === run.name));
   }
 
   #kindOf(name: string): Kind {
     let kind = this.#kinds.get(name);
     if (kind === undefined) {
-      const places: EffectPlaces<Run> = new EffectPlaces(policyOf(this.#effects[name]), {
-        start: (run) => enterContext(run.context, () => this.#runInPlace(run, places.policy)),
+      const slots: EffectSlots<Run> = new EffectSlots(policyOf(this.#effects[name]), {
+        start: (run) => enterContext(run.context, () => this.#runInSlot(run, slots.policy)),
         isStopped: () => this.#isStopped || this.#isPaused(name),
         after: (ms, action) => this.#timers.after(ms, action),
-        stuck: (run) => this.#ports.circle?.(this.#circleOf(run), places.policy.concurrency),
+        stuck: (run) => this.#ports.circle?.(this.#circleOf(run), slots.policy.concurrency),
       });
-      this.#kinds.set(name, (kind = { places, observed: this.#ports.above === undefined ? 0 : observedTries }));
+      this.#kinds.set(name, (kind = { slots, observed: this.#ports.above === undefined ? 0 : observedTries }));
     }
     return kind;
   }
@@ -286,7 +286,7 @@ export class OutsideEffects {
   }
 
   /** One try. An effect that cannot begin keeps its place until it can: those behind it could not begin either. */
-  async #runInPlace(run: Run, policy: EffectPolicy): Promise<void> {
+  async #runInSlot(run: Run, policy: EffectPolicy): Promise<void> {
     for (let outages = 1; (await this.#try(run, policy)) === "outage"; outages++) {
       await new Promise<void>((next) =>
         this.#timers.after(Math.min(policy.backoffAfter(outages), maxOutageBackoffMs), next),

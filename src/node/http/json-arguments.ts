@@ -68,9 +68,9 @@ const byteOrderMarkBytes = 3;
 const maxShownLength = 50;
 
 function wouldChange({ text, value, path: [argument, ...path] }: ChangedNumber): MaceKenError {
-  const place = path.map((step) => (typeof step === "number" ? `[${step}]` : fieldText(shortened(step)))).join("");
+  const location = path.map((step) => (typeof step === "number" ? `[${step}]` : fieldText(shortened(step)))).join("");
   const message = `${shortened(text)} would arrive as ${value}`;
-  return new MaceKenError("MK_ARGUMENTS_INVALID", `arguments[${argument}]${place}: ${message}`, {
+  return new MaceKenError("MK_ARGUMENTS_INVALID", `arguments[${argument}]${location}: ${message}`, {
     remedy: "Send it as a string: a number keeps about 16 digits.",
     details: [{ argument, path: path.map(String), message }],
   });

@@ -40,7 +40,7 @@ export interface ListenerPorts {
   onEnd(listener: LiveListener): void;
 }
 
-interface Place {
+interface Watch {
   readonly asked: Pick<UserQuestion, "answer" | "run" | "turn">;
   version: string | undefined;
   /** The client has heard of this question in this request. */
@@ -53,7 +53,7 @@ export class LiveListener implements QuestionListener {
   readonly #exchange: HttpExchange;
   readonly #stream: AnswerStream | undefined;
   readonly #asked: UserQuestion[] = [];
-  readonly #places: Place[];
+  readonly #watches: Watch[];
   /** Runs up to this one began before the request came. */
   readonly #lastRun: number;
   readonly #sinceMs = performance.now();
@@ -75,7 +75,7 @@ export class LiveListener implements QuestionListener {
     this.#minTurn = turn;
     this.#untilMs = this.#sinceMs + (kind === "poll" ? pollMs : lifeMs());
     this.#untold = questions.length;
-    this.#places = questions.map(({ subscription, version }) => {
+    this.#watches = questions.map(({ subscription, version }) => {
       if ("text" in subscription)
         return { asked: { answer: subscription, run: Infinity, turn: Infinity }, version, isSent: false };
       const asked = ports.questions.add(subscription, this);
@@ -100,35 +100,35 @@ export class LiveListener implements QuestionListener {
     if (!this.#isOver && this.#unreadBytes === 0) this.#ports.questions.quick.add(this.#send, this.#untold > 0);
   }
 
-  #isCurrent({ asked }: Place): boolean {
+  #isCurrent({ asked }: Watch): boolean {
     return asked.run > this.#lastRun && asked.turn >= this.#minTurn;
   }
 
   readonly #send = (): void => {
     if (this.#unreadBytes > 0) return;
-    if (this.#kind === "poll" && !this.#places.every((place) => this.#isCurrent(place))) return;
+    if (this.#kind === "poll" && !this.#watches.every((watch) => this.#isCurrent(watch))) return;
     const news = this.#news();
     if (news.length === 0 && this.#kind !== "poll") return;
     this.#waitsForMemory = !this.#fits(news);
     if (this.#waitsForMemory) return this.#ports.onShortage();
     if (this.#kind === "poll") return this.end();
     this.#write(this.#kind === "single" ? singleEvent(news[0]!) : this.#pageEvent(news));
-    for (const place of news) {
-      place.version = place.asked.answer!.version;
-      if (!place.isSent) this.#untold--;
-      place.isSent = true;
+    for (const watch of news) {
+      watch.version = watch.asked.answer!.version;
+      if (!watch.isSent) this.#untold--;
+      watch.isSent = true;
     }
   };
 
-  #fits(news: readonly Place[]): boolean {
+  #fits(news: readonly Watch[]): boolean {
     return this.#ports.memory.hasRoom(
       news.reduce((sum, { asked, version }) => sum + lengthOf(asked.answer!, version), 0),
     );
   }
 
-  #news(): Place[] {
-    return this.#places.filter(
-      (place) => this.#isCurrent(place) && (!place.isSent || place.version !== place.asked.answer!.version),
+  #news(): Watch[] {
+    return this.#watches.filter(
+      (watch) => this.#isCurrent(watch) && (!watch.isSent || watch.version !== watch.asked.answer!.version),
     );
   }
 
@@ -136,13 +136,13 @@ export class LiveListener implements QuestionListener {
    * `[turn, [place, version, status, value or error], …]`, with the place alone if the client has the answer. All answers
    * that the client has now have seen this turn; it is 0 while some are missing.
    */
-  #pageEvent(news: readonly Place[]): string {
+  #pageEvent(news: readonly Watch[]): string {
     let turn = Number.MAX_SAFE_INTEGER;
-    for (const place of this.#places) turn = Math.min(turn, this.#isCurrent(place) ? place.asked.turn : 0);
+    for (const watch of this.#watches) turn = Math.min(turn, this.#isCurrent(watch) ? watch.asked.turn : 0);
     let event = `data: [${this.#asked.length === 0 || turn === 0 ? 0 : (this.#shownTurn ?? turn)}`;
-    for (const place of news) {
-      const { version, status, text } = place.asked.answer!;
-      event += `,[${this.#places.indexOf(place)}${version === place.version ? "" : `,"${version}",${status},${text}`}]`;
+    for (const watch of news) {
+      const { version, status, text } = watch.asked.answer!;
+      event += `,[${this.#watches.indexOf(watch)}${version === watch.version ? "" : `,"${version}",${status},${text}`}]`;
     }
     return `${event}]\n\n`;
   }
@@ -198,7 +198,7 @@ function lengthOf({ version, text }: LiveAnswer, known: string | undefined): num
 }
 
 /** The id is the turn and the version. An EventSource sends it when it asks again. */
-function singleEvent({ asked, version: known }: Place): string {
+function singleEvent({ asked, version: known }: Watch): string {
   const { version, status, text } = asked.answer!;
   if (version === known) return ":\n\n";
   return `id: ${asked.turn} ${version}\n${status === 200 ? "" : "event: refused\n"}data: ${text}\n\n`;

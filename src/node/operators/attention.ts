@@ -292,13 +292,13 @@ async function stuckCalls({ state, options: { name, part } }: KernelView, nowMs:
     .map(({ oldest, count }): Attention => {
       const { what, waitsFor, functions } = suspendedCallReport({ promise: oldest.promise, call: oldest }, state);
       const { function: title, file, line } = functions.at(-1) ?? { function: "", file: "", line: 0 };
-      const place = file === "" ? title : `${title}, ${file.slice(file.lastIndexOf("/") + 1)}:${line}`;
+      const location = file === "" ? title : `${title}, ${file.slice(file.lastIndexOf("/") + 1)}:${line}`;
       const next = peerAsked(waitsFor, part?.node ?? name);
       const others = count === 1 ? "" : `; ${count - 1} more of its calls ${count === 2 ? "waits" : "wait"} too`;
       return {
         level: "warn",
         what: `${what} waits`,
-        why: `for ${waitsFor.join(", ") || "nothing"}${place === "" ? "" : ` (${place})`}${others}`,
+        why: `for ${waitsFor.join(", ") || "nothing"}${location === "" ? "" : ` (${location})`}${others}`,
         remedy: `${whereToLook(waitsFor, next)} Cancel a call only if no answer will ever come.`,
         sinceMs: oldest.since,
         see: "calls",

@@ -9,7 +9,7 @@ import { readBlock } from "../../log/writing/outbox-blocks.ts";
 import { requireDirectory, type DirectoryState } from "../../observe/log/read-directory.ts";
 import { describeTurns } from "../../observe/log/read-turns.ts";
 import type { TurnDescription } from "../../observe/log/turn-words.ts";
-import { Hits, maxPerKind, placeHit, type Hit } from "../../observe/state/hits.ts";
+import { Hits, maxPerKind, valueHit, type Hit } from "../../observe/state/hits.ts";
 import { searchState } from "../../observe/state/search-state.ts";
 import { matchingWord, type Matches } from "../../observe/words/word-match.ts";
 import { LoadedBlock, type StoredBlock } from "../../protocol/outbox-block.ts";
@@ -44,7 +44,7 @@ export function findStored(
 ): Hits {
   const matches = matchingWord(word);
   const hits = new Hits();
-  for (const place of searchState(kernel.view.state, matches, maxPerKind + 1).found) hits.add(placeHit(place));
+  for (const location of searchState(kernel.view.state, matches, maxPerKind + 1).found) hits.add(valueHit(location));
   if (kernel.view.executed < durable)
     hits.gaps.push(`The state is large, and was searched as it was after turn ${kernel.view.executed} of ${durable}.`);
   const disk = new NodeDisk();

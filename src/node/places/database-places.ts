@@ -23,13 +23,13 @@ import {
   publishedHost,
 } from "./own-addresses.ts";
 import { partsTable, storeParts } from "./parts-table.ts";
-import type { Place, Places } from "./places.ts";
+import type { PeerEndpoint, Discovery } from "./places.ts";
 
 /**
  * A row counts only while `id` and `epoch` are those of the node's log. So the row of a node that was removed or restored does no harm, nor does one that
  * an owner of an older version has not replaced.
  */
-export const placesTable = `CREATE TABLE IF NOT EXISTS maceken_places (
+export const discoveryTable = `CREATE TABLE IF NOT EXISTS maceken_places (
   node text COLLATE "C" PRIMARY KEY,
   id uuid NOT NULL,
   epoch bigint NOT NULL,
@@ -79,7 +79,7 @@ const maxBackoffMs = 10_000;
 const loopbackRemedy =
   "Start both with --listen 0.0.0.0:PORT, or with --listen [::]:PORT if the machines have only IPv6. Without --listen, a node that reaches its database through a local socket or pooler listens only on loopback.";
 
-export interface DatabasePlacesOptions {
+export interface DatabaseDiscoveryOptions {
   readonly log: Pick<OwnedLog, "found" | "owner" | "whenPlaced">;
   /** The peers that have no address, each with the key that it was given, if any. */
   readonly sought: ReadonlyMap<string, string | undefined>;
@@ -93,22 +93,22 @@ export interface DatabasePlacesOptions {
 /** Makes the table if it is missing, and finds out whether this role may use it. Errors: MK_DATABASE_TABLE. */
 export async function ensureDiscoveryTable(session: DatabaseSession, url: LogUrl): Promise<void> {
   try {
-    await makeTable(session, "maceken_places", placesTable);
+    await makeTable(session, "maceken_places", discoveryTable);
     await session.query(`EXPLAIN ${write}`, ["", "", "", 0, "", ""], answerMs);
   } catch (error) {
     throw hintTableError(error, url, "maceken_places");
   }
 }
 
-export class DatabasePlaces implements Places {
+export class DatabaseDiscovery implements Discovery {
   readonly host: string;
-  readonly #options: DatabasePlacesOptions;
+  readonly #options: DatabaseDiscoveryOptions;
   readonly #url: LogUrl;
-  readonly #known = new Map<string, { readonly published: PublishedBy; readonly place: Place }>();
+  readonly #known = new Map<string, { readonly published: PublishedBy; readonly endpoint: PeerEndpoint }>();
   /** The addresses of this machine. */
   #addresses: readonly string[] = [];
   /** Where this node listens, perhaps on a wildcard address. */
-  #own: Place | undefined;
+  #own: PeerEndpoint | undefined;
   #moved: (peer: string) => void = () => {};
   #session: DatabaseSession | undefined;
   #state: "idle" | "reading" | "reading, and again" | "closed" = "idle";
@@ -119,7 +119,7 @@ export class DatabasePlaces implements Places {
   #soughtMs = -Infinity;
   #noted = "";
 
-  constructor(options: DatabasePlacesOptions) {
+  constructor(options: DatabaseDiscoveryOptions) {
     const { url, localAddress } = options.log.found;
     this.#options = options;
     this.#url = url;
@@ -127,17 +127,17 @@ export class DatabasePlaces implements Places {
     this.host = options.isPlain || localAddress === undefined ? "127.0.0.1" : localAddress;
   }
 
-  of(peer: string): Place | undefined {
+  of(peer: string): PeerEndpoint | undefined {
     if (!this.#options.sought.has(peer)) return undefined;
     const nowMs = this.#url.ports.nowMs();
     if (nowMs - this.#soughtMs > maxBackoffMs) this.#soughtSinceMs = nowMs;
     this.#soughtMs = nowMs;
     const backoffMs = Math.min(Math.max((nowMs - this.#soughtSinceMs) / 4, minBackoffMs), maxBackoffMs);
     if (this.#state === "idle" && nowMs - this.#readMs > backoffMs) void this.#refresh();
-    return this.#known.get(peer)?.place;
+    return this.#known.get(peer)?.endpoint;
   }
 
-  publish(own: Place, moved: (peer: string) => void): void {
+  publish(own: PeerEndpoint, moved: (peer: string) => void): void {
     const { log, sought } = this.#options;
     this.#own = own;
     this.#moved = moved;
@@ -194,7 +194,7 @@ export class DatabasePlaces implements Places {
   }
 
   /** Repairs this node's rows, and returns what the peers have published. */
-  async #exchange({ host, port, key }: Place): Promise<ReadonlyMap<string, PublishedBy>> {
+  async #exchange({ host, port, key }: PeerEndpoint): Promise<ReadonlyMap<string, PublishedBy>> {
     const { log, sought, part } = this.#options;
     const { node, localAddress } = log.found;
     let session = this.#session;
@@ -204,7 +204,7 @@ export class DatabasePlaces implements Places {
       // These writes need not be durable, because a row that a failover loses is written again. The lock timeout ends
       // statements that the client has given up.
       await session.query(`SET synchronous_commit = off; SET lock_timeout = ${answerMs}`, [], answerMs);
-      await makeTable(session, "maceken_places", placesTable);
+      await makeTable(session, "maceken_places", discoveryTable);
     }
     // The addresses are read each time, because an interface may come up late or get another address.
     this.#addresses = ownAddresses(localAddress);
@@ -231,16 +231,16 @@ export class DatabasePlaces implements Places {
     if (!sought.has(node) || (sought.get(node) ?? published.key) !== published.key) return;
     const known = this.#known.get(node)?.published;
     if (known?.epoch === published.epoch && isSame(known, published)) return;
-    this.#known.set(node, { published, place: this.#placeOf(node, published) });
+    this.#known.set(node, { published, endpoint: this.#endpointOf(node, published) });
     this.#moved(node);
   }
 
   /** Returns where to dial the peer, and warns if neither node can dial the other. */
-  #placeOf(node: string, published: Published): Place {
+  #endpointOf(node: string, published: Published): PeerEndpoint {
     const { port, key } = published;
     const [host, ...hosts] = dialOrder(published, this.#addresses);
-    const place: Place = { host: host!, port, key, fallback: { hosts, key } };
-    if (!isOnForeignLoopback(published, this.#addresses)) return place;
+    const endpoint: PeerEndpoint = { host: host!, port, key, fallback: { hosts, key } };
+    if (!isOnForeignLoopback(published, this.#addresses)) return endpoint;
     const obstacle = `${node} runs on another machine (${published.others[0]}) and listens only on loopback there`;
     if (isLoopback(publishedHost(this.#own!.host, this.#addresses).host))
       this.#options.onNote({
@@ -248,7 +248,7 @@ export class DatabasePlaces implements Places {
         message: `${obstacle}, as this process does here, so they cannot reach each other`,
         fields: { remedy: loopbackRemedy },
       });
-    return { ...place, obstacle };
+    return { ...endpoint, obstacle };
   }
 
   /** Reports an error once for as long as it lasts. */

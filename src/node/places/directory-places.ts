@@ -6,9 +6,9 @@ import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { indexOfPart, nameOfPart, type NodePart } from "../../base/part.ts";
-import type { Place, Places } from "./places.ts";
+import type { PeerEndpoint, Discovery } from "./places.ts";
 
-export class DirectoryPlaces implements Places {
+export class DirectoryDiscovery implements Discovery {
   readonly host = "127.0.0.1";
   readonly #folder: string;
   readonly #part: NodePart;
@@ -18,12 +18,12 @@ export class DirectoryPlaces implements Places {
     this.#part = part;
   }
 
-  of(peer: string): Place | undefined {
+  of(peer: string): PeerEndpoint | undefined {
     if (indexOfPart(this.#part, peer) === undefined) return undefined;
     try {
-      const { host, port, key } = JSON.parse(readFileSync(join(this.#folder, peer), "utf8")) as Place;
-      const isPlace = typeof host === "string" && typeof key === "string" && port > 0 && port === (port & 0xffff);
-      return isPlace ? { host, port, key } : undefined;
+      const { host, port, key } = JSON.parse(readFileSync(join(this.#folder, peer), "utf8")) as PeerEndpoint;
+      const isEndpoint = typeof host === "string" && typeof key === "string" && port > 0 && port === (port & 0xffff);
+      return isEndpoint ? { host, port, key } : undefined;
     } catch {
       // The part has not started yet, or the machine has crashed since it wrote the file.
       return undefined;
@@ -31,7 +31,7 @@ export class DirectoryPlaces implements Places {
   }
 
   /** Errors: MK_DIRECTORY_UNUSABLE. */
-  publish({ host, port, key }: Place): void {
+  publish({ host, port, key }: PeerEndpoint): void {
     const path = join(this.#folder, nameOfPart(this.#part.node, this.#part.index));
     const reachable = host === "0.0.0.0" ? this.host : host === "::" ? "::1" : host;
     try {

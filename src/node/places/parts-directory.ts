@@ -85,15 +85,15 @@ export function claimParts(directory: string, name: string, count: number): void
 export function requireOwnFolder(directory: string, node: string, index: number): void {
   const folder = partDirectory(directory, index);
   const name = nameOfPart(node, index);
-  const place = join(directory, "places", name);
+  const path = join(directory, "places", name);
   // The order of these reads matters, because a new part writes its address after its manifest.
-  const hasRun = existsSync(place);
+  const hasRun = existsSync(path);
   const owner = readManifest(new NodeDisk(), folder)?.name;
   if (owner === undefined && hasRun)
     throw new MaceKenError("MK_LOG_DAMAGED", `${name} has run before, but its data are not in ${folder}`, {
       remedy:
         "Put the folder back, or restore the whole node from a backup. To go on without the keys of this part, " +
-        `delete ${place}, start the node, and run \`maceken peers forget DIR ${name}\`.`,
+        `delete ${path}, start the node, and run \`maceken peers forget DIR ${name}\`.`,
     });
   if (owner !== undefined && owner !== name) throw misplacedPart(folder, owner, name);
 }

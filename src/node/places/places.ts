@@ -5,20 +5,20 @@
  */
 import type { DialTarget } from "../../transport/transport.ts";
 
-export interface Place extends DialTarget {
+export interface PeerEndpoint extends DialTarget {
   /** The fingerprint of the node's key. It is trusted until a key is pinned. */
   readonly key: string;
 }
 
-export interface Places {
+export interface Discovery {
   /** The host to listen on, if the operator has named none. */
   readonly host: string;
   /**
    * Returns the cached place of a peer. This is called for each dial, up to forty times a second, so the calls also
    * show which peers are missing.
    */
-  of(peer: string): Place | undefined;
+  of(peer: string): PeerEndpoint | undefined;
   /** Called when this process has the node and listens. `moved` is to be called when a peer's place has changed. */
-  publish(own: Place, moved: (peer: string) => void): void;
+  publish(own: PeerEndpoint, moved: (peer: string) => void): void;
   close(): void | Promise<void>;
 }

@@ -113,14 +113,14 @@ export class EditedApps {
   take(onNote: (note: Note) => void): AppDefinition | undefined {
     const made = this.#made.splice(0);
     const madeAt = this.#madeAt;
-    const isAtSamePlace = ({ madeAt: { last, appsBefore } }: AppDefinition): boolean =>
+    const isAtSameLocation = ({ madeAt: { last, appsBefore } }: AppDefinition): boolean =>
       last?.file === madeAt.last?.file && appsBefore === madeAt.appsBefore;
     const alike = made.filter((each) => areAlike(this.#app, each));
     const found =
-      alike.findLast((each) => isAtSamePlace(each) && each.variant === this.#variant) ??
-      alike.findLast(isAtSamePlace) ??
+      alike.findLast((each) => isAtSameLocation(each) && each.variant === this.#variant) ??
+      alike.findLast(isAtSameLocation) ??
       alike.at(-1) ??
-      made.findLast(isAtSamePlace);
+      made.findLast(isAtSameLocation);
     if (found === undefined) return undefined;
     if (this.#hasTwin()) {
       onNote({ level: "warn", message: twinWarning });

@@ -1,7 +1,7 @@
 /** The key of a node that starts, and its connections with peers. */
 import { join, resolve } from "node:path";
 import type { FoundLog } from "../../driver/node-log.ts";
-import type { Places } from "../places/places.ts";
+import type { Discovery } from "../places/places.ts";
 import { identityName, openIdentity } from "../../transport/identity-node.ts";
 import { plainWire, type Wire } from "../../transport/wire.ts";
 import type { CheckedOptions } from "./checked-options.ts";
@@ -34,7 +34,7 @@ export async function openWire(
 }
 
 /** Where peers without an address are found; undefined if this node seeks none, and none seeks it. */
-export async function openPlaces(options: CheckedOptions, { log }: NodeStorage): Promise<Places | undefined> {
+export async function openDiscovery(options: CheckedOptions, { log }: NodeStorage): Promise<Discovery | undefined> {
   const {
     storage: { data, part },
     peering,
@@ -44,13 +44,13 @@ export async function openPlaces(options: CheckedOptions, { log }: NodeStorage):
     onNote,
   } = options;
   if (log === undefined)
-    return part && new (await import("../places/directory-places.ts")).DirectoryPlaces(resolve(data!), part);
+    return part && new (await import("../places/directory-places.ts")).DirectoryDiscovery(resolve(data!), part);
   const sought = new Map(
     [...peering.listed].filter((peer) => !peers.has(peer)).map((peer) => [peer, peering.keys.get(peer)]),
   );
   if (sought.size === 0 && listen === undefined) return undefined;
-  const { DatabasePlaces } = await import("../places/database-places.ts");
-  return new DatabasePlaces({
+  const { DatabaseDiscovery } = await import("../places/database-places.ts");
+  return new DatabaseDiscovery({
     log,
     sought,
     part,

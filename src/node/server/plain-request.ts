@@ -44,7 +44,7 @@ const unusual = ["transfer-encoding", "expect", "upgrade", "proxy-connection", "
 const names = [...read, ...unusual];
 /** For each length, the indexes in `names` of the names with that length. */
 const ofLength = Array.from({ length: 18 }, (_, length) =>
-  names.flatMap((name, place) => (name.length === length ? [place] : [])),
+  names.flatMap((name, position) => (name.length === length ? [position] : [])),
 );
 
 /** Returns undefined unless the data are exactly one plain request. */
@@ -57,10 +57,10 @@ export function readFastPathRequest(data: Buffer, maxHeadBytes: number): FastPat
   for (let at = urlEnd + afterUrl + 2; at < headEnd - 2; ) {
     const colon = text.indexOf(":", at);
     const end = text.indexOf("\r\n", colon);
-    const place = placeOf(text, at, colon - at);
-    if (place >= 0) {
-      if (place >= read.length || values[place] !== undefined) return undefined;
-      values[place] = text.slice(colon + 1, end).trim();
+    const position = indexOfHeader(text, at, colon - at);
+    if (position >= 0) {
+      if (position >= read.length || values[position] !== undefined) return undefined;
+      values[position] = text.slice(colon + 1, end).trim();
     }
     at = end + 2;
   }
@@ -88,14 +88,14 @@ export function readFastPathRequest(data: Buffer, maxHeadBytes: number): FastPat
 }
 
 /** Returns the index in `names` of the header name that begins at `at`, or -1 if it is not among them. */
-function placeOf(text: string, at: number, length: number): number {
+function indexOfHeader(text: string, at: number, length: number): number {
   if (length < ofLength.length)
-    for (const place of ofLength[length]!) {
-      const name = names[place]!;
+    for (const position of ofLength[length]!) {
+      const name = names[position]!;
       let i = 0;
       // In a header name, this bit only distinguishes upper case from lower case.
       while (i < length && (text.charCodeAt(at + i) | 0x20) === name.charCodeAt(i)) i++;
-      if (i === length) return place;
+      if (i === length) return position;
     }
   return -1;
 }

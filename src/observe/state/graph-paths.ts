@@ -12,7 +12,7 @@ type Step =
   | { readonly kind: "field" | "item"; readonly key: string }
   | { readonly kind: "key" | "keyOf" | "index"; readonly key: unknown };
 
-interface Place {
+interface Visit {
   readonly container: object;
   readonly step: Step;
 }
@@ -21,7 +21,7 @@ interface Place {
 const maxSteps = 24;
 
 export class GraphPaths {
-  readonly #places = new Map<object, Place>();
+  readonly #visits = new Map<object, Visit>();
   readonly #names = new Map<object, string>();
 
   /** Gives an object a name. Paths begin at named objects. */
@@ -47,8 +47,8 @@ export class GraphPaths {
   /** Remembers this place of `child`, unless a place is known that still leads to a name. */
   note(container: object, step: Step, child: unknown): void {
     if (typeof child !== "object" || child === null) return;
-    const known = this.#places.get(child);
-    if (known === undefined || !this.#isAnchored(child)) this.#places.set(child, { container, step });
+    const known = this.#visits.get(child);
+    if (known === undefined || !this.#isAnchored(child)) this.#visits.set(child, { container, step });
   }
 
   /** Whether the known places lead from the object to a name. Assumed to be so after `maxSteps` steps. */
@@ -56,9 +56,9 @@ export class GraphPaths {
     let at = object;
     for (let steps = 0; steps < maxSteps; steps++) {
       if (this.#names.has(at)) return true;
-      const place = this.#places.get(at);
-      if (place === undefined || !isAt(place, at)) return false;
-      at = place.container;
+      const visit = this.#visits.get(at);
+      if (visit === undefined || !isAt(visit, at)) return false;
+      at = visit.container;
     }
     return true;
   }
@@ -70,11 +70,11 @@ export class GraphPaths {
     for (;;) {
       const name = this.#names.get(at);
       if (name !== undefined) return name + steps.reverse().join("");
-      const place = this.#places.get(at);
-      if (place === undefined || !isAt(place, at)) return `(${classNameOf(at) ?? "object"})${steps.reverse().join("")}`;
+      const visit = this.#visits.get(at);
+      if (visit === undefined || !isAt(visit, at)) return `(${classNameOf(at) ?? "object"})${steps.reverse().join("")}`;
       if (steps.length === maxSteps) return `…${steps.reverse().join("")}`;
-      steps.push(stepText(place.step));
-      at = place.container;
+      steps.push(stepText(visit.step));
+      at = visit.container;
     }
   }
 }
@@ -125,7 +125,7 @@ export function eachChild(container: object, visit: (step: Step, child: object) 
     else give("field", name, value);
 }
 
-function isAt({ container, step }: Place, child: object): boolean {
+function isAt({ container, step }: Visit, child: object): boolean {
   switch (step.kind) {
     case "index":
       return (container as unknown[])[step.key as number] === child;

@@ -1,6 +1,6 @@
 /** Describes the things that `maceken find` has found, all in one form and of bounded size. */
 import type { EffectReport } from "./effects.ts";
-import type { FoundPlace } from "./search-state.ts";
+import type { FoundValue } from "./search-state.ts";
 import type { SuspendedCallReport } from "./suspended.ts";
 import { rhythmOf, type TimerReport } from "./timers.ts";
 
@@ -61,7 +61,7 @@ function cut(text: string): string {
   return text.length > maxLineLength ? `${text.slice(0, maxLineLength)}…` : text;
 }
 
-export function placeHit({ path, text, within }: FoundPlace): Hit {
+export function valueHit({ path, text, within }: FoundValue): Hit {
   return { kind: "state", what: path, about: [within === undefined ? text : `${text} in ${within}`] };
 }
 

@@ -9,7 +9,7 @@ import { brief, printView } from "../words/print-view.ts";
 import { keyText, containerParts, viewOf, type Parts } from "../words/view.ts";
 import type { Matches } from "../words/word-match.ts";
 
-export interface FoundPlace {
+export interface FoundValue {
   /** As `inspect` takes it, such as `bank.accounts["anna"]`. */
   readonly path: string;
   /** The value there, in brief. */
@@ -19,9 +19,9 @@ export interface FoundPlace {
 }
 
 /** A place in the state, by the place that holds it: paths are only written for what is found. */
-interface Place {
+interface Visit {
   readonly value: object;
-  readonly container: Place | undefined;
+  readonly container: Visit | undefined;
   readonly step: string;
 }
 
@@ -30,11 +30,11 @@ export function searchState(
   state: NodeState,
   matches: Matches,
   max: number,
-): { readonly found: readonly FoundPlace[]; readonly more: boolean } {
-  const found: FoundPlace[] = [];
+): { readonly found: readonly FoundValue[]; readonly more: boolean } {
+  const found: FoundValue[] = [];
   const seen = new Set<object>();
-  const queue: Place[] = [];
-  const enter = (value: object, container: Place | undefined, step: string): void => {
+  const queue: Visit[] = [];
+  const enter = (value: object, container: Visit | undefined, step: string): void => {
     if (seen.has(value)) return;
     seen.add(value);
     queue.push({ value, container, step });
@@ -44,17 +44,17 @@ export function searchState(
     enter(service, undefined, name);
   }
   for (let at = 0; at < queue.length && found.length <= max; at++) {
-    const place = queue[at]!;
-    for (const [key, value] of containerParts(place.value).each()) {
+    const visit = queue[at]!;
+    for (const [key, value] of containerParts(visit.value).each()) {
       if (found.length > max) break;
       const name = typeof key === "object" ? key.key : key;
       // A position in a list is no name.
       const isNamed = typeof key !== "number" && matches(name);
       if (isNamed || matches(value)) {
-        const within = !isNamed && typeof key === "string" ? { within: shortly(place.value) } : {};
-        found.push({ path: pathOf(place) + stepOf(key), text: shortly(value), ...within });
+        const within = !isNamed && typeof key === "string" ? { within: shortly(visit.value) } : {};
+        found.push({ path: pathOf(visit) + stepOf(key), text: shortly(value), ...within });
       }
-      if (typeof value === "object" && value !== null) enter(value, place, stepOf(key));
+      if (typeof value === "object" && value !== null) enter(value, visit, stepOf(key));
     }
   }
   return { found: found.slice(0, max), more: found.length > max };
@@ -69,9 +69,9 @@ function stepOf(key: Key): string {
   return `[${typeof key.key === "string" ? JSON.stringify(key.key) : keyText(key.key)}]`;
 }
 
-function pathOf(place: Place): string {
+function pathOf(visit: Visit): string {
   const steps: string[] = [];
-  for (let at: Place | undefined = place; at !== undefined; at = at.container) steps.push(at.step);
+  for (let at: Visit | undefined = visit; at !== undefined; at = at.container) steps.push(at.step);
   return steps.reverse().join("");
 }
 

@@ -123,11 +123,11 @@ function sourcesOf(awaited: DurablePromise | null, state: NodeState): string[] {
 /** `12  bank.transfer, since …, waits for reply of north/depot.move`, and a line for each function. */
 export function suspendedCallText({ id, what, since, waitsFor, functions }: SuspendedCallReport): string {
   const lines = functions.map(({ function: title, file, line, locals }) => {
-    const place = file === "" ? "" : ` (${file}:${line})`;
+    const location = file === "" ? "" : ` (${file}:${line})`;
     const values = Object.entries(locals)
       .map(([name, value]) => `${name}=${value}`)
       .join(" ");
-    return `    at ${title}${place}${values === "" ? "" : `  ${values}`}`;
+    return `    at ${title}${location}${values === "" ? "" : `  ${values}`}`;
   });
   const sources = waitsFor.join(", ") || "nothing";
   const waits = sources.startsWith("until ") ? `waits ${sources}` : `waits for ${sources}`;

@@ -42,8 +42,8 @@ function withoutOurs(frames: readonly string[]): readonly string[] {
  */
 export function programStack(thrown: unknown, defined = ""): string | undefined {
   const frames = programFrames(stackOf(thrown) ?? "", "");
-  const place = isOfEngine(frames) ? programFrames(defined, "").split("\n", 1)[0]! : "";
-  const known = [frames, place].filter((part) => part !== "");
+  const location = isOfEngine(frames) ? programFrames(defined, "").split("\n", 1)[0]! : "";
+  const known = [frames, location].filter((part) => part !== "");
   return known.length === 0 ? undefined : [nameAndMessageOf(thrown), ...known].join("\n");
 }
 

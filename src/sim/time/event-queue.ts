@@ -20,13 +20,13 @@ export interface EventOwner {
 }
 
 const branches = 4;
-const firstPlaces = 1024;
+const initialCapacity = 1024;
 
 export class EventQueue {
   readonly #events: WorldEvent[] = [];
   /** For each event in the heap, its time and its number in the order of adding. */
-  #times = new Float64Array(firstPlaces);
-  #numbers = new Float64Array(firstPlaces);
+  #times = new Float64Array(initialCapacity);
+  #numbers = new Float64Array(initialCapacity);
   #lastNumber = 0;
 
   get nextAtMs(): number {

@@ -160,6 +160,6 @@ function refusal(what: string, trap: (...args: never[]) => unknown): MaceKenErro
   const caller: { stack?: string } = {};
   Error.captureStackTrace(caller, trap);
   const at = /^\s*(at .*)$/m.exec(caller.stack ?? "")?.[1];
-  const place = at === undefined ? "" : ` (${at})`;
-  return new MaceKenError("MK_NONDETERMINISTIC", `a handler used ${what}, which differs from run to run${place}`);
+  const location = at === undefined ? "" : ` (${at})`;
+  return new MaceKenError("MK_NONDETERMINISTIC", `a handler used ${what}, which differs from run to run${location}`);
 }

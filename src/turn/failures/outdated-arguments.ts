@@ -109,7 +109,7 @@ function examine(
 function hasMoved(before: ParameterList, now: ParameterList): boolean {
   const nameOf = (parameter: string): string => parameter.replace(/\?$|^\.\.\.$/, "");
   const names = now.map(nameOf);
-  return before.map(nameOf).some((name, place) => name !== "" && names[place] !== name && names.includes(name));
+  return before.map(nameOf).some((name, position) => name !== "" && names[position] !== name && names.includes(name));
 }
 
 /** Whether the schemas of a message accept that its first `needed` arguments are not all there. */
@@ -144,18 +144,18 @@ function* storedCalls(state: NodeState): Iterable<StoredCall> {
   for (const [key, letter] of dead) {
     const input = letter.input as DeadInput;
     const { effect } = input as { readonly effect?: EffectState };
-    const place = { table: dead, key };
+    const position = { table: dead, key };
     if (effect !== undefined)
-      yield { ...place, work: "a failed effect", service: undefined, name: effect.name, args: effect.args };
+      yield { ...position, work: "a failed effect", service: undefined, name: effect.name, args: effect.args };
     else if (input.kind === "request") {
       const work = input.origin === undefined ? "a dead letter" : "a held call";
-      yield* byName(state, input, { ...place, work, how: "message" });
-    } else if (input.kind === "timer") yield* byName(state, input, { ...place, work: "a timer's dead letter" });
+      yield* byName(state, input, { ...position, work, how: "message" });
+    } else if (input.kind === "timer") yield* byName(state, input, { ...position, work: "a timer's dead letter" });
     else if ("context" in input && input.kind === "outcome")
       yield* byName(
         state,
         { ...input, args: input.context },
-        { ...place, work: "a callback's dead letter", how: "callback" },
+        { ...position, work: "a callback's dead letter", how: "callback" },
       );
   }
 }
@@ -168,11 +168,11 @@ function byName(
     method,
     args,
   }: { readonly service?: string; readonly method: string; readonly args: readonly unknown[] },
-  place: Omit<StoredCall, "service" | "name" | "args">,
+  position: Omit<StoredCall, "service" | "name" | "args">,
 ): StoredCall[] {
   // A message in part 0 may be on its way to another node.
   if (serviceName === undefined || serviceName.includes("/")) return [];
   // The service of a key may not exist yet. Another key has the same class.
   const service: object | undefined = findService(state, serviceName) ?? state.keyed?.values().next().value;
-  return service === undefined ? [] : [{ ...place, service, name: method, args }];
+  return service === undefined ? [] : [{ ...position, service, name: method, args }];
 }

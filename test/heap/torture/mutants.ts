@@ -73,8 +73,8 @@ export const mutants: readonly Mutant[] = [
   {
     name: "undo of a large array forgets its elements",
     file: "heap/changes/array-changes.js",
-    text: "for (const place of this.placesInOrder) {",
-    fault: "for (const place of []) {",
+    text: "for (const position of this.positionsInOrder) {",
+    fault: "for (const position of []) {",
   },
   {
     name: "undo of bytes forgets them",
