@@ -5,7 +5,7 @@
  * functions and variables once, in the shape, and a frame holds only values.
  */
 import { currentContext, runIn } from "../base/async-context.ts";
-import { type AwaitDetails, type AwaitSite, sparesField } from "../base/frame-class.ts";
+import { type AwaitDetails, type AwaitSite, unusedValuesField } from "../base/frame-class.ts";
 import { type NamedPath, namePath } from "../codec/value-path.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";
@@ -45,7 +45,7 @@ export interface FunctionFacts {
 }
 
 /** Fields of frames that are not variables of the function; the compiler gives no variable such a name. */
-export const frameFields: ReadonlySet<string> = new Set(["$at", "$result", "$awaits", "$this", sparesField]);
+export const frameFields: ReadonlySet<string> = new Set(["$at", "$result", "$awaits", "$this", unusedValuesField]);
 
 export abstract class CallFrame implements Waiter {
   /** The number of the await at which it waits; 0 before the first. */

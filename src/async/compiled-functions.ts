@@ -10,7 +10,7 @@ import { isTurnOpen } from "../heap/changes/barrier.ts";
 import { classOf, registerClass } from "../heap/classes/class-registry.ts";
 import { successorOf } from "../heap/loading/retired-classes.ts";
 import { CallFrame, run, suspend, type Step } from "./call-frame.ts";
-import { spareValue } from "./spare-values.ts";
+import { unusedValue } from "./spare-values.ts";
 import { closeIterator, iterate, iterateAsync } from "./durable-iterators.ts";
 import { DurablePromise } from "./durable-promise.ts";
 import { PromiseInDurableCode } from "./promise-joins.ts";
@@ -87,7 +87,7 @@ export const asyncRuntime = {
   f: define,
   s: start,
   a: suspend,
-  k: spareValue,
+  k: unusedValue,
   P: PromiseInDurableCode,
   i: iterate,
   j: iterateAsync,

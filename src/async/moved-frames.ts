@@ -4,7 +4,7 @@
  * await (same-awaits.ts), and the frame holds all that is needed after it, a frame of the new text takes its place. Whatever
  * is not certain is refused, with the reason. Does not decide which frames to move.
  */
-import { type AwaitSite, sparesField } from "../base/frame-class.ts";
+import { type AwaitSite, unusedValuesField } from "../base/frame-class.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import { classOfInstance, type StandInRecord } from "../heap/classes/class-registry.ts";
 import type { CallFrame } from "./call-frame.ts";
@@ -61,7 +61,7 @@ interface Field {
   readonly isSpare: boolean;
 }
 
-function partsOf(field: string): Field {
+function childrenOf(field: string): Field {
   const isSpare = field.startsWith("~");
   const [name, content = name] = field.slice(isSpare ? 1 : 0).split("=") as [string, string?];
   return { name, content, isSpare };
@@ -81,10 +81,10 @@ function propertyOf(variable: string): string {
 /** What the frame holds, by what it is. */
 function keptBy(frame: Fields, [, , , ...fields]: AwaitSite): Map<string, Kept> {
   const kept = new Map<string, Kept>();
-  const hasSpares = frame[sparesField] !== undefined;
-  for (const { name, content, isSpare } of fields.map(partsOf)) {
+  const hasUnusedValues = frame[unusedValuesField] !== undefined;
+  for (const { name, content, isSpare } of fields.map(childrenOf)) {
     const shared = sharedIn(content);
-    if (isSpare && (!hasSpares || frame[name] === frame)) continue;
+    if (isSpare && (!hasUnusedValues || frame[name] === frame)) continue;
     // Earlier releases have given a finished block with `using` the name of the block around it.
     if (isSpare && kept.has(content)) continue;
     if (shared === undefined) kept.set(content, { value: frame[name], home: undefined });
@@ -103,7 +103,7 @@ function takeOver(
 ): Map<string, (frame: object) => unknown> | string {
   const taken = new Map<string, (frame: object) => unknown>();
   const missing: string[] = [];
-  for (const { name, content, isSpare } of fields.map(partsOf)) {
+  for (const { name, content, isSpare } of fields.map(childrenOf)) {
     const shared = sharedIn(content);
     if (shared === undefined) {
       const value = kept.get(content);

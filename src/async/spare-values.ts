@@ -15,12 +15,12 @@ const maxValues = 20;
 let arrived: readonly unknown[] | undefined = [];
 
 /** `args`: those of the message that is being handled, if there is one. Undefined: functions keep no spare values. */
-export function keepSpares(args: readonly unknown[] | undefined): void {
+export function keepUnusedValues(args: readonly unknown[] | undefined): void {
   arrived = args;
 }
 
 /** The frame itself stands for a value that is not kept: a program never has it. */
-export function spareValue(frame: object, value: unknown): unknown {
+export function unusedValue(frame: object, value: unknown): unknown {
   if (arrived === undefined || value === frame) return frame;
   if (typeof value === "object" && value !== null && refAddress(value) === undefined) {
     const heap = shapeIn(value)?.heap;

@@ -2,7 +2,7 @@
  * Suspended calls, seen from outside: which functions a promise waits for, where they wait and with what variables, and
  * how they are cancelled. Reads frames and nothing else of the node.
  */
-import { partsOfClassName } from "../base/frame-class.ts";
+import { splitClassName } from "../base/frame-class.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import { classOfInstance } from "../heap/classes/class-registry.ts";
 import { type CallFrame, frameFields } from "./call-frame.ts";
@@ -23,7 +23,7 @@ export function* framesBelow(promise: DurablePromise | null): Generator<CallFram
     if (isFrame(source)) {
       yield source;
       stack.push(source.$awaits);
-    } else for (const part of partsOf(source).reverse()) stack.push(part);
+    } else for (const child of childrenOf(source).reverse()) stack.push(child);
   }
 }
 
@@ -33,7 +33,7 @@ function isFrame(source: object): source is CallFrame {
 }
 
 /** The promises that a `Promise.all` or the like waits for, or the one promise that another follows. */
-export function partsOf(source: object): (DurablePromise | null)[] {
+export function childrenOf(source: object): (DurablePromise | null)[] {
   if (source instanceof DurablePromise) return [source];
   const { parts } = source as { parts?: (DurablePromise | null)[] };
   return Array.isArray(parts) ? parts.slice() : [];
@@ -92,7 +92,8 @@ export function abandonCall(promise: DurablePromise): void {
     if ($awaits === null) return;
     touch(source).$awaits = null;
     letGo($awaits, (waiter) => waiter === source);
-  } else for (const part of partsOf(source)) if (part !== null) letGo(part, (waiter) => waiter.passesTo === promise);
+  } else
+    for (const child of childrenOf(source)) if (child !== null) letGo(child, (waiter) => waiter.passesTo === promise);
 }
 
 function letGo(promise: DurablePromise, isMeant: (waiter: Waiter) => boolean): void {
@@ -159,7 +160,7 @@ export function describeFrame(frame: object): SuspendedFunction {
   if (facts !== undefined)
     return { title: facts.title, file: fileOf(facts), line: facts.lines[(frame as CallFrame).$at] ?? 0, locals };
   const name = classOfInstance(frame)?.name ?? "";
-  return { title: partsOfClassName(name)[1].replace(/@.*/, ""), file: "", line: 0, locals };
+  return { title: splitClassName(name)[1].replace(/@.*/, ""), file: "", line: 0, locals };
 }
 
 /** Variables that inner functions share are in separate objects, whose names are numbers. */

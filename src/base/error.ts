@@ -88,12 +88,12 @@ function formatThrown(thrown: unknown, told: unknown[], said: string[] = []): st
   if (told.includes(thrown) || told.length >= maxReasons) return "";
   told.push(thrown);
   const own = textOf(thrown, "message") ?? "";
-  const parts = [news(own, said)];
+  const pieces = [news(own, said)];
   const joined = joinedBy(thrown).map((each) => formatThrown(each, told, said));
-  parts.push(joined.filter((each) => each !== "").join("; "));
+  pieces.push(joined.filter((each) => each !== "").join("; "));
   const cause = propertyOf(thrown, "cause");
-  if (cause !== undefined && cause !== null) parts.push(formatThrown(cause, told, said));
-  const text = parts.filter((part) => part !== "").join(": ");
+  if (cause !== undefined && cause !== null) pieces.push(formatThrown(cause, told, said));
+  const text = pieces.filter((piece) => piece !== "").join(": ");
   if (text !== "" || own !== "") return text;
   return news(textOf(thrown, "code") ?? dataOf(thrown) ?? "something that has no words", said);
 }
@@ -117,14 +117,14 @@ function joinedBy(thrown: object): unknown[] {
 /** Describes an object without a message by its simple properties: `{ status: 429 }`. */
 function dataOf(thrown: object): string | undefined {
   try {
-    const parts: string[] = [];
+    const pieces: string[] = [];
     for (const key of Object.keys(thrown)) {
       const value: unknown = Object.getOwnPropertyDescriptor(thrown, key)?.value;
-      if (typeof value === "string") parts.push(`${key}: ${JSON.stringify(cut(value, 100))}`);
-      else if (typeof value === "number" || typeof value === "boolean") parts.push(`${key}: ${value}`);
-      if (parts.length === maxJoinedErrors) break;
+      if (typeof value === "string") pieces.push(`${key}: ${JSON.stringify(cut(value, 100))}`);
+      else if (typeof value === "number" || typeof value === "boolean") pieces.push(`${key}: ${value}`);
+      if (pieces.length === maxJoinedErrors) break;
     }
-    return parts.length === 0 ? undefined : `{ ${parts.join(", ")} }`;
+    return pieces.length === 0 ? undefined : `{ ${pieces.join(", ")} }`;
   } catch {
     return undefined;
   }

@@ -56,7 +56,7 @@ export function awaitsInNotes(notes: readonly string[]): { places: AwaitSite[]; 
 }
 
 /** A field of the frames that hold variables which are not needed. Frames of earlier releases do not have it. */
-export const sparesField = "~";
+export const unusedValuesField = "~";
 
 /**
  * The end of the name of a class of frames, `PATH#TITLE@HASH`. Functions inside a function have its title and a number,
@@ -65,7 +65,7 @@ export const sparesField = "~";
 export const frameClassEnding: RegExp = /(?:\.\d+)?@[0-9a-f]{12}$/;
 
 /** The two parts of `PATH#NAME`. The name of a private method contains a `#` too: `PATH#CLASS.#METHOD@HASH`. */
-export function partsOfClassName(name: string): readonly [path: string, ownName: string] {
+export function splitClassName(name: string): readonly [path: string, ownName: string] {
   let end = name.lastIndexOf("#");
   if (name[end - 1] === ".") end = name.lastIndexOf("#", end - 1);
   return [name.slice(0, Math.max(0, end)), name.slice(end + 1)];

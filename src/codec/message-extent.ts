@@ -46,14 +46,14 @@ export class MessageExtent {
   /** Whether there is anything to count beyond bytes. */
   #hasCounted = false;
   #patternMicroseconds = 0;
-  readonly #spare: number;
+  readonly #allowance: number;
 
   /**
-   * `spare`: the message counts as this many bytes longer. Used where a message is read: it may have been measured with
+   * `allowance`: the message counts as this many bytes longer. Used where a message is read: it may have been measured with
    * other bytes around it, and the reader must accept what the writer accepted.
    */
-  constructor(spare: number) {
-    this.#spare = spare;
+  constructor(allowance: number) {
+    this.#allowance = allowance;
   }
 
   /** The content of a container begins at this byte; `announced` containers are known so far. */
@@ -98,7 +98,7 @@ export class MessageExtent {
   /** Returns what is too much in a message of `count` containers between these bytes; undefined if nothing is. */
   excess(count: number, start: number, end: number): Excess | undefined {
     if (!this.#hasCounted) return undefined;
-    const bytes = end - start + this.#spare;
+    const bytes = end - start + this.#allowance;
     const maxHoles = bytes + freeHoles;
     if (this.#holes > maxHoles) {
       const { ordinal, holes } = this.#sparsest;

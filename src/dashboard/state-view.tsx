@@ -6,7 +6,7 @@ import type { FoundValue } from "../observe/state/search-state.ts";
 import type { ContainerView, Sized } from "../observe/words/view.ts";
 import { announce } from "./announce.ts";
 import { Button, Trouble } from "./parts.tsx";
-import { isContainer, kindText, partsIn, previewText, Value, type ValuePart } from "./value.tsx";
+import { isContainer, kindText, entriesIn, previewText, Value, type ValueEntry } from "./value.tsx";
 import { useAnswer } from "./use-answer.ts";
 import { bytesText, counted, shown } from "./words.ts";
 
@@ -111,7 +111,7 @@ function Top(location: StateLocation) {
   return (
     <div class="tree">
       {isContainer(answer.view) ? (
-        <Parts location={location} first={answer.view} isMeasured={answer.measured === true} />
+        <Children location={location} first={answer.view} isMeasured={answer.measured === true} />
       ) : (
         <Value view={answer.view} />
       )}
@@ -120,7 +120,7 @@ function Top(location: StateLocation) {
 }
 
 /** `isMeasured`: the whole place was counted, so the sizes of its parts are right. */
-function Parts({
+function Children({
   location,
   first,
   isMeasured,
@@ -131,7 +131,7 @@ function Parts({
 }) {
   const [later, setLater] = useState<readonly ContainerView[]>([]);
   const [error, setError] = useState<Error>();
-  const parts = [first, ...later].flatMap((view, i) => partsIn(view, i * atOnce));
+  const parts = [first, ...later].flatMap((view, i) => entriesIn(view, i * atOnce));
   const last = later.at(-1) ?? first;
   const readMore = (): Promise<void> =>
     askNode<Inspection>(questionFor(location, parts.length)).then(
@@ -168,7 +168,7 @@ function Node({
   location,
   isMeasured,
 }: {
-  readonly part: ValuePart;
+  readonly part: ValueEntry;
   readonly location: StateLocation;
   readonly isMeasured: boolean;
 }) {
@@ -201,7 +201,7 @@ function Opened(location: StateLocation) {
   if (answer === undefined) return error === undefined ? <p class="soft">Reading …</p> : <Trouble error={error} />;
   const { view, measured } = answer;
   return isContainer(view) ? (
-    <Parts location={location} first={view} isMeasured={measured === true} />
+    <Children location={location} first={view} isMeasured={measured === true} />
   ) : (
     <Value view={view} />
   );

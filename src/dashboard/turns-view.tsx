@@ -76,7 +76,7 @@ function Turn({ turn: { turn, atMs, input, changes, kept, sent, patchBytes } }: 
   const [isOpen, setOpen] = useState(false);
   const [isNew, setNew] = useState(true);
   useEffect(() => setNew(false), []);
-  const parts = [
+  const pieces = [
     changes.length > 0 && counted(changes.length, "change"),
     sent.length > 0 && `${counted(sent.length, "message")} sent`,
     patchBytes > 0 && bytesText(patchBytes),
@@ -86,7 +86,7 @@ function Turn({ turn: { turn, atMs, input, changes, kept, sent, patchBytes } }: 
       <details onToggle={({ currentTarget }) => setOpen((currentTarget as HTMLDetailsElement).open)}>
         <summary>
           <span class="turn">{turn.toLocaleString("en")}</span> <time>{timeText(atMs)}</time>{" "}
-          <b>{input === "birth" ? "first start" : shown(input)}</b> <span class="soft">{parts.join(", ")}</span>
+          <b>{input === "birth" ? "first start" : shown(input)}</b> <span class="soft">{pieces.join(", ")}</span>
         </summary>
         {isOpen && (
           <>

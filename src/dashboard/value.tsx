@@ -13,7 +13,7 @@ export function kindText(view: ContainerView): string {
   return view.$ === "object" || view.$ === "error" ? name : `${name}(${view.size.toLocaleString("en")})`;
 }
 
-export interface ValuePart {
+export interface ValueEntry {
   /** How to write it in front of the value. */
   readonly name: string;
   /** What to add to the path of the container; undefined if no path leads there. */
@@ -22,7 +22,7 @@ export interface ValuePart {
 }
 
 /** `skip`: so many were left out before the first. */
-export function partsIn({ items = [], entries = [], fields = [] }: ContainerView, skip = 0): ValuePart[] {
+export function entriesIn({ items = [], entries = [], fields = [] }: ContainerView, skip = 0): ValueEntry[] {
   return [
     ...items.map((view, i) => ({ name: String(skip + i), step: `[${skip + i}]`, view })),
     ...entries.map(([key, view]) => ({ name: simpleText(key), step: stepOf(key), view })),
@@ -58,9 +58,9 @@ function simpleText(view: View): string {
 
 /** The beginning of what is in a container, on one line. */
 export function previewText(view: ContainerView): string {
-  const parts = partsIn(view);
+  const entries = entriesIn(view);
   const names = view.$ === "array" || view.$ === "set";
-  const some = parts.slice(0, maxPreviewed).map(({ name, view: part }) => {
+  const some = entries.slice(0, maxPreviewed).map(({ name, view: part }) => {
     const text = simpleText(part);
     return `${names ? "" : `${name}: `}${text.length > maxPreviewLength ? `${text.slice(0, maxPreviewLength)}…` : text}`;
   });
@@ -74,7 +74,7 @@ export function Value({ view }: { readonly view: View }) {
   if (isContainer(view))
     return (
       <ul class="value">
-        {partsIn(view).map(({ name, view: part }) => (
+        {entriesIn(view).map(({ name, view: part }) => (
           <li key={name}>
             <span class="name">{shown(name)}</span> {isContainer(part) && <span class="soft">{kindText(part)}</span>}
             <Value view={part} />

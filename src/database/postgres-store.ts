@@ -186,22 +186,22 @@ function statementOf(
   const content = (piece: FilePiece): string =>
     piece === hidden?.key ? unpadded(parameter(hidden.sent)) : `${parameter(piece.bytes)}::bytea`;
   const rows = pieces.map(
-    (piece, part) =>
-      `(${part}, ${parameter(piece.file)}::text, ${parameter(piece.position)}::bigint, ${content(piece)})`,
+    (piece, index) =>
+      `(${index}, ${parameter(piece.file)}::text, ${parameter(piece.position)}::bigint, ${content(piece)})`,
   );
   const write = `INSERT INTO maceken_pieces (node, seq, part, file, position, bytes) SELECT $1, $3, piece.* FROM own, (VALUES ${rows.join(", ")}) piece`;
   if (removed.length === 0 && named.length === 0 && rows.length === 1)
     return { text: `${append} ${write}`, name: "maceken_append" };
-  const parts = [append];
+  const segments = [append];
   if (removed.length > 0)
-    parts.push(
+    segments.push(
       `removed AS (DELETE FROM maceken_files USING own WHERE node = $1 AND name = ANY(${parameter(removed)}::text[]))`,
     );
   if (named.length > 0)
-    parts.push(
+    segments.push(
       `named AS (INSERT INTO maceken_files (node, name, file) SELECT $1, each.* FROM own, unnest(${parameter(named.map(([name]) => name))}::text[], ${parameter(named.map(([, file]) => file))}::text[]) each
         ON CONFLICT (node, name) DO UPDATE SET file = excluded.file)`,
     );
-  if (rows.length > 0) parts.push(`written AS (${write})`);
-  return { text: `${parts.join(", ")} SELECT 1 FROM own` };
+  if (rows.length > 0) segments.push(`written AS (${write})`);
+  return { text: `${segments.join(", ")} SELECT 1 FROM own` };
 }

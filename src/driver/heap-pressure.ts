@@ -42,7 +42,7 @@ export function inMargin({ heapBytes, fullBytes }: HeapLimits, share: number): n
 export const criticalShare = 0.4;
 export const distanceShare = 0.15;
 /** A turn or a growing collection that needs up to this share fits without further room. */
-const spareShare = 0.2;
+const headroomShare = 0.2;
 /** A paused node still takes snapshots, whose queue may refer to most objects at once: 5 MiB for a full heap of 128. */
 const snapshotShare = 0.15;
 
@@ -112,10 +112,10 @@ export class HeapPressure {
 
   #limitOf(level: "full" | "critical", { turnBytes, growthBytes }: RecentWork): number {
     const { fullBytes } = this.#limits;
-    const beyondSpare = (bytes: number): number => Math.max(0, bytes - spareShare * this.#marginBytes);
-    if (level === "full") return fullBytes - beyondSpare(growthBytes);
+    const beyondHeadroom = (bytes: number): number => Math.max(0, bytes - headroomShare * this.#marginBytes);
+    if (level === "full") return fullBytes - beyondHeadroom(growthBytes);
     // While a turn runs, its input and the objects that it builds from it exist at the same time.
-    const criticalBytes = inMargin(this.#limits, criticalShare - snapshotShare) - beyondSpare(2 * turnBytes);
-    return Math.max(fullBytes, criticalBytes) - beyondSpare(growthBytes);
+    const criticalBytes = inMargin(this.#limits, criticalShare - snapshotShare) - beyondHeadroom(2 * turnBytes);
+    return Math.max(fullBytes, criticalBytes) - beyondHeadroom(growthBytes);
   }
 }

@@ -199,8 +199,8 @@ export class HeapLoader {
     const hasMarks = loaded.prepared > 0 || this.#growths.hasPast;
     if (outdated.count === 0 && !hasMarks) makeAllVolatiles();
     markUnprepared(loaded, options.onProgress);
-    const parts = this.#growths.numberParts(outdated.grown, loaded, highestId + 1);
-    this.#heap.resume(root, parts?.endId ?? highestId + 1, parts);
+    const collections = this.#growths.numberCollections(outdated.grown, loaded, highestId + 1);
+    this.#heap.resume(root, collections?.endId ?? highestId + 1, collections);
     if (outdated.count === 0) {
       if (hasMarks && volatile.length > 0) this.#heap.uncounted(makeAllVolatiles);
       freeze();

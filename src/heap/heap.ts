@@ -23,7 +23,7 @@ import { type ImagedHeap, Refused } from "./images/image-writer.ts";
 import { LoggedObjects } from "./images/logged-objects.ts";
 import { PatchWriter } from "./images/patch-writer.ts";
 import { refuseDetached } from "./images/storable-shape.ts";
-import type { UnwrittenParts } from "./images/unwritten-parts.ts";
+import type { UnwrittenCollections } from "./images/unwritten-parts.ts";
 import { shapeIn } from "./objects/mark.ts";
 import { markConstants, ReferencedConstants } from "./objects/referenced-constants.ts";
 import { type HeapNote, ShapeTable } from "./objects/shapes.ts";
@@ -147,11 +147,11 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
   }
 
   /** Sets the state after recovery: the root as it was loaded, and the first ID that was never used. */
-  resume(root: object, nextId: number, parts?: UnwrittenParts): void {
+  resume(root: object, nextId: number, collections?: UnwrittenCollections): void {
     assert(this.#root === undefined || this.#root === root, "a heap is resumed once");
     this.#root = root;
     this.#nextId = nextId;
-    this.logged.resume(nextId, parts);
+    this.logged.resume(nextId, collections);
   }
 
   /**

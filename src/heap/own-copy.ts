@@ -20,7 +20,7 @@ import { makeBare } from "./classes/bare-instances.ts";
 import { classOfInstance } from "./classes/class-registry.ts";
 import { shapeIn, stateOf } from "./objects/mark.ts";
 
-type Copy = (part: unknown) => unknown;
+type Copy = (child: unknown) => unknown;
 
 /**
  * Objects that the heap could not store, such as functions and sockets, stay what they are, and so do all parts after
@@ -29,12 +29,12 @@ type Copy = (part: unknown) => unknown;
 export function ownCopy<T>(value: T, maxObjects = Infinity): T {
   if (typeof value !== "object" || value === null) return value;
   const copies = new Map<object, object>();
-  const copy: Copy = (part) => {
-    if (typeof part !== "object" || part === null) return part;
-    let known = copies.get(part);
+  const copy: Copy = (child) => {
+    if (typeof child !== "object" || child === null) return child;
+    let known = copies.get(child);
     if (known === undefined) {
-      known = copies.size < maxObjects ? begin(part, copy) : part;
-      copies.set(part, known);
+      known = copies.size < maxObjects ? begin(child, copy) : child;
+      copies.set(child, known);
     }
     return known;
   };
@@ -93,7 +93,7 @@ function complete(from: object, to: object, copy: Copy): void {
   switch (builtInOf(from)) {
     case "object":
     case "nullObject":
-      return replaceParts(to as Record<string, unknown>, Object.keys(to), copy);
+      return replaceChildren(to as Record<string, unknown>, Object.keys(to), copy);
     case "array":
       return completeArray(from as unknown[], to as unknown[], copy);
     case "map":
@@ -110,7 +110,7 @@ function complete(from: object, to: object, copy: Copy): void {
   }
 }
 
-function replaceParts(object: Record<string, unknown>, names: readonly string[], copy: Copy): void {
+function replaceChildren(object: Record<string, unknown>, names: readonly string[], copy: Copy): void {
   for (const name of names) {
     const value = object[name];
     if (typeof value === "object" && value !== null) object[name] = copy(value);

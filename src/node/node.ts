@@ -31,7 +31,7 @@ import { engineHeap } from "./process/engine-heap.ts";
 import { memoryLimits } from "./process/memory-limits.ts";
 import type { HttpAddresses, HttpPort } from "./server/node-http.ts";
 import { machineTime, nodeScheduler } from "./process/node-time.ts";
-import type { OpenedParts } from "./running/opened-parts.ts";
+import type { CleanupStack } from "./running/opened-parts.ts";
 import { openDiscovery, openWire, transportTo } from "./running/open-peers.ts";
 import type { OtherParts } from "./parts/other-parts.ts";
 import { OutsideEffects } from "./effects/outside-effects.ts";
@@ -64,7 +64,7 @@ export function standFor(handle: object, node: object): void {
  */
 export async function start<S>(
   options: CheckedOptions,
-  opened: OpenedParts,
+  opened: CleanupStack,
   earlier: readonly RunningNode[],
 ): Promise<MaceNode<S>> {
   const { onNote, peers } = options;

@@ -8,7 +8,7 @@ import { start } from "./node.ts";
 import { checkedOptions } from "./running/checked-options.ts";
 import { withoutLineEnds } from "./running/line-ends.ts";
 import type { NodeOptions } from "./running/node-options.ts";
-import { OpenedParts } from "./running/opened-parts.ts";
+import { CleanupStack } from "./running/opened-parts.ts";
 import { loadRetired } from "./running/retired-modules.ts";
 import type { RunningNode } from "./running/running-node.ts";
 
@@ -25,7 +25,7 @@ export async function startOnce<S>(
 ): Promise<MaceNode<S>> {
   if (options.parts !== undefined) return (await import("./all-parts.ts")).startAllParts(options, earlier, startOnce);
   const app = appOf(options);
-  const opened = new OpenedParts();
+  const opened = new CleanupStack();
   opened.closeWith(useInstancesOf(app.servicesAt));
   try {
     await enterEmptyContext(() => loadRetired(app));

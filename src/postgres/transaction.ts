@@ -91,18 +91,18 @@ export function transaction<C extends PostgresClient, F extends (client: C, ...a
     const { client, loss, giveBack } = await borrow(pool, signal).catch((error: unknown) => {
       throw outageOf(error);
     });
-    let part: "begin" | "work" | "commit" = "begin";
+    let phase: "begin" | "work" | "commit" = "begin";
     const removed: string[] = [];
     try {
       const known = await begin(client, key);
       if (known !== undefined) return known.result;
-      part = "work";
+      phase = "work";
       const result = await work(client, ...args);
       const writer = new Writer();
       writeMessageValue(writer, result, `the result of ${name}`);
       const written = readMessageValue(new Reader(writer.view()));
       if (loss() !== undefined) throw loss();
-      part = "commit";
+      phase = "commit";
       removed.push(...old.splice(0, maxRemoved));
       await commit(client, key, Buffer.from(writer.view()).toString("hex"), removed);
       losses.delete(key);
@@ -115,14 +115,14 @@ export function transaction<C extends PostgresClient, F extends (client: C, ...a
       );
       if (!isUndone) giveBack(true);
       if (error instanceof Rejection || error instanceof MaceKenError) throw error;
-      if (part === "begin") throw outageOf(error);
+      if (phase === "begin") throw outageOf(error);
       // The ROLLBACK may have come behind a COMMIT that took longer than the pool waits.
-      if (isUndone && part === "commit" && sqlStateOf(error) === "") throw outageOf(error);
+      if (isUndone && phase === "commit" && sqlStateOf(error) === "") throw outageOf(error);
       if (isUndone) throw asksToRepeat(error) ? outageOf(error) : error;
       // Later statements only report that there is no connection.
       const why = sqlStateOf(loss()) === "" && sqlStateOf(error) !== "" ? error : (loss() ?? error);
       // A commit without an answer may have happened, and only another try can tell.
-      if (isRuinedBeforeCommit(why) || (part === "work" && (hasTakenTooLong(why) || losesAlways(key)))) throw why;
+      if (isRuinedBeforeCommit(why) || (phase === "work" && (hasTakenTooLong(why) || losesAlways(key)))) throw why;
       throw outageOf(why);
     } finally {
       giveBack(false);

@@ -23,7 +23,7 @@ export function isLater(incarnation: string, other: string): boolean {
 }
 
 /** Returns the random part of the incarnation, which identifies it regardless of its time. */
-export function uniquePartOf(incarnation: string): string {
+export function uniqueSuffixOf(incarnation: string): string {
   return form.exec(incarnation)?.[1] ?? incarnation;
 }
 
@@ -32,5 +32,5 @@ export function laterThan(incarnation: string, replaced: readonly string[]): str
   const atMs = beginningOf(incarnation);
   if (atMs === undefined) return incarnation;
   const latestMs = replaced.reduce((latest, each) => Math.max(latest, (beginningOf(each) ?? -1) + 1), atMs);
-  return incarnationAt(uniquePartOf(incarnation), latestMs);
+  return incarnationAt(uniqueSuffixOf(incarnation), latestMs);
 }

@@ -4,7 +4,7 @@
  * stay with it, without `upgraded()` and without new methods.
  */
 import { posix } from "node:path";
-import { partsOfClassName } from "../base/frame-class.ts";
+import { splitClassName } from "../base/frame-class.ts";
 import { MaceKenError } from "../base/error.ts";
 import { classOfInstance, namesakesOf } from "../heap/classes/class-registry.ts";
 import { isOfRetiredModule } from "../heap/loading/retired-classes.ts";
@@ -24,8 +24,8 @@ export function requireNewClasses(state: NodeState, app: AppDefinition, node: st
     if (namesakes.length === 0) continue;
     const now = classMadeBy(app, name, made);
     if (now === undefined || !namesakes.includes(now)) continue;
-    const [oldModule, className] = partsOfClassName(old.compiledName);
-    const [newModule] = partsOfClassName(now.compiledName);
+    const [oldModule, className] = splitClassName(old.compiledName);
+    const [newModule] = splitClassName(now.compiledName);
     if (oldModule === newModule) continue;
     const path = posix.relative(posix.dirname(newModule), oldModule);
     throw new MaceKenError(

@@ -66,6 +66,6 @@ function notFound(name: string): NodeJS.ErrnoException {
  */
 export function failureText(error: Error): string {
   const { code, errors } = error as Error & { readonly code?: string; readonly errors?: readonly Error[] };
-  const parts = [...new Set(errors?.map(({ message }) => message))].filter((message) => message !== "");
-  return error.message || parts.join(", ") || code || "the connection failed";
+  const pieces = [...new Set(errors?.map(({ message }) => message))].filter((message) => message !== "");
+  return error.message || pieces.join(", ") || code || "the connection failed";
 }

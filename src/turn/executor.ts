@@ -5,7 +5,7 @@
  * it. The kernel decides about retries, and when outputs leave.
  */
 import { hasAsyncWork, hasReadyJobs } from "../async/ready-jobs.ts";
-import { keepSpares } from "../async/spare-values.ts";
+import { keepUnusedValues } from "../async/spare-values.ts";
 import { outermost } from "../async/suspended-calls.ts";
 import { type Address, nodeOfAddress } from "../base/address.ts";
 import { enterAtOnce, runIn } from "../base/async-context.ts";
@@ -464,7 +464,7 @@ export class TurnExecutor {
     const turn = new ActiveTurn(this.#host, state, sender, clock, lost);
     this.#heap.begin(sender.kind === "birth");
     setRunningTurn(turn);
-    if (this.#ports.keepsSpares === false) keepSpares(undefined);
+    if (this.#ports.keepsSpares === false) keepUnusedValues(undefined);
     return turn;
   }
 
@@ -481,7 +481,7 @@ export class TurnExecutor {
 
   #end(): void {
     setRunningTurn(undefined);
-    keepSpares(none);
+    keepUnusedValues(none);
   }
 
   #commit(turn: ActiveTurn, writer: Writer, mustRecord: boolean, settledCall = 0): TurnResult {

@@ -3,7 +3,7 @@
  * timer, the continuation of a reply, or the functions that have waited. The turn around it is executor.ts.
  */
 import { DurablePromise, subscribe } from "../async/durable-promise.ts";
-import { keepSpares } from "../async/spare-values.ts";
+import { keepUnusedValues } from "../async/spare-values.ts";
 import { type Address, handlerName, MethodAddress } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
 import { contextToKeep, keepContext } from "../base/async-context.ts";
@@ -154,7 +154,7 @@ export class InputRunner {
     if (dispatched.kind !== "run") return this.#notNow(turn, request, dispatched, deferredId);
     if (this.#late.size > 0 && request.origin.kind === "node" && !isOwn(request) && this.#late.has(what))
       return this.#defer(turn, request, deferredId);
-    if (this.#ports.keepsSpares !== false) keepSpares(request.args);
+    if (this.#ports.keepsSpares !== false) keepUnusedValues(request.args);
     const { handler, service, args, isReadOnly } = dispatched;
     const { dirtyCount } = this.#heap;
     if (turn.mustRead && !isReadOnly) return new MaceKenError("MK_HTTP_METHOD", `${what} is not declared readOnly`);

@@ -109,7 +109,7 @@ export class WorkOwners {
   }
 
   ofLetter({ input }: DeadLetter): number {
-    const { promise } = input as LetterParts;
+    const { promise } = input as LetterOwners;
     if (promise !== undefined && isHeldLetter(input)) return this.of(promise);
     return this.ofName(serviceOfLetter(input));
   }
@@ -144,7 +144,7 @@ export class WorkOwners {
     }
     for (const letter of state.dead.values()) {
       if (!isHeldLetter(letter.input)) continue;
-      const { promise, origin, service, method, what = `${service}.${method}` } = letter.input as LetterParts;
+      const { promise, origin, service, method, what = `${service}.${method}` } = letter.input as LetterOwners;
       if (promise !== undefined) this.#place(promise, what, undefined, serviceIn(what));
       if (origin !== undefined) this.origins.set(origin, { part: this.ofLetter(letter), what });
     }
@@ -256,7 +256,7 @@ export function isLeaving({ service }: { readonly service: string }): boolean {
 }
 
 /** What the kinds of dead letters say about whose they are. */
-interface LetterParts {
+interface LetterOwners {
   readonly service?: string;
   readonly method?: string;
   readonly what?: string;

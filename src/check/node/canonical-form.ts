@@ -91,21 +91,24 @@ export class ObjectForms {
   ): { readonly parts: readonly string[]; readonly children: readonly object[] } {
     this.#queue = [];
     const prototype: unknown = Object.getPrototypeOf(object);
-    let parts: string[];
-    if (object === this.#calls || this.#numbered.has(object)) parts = [];
+    let pieces: string[];
+    if (object === this.#calls || this.#numbered.has(object)) pieces = [];
     else if (prototype === Array.prototype || prototype === Set.prototype)
-      parts = [...(object as Iterable<unknown>)].flatMap((value) => (value === undefined ? [] : [this.#slot(value)]));
+      pieces = [...(object as Iterable<unknown>)].flatMap((value) => (value === undefined ? [] : [this.#slot(value)]));
     else if (prototype === Map.prototype)
-      parts = Array.from(object as Map<unknown, unknown>, ([key, value]) => `${this.#slot(key)}=>${this.#slot(value)}`);
+      pieces = Array.from(
+        object as Map<unknown, unknown>,
+        ([key, value]) => `${this.#slot(key)}=>${this.#slot(value)}`,
+      );
     else if (prototype === Object.prototype || prototype === null)
-      parts = Object.entries(object).flatMap(([key, value]) =>
+      pieces = Object.entries(object).flatMap(([key, value]) =>
         isCallNumber(key, value) ? [] : [`${this.#slot(key)}:${this.#slot(value)}`],
       );
     else {
       const { text } = this.describe(object, volatiles);
-      parts = [classOfInstance(object)?.name.startsWith("maceken#") === true ? text.replace(/:[\d.-]+/g, "") : text];
+      pieces = [classOfInstance(object)?.name.startsWith("maceken#") === true ? text.replace(/:[\d.-]+/g, "") : text];
     }
-    return { parts, children: this.#queue };
+    return { parts: pieces, children: this.#queue };
   }
 
   #slot(value: unknown): string {
@@ -177,7 +180,7 @@ export class ObjectForms {
 
   #properties(object: object, record: ReturnType<typeof classOfInstance>, isDictionary: boolean): string {
     const keys = ArrayBuffer.isView(object) ? keysOfView(object) : Reflect.ownKeys(object);
-    const parts: string[] = [];
+    const pieces: string[] = [];
     const shown = (key: string | symbol): string =>
       typeof key === "string" && isDictionary ? (this.#rename?.(key) ?? key) : String(key);
     if (isDictionary && keys.length > 1) {
@@ -192,13 +195,13 @@ export class ObjectForms {
       if (key === left || volatiles?.has(String(key)) === true) continue;
       if (typeof value === "function" && isTrackingMethod(value)) continue;
       if (key === "error" && object instanceof DeadLetter) {
-        parts.push(` error:${this.#slot(object.error.split("\n    at ", 1)[0])}`);
+        pieces.push(` error:${this.#slot(object.error.split("\n    at ", 1)[0])}`);
         continue;
       }
       if (this.#rename !== undefined && isCallNumber(key, value)) continue;
-      parts.push(` ${quoted(shown(key))}:${this.#slot(value)}`);
+      pieces.push(` ${quoted(shown(key))}:${this.#slot(value)}`);
     }
-    return parts.join("");
+    return pieces.join("");
   }
 
   #map(map: Map<unknown, unknown>): string {

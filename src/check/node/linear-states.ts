@@ -10,8 +10,8 @@ import {
   isCertain,
   explanationKey,
   ModelRun,
-  partOfCall,
-  withParts,
+  partitionOfCall,
+  withPartitions,
   type Explanation,
   type ModelCall,
 } from "../../sim/world/linearizability.ts";
@@ -38,7 +38,7 @@ export class LinearStates {
   constructor({ name, model }: LinearizableProperty) {
     this.name = name;
     this.#model = model;
-    this.#run = new ModelRun(withParts(model));
+    this.#run = new ModelRun(withPartitions(model));
     this.first = this.#numberOf({ explanations: [this.#run.first], lost: new Map() });
   }
 
@@ -62,8 +62,10 @@ export class LinearStates {
     if (hasDoneNothing(answer)) return state;
     const call = waiting.get(id)!;
     if (!isCertain(answer)) return this.#numberOf({ explanations, lost: new Map(lost).set(id, call) });
-    const part = partOfCall(this.#model, call);
-    const others = new Map([...waiting, ...lost].filter(([, other]) => partOfCall(this.#model, other) === part));
+    const partition = partitionOfCall(this.#model, call);
+    const others = new Map(
+      [...waiting, ...lost].filter(([, other]) => partitionOfCall(this.#model, other) === partition),
+    );
     const found = new Map<string, Explanation>();
     const possible = new Set<string>();
     const tried = new Map(explanations.map((each) => [explanationKey(each), each]));

@@ -46,7 +46,7 @@ export interface TurnEffect {
 }
 
 /** What all nodes of a model share. */
-export interface TurnParts {
+export interface SharedTables {
   readonly messages: MessageTable;
   readonly clients: ClientStates;
   readonly events: EventTable;
@@ -76,7 +76,7 @@ const none: readonly never[] = [];
 
 export class TurnTable {
   readonly #states: NodeStates;
-  readonly #parts: TurnParts;
+  readonly #shared: SharedTables;
   readonly #table = new PairTable();
   readonly #effects: (readonly TurnEffect[])[] = [];
   readonly #runs = new Map<string, number>();
@@ -89,9 +89,9 @@ export class TurnTable {
   /** Whether this part has run a turn for one of its keys. */
   hasKeys = false;
 
-  constructor(states: NodeStates, parts: TurnParts) {
+  constructor(states: NodeStates, shared: SharedTables) {
     this.#states = states;
-    this.#parts = parts;
+    this.#shared = shared;
   }
 
   /** The handler whose turn was interrupted, if any. */
@@ -103,7 +103,7 @@ export class TurnTable {
     this.lookedUp++;
     let at = this.#table.get(state, event);
     if (at < 0) {
-      this.#effects.push(this.#runAll(state, this.#parts.events.all[event]!));
+      this.#effects.push(this.#runAll(state, this.#shared.events.all[event]!));
       at = this.#effects.length - 1;
       this.#table.set(state, event, at);
     }
@@ -132,7 +132,7 @@ export class TurnTable {
   #restarts(state: number, effects: readonly TurnEffect[]): readonly TurnEffect[] {
     const states = this.#states;
     return effects.filter(({ to, failure }) => {
-      if (states.moment(to).restarts <= this.#parts.maxRestarts) return to !== state || failure !== undefined;
+      if (states.moment(to).restarts <= this.#shared.maxRestarts) return to !== state || failure !== undefined;
       noteRestartHooks(states, state);
       return false;
     });
@@ -140,7 +140,7 @@ export class TurnTable {
 
   /** Adds the effects of the turn for each combination of what it draws by chance. */
   #runEach(state: number, event: NodeEvent, laterMs: number, effects: TurnEffect[]): void {
-    const { chance } = this.#parts;
+    const { chance } = this.#shared;
     chance.begin();
     do {
       const effect = this.#effectOf(this.#run(state, event, laterMs), laterMs);
@@ -208,7 +208,7 @@ export class TurnTable {
     const { notes, turn, app, part } = this.#states.ports;
     const moment = this.#states.moment(state);
     const { node } = moment;
-    this.#parts.chance.again();
+    this.#shared.chance.again();
     turn.readsClock = false;
     node.open(moment);
     const input = inputOf(event, node);
@@ -227,7 +227,7 @@ export class TurnTable {
   }
 
   #effectOf({ outputs, error, to, endsOldestTimer }: RanTurn, laterMs: number): TurnEffect {
-    const { words } = this.#parts.chance;
+    const { words } = this.#shared.chance;
     const { sent, answered } = this.outputs(outputs);
     return {
       to: this.#states.add(to),
@@ -280,8 +280,8 @@ export class TurnTable {
     const stop = node.watchWrites(() => {
       locations.add(programLocation()?.name);
     });
-    this.#parts.chance.begin();
-    this.#run(state, this.#parts.events.all[event]!, 0);
+    this.#shared.chance.begin();
+    this.#run(state, this.#shared.events.all[event]!, 0);
     stop();
     locations.delete(undefined);
     const dot = this.#handler.lastIndexOf(".");
@@ -305,12 +305,15 @@ export class TurnTable {
 
   /** Interns the messages and answers of a turn as numbers. */
   outputs(outputs: TurnOutputs): Pick<TurnEffect, "sent" | "answered"> {
-    const { messages, clients } = this.#parts;
+    const { messages, clients } = this.#shared;
     return {
       sent:
         outputs.messages.length === 0
           ? none
-          : outputs.messages.flatMap(({ node, payload }) => [this.#parts.nodeNumber(node), messages.numberOf(payload)]),
+          : outputs.messages.flatMap(({ node, payload }) => [
+              this.#shared.nodeNumber(node),
+              messages.numberOf(payload),
+            ]),
       answered:
         outputs.answers.length === 0
           ? none

@@ -64,9 +64,9 @@ function walkFrom(
 
 /** Whether each part of the walk weighs more than the part before the last. */
 function isGrowing(steps: readonly FreeStep[], weigh: (state: Int32Array) => number): boolean {
-  const part = steps.length / samples;
+  const stride = steps.length / samples;
   const weights = Array.from({ length: samples }, (_, at) =>
-    Math.max(...[1, 2, 3].map((back) => weigh(steps[Math.floor((at + 1) * part) - back]!.state))),
+    Math.max(...[1, 2, 3].map((back) => weigh(steps[Math.floor((at + 1) * stride) - back]!.state))),
   );
   return weights.every((weight, at) => at < 2 || weight > weights[at - 2]!) && weights.at(-1)! - weights[0]! >= samples;
 }
@@ -130,7 +130,7 @@ export function growthAfter(model: AppModel, from: Int32Array, leadsOn: (state: 
   const timers = turns.filter((_, at) => model.events.all[steps[half + at]!.event]!.kind === "timer");
   const repeats = new Set(
     (timers.length > 0 ? timers : turns).map((words) =>
-      words.replace(/\(.*\)| gets .* from/, (part) => (part.startsWith("(") ? "" : " gets an answer from")),
+      words.replace(/\(.*\)| gets .* from/, (stride) => (stride.startsWith("(") ? "" : " gets an answer from")),
     ),
   );
   return { grows: grows.slice(0, maxNamed), repeats: [...repeats].slice(0, maxNamed) };

@@ -19,7 +19,7 @@ export class Frontier {
   readonly #maxPackedLength: number;
   /** The last integers of a piece may be unused. */
   readonly #pieces: Int32Array[] = [];
-  readonly #spare: Int32Array[] = [];
+  readonly #freeBuffers: Int32Array[] = [];
   readonly #filled: number[] = [];
   /** The index in the first piece at which the oldest entry begins. */
   #first = 0;
@@ -40,7 +40,7 @@ export class Frontier {
   push(rows: Int32Array, from: number, number: number, low: number, high: number): void {
     if (this.#pieces.length === 0 || this.#end + this.#maxPackedLength > this.#pieceLength) {
       if (this.#pieces.length > 0) this.#filled.push(this.#end);
-      this.#pieces.push(this.#spare.pop() ?? new Int32Array(this.#pieceLength));
+      this.#pieces.push(this.#freeBuffers.pop() ?? new Int32Array(this.#pieceLength));
       this.#end = 0;
     }
     const piece = this.#pieces.at(-1)!;
@@ -58,7 +58,7 @@ export class Frontier {
   shift(state: Int32Array): number {
     assert(this.length > 0, "there is an oldest");
     if (this.#first === this.#filled[0]) {
-      this.#spare.push(this.#pieces.shift()!);
+      this.#freeBuffers.push(this.#pieces.shift()!);
       this.#filled.shift();
       this.#first = 0;
     }

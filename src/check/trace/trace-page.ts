@@ -310,9 +310,9 @@ function goTo(step: number): HTMLElement {
 function section(title: string, items: readonly (readonly (string | HTMLElement)[])[]): void {
   if (items.length === 0) return;
   const list = make("ul", "");
-  for (const parts of items) {
+  for (const pieces of items) {
     const item = make("li", "");
-    item.append(...parts);
+    item.append(...pieces);
     list.append(item);
   }
   details.append(make("h3", "", title), list);
@@ -368,14 +368,14 @@ function showStep(at: number): void {
     "Sent",
     sent[at]!.map((index) => {
       const each = messages[index]!;
-      const parts: (string | HTMLElement)[] = [make("code", "", each.what), ` to ${each.to}`];
-      if (step.node === "") parts.push(` from ${each.from}`);
-      parts.push(
+      const pieces: (string | HTMLElement)[] = [make("code", "", each.what), ` to ${each.to}`];
+      if (step.node === "") pieces.push(` from ${each.from}`);
+      pieces.push(
         each.consumedAt === undefined
           ? make("span", "soft", each.isLost ? " (lost in a crash)" : " (still under way at the end)")
           : goTo(each.consumedAt),
       );
-      return parts;
+      return pieces;
     }),
   );
   section(

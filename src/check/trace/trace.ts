@@ -127,9 +127,9 @@ function stateText(state: NodeState): string {
  * A hash that is the same on every machine for the same parts in the same order. 48 bits are enough, because it only
  * has to reveal accidental differences.
  */
-function digestOf(...parts: readonly (readonly (string | Uint8Array)[])[]): string {
+function digestOf(...pieces: readonly (readonly (string | Uint8Array)[])[]): string {
   const hash = createHash("sha256");
-  for (const part of parts.flat()) hash.update(`${part.length} `).update(part);
+  for (const piece of pieces.flat()) hash.update(`${piece.length} `).update(piece);
   return hash.digest("hex").slice(0, 12);
 }
 

@@ -20,7 +20,7 @@ import { SearchNotes } from "../verdict/search-notes.ts";
 import type { StoredNode } from "../node/stored-node.ts";
 import { swapsOf } from "./swaps.ts";
 import { Symmetry } from "./symmetry.ts";
-import type { TurnEffect, TurnParts } from "../node/turn-table.ts";
+import type { TurnEffect, SharedTables } from "../node/turn-table.ts";
 import { ModelNode, ownSource, ownSourceCount, type Agenda, type Birth } from "./model-node.ts";
 import { ModelClients } from "./model-clients.ts";
 import { StateLayout } from "./state-layout.ts";
@@ -143,8 +143,8 @@ export class AppModel implements Model {
         throw invalidWorld(`--from has the data of only some parts of ${node}`, {
           remedy: "Name the directory that has all parts, and give the node as many `parts` in the world.",
         });
-    for (const [node, { parts }] of definition.nodes)
-      if (parts !== undefined && from.has(node))
+    for (const [node, { parts: shared }] of definition.nodes)
+      if (shared !== undefined && from.has(node))
         assertOneMoment(
           node,
           namesOfParts(definition.nodes, node).map((name) => from.get(name)!.kernel.view),
@@ -178,7 +178,7 @@ export class AppModel implements Model {
     const chance = new Chance(notes, refined.chance === true);
     const turn = new CheckedTurn(notes, chance);
     this.#turn = turn;
-    const parts: TurnParts = {
+    const shared: SharedTables = {
       messages: this.messages,
       clients: new ClientStates(),
       events: this.events,
@@ -192,10 +192,10 @@ export class AppModel implements Model {
       const orders = new TimerOrders(refined.exactTimers === true);
       return new ModelNode(
         { name, nodes: names, isSymmetric, app, part, chance, turn, notes, refined, forms: new Map(), orders },
-        parts,
+        shared,
       );
     });
-    this.clients = new ModelClients(definition, this.layout, parts, notes);
+    this.clients = new ModelClients(definition, this.layout, shared, notes);
     this.#messageEvents = names.map(() => []);
     this.lostEvents = names.map((peer) => this.events.numberOf({ kind: "lost", peer }, `l ${peer}`));
 
@@ -497,9 +497,9 @@ export class AppModel implements Model {
   /** Records the gaps that only a complete search can know. */
   noteRest(): void {
     if (!this.wasQuiet) for (const [name, position] of this.askingForQuiet) this.notes.gap("quiet", name, position);
-    for (const [node, { parts }] of this.definition.nodes) {
+    for (const [node, { parts: shared }] of this.definition.nodes) {
       const used = this.nodes.filter(({ name, turns }) => turns.hasKeys && this.members.get(name)!.node === node);
-      if (parts !== undefined && used.length < 2) this.notes.gap("parts", node, undefined);
+      if (shared !== undefined && used.length < 2) this.notes.gap("parts", node, undefined);
     }
   }
 

@@ -139,6 +139,6 @@ function frozen<T>(value: T): T {
   const prototype = Object.getPrototypeOf(value) as unknown;
   if (prototype !== Object.prototype && prototype !== Array.prototype) return value;
   Object.freeze(value);
-  for (const part of Object.values(value)) frozen(part);
+  for (const child of Object.values(value)) frozen(child);
   return value;
 }

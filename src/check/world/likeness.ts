@@ -129,9 +129,9 @@ class RenamedView {
     const reachable = new Set([value]);
     let sum = 0;
     for (const object of reachable) {
-      const { parts, children } = forms.loosely(object, []);
+      const { parts: pieces, children } = forms.loosely(object, []);
       for (const child of children) reachable.add(child);
-      sum = (sum + hashOfEntries(parts)) | 0;
+      sum = (sum + hashOfEntries(pieces)) | 0;
     }
     return sum;
   }

@@ -12,7 +12,7 @@ import { LinearStates } from "../node/linear-states.ts";
 import type { SearchNotes } from "../verdict/search-notes.ts";
 import type { Successors } from "../tables/model.ts";
 import type { StateLayout } from "./state-layout.ts";
-import type { TurnParts } from "../node/turn-table.ts";
+import type { SharedTables } from "../node/turn-table.ts";
 
 interface NumberedCall {
   readonly call: ClientCall;
@@ -29,20 +29,20 @@ export class ModelClients {
   readonly linear: readonly LinearStates[];
   readonly #definition: WorldDefinition;
   readonly #layout: StateLayout;
-  readonly #parts: TurnParts;
+  readonly #shared: SharedTables;
   readonly #notes: SearchNotes;
   /** For each client and each of its states, the call that it makes next or waits for, or null. */
   readonly #calls: (NumberedCall | null)[][];
 
-  constructor(definition: WorldDefinition, layout: StateLayout, parts: TurnParts, notes: SearchNotes) {
+  constructor(definition: WorldDefinition, layout: StateLayout, shared: SharedTables, notes: SearchNotes) {
     this.names = [...definition.clients.keys()];
-    this.states = parts.clients;
+    this.states = shared.clients;
     this.linear = definition.properties.flatMap((each) =>
       each.kind === "linearizable" ? [new LinearStates(each)] : [],
     );
     this.#definition = definition;
     this.#layout = layout;
-    this.#parts = parts;
+    this.#shared = shared;
     this.#notes = notes;
     this.#calls = this.names.map(() => []);
   }
@@ -82,10 +82,10 @@ export class ModelClients {
     // A backup may hold a request that its client has given up. So the number says which of the client's calls it is.
     const request = 1 + client + (this.#layout.hasBackup ? answers.length * this.names.length : 0);
     const key = `c ${request} ${what} ${bytesKey(bytesOf([call.user, ...call.args], what))}`;
-    const event = this.#parts.events.numberOf({ kind: "call", client: name, request, call }, key);
+    const event = this.#shared.events.numberOf({ kind: "call", client: name, request, call }, key);
     // The call goes straight to the part that owns the service. Another part would only forward it, and the client does
     // nothing until it has the answer.
-    const node = this.#parts.nodeNumber(memberWith(this.#definition.nodes, call.node, call.service));
+    const node = this.#shared.nodeNumber(memberWith(this.#definition.nodes, call.node, call.service));
     const numbered = { call, node, event, request };
     this.#calls[client]![at] = numbered;
     return numbered;

@@ -5,7 +5,7 @@ import { ReplyState, type NodeState, type EffectState } from "../../turn/state/n
 import { allServices } from "../../turn/state/service-table.ts";
 import { hasRestartHook, LoadedNode, type NodePorts } from "../node/loaded-node.ts";
 import { NodeStates } from "../node/node-states.ts";
-import { noteRestartHooks, TurnTable, type TurnParts } from "../node/turn-table.ts";
+import { noteRestartHooks, TurnTable, type SharedTables } from "../node/turn-table.ts";
 import { readyDeferred, type NodeEvent } from "../node/node-events.ts";
 import { loadStoredNode, underWay, type StoredNode } from "../node/stored-node.ts";
 import { sourceFlag } from "../tables/model.ts";
@@ -57,21 +57,21 @@ export class ModelNode {
   readonly senders: number[] = [];
   /** The live objects of the node, once for each way in which it can be born. */
   readonly loaded: LoadedNode[] = [];
-  readonly #parts: TurnParts;
+  readonly #shared: SharedTables;
   readonly #agendas: (Agenda | undefined)[] = [];
 
-  constructor(ports: NodePorts, parts: TurnParts) {
+  constructor(ports: NodePorts, shared: SharedTables) {
     this.name = ports.name;
-    this.number = parts.nodeNumber(ports.name);
+    this.number = shared.nodeNumber(ports.name);
     this.states = new NodeStates(ports);
-    this.turns = new TurnTable(this.states, parts);
-    this.#parts = parts;
+    this.turns = new TurnTable(this.states, shared);
+    this.#shared = shared;
   }
 
   /** `from` has the nodes that start with stored data. */
   births(from: ReadonlyMap<string, StoredNode>): Birth[] {
     const { states, turns } = this;
-    const { chance, messages } = this.#parts;
+    const { chance, messages } = this.#shared;
     const stored = from.get(this.name);
     if (stored !== undefined) {
       const sent = states.ports.nodes.flatMap((name, number) => {
@@ -104,7 +104,7 @@ export class ModelNode {
     const { state } = node;
     const events: OwnEvent[] = [];
     const add = (event: NodeEvent, key: string, source: number, periodic?: string): void => {
-      events.push({ event: this.#parts.events.numberOf(event, key), source, periodic });
+      events.push({ event: this.#shared.events.numberOf(event, key), source, periodic });
     };
     if (state.local.size > 0) add({ kind: "local" }, "local", ownSource.local);
     const timers = [...state.timers.values()];
@@ -117,10 +117,10 @@ export class ModelNode {
     }
     let position = 0;
     for (const { name, args, call } of state.effects.values()) {
-      const outcomes = this.#parts.outcomesOf(name, args);
+      const outcomes = this.#shared.outcomesOf(name, args);
       if (outcomes.every(({ ok }) => ok)) this.#noteSuccess(number, { name, args, call });
       for (const outcome of outcomes) {
-        const key = `e ${position} ${this.#parts.clients.outcomeNumber(outcome)}`;
+        const key = `e ${position} ${this.#shared.clients.outcomeNumber(outcome)}`;
         add(
           { kind: "effect", place: position, outcome },
           key,
@@ -166,9 +166,9 @@ export class ModelNode {
     const isAwaited = this.states
       .moment(state)
       .images.some(({ cell: { object } }) => object instanceof ReplyState && object.call === call);
-    if (!isAwaited || (policyOf(app.effects[name]).tries === Infinity && this.#parts.isDeclared(name))) return;
+    if (!isAwaited || (policyOf(app.effects[name]).tries === Infinity && this.#shared.isDeclared(name))) return;
     // The gap names the arguments, because the world may let the effect fail with other ones.
-    notes.gap("effect", this.#parts.isDeclared(name) ? `${name}(${formatValues(args)})` : name, undefined);
+    notes.gap("effect", this.#shared.isDeclared(name) ? `${name}(${formatValues(args)})` : name, undefined);
     for (const position of turn.effectLocations.get(name) ?? []) notes.gap("effect", undefined, position);
   }
 

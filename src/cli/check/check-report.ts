@@ -35,10 +35,10 @@ export function reportOf(result: CheckResult, facts: ReportFacts): string {
   const { violation } = result;
   const paint = (style: "red" | "green" | "bold", text: string): string =>
     facts.coloured ? styleText(style, text) : text;
-  const parts = [figures(result, facts)];
+  const pieces = [figures(result, facts)];
   if (violation === undefined) {
     const heading = isOnlyConstrained(result) ? headings.holds : headings[result.verdict];
-    parts.push(
+    pieces.push(
       `${paint(result.verdict === "holds" ? "green" : "bold", heading)}: ${formatEnding(result, facts)}\n${propertyList(facts)}${formatGaps(result)}${formatGrowth(result)}${formatUnreached(result.unreached, result.neverRan)}`,
     );
   } else {
@@ -49,15 +49,15 @@ export function reportOf(result: CheckResult, facts: ReportFacts): string {
       `  ${first!}`,
       ...stack.map((line) => `  ${line}`),
     ].join("\n");
-    parts.push(`${told}\n`);
+    pieces.push(`${told}\n`);
     if (trace.length === 0)
-      return [...parts, formatGaps(result) + formatUnreached(result.unreached.slice(1), result.neverRan)].join("\n");
-    parts.push(traceTable({ steps: trace, ...marks }));
+      return [...pieces, formatGaps(result) + formatUnreached(result.unreached.slice(1), result.neverRan)].join("\n");
+    pieces.push(traceTable({ steps: trace, ...marks }));
     if (result.states > 0 && violation.circleFrom === undefined && violation.criticalAt === undefined)
-      parts.push(`${turns(trace.length - 1)}: no shorter trace leads to a violation\n`);
-    else parts.push(`${turns(trace.length - 1)}\n`);
+      pieces.push(`${turns(trace.length - 1)}: no shorter trace leads to a violation\n`);
+    else pieces.push(`${turns(trace.length - 1)}\n`);
   }
-  return parts.join("\n");
+  return pieces.join("\n");
 }
 
 /** Whether the properties hold, and the search has left out nothing but what the world's constraint excludes. */

@@ -43,11 +43,11 @@ export function commandHelp(command: CommandSpec): string {
 }
 
 export function usageOf(command: CommandSpec, options: string): string {
-  const parts = command.arguments.map(({ name, optional, multiple, choices }) => {
+  const pieces = command.arguments.map(({ name, optional, multiple, choices }) => {
     const shown = `${choices === undefined ? name : choices.join("|")}${multiple === true ? " …" : ""}`;
     return optional === true ? `[${shown}]` : shown;
   });
-  return [command.name, ...parts, ...(options === "…" ? [] : [options])].join(" ");
+  return [command.name, ...pieces, ...(options === "…" ? [] : [options])].join(" ");
 }
 
 export function optionUsage(name: string, { value, multiple }: OptionSpec): string {

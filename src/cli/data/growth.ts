@@ -14,7 +14,7 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { unfinishedName } from "../../log/disk/manifest.ts";
 import { readDirectory } from "../../observe/log/read-directory.ts";
-import { uniquePartOf } from "../../protocol/incarnation.ts";
+import { uniqueSuffixOf } from "../../protocol/incarnation.ts";
 import type { CommandInput } from "../command/command.ts";
 import { partsAt } from "../command/each-part.ts";
 import { withDirectory } from "../command/log-option.ts";
@@ -117,7 +117,7 @@ function readMarker(directory: string): string | undefined {
 /** Whether an earlier restore has left it to the next start to give the data a new incarnation. */
 function awaitsIncarnation({ directory, manifest: { restoredAs } }: RestoreSource): boolean {
   if (restoredAs === undefined) return false;
-  return uniquePartOf(restoredAs) !== uniquePartOf(readDirectory(directory).kernel.view.incarnation);
+  return uniqueSuffixOf(restoredAs) !== uniqueSuffixOf(readDirectory(directory).kernel.view.incarnation);
 }
 
 async function shownDatabase(log: string, name: string): Promise<string> {

@@ -22,9 +22,9 @@ export function lower(writer: StepWriter, node: Node): Piece[] {
     case "ParenthesizedExpression":
       return ["(", ...lower(writer, node["expression"]), ")"];
     case "SequenceExpression": {
-      const parts = [...(node["expressions"] as Node[])];
-      const last = parts.pop()!;
-      for (const part of parts) writer.code(lower(writer, part));
+      const operands = [...(node["expressions"] as Node[])];
+      const last = operands.pop()!;
+      for (const operand of operands) writer.code(lower(writer, operand));
       return lower(writer, last);
     }
     case "LogicalExpression":
@@ -223,14 +223,14 @@ function assignment(writer: StepWriter, node: Node): Piece[] {
     return ["(", ...render(writer, left), "=", ...lower(writer, node["right"]), ")"];
   }
   // Evaluate object and key first, then read the old value, then evaluate the right side.
-  const parts = left.type === "Identifier" ? [] : operandsOfMember(left);
+  const operands = left.type === "Identifier" ? [] : operandsOfMember(left);
   const texts = new Map<Node, Piece[]>();
   const waitsLater = waits.has(node["right"]);
-  const last = parts.findLastIndex((part) => waits.has(part));
-  parts.forEach((part, index) => {
-    if (isSteady(writer, part)) return;
-    if (waitsLater || index < last) texts.set(part, [keep(writer, part, lower(writer, part))]);
-    else if (index === last) texts.set(part, lower(writer, part));
+  const last = operands.findLastIndex((operand) => waits.has(operand));
+  operands.forEach((operand, index) => {
+    if (isSteady(writer, operand)) return;
+    if (waitsLater || index < last) texts.set(operand, [keep(writer, operand, lower(writer, operand))]);
+    else if (index === last) texts.set(operand, lower(writer, operand));
   });
   const target = (): Piece[] => (left.type === "Identifier" ? assigned(writer, left) : render(writer, left, texts));
   if (operator === "=") return ["(", ...target(), "=", ...lower(writer, node["right"]), ")"];
@@ -262,7 +262,7 @@ function chain(writer: StepWriter, node: Node): Piece[] {
   const links: Node[] = [];
   for (let link: Node | undefined = node["expression"]; link !== undefined; link = chainNext(link)) links.unshift(link);
   const start = links[0]!;
-  const waitsBehind = links.slice(1).some((link) => partsOf(link).some((part) => waits.has(part)));
+  const waitsBehind = links.slice(1).some((link) => operandsOf(link).some((operand) => waits.has(operand)));
   if (!waitsBehind) return render(writer, node, new Map([[start, lower(writer, start)]]));
   const value = writer.temporary(node, "link");
   const end = writer.label();
@@ -294,7 +294,7 @@ function chain(writer: StepWriter, node: Node): Piece[] {
   return [use(value)];
 }
 
-function partsOf(link: Node): Node[] {
+function operandsOf(link: Node): Node[] {
   if (link.type === "CallExpression") return link["arguments"];
   return link["computed"] === true ? [link["property"]] : [];
 }

@@ -51,10 +51,10 @@ export class AwaitSites {
   }
 
   /**
-   * `node`: an `await`, or a `for await`. `live`: what the frame holds meanwhile, because it is needed later. `spare`:
+   * `node`: an `await`, or a `for await`. `live`: what the frame holds meanwhile, because it is needed later. `unused`:
    * variables that it also holds if their values are small.
    */
-  describe(at: number, node: Node, live: Iterable<Slot>, spare: readonly Slot[]): AwaitSite {
+  describe(at: number, node: Node, live: Iterable<Slot>, unused: readonly Slot[]): AwaitSite {
     this.#keys ??= this.#makeKeys();
     const fields = new Map<string, string>();
     const blocks = this.#blocksAround(node);
@@ -69,7 +69,7 @@ export class AwaitSites {
       this.#keys.get(node)!,
       shortText(this.#code, awaitedBy(node)),
       ...Array.from(fields, ([content, field]) => (content === field ? field : `${field}=${content}`)),
-      ...spare.map((slot) => {
+      ...unused.map((slot) => {
         const content = this.#contentOf(slot, node, blocks)!;
         return content === slot.name ? `~${content}` : `~${slot.name}=${content}`;
       }),
@@ -85,7 +85,7 @@ export class AwaitSites {
   #callOf(node: Node): readonly [call: string, blocks: string] {
     let hashes = this.#calls.get(node);
     if (hashes === undefined) {
-      const outline = outlineOf(awaitedBy(node), (part) => this.#structure(part));
+      const outline = outlineOf(awaitedBy(node), (child) => this.#structure(child));
       const blocks = this.#blocksAround(node).map(({ kind }) => kind);
       hashes = [contentHash(outline).slice(0, 12), contentHash(blocks.join("\n")).slice(0, 12)];
       this.#calls.set(node, hashes);
@@ -173,7 +173,7 @@ export class AwaitSites {
         if (child === node["block"]) return `try${node["handler"] === null ? "" : " catch"}${last}`;
         if (child === node["handler"]) return `catch${last}`;
         // The frame knows by a number where a `break` or `continue` wanted to go, so all of them must be the same.
-        const leaves = [node["block"], node["handler"]].some((part) => part !== null && this.#isLeft(part, node));
+        const leaves = [node["block"], node["handler"]].some((child) => child !== null && this.#isLeft(child, node));
         return leaves
           ? `finally ${this.#structure(node["block"])} ${String(node["handler"] && this.#structure(node["handler"]))}`
           : "finally";
@@ -184,11 +184,11 @@ export class AwaitSites {
   }
 
   /** Whether a `break` or `continue` in `part` leads out of `statement`. */
-  #isLeft(part: Node, statement: Node): boolean {
+  #isLeft(inner: Node, statement: Node): boolean {
     const { variables } = this.#storage;
-    const target = variables.targets.get(part);
+    const target = variables.targets.get(inner);
     const leaves = target !== undefined && !variables.isWithin(target, statement);
-    return leaves || someChild(part, (child) => this.#isLeft(child, statement));
+    return leaves || someChild(inner, (child) => this.#isLeft(child, statement));
   }
 
   #nameOf(node: Node): string {

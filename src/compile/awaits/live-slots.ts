@@ -9,7 +9,7 @@ export interface WaitFacts {
   /** Slots that are needed after the wait, including functions that are created again. */
   readonly live: ReadonlySet<Slot>;
   /** Variables that have a value and are not needed. A later text of the function may need them. */
-  readonly spare: readonly Slot[];
+  readonly unused: readonly Slot[];
   /** Other slots that the frame may still hold from earlier waits. */
   readonly stale: readonly Slot[];
 }
@@ -90,17 +90,17 @@ export class Flow {
         }
       }
     }
-    const spare = new Map<Instruction, readonly Slot[]>();
+    const unused = new Map<Instruction, readonly Slot[]>();
     for (const at of this.reached) {
       const instruction = instructions[at]!;
       if (instruction.kind !== "wait") continue;
       const live = this.#after(at, before);
-      spare.set(
+      unused.set(
         instruction,
         slots.filter((slot) => !has(live, slot) && hasValue(slot, instruction)),
       );
     }
-    return this.#facts(slots, before, spare);
+    return this.#facts(slots, before, unused);
   }
 
   #after(at: number, before: readonly bigint[]): bigint {
@@ -110,7 +110,7 @@ export class Flow {
   #facts(
     slots: readonly Slot[],
     before: readonly bigint[],
-    spare: ReadonlyMap<Instruction, readonly Slot[]>,
+    unused: ReadonlyMap<Instruction, readonly Slot[]>,
   ): Map<Instruction, WaitFacts> {
     const { instructions } = this;
     const captured = bitsOf(slots.filter((slot) => slot.isCaptured));
@@ -120,8 +120,8 @@ export class Flow {
     for (let changed = true; changed; ) {
       changed = false;
       for (const at of this.reached) {
-        const spared = spare.get(instructions[at]!);
-        const after = spared === undefined ? inFrame[at]! : this.#after(at, before) | bitsOf(spared);
+        const unusedHere = unused.get(instructions[at]!);
+        const after = unusedHere === undefined ? inFrame[at]! : this.#after(at, before) | bitsOf(unusedHere);
         for (const { to } of this.#ways[at]!) {
           if ((inFrame[to]! | after) === inFrame[to]) continue;
           inFrame[to]! |= after;
@@ -131,13 +131,13 @@ export class Flow {
     }
     const facts = new Map<Instruction, WaitFacts>();
     for (const at of this.reached) {
-      const spared = spare.get(instructions[at]!);
-      if (spared === undefined) continue;
+      const unusedHere = unused.get(instructions[at]!);
+      if (unusedHere === undefined) continue;
       const live = this.#after(at, before);
-      const stale = inFrame[at]! & ~live & ~bitsOf(spared);
+      const stale = inFrame[at]! & ~live & ~bitsOf(unusedHere);
       facts.set(instructions[at]!, {
         live: new Set(slots.filter((slot) => has(live, slot))),
-        spare: spared,
+        unused: unusedHere,
         stale: slots.filter((slot) => slot.remake === undefined && has(stale, slot)),
       });
     }

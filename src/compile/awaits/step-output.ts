@@ -3,7 +3,7 @@
  * needed, it is inside a loop, which jumps go through, and a `try`, which finds the handler of an error. Also writes
  * the class of the function's frames.
  */
-import { type AwaitCall, type AwaitDetails, type AwaitSite, sparesField } from "../../base/frame-class.ts";
+import { type AwaitCall, type AwaitDetails, type AwaitSite, unusedValuesField } from "../../base/frame-class.ts";
 import type { Wait } from "./await-warnings.ts";
 import { type Node, shortText, type TextRange } from "../text/ast.ts";
 import { runtime } from "./async-names.ts";
@@ -58,8 +58,8 @@ class StepPrinter {
     const { sites } = writer.unit;
     this.#facts = this.#flow.waits(writer.slots, (slot, { awaits }) => sites.hasValue(slot, awaits!));
     const kept = new Set<Slot>();
-    for (const { live, spare } of this.#facts.values())
-      for (const slot of [...live, ...spare]) if (slot.remake === undefined) kept.add(slot);
+    for (const { live, unused } of this.#facts.values())
+      for (const slot of [...live, ...unused]) if (slot.remake === undefined) kept.add(slot);
     this.#fields = writer.slots.filter((slot) => slot.isCaptured || kept.has(slot));
   }
 
@@ -100,12 +100,12 @@ class StepPrinter {
     };
   }
 
-  #describe(at: number, node: Node, kept: readonly Slot[], spare: readonly Slot[]): void {
+  #describe(at: number, node: Node, kept: readonly Slot[], unused: readonly Slot[]): void {
     const { sites, formerSites } = this.#writer.unit;
-    const site = sites.describe(at, node, kept, spare);
+    const site = sites.describe(at, node, kept, unused);
     this.#sites.push(site);
     this.#calls.push(sites.describeCall(at, node));
-    for (const former of formerSites.map((each) => each.describe(at, node, kept, spare)))
+    for (const former of formerSites.map((each) => each.describe(at, node, kept, unused)))
       if (former.join() !== site.join()) this.#formerSites.set(former.join(), former);
   }
 
@@ -130,7 +130,9 @@ class StepPrinter {
     const fields = this.#fields.map(
       (slot) => `this.${slot.name}=${slot.isCaptured ? `${captured}[${given.indexOf(slot)}]` : "void 0"};`,
     );
-    const keeps = [...this.#facts.values()].some(({ spare }) => spare.length > 0) ? `this["${sparesField}"]=1;` : "";
+    const keeps = [...this.#facts.values()].some(({ unused }) => unused.length > 0)
+      ? `this["${unusedValuesField}"]=1;`
+      : "";
     return `function(${result},${self},${captured}){this.$at=0;this.$result=${result};this.$awaits=null;this.$this=${self};${keeps}${fields.join("")}}`;
   }
 
@@ -208,13 +210,13 @@ class StepPrinter {
 
   #wait(instruction: Instruction): void {
     const { names } = this.#writer.unit;
-    const { live, spare, stale } = this.#facts.get(instruction)!;
+    const { live, unused, stale } = this.#facts.get(instruction)!;
     const number = this.#numbers.get(instruction.to!)!;
     const kept = [...live].filter((slot) => slot.remake === undefined);
-    if (!instruction.isClosing) this.#describe(number, instruction.awaits!, kept, spare);
+    if (!instruction.isClosing) this.#describe(number, instruction.awaits!, kept, unused);
     const saved = [
       ...kept.filter((slot) => !slot.isCaptured).map(({ name }) => `${names.frame}.${name}=${name};`),
-      ...spare.map(({ name }) => `${names.frame}.${name}=${runtime}.k(${names.frame},${name});`),
+      ...unused.map(({ name }) => `${names.frame}.${name}=${runtime}.k(${names.frame},${name});`),
     ];
     const cleared = stale.filter((slot) => this.#fields.includes(slot)).map(({ name }) => `${names.frame}.${name}=`);
     this.#out.push(

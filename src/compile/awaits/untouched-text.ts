@@ -216,7 +216,7 @@ class Renderer {
     const call = this.#start(node);
     const continuation = asyncContinuation(node);
     if (continuation !== undefined) {
-      for (const part of [continuation.method, ...continuation.added]) this.visit(part, true);
+      for (const child of [continuation.method, ...continuation.added]) this.visit(child, true);
       return;
     }
     if (node.type === "ArrowFunctionExpression")

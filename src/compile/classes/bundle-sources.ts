@@ -65,8 +65,8 @@ export class BundleSources {
     // Terser maps an anonymous class by its parts only.
     const keys = (definition["body"].body as Node[]).map(({ key }) => key);
     let position: OriginalPosition | undefined;
-    for (const part of [definition, definition["id"], definition["superClass"], ...keys])
-      if (part) position ??= this.#positionOf(part.start);
+    for (const child of [definition, definition["id"], definition["superClass"], ...keys])
+      if (child) position ??= this.#positionOf(child.start);
     const found = position && this.#classesOf(position.source)?.classAt(position.line, position.column);
     if (position === undefined || found === undefined) return undefined;
     const { name, former } = found.name;

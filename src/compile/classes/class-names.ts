@@ -136,11 +136,11 @@ function classIn(value: Node): Node | undefined {
   if (isClass(inner)) return inner;
   if (inner.type === "AssignmentExpression") return classIn(inner["right"]);
   if (inner.type === "SequenceExpression") {
-    const parts = (inner["expressions"] as Node[]).map(bare);
-    const last = parts.at(-1)!;
+    const pieces = (inner["expressions"] as Node[]).map(bare);
+    const last = pieces.at(-1)!;
     const returned =
       last.type === "Identifier"
-        ? parts.find(({ type, left }) => type === "AssignmentExpression" && left.name === last["name"])
+        ? pieces.find(({ type, left }) => type === "AssignmentExpression" && left.name === last["name"])
         : last;
     return returned && classIn(returned);
   }

@@ -86,9 +86,9 @@ export class ClassRegistration {
     addBarrier();
     const repeat = (values: readonly Node[]): string[] => state.edits.render(values, since, this.#flatText.of(values));
     const name = note.name ?? `${this.#classPath}#${names.name}`;
-    const parts = infoParts(state, contents, repeat, isLocal);
-    if (this.#constants !== undefined) parts.push(...kindParts(contents.fields));
-    const info = withNote(parts, note, contents.tables.renamed, name, `${this.#classPath}#${names.former}`);
+    const pieces = infoPieces(state, contents, repeat, isLocal);
+    if (this.#constants !== undefined) pieces.push(...kindPieces(contents.fields));
+    const info = withNote(pieces, note, contents.tables.renamed, name, `${this.#classPath}#${names.former}`);
     const [path, source] = [name.slice(0, name.lastIndexOf("#")), `bundled:${note.source}`].map((text) =>
       JSON.stringify(text),
     );
@@ -122,47 +122,47 @@ function withNote(
   former: string,
 ): string | undefined {
   const info = members.length === 0 ? undefined : `{${members.join(",")}}`;
-  const parts: string[] = [];
-  if (note.minified !== undefined) parts.push(`minified:${JSON.stringify(note.minified)}`);
+  const pieces: string[] = [];
+  if (note.minified !== undefined) pieces.push(`minified:${JSON.stringify(note.minified)}`);
   const names = [former, ...(note.former === undefined ? [] : [note.former])].filter((name) => name !== registered);
-  if (names.length > 0) parts.push(`former:${JSON.stringify({ names, privates: { ...tables, ...note.renamed } })}`);
-  return parts.length === 0 ? info : `{${info === undefined ? "" : `...${info},`}${parts.join(",")}}`;
+  if (names.length > 0) pieces.push(`former:${JSON.stringify({ names, privates: { ...tables, ...note.renamed } })}`);
+  return pieces.length === 0 ? info : `{${info === undefined ? "" : `...${info},`}${pieces.join(",")}}`;
 }
 
 /** Returns the texts of expressions of the class, with the barrier in them and each on one line. */
 type Repeat = (values: readonly Node[]) => string[];
 
 /** The properties of `info` (`ClassInfo` in barrier-contract.ts) that describe the members of the class. */
-function infoParts(state: ModuleState, contents: ClassContents, repeat: Repeat, isLocal: boolean): string[] {
+function infoPieces(state: ModuleState, contents: ClassContents, repeat: Repeat, isLocal: boolean): string[] {
   const { definition, volatiles, fields, tables, writes } = contents;
-  const parts = privateParts(definition, volatiles);
+  const pieces = privatePieces(definition, volatiles);
   const isVolatile = (table: SideTable): boolean => volatiles.some((field) => field.table === table);
   const entries = [...tables]
     .filter((table) => table.isHidden || !isVolatile(table))
     .map((table) => (isVolatile(table) ? { ...table, name: "" } : table));
-  if (entries.length > 0) parts.push(`tables:()=>[${entries.map((table) => tableEntry(state, table)).join(",")}]`);
+  if (entries.length > 0) pieces.push(`tables:()=>[${entries.map((table) => tableEntry(state, table)).join(",")}]`);
   if (volatiles.length > 0) {
     const texts = repeat(volatiles.map(({ value }) => value));
-    parts.push(
+    pieces.push(
       `volatiles:{${volatiles.map((field, i) => `${JSON.stringify(field.key)}:function(){return ${assigned(state, field, texts[i]!)}}`).join(",")}}`,
     );
     const privates = volatiles
       .filter(({ isPrivate, table }) => isPrivate && table === undefined)
       .map(({ key }) => `${JSON.stringify(key)}:{get:(o)=>o.${key},set(o,v){o.${key}=v}}`);
-    if (privates.length > 0) parts.push(`volatilePrivates:{${privates.join(",")}}`);
+    if (privates.length > 0) pieces.push(`volatilePrivates:{${privates.join(",")}}`);
   }
   const declared = fields.filter(({ isAssigned, isMade }) => !isAssigned && isMade !== true);
-  if (declared.length > 0) parts.push(`fields:${JSON.stringify(declared.map(({ key }) => key))}`);
+  if (declared.length > 0) pieces.push(`fields:${JSON.stringify(declared.map(({ key }) => key))}`);
   const others = fields.filter(({ isAssigned }) => isAssigned);
-  if (others.length > 0) parts.push(`assigned:${JSON.stringify(others.map(({ key }) => key))}`);
-  parts.push(...constructedParts(writes, fields, volatiles));
-  parts.push(...initialiserParts(fields, repeat));
-  if (definition["body"].body.some(mayNameSymbol)) parts.push("computed:true");
-  if (isLocal) parts.push("local:true");
-  return parts;
+  if (others.length > 0) pieces.push(`assigned:${JSON.stringify(others.map(({ key }) => key))}`);
+  pieces.push(...constructedPieces(writes, fields, volatiles));
+  pieces.push(...initialiserPieces(fields, repeat));
+  if (definition["body"].body.some(mayNameSymbol)) pieces.push("computed:true");
+  if (isLocal) pieces.push("local:true");
+  return pieces;
 }
 
-function privateParts(definition: Node, volatiles: readonly VolatileField[]): string[] {
+function privatePieces(definition: Node, volatiles: readonly VolatileField[]): string[] {
   const members = privateMembers(definition);
   if (members.length === 0) return [];
   const fields = members
@@ -171,16 +171,16 @@ function privateParts(definition: Node, volatiles: readonly VolatileField[]): st
     .filter((name) => !volatiles.some(({ key }) => key === name));
   const get = `get(o){return [${fields.map((name) => `o.${name}`).join(",")}]}`;
   const set = `set(o,v){${fields.map((name, index) => `o.${name}=v[${index}]`).join(";")}}`;
-  const parts = [
+  const pieces = [
     `privates:{names:${JSON.stringify(fields)},${get},${set},has:(o)=>${keyName(members[0]!["key"])} in o}`,
   ];
   const methods = members.filter(({ kind }) => kind === "method").map(({ key }) => keyName(key));
   if (methods.length > 0)
-    parts.push(`methods:{${methods.map((name) => `${JSON.stringify(name)}:(o)=>o.${name}`).join(",")}}`);
-  return parts;
+    pieces.push(`methods:{${methods.map((name) => `${JSON.stringify(name)}:(o)=>o.${name}`).join(",")}}`);
+  return pieces;
 }
 
-function initialiserParts(fields: readonly PersistentField[], repeat: Repeat): string[] {
+function initialiserPieces(fields: readonly PersistentField[], repeat: Repeat): string[] {
   const initialised = fields.filter(({ value }) => value !== null) as (PersistentField & { readonly value: Node })[];
   if (initialised.length === 0) return [];
   // Written as methods, because only methods may use `super`. The prototype gives `super` the same meaning as in the
@@ -197,13 +197,13 @@ function initialiserParts(fields: readonly PersistentField[], repeat: Repeat): s
     (field) =>
       `${JSON.stringify(field.key)}(){${field.temporaries.length === 0 ? "" : `var ${field.temporaries.join(",")};`}return (${texts.get(field) ?? "()=>{}"})}`,
   );
-  const parts = [`initialisers:()=>({${home}${entries.join(",")}})`];
+  const pieces = [`initialisers:()=>({${home}${entries.join(",")}})`];
   const uniform = initialised.filter(({ value, temporaries }) => temporaries.length === 0 && isUniform(value));
-  if (uniform.length > 0) parts.push(`uniform:${JSON.stringify(uniform.map(({ key }) => key))}`);
-  return parts;
+  if (uniform.length > 0) pieces.push(`uniform:${JSON.stringify(uniform.map(({ key }) => key))}`);
+  return pieces;
 }
 
-function kindParts(fields: readonly PersistentField[]): string[] {
+function kindPieces(fields: readonly PersistentField[]): string[] {
   const kinds = fields.flatMap(({ key, value }) => {
     const kind = value === null ? undefined : valueKindOf(value);
     return kind === undefined ? [] : [[key, kind] as const];
@@ -212,7 +212,7 @@ function kindParts(fields: readonly PersistentField[]): string[] {
 }
 
 /** What only the constructor shows: the fields that it sets, and the methods that may set others. */
-function constructedParts(
+function constructedPieces(
   { fields: written, calls, ofMethods }: ConstructorWrites,
   fields: readonly PersistentField[],
   volatiles: readonly VolatileField[],
@@ -225,17 +225,17 @@ function constructedParts(
       ? !name.startsWith("#")
       : field.value === null || field.isAssigned || field.isMade === true;
   };
-  const parts: string[] = [];
+  const pieces: string[] = [];
   const names = new Set([...written.keys(), ...fields.flatMap(({ key, isAssigned }) => (isAssigned ? [key] : []))]);
   const constructed = [...names].filter(isOurs);
-  if (constructed.length > 0) parts.push(`constructed:${JSON.stringify(constructed)}`);
-  if (calls.length > 0) parts.push(`calls:${JSON.stringify(calls)}`);
+  if (constructed.length > 0) pieces.push(`constructed:${JSON.stringify(constructed)}`);
+  if (calls.length > 0) pieces.push(`calls:${JSON.stringify(calls)}`);
   const others = [...ofMethods].flatMap(([method, its]) => {
     const left = its.filter((name) => isOurs(name) && !names.has(name));
     return left.length === 0 ? [] : [[method, left] as const];
   });
-  if (others.length > 0) parts.push(`sets:${JSON.stringify(Object.fromEntries(others))}`);
-  return parts;
+  if (others.length > 0) pieces.push(`sets:${JSON.stringify(Object.fromEntries(others))}`);
+  return pieces;
 }
 
 function tableEntry({ code }: ModuleState, { name, path, hasCells, constant, isOptional }: SideTable): string {

@@ -88,8 +88,8 @@ class WriteReader {
     const target = bare(left);
     const value = bare(right);
     const isChain = value.type === "AssignmentExpression" && value["operator"] === "=";
-    const parts = partsOf(target, value);
-    if (parts !== undefined) for (const [part, its] of parts) this.#assign(part, its);
+    const pairs = assignedPairsOf(target, value);
+    if (pairs !== undefined) for (const [pair, its] of pairs) this.#assign(pair, its);
     else if (this.#fieldOf(target) === undefined) {
       this.code(target, true);
       this.#always(value);
@@ -214,7 +214,7 @@ function lastValue(assignment: Node): Node {
 }
 
 /** The parts of `[a, b] = [1, 2]` and `({ a, b } = { a: 1, b: 2 })`; undefined if the text does not show what gets what. */
-function partsOf(target: Node, value: Node): (readonly [Node, Node])[] | undefined {
+function assignedPairsOf(target: Node, value: Node): (readonly [Node, Node])[] | undefined {
   if (target.type === "ArrayPattern" && value.type === "ArrayExpression") {
     const [targets, values] = [target["elements"], value["elements"]] as [(Node | null)[], (Node | null)[]];
     const pairs = targets.map((each, i) => [each, values[i]] as const);
@@ -229,10 +229,10 @@ function partsOf(target: Node, value: Node): (readonly [Node, Node])[] | undefin
     values.set(keyName(key), its as Node);
   }
   const pairs = (target["properties"] as Node[]).map(
-    ({ type, key, computed, value: part }) =>
-      [part, type === "Property" && computed !== true ? values.get(keyName(key)) : undefined] as const,
+    ({ type, key, computed, value: pair }) =>
+      [pair, type === "Property" && computed !== true ? values.get(keyName(key)) : undefined] as const,
   );
-  return pairs.every(([part, its]) => (part as Node | undefined)?.type === "MemberExpression" && its !== undefined)
+  return pairs.every(([pair, its]) => (pair as Node | undefined)?.type === "MemberExpression" && its !== undefined)
     ? (pairs as unknown as [Node, Node][])
     : undefined;
 }
@@ -244,8 +244,8 @@ function mayReturn(node: Node): boolean {
 /** Whether the expression gives the same whenever and for whatever object it is evaluated. */
 function isPure(value: Node, local: ReadonlySet<string>, constants: ReadonlyMap<string, Node>): boolean {
   const node = bare(value);
-  const all = (...parts: readonly (Node | null)[]): boolean =>
-    parts.every((part) => part !== null && isPure(part, local, constants));
+  const all = (...pairs: readonly (Node | null)[]): boolean =>
+    pairs.every((pair) => pair !== null && isPure(pair, local, constants));
   const operands = operandsOf(node);
   if (operands !== undefined) return all(...operands);
   switch (node.type) {

@@ -178,8 +178,11 @@ function valueText(code: string, written: Node, unknown: ReadonlySet<string>): s
   const text = textOf(code, node);
   if (unknown.has(text)) return undefined;
   /** Undefined if one of the parts is no value. */
-  const joined = (between: TemplateStringsArray, ...parts: (Node | readonly Node[] | string)[]): string | undefined => {
-    const texts = parts.map((part) => (typeof part === "string" ? part : listText(code, [part].flat(), unknown)));
+  const joined = (
+    between: TemplateStringsArray,
+    ...pieces: (Node | readonly Node[] | string)[]
+  ): string | undefined => {
+    const texts = pieces.map((piece) => (typeof piece === "string" ? piece : listText(code, [piece].flat(), unknown)));
     return texts.includes(undefined) ? undefined : String.raw({ raw: between }, ...texts);
   };
   switch (node.type) {
@@ -189,11 +192,11 @@ function valueText(code: string, written: Node, unknown: ReadonlySet<string>): s
     case "Literal":
       return typeof node["value"] === "string" ? quoted(node["value"]) : text;
     case "TemplateLiteral": {
-      const parts = (node["expressions"] as Node[]).map((part) => joined`\`\${${part}}\``);
+      const pieces = (node["expressions"] as Node[]).map((piece) => joined`\`\${${piece}}\``);
       const between = (node["quasis"] as Node[]).map(
-        (quasi, at) => `${quoted(quasi["value"].cooked)}+${parts[at] ?? '""'}`,
+        (quasi, at) => `${quoted(quasi["value"].cooked)}+${pieces[at] ?? '""'}`,
       );
-      return parts.includes(undefined) ? undefined : `(${between.join("+")})`;
+      return pieces.includes(undefined) ? undefined : `(${between.join("+")})`;
     }
     case "ChainExpression":
       return joined`(${node["expression"]})`;

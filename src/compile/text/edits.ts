@@ -24,7 +24,7 @@ export interface EditsMark {
   readonly statementEnds: number;
 }
 
-const identifierPart = /[\w$\u0080-\uffff]/;
+const identifierCharacter = /[\w$\u0080-\uffff]/;
 
 export class Edits {
   readonly #code: string;
@@ -50,8 +50,8 @@ export class Edits {
     const glued =
       !this.#opened.has(at) &&
       at > 0 &&
-      identifierPart.test(this.#code[at - 1] as string) &&
-      identifierPart.test(text[0] ?? " ");
+      identifierCharacter.test(this.#code[at - 1] as string) &&
+      identifierCharacter.test(text[0] ?? " ");
     const insertion = { at, text: glued ? ` ${text}` : text };
     this.#opened.add(at);
     this.#opens.push(insertion);

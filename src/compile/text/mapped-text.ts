@@ -15,7 +15,7 @@ export class MappedText {
   readonly #source: string;
   readonly #lines: Lines;
   readonly mappings: DecodedMappings = [[]];
-  readonly #parts: string[] = [];
+  readonly #pieces: string[] = [];
   #column = 0;
 
   constructor(source: string) {
@@ -24,14 +24,14 @@ export class MappedText {
   }
 
   toString(): string {
-    return this.#parts.join("");
+    return this.#pieces.join("");
   }
 
   /** `at`: the place in the source to which the text is mapped. */
   add(text: string, at?: number): void {
     if (text === "") return;
     if (at !== undefined) this.#map(at);
-    this.#parts.push(text);
+    this.#pieces.push(text);
     const lastBreak = text.lastIndexOf("\n");
     if (lastBreak < 0) this.#column += text.length;
     else {

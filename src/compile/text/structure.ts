@@ -18,32 +18,32 @@ export function structureOf(
   isLeftOut: (node: Node) => boolean = () => false,
   spelling: Spelling = "written",
 ): string {
-  const parts: string[] = [];
+  const pieces: string[] = [];
   const add = (value: unknown): void => {
     if (Array.isArray(value)) {
-      parts.push("[");
+      pieces.push("[");
       for (const each of value) add(each);
-      parts.push("]");
-    } else if (value instanceof RegExp) parts.push(String(value));
+      pieces.push("]");
+    } else if (value instanceof RegExp) pieces.push(String(value));
     else if (typeof value === "object" && value !== null) addNode(value as Node);
-    else parts.push(typeof value === "string" ? JSON.stringify(value) : String(value));
+    else pieces.push(typeof value === "string" ? JSON.stringify(value) : String(value));
   };
   const addNode = (written: Node): void => {
     if (written.type === "ParenthesizedExpression") return add(written["expression"]);
-    if (isLeftOut(written)) return void parts.push("…");
+    if (isLeftOut(written)) return void pieces.push("…");
     const node = spelling === "written" ? written : respelled(written, spelling);
-    parts.push("(", node.type ?? "");
+    pieces.push("(", node.type ?? "");
     for (const key in node) {
       if (leftOut.has(key)) continue;
       const field: unknown = node[key];
       if (field === undefined || field === null || field === false) continue;
-      parts.push(" ", key, ":");
+      pieces.push(" ", key, ":");
       add(field);
     }
-    parts.push(")");
+    pieces.push(")");
   };
   add(root);
-  return parts.join("");
+  return pieces.join("");
 }
 
 const identifier = /^[\p{ID_Start}$_][\p{ID_Continue}$]*$/u;

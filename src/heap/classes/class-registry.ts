@@ -5,7 +5,7 @@
  */
 import { compileRemedy } from "../../base/compile-remedy.ts";
 import { MaceKenError } from "../../base/error.ts";
-import { partsOfClassName } from "../../base/frame-class.ts";
+import { splitClassName } from "../../base/frame-class.ts";
 import { isContentName, shortTypeName } from "../../codec/value-codec.ts";
 import { type Class, type ClassMembers, ClassRecord, recordOfPrototype, shortName } from "./class-record.ts";
 import { changesOfUse, isUsed, latestInstance, type ModuleInstance } from "./module-instances.ts";
@@ -33,7 +33,7 @@ let changesSeen = 0;
 /** Called for each class as it is defined. */
 export function registerClass(type: Class, name: string, info?: ClassMembers): void {
   const record = new ClassRecord(type, name, info, classes++);
-  record.instance = latestInstance(partsOfClassName(name)[0]);
+  record.instance = latestInstance(splitClassName(name)[0]);
   recordOfPrototype.set(type.prototype, record);
   unindexed.push(record);
   newClasses.push(record);
@@ -51,7 +51,7 @@ export function registerConstructor(type: Class, name: string, instance?: Module
 
 /** False for a class of a module instance that the running node's app was not made with. */
 export function isInUse({ compiledName, instance }: ClassRecord): boolean {
-  return instance === undefined || isUsed(partsOfClassName(compiledName)[0], instance);
+  return instance === undefined || isUsed(splitClassName(compiledName)[0], instance);
 }
 
 function isKept({ instance }: ClassRecord): boolean {

@@ -249,7 +249,7 @@ function findFrozen(): FrozenData {
 /** Larger tables are stored like other data. */
 const maxComponents = 10_000;
 
-interface Part {
+interface Component {
   readonly name: string;
   readonly children: object[];
   isFixed: boolean;
@@ -257,37 +257,37 @@ interface Part {
 
 /** Adds the object and its parts, except those that can change or hold something that can. */
 function addFrozen(root: string, value: object, { names, objects }: FrozenData): void {
-  const parts = new Map<object, Part>();
+  const components = new Map<object, Component>();
   const queue: [string, object][] = [[root, value]];
-  for (let i = 0; i < queue.length && parts.size < maxComponents; i++) {
+  for (let i = 0; i < queue.length && components.size < maxComponents; i++) {
     const [name, object] = queue[i]!;
-    if (parts.has(object)) continue;
-    const part: Part = { name, children: [], isFixed: isFrozenData(object) };
-    parts.set(object, part);
-    if (!part.isFixed) continue;
+    if (components.has(object)) continue;
+    const component: Component = { name, children: [], isFixed: isFrozenData(object) };
+    components.set(object, component);
+    if (!component.isFixed) continue;
     for (const key of Object.keys(object)) {
       const child = (object as Properties)[key];
-      if (typeof child === "function" || typeof child === "symbol") part.isFixed = false;
+      if (typeof child === "function" || typeof child === "symbol") component.isFixed = false;
       else if (
         typeof child === "object" &&
         child !== null &&
         !instances.has(child) &&
         refAddress(child) === undefined
       ) {
-        part.children.push(child);
+        component.children.push(child);
         queue.push([`${name}.${key}`, child]);
       }
     }
   }
   for (let changed = true; changed; ) {
     changed = false;
-    for (const part of parts.values()) {
-      if (!part.isFixed || part.children.every((child) => parts.get(child)?.isFixed === true)) continue;
-      part.isFixed = false;
+    for (const component of components.values()) {
+      if (!component.isFixed || component.children.every((child) => components.get(child)?.isFixed === true)) continue;
+      component.isFixed = false;
       changed = true;
     }
   }
-  for (const [object, { name, isFixed }] of parts) {
+  for (const [object, { name, isFixed }] of components) {
     if (!isFixed || names.has(object)) continue;
     names.set(object, name);
     objects.set(name, object);
@@ -323,12 +323,12 @@ export function hashOfFrozen(constant: object): string {
     writer.string(Object.keys(object).join("\n"));
     for (const value of fieldValues(object)) {
       if (writePrimitive(writer, value)) continue;
-      const part = value as object;
-      const name = refAddress(part) ?? instanceOf(part)?.name;
+      const component = value as object;
+      const name = refAddress(component) ?? instanceOf(component)?.name;
       if (name !== undefined) writer.string(name);
       else {
-        if (!numbers.has(part)) numbers.set(part, numbers.size);
-        writer.uint(numbers.get(part)!);
+        if (!numbers.has(component)) numbers.set(component, numbers.size);
+        writer.uint(numbers.get(component)!);
       }
     }
   }

@@ -3,7 +3,7 @@
  * module, its package may have got a name, or another compiler may spell it differently. Rules are tried in order, and the
  * first one that finds anything counts.
  */
-import { partsOfClassName } from "../../base/frame-class.ts";
+import { splitClassName } from "../../base/frame-class.ts";
 import { isContentName, shortTypeName } from "../../codec/value-codec.ts";
 import { type ClassRecord, shortName } from "./class-record.ts";
 
@@ -28,12 +28,12 @@ export function candidatesWithoutEnding(
 ): readonly ClassRecord[] {
   const stem = name.replace(ending, "");
   const stemOf = (record: ClassRecord): string => record.name.replace(ending, "");
-  const [, last] = partsOfClassName(stem);
+  const [, last] = splitClassName(stem);
   return firstFound(
     () => classes.filter((each) => stemOf(each) === stem),
     () =>
       classes.filter(
-        (each) => partsOfClassName(stemOf(each))[1] === last && packageOf(each.compiledName) === packageOf(name),
+        (each) => splitClassName(stemOf(each))[1] === last && packageOf(each.compiledName) === packageOf(name),
       ),
     () => classes.filter((each) => stemOf(each).endsWith(`/${stem}`)),
   );
@@ -73,6 +73,6 @@ function withOtherUnderline(name: string): string {
 }
 
 export function packageOf(name: string): string {
-  const parts = name.split("/");
-  return name.startsWith("@") ? parts.slice(0, 2).join("/") : parts[0]!;
+  const pieces = name.split("/");
+  return name.startsWith("@") ? pieces.slice(0, 2).join("/") : pieces[0]!;
 }

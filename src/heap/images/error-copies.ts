@@ -43,7 +43,7 @@ export function storableCopy(heap: ImagedHeap, error: object): Error | undefined
   if (wasTurnedByName(error) || new TrialWriter(heap).canStore(error, true)) return undefined;
   const copy = emptyErrorLike(heap, error);
   for (const name of new Set([...standardNames, ...Object.getOwnPropertyNames(error)])) {
-    const value = storablePart(heap, readProperty(error, name), maxDepth);
+    const value = storableValue(heap, readProperty(error, name), maxDepth);
     if (value === undefined) continue;
     const enumerable = Object.prototype.propertyIsEnumerable.call(error, name);
     nativeDefineProperty(copy, name, { value, enumerable, writable: true, configurable: true });
@@ -53,12 +53,12 @@ export function storableCopy(heap: ImagedHeap, error: object): Error | undefined
 }
 
 /** Of a plain object or an array that holds something which cannot be stored, a copy without that. */
-function storablePart(heap: ImagedHeap, value: unknown, depth: number): unknown {
+function storableValue(heap: ImagedHeap, value: unknown, depth: number): unknown {
   if (new TrialWriter(heap).canStore(value, false)) return value;
   if (depth === 0 || typeof value !== "object" || (unusualness(value!) ?? "") !== "") return undefined;
-  if (Array.isArray(value)) return Array.from(value, (element) => storablePart(heap, element, depth - 1));
+  if (Array.isArray(value)) return Array.from(value, (element) => storableValue(heap, element, depth - 1));
   if (Object.getPrototypeOf(value) !== Object.prototype) return undefined;
-  const entries = Object.keys(value!).map((key) => [key, storablePart(heap, readProperty(value!, key), depth - 1)]);
+  const entries = Object.keys(value!).map((key) => [key, storableValue(heap, readProperty(value!, key), depth - 1)]);
   return Object.fromEntries(entries.filter(([, part]) => part !== undefined));
 }
 

@@ -24,7 +24,7 @@ import { checksumOf, idOf, isPersistent, setChecksum, shapeIn } from "../objects
 import { ownNames } from "../objects/own-properties.ts";
 import { isFixed, sameKeys, type Shape } from "../objects/shapes.ts";
 import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
-import { type PartsWatch, sizeOf } from "./large-image.ts";
+import { type ContentWatch, sizeOf } from "./large-image.ts";
 import { refuseDetached } from "./storable-shape.ts";
 
 export interface UntrackedWrite {
@@ -169,7 +169,7 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
    * Like `check`, for a large object whose content comes in parts. The caller passes them to the result, then calls
    * `endParts`.
    */
-  checkParts(object: object, shape: Shape): PartsWatch {
+  checkParts(object: object, shape: Shape): ContentWatch {
     const parts = { shape, object, hash: offsetBasis, isForeign: !isExpected(object, shape) };
     this.#parts = parts;
     const { writer } = this;

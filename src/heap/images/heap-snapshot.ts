@@ -119,7 +119,7 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
       isFirst = false
     ) {
       if (this.#large !== undefined) {
-        this.#writePart(this.#large, maxBytes);
+        this.#writeCollection(this.#large, maxBytes);
         continue;
       }
       const object = this.#queue.shift()!;
@@ -162,7 +162,7 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
     this.writeContent(object, constant.shape);
   }
 
-  #writePart(large: LargeImage, maxBytes: number): void {
+  #writeCollection(large: LargeImage, maxBytes: number): void {
     const { object, shape, turn } = large;
     this.#writeEntry(object, shape, () => {
       this.#beginEntry(object, idOf(object), shape, turn, entryFlag.part);

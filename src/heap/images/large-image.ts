@@ -17,7 +17,7 @@ import { isFixed, type Shape } from "../objects/shapes.ts";
 import type { ImageWriter } from "./image-writer.ts";
 
 /** Receives the content as it is written. */
-export interface PartsWatch {
+export interface ContentWatch {
   slot(value: unknown): void;
   bytes(bytes: Uint8Array): void;
 }
@@ -50,7 +50,7 @@ export class LargeImage {
   readonly shape: Shape;
   /** T, the turn at which the first part is written. */
   readonly turn: number;
-  readonly #watch: PartsWatch | undefined;
+  readonly #watch: ContentWatch | undefined;
   #entries: Iterator<unknown> | undefined;
   /** The array, or a copy of it from before a turn changed it. */
   #elements: readonly unknown[] | undefined;
@@ -67,7 +67,7 @@ export class LargeImage {
   /** The changes that turns made since the last part, without those of undone turns. */
   readonly #untaken = new Set<KeyedChanges>();
 
-  constructor(object: object, shape: Shape, turn: number, watch: PartsWatch | undefined) {
+  constructor(object: object, shape: Shape, turn: number, watch: ContentWatch | undefined) {
     this.object = object;
     this.shape = shape;
     this.turn = turn;

@@ -4,7 +4,7 @@
  * given to objects (unwritten-parts.ts). Also connects the patches with the snapshot that is being taken.
  */
 import { assert } from "../../base/assert.ts";
-import type { KnownIds, UnwrittenParts } from "./unwritten-parts.ts";
+import type { KnownIds, UnwrittenCollections } from "./unwritten-parts.ts";
 
 /** A snapshot that is being taken, and must not miss the objects that turns move (heap-snapshot.ts). */
 export interface OpenSnapshot {
@@ -19,7 +19,7 @@ export interface OpenSnapshot {
 export class LoggedObjects {
   snapshot: OpenSnapshot | undefined;
   /** Objects that the log has only when they are first changed. Undefined if there are none. */
-  parts: UnwrittenParts | undefined;
+  parts: UnwrittenCollections | undefined;
   /** Objects that an untracked write has changed: the next patch must have their whole images. */
   readonly stale = new Set<object>();
   /** The IDs in the last complete snapshot, and the first ID given out after it began. */
@@ -27,9 +27,9 @@ export class LoggedObjects {
   #firstIdSince = 0;
 
   /** Call it after recovery, with the first ID that was never used. */
-  resume(nextId: number, parts: UnwrittenParts | undefined): void {
+  resume(nextId: number, collections: UnwrittenCollections | undefined): void {
     this.#firstIdSince = nextId;
-    this.parts = this.#idsInSnapshot = parts;
+    this.parts = this.#idsInSnapshot = collections;
   }
 
   /** False as long as `isKnown` is true for every object. */

@@ -264,7 +264,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
         this.#snapshot?.see(object, known, undefined);
         return;
       }
-      if (this.#writesOwner(known)) return this.#writePart(object, known);
+      if (this.#writesOwner(known)) return this.#writeCollection(object, known);
       setId(object, 0);
     }
     this.writeNew(object);
@@ -277,11 +277,11 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
     return owner !== undefined;
   }
 
-  #writePart(part: object, id: number): void {
+  #writeCollection(collection: object, id: number): void {
     if (!this.heap.logged.parts!.announce(id)) return this.writeId(id);
-    const shape = shapeOf(this.heap, part, true);
-    setShape(part, shape);
-    this.#announce(part, id, shape);
+    const shape = shapeOf(this.heap, collection, true);
+    setShape(collection, shape);
+    this.#announce(collection, id, shape);
   }
 
   protected override writeNew(object: object): void {

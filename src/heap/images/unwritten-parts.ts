@@ -10,7 +10,7 @@ export interface KnownIds {
   has(id: number): boolean;
 }
 
-export class UnwrittenParts implements KnownIds {
+export class UnwrittenCollections implements KnownIds {
   /** The IDs from `firstId` on, up to `endId`, belong to parts. */
   readonly firstId: number;
   /** The object to which each part was given; undefined once the log has the part. */

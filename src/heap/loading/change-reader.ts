@@ -156,7 +156,7 @@ function readBytes(reader: Reader, buffer: ArrayBuffer | undefined): void {
 }
 
 /** Reads a part of a large object's image (large-image.ts). */
-export function readPart(reader: Reader, readSlot: ReadSlot, object: object, kind: Kind): void {
+export function readCollection(reader: Reader, readSlot: ReadSlot, object: object, kind: Kind): void {
   if (kind === "map" || kind === "set") {
     const target = keyedTarget(object);
     const count = reader.u32();

@@ -33,7 +33,7 @@ interface NewPrivates {
   readonly values: readonly unknown[];
 }
 
-type Parts = "denseArray" | "map" | "set" | "object";
+type CollectionKind = "denseArray" | "map" | "set" | "object";
 
 export class Growth {
   readonly from: Shape;
@@ -41,7 +41,7 @@ export class Growth {
   readonly #shapes: ShapeTable;
   readonly #keys: readonly string[];
   readonly #values: readonly unknown[];
-  readonly #kinds: readonly (Parts | undefined)[];
+  readonly #kinds: readonly (CollectionKind | undefined)[];
   readonly #privates: readonly NewPrivates[];
   /** New private fields that the class has lost again since the turn of the log, and may have renamed. */
   readonly #dropped: Readonly<Record<string, unknown>> | undefined;
@@ -57,7 +57,7 @@ export class Growth {
     this.to = to;
     this.#keys = to.keys.slice(from.keys.length);
     this.#values = this.#keys.map((key) => (source as Properties)[key]);
-    this.#kinds = this.#values.map(partKind);
+    this.#kinds = this.#values.map(collectionKind);
     this.parts = this.#keys.filter((_, i) => this.#kinds[i] !== undefined);
     this.#privates = newPrivates(from, to, source);
     this.#dropped = droppedValues.get(source);
@@ -66,7 +66,7 @@ export class Growth {
   give(object: object): void {
     for (let i = 0; i < this.#keys.length; i++) {
       const kind = this.#kinds[i];
-      setOwn(object, this.#keys[i]!, kind === undefined ? this.#values[i] : makePart(kind, this.#shapes));
+      setOwn(object, this.#keys[i]!, kind === undefined ? this.#values[i] : makeCollection(kind, this.#shapes));
     }
     for (const { record, positions, values } of this.#privates) setPrivates(record, object, positions, values);
     if (this.#dropped !== undefined) droppedValues.set(object, { ...this.#dropped, ...droppedValues.get(object) });
@@ -114,19 +114,19 @@ function newPrivates(from: Shape, to: Shape, source: object): NewPrivates[] {
 
 type Names = ReadonlyMap<string, string>;
 
-function emptyOf(kind: Parts): object {
+function emptyOf(kind: CollectionKind): object {
   return kind === "denseArray" ? [] : kind === "map" ? new Map() : kind === "set" ? new Set() : {};
 }
 
-function makePart(kind: Parts, shapes: ShapeTable): object {
-  const part = emptyOf(kind);
-  if (kind === "map" || kind === "set") track(part, kind);
-  mark(part, unnumbered, kind === "object" ? shapes.plan("object", undefined, []) : shapes.fixed[kind]!);
-  return part;
+function makeCollection(kind: CollectionKind, shapes: ShapeTable): object {
+  const collection = emptyOf(kind);
+  if (kind === "map" || kind === "set") track(collection, kind);
+  mark(collection, unnumbered, kind === "object" ? shapes.plan("object", undefined, []) : shapes.fixed[kind]!);
+  return collection;
 }
 
 /** The kind of an empty collection; undefined for a primitive. */
-function partKind(value: unknown): Parts | undefined {
+function collectionKind(value: unknown): CollectionKind | undefined {
   if (typeof value !== "object" || value === null) return undefined;
   return Array.isArray(value) ? "denseArray" : value instanceof Map ? "map" : value instanceof Set ? "set" : "object";
 }

@@ -24,7 +24,7 @@ import {
   readArrayChanges,
   readByteChanges,
   readKeyedChanges,
-  readPart,
+  readCollection,
 } from "./change-reader.ts";
 import { StoredClasses } from "./class-resolver.ts";
 import type { DecodedValues } from "./decode-loaded.ts";
@@ -103,7 +103,7 @@ export class ImageReader {
       if (flags === entryFlag.shape) continue;
       if ((flags & entryFlag.announced) !== 0 && reader.u8() === tag.newObject) this.#readAnnouncement(reader);
       const index = this.#indexOf(reader, id);
-      if ((flags & entryFlag.part) !== 0) this.#readPart(reader, index, shape);
+      if ((flags & entryFlag.part) !== 0) this.#readCollection(reader, index, shape);
       else this.#readContent(reader, index, shape, true);
       this.loaded.imageTurns.set(index, turn);
     }
@@ -289,10 +289,10 @@ export class ImageReader {
     this.#released.clear();
   }
 
-  #readPart(reader: Reader, index: number, shape: Shape): void {
+  #readCollection(reader: Reader, index: number, shape: Shape): void {
     const object = this.loaded.objects.at(index);
     this.loaded.shapes.set(index, shape);
-    readPart(reader, this.#slot(reader), object, shape.kind);
+    readCollection(reader, this.#slot(reader), object, shape.kind);
     if (reader.u8() === 1 && !isFixed(shape)) this.#readOwn(reader, object, shape, true);
   }
 

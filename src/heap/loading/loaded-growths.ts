@@ -2,7 +2,7 @@
  * The objects of a heap that is being loaded that get new fields all at once (growth.ts): in turns of the log, and in the first turn of this start.
  * heap-loader.ts says when.
  */
-import { UnwrittenParts } from "../images/unwritten-parts.ts";
+import { UnwrittenCollections } from "../images/unwritten-parts.ts";
 import { idOf, setId, unnumbered } from "../objects/mark.ts";
 import type { Shape, ShapeTable } from "../objects/shapes.ts";
 import { Growth, growthOf, type StoredGrowth } from "./growth.ts";
@@ -97,19 +97,24 @@ export class LoadedGrowths {
   }
 
   /** Gives IDs to the collections that objects have got with new fields, and that the log does not have. `given`: by `giveNow`. */
-  numberParts(given: readonly Growth[], loaded: LoadedObjects, firstId: number): UnwrittenParts | undefined {
+  numberCollections(
+    given: readonly Growth[],
+    loaded: LoadedObjects,
+    firstId: number,
+  ): UnwrittenCollections | undefined {
     const giving = [...this.#past, ...given].filter((growth) => growth.parts.length > 0);
     if (giving.length === 0) return undefined;
     const keys = new Map<Shape, readonly string[]>();
-    for (const { to, parts } of giving) keys.set(to, [...(keys.get(to) ?? []), ...parts]);
-    const parts = new UnwrittenParts(firstId);
+    for (const { to, parts: collections } of giving) keys.set(to, [...(keys.get(to) ?? []), ...collections]);
+    const collections = new UnwrittenCollections(firstId);
     loaded.eachOf(keys, (index, names) => {
       const owner = loaded.objects.at(index) as Record<string, unknown>;
       for (let i = 0; i < names.length; i++) {
-        const part = owner[names[i]!];
-        if (typeof part === "object" && part !== null && idOf(part) === unnumbered) setId(part, parts.add(owner));
+        const collection = owner[names[i]!];
+        if (typeof collection === "object" && collection !== null && idOf(collection) === unnumbered)
+          setId(collection, collections.add(owner));
       }
     });
-    return parts;
+    return collections;
   }
 }

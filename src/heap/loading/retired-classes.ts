@@ -4,7 +4,7 @@
  * of the same name, and the old functions reach the private members of that class through accessors.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { isFrameClass, partsOfClassName } from "../../base/frame-class.ts";
+import { isFrameClass, splitClassName } from "../../base/frame-class.ts";
 import { retiredKey } from "../../base/retired-key.ts";
 import { touch } from "../changes/barrier.ts";
 import { type Class, ClassRecord, shortName } from "../classes/class-record.ts";
@@ -21,7 +21,7 @@ export function successorOf<T extends object>(type: T): T {
 }
 
 export function isOfRetiredModule({ compiledName }: ClassRecord): boolean {
-  return retiredPaths.has(partsOfClassName(compiledName)[0]);
+  return retiredPaths.has(splitClassName(compiledName)[0]);
 }
 
 /**

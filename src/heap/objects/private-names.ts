@@ -22,13 +22,13 @@ export function matchPrivates(
     return found;
   }
   const isUnnamed = [...stored, ...now].some((name) => name.startsWith("#~"));
-  const before = byCertainPart(stored, isUnnamed);
-  for (const [part, names] of byCertainPart(now, isUnnamed)) {
-    const old = before.get(part) ?? [];
+  const before = byCertainPrefix(stored, isUnnamed);
+  for (const [piece, names] of byCertainPrefix(now, isUnnamed)) {
+    const old = before.get(piece) ?? [];
     if (!names.some(isUncertain) && !old.some(isUncertain)) {
       for (const name of names) if (old.includes(name)) found.set(name, name);
     } else if (old.length === names.length) names.forEach((name, i) => found.set(name, old[i]!));
-    else if (old.length > 0) throw ambiguous(className, part);
+    else if (old.length > 0) throw ambiguous(className, piece);
   }
   return found;
 }
@@ -37,25 +37,25 @@ function isUncertain(name: string): boolean {
   return name.includes("~");
 }
 
-function byCertainPart(names: readonly string[], isUnnamed: boolean): ReadonlyMap<string, string[]> {
-  const parts = new Map<string, string[]>();
+function byCertainPrefix(names: readonly string[], isUnnamed: boolean): ReadonlyMap<string, string[]> {
+  const pieces = new Map<string, string[]>();
   for (const name of names) {
-    const part = isUnnamed ? (name.endsWith("?") ? "?" : "") : name.replace(/~?_?\d*(\??)$/, "$1");
-    const known = parts.get(part);
-    if (known === undefined) parts.set(part, [name]);
+    const piece = isUnnamed ? (name.endsWith("?") ? "?" : "") : name.replace(/~?_?\d*(\??)$/, "$1");
+    const known = pieces.get(piece);
+    if (known === undefined) pieces.set(piece, [name]);
     else known.push(name);
   }
-  return parts;
+  return pieces;
 }
 
-function ambiguous(className: string, part: string): MaceKenError {
+function ambiguous(className: string, piece: string): MaceKenError {
   return new MaceKenError(
     "MK_CLASS_AMBIGUOUS",
-    `the number of ${className}'s private fields${part.length > 1 ? ` called ${part}, with or without digits,` : ""} has changed, and the build of the program does not tell them apart`,
+    `the number of ${className}'s private fields${piece.length > 1 ? ` called ${piece}, with or without digits,` : ""} has changed, and the build of the program does not tell them apart`,
     {
       remedy:
         "Build the version that stored the data for target ES2022 or later and without minifying, and start it once. Then start this version, built in the same way.",
-      details: { class: className, field: part },
+      details: { class: className, field: piece },
     },
   );
 }

@@ -303,7 +303,7 @@ export class ShapeTable {
       if (record !== undefined && !this.#hasMinifiedNames) requireLastingNames(record);
       const twin = record === undefined || record.isStored ? undefined : noteOfTwin(record);
       if (twin !== undefined) this.#heap.note({ message: twin });
-      const made = this.#next({ kind, keys: keys.slice(), integrity, attributes, ...classPartOf(record) });
+      const made = this.#next({ kind, keys: keys.slice(), integrity, attributes, ...classSegmentOf(record) });
       shape = asPlanned(made, slot.planned?.get(text));
       this.#shapes.push(shape);
       slot.byKeys.set(text, shape);
@@ -322,7 +322,7 @@ export class ShapeTable {
     const text = slotText(kind, keys, 0, "");
     const known = slot.byKeys.get(text) ?? slot.planned?.get(text);
     if (known !== undefined) return known;
-    const shape = new Shape(this.#heap, Infinity, { kind, keys, ...classPartOf(record) });
+    const shape = new Shape(this.#heap, Infinity, { kind, keys, ...classSegmentOf(record) });
     markPlanned(shape);
     slot.planned ??= new Map();
     slot.planned.set(text, shape);
@@ -452,7 +452,7 @@ function asPlanned(made: Shape, planned: Shape | undefined): Shape {
 }
 
 /** What a new shape says about the class of its objects. */
-function classPartOf(record: ClassRecord | undefined): Pick<Shape, "record" | "classes" | "storedName"> {
+function classSegmentOf(record: ClassRecord | undefined): Pick<Shape, "record" | "classes" | "storedName"> {
   return { record, classes: classesOf(record), storedName: record?.name };
 }
 

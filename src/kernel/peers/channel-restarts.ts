@@ -14,7 +14,7 @@ import { getOrCreateHistory, type NodeState } from "../../turn/state/node-state.
 import type { ChannelTable } from "../records/channel-table.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";
-import { laterThan, uniquePartOf } from "../../protocol/incarnation.ts";
+import { laterThan, uniqueSuffixOf } from "../../protocol/incarnation.ts";
 
 export interface RestartPorts {
   readonly channels: ChannelTable;
@@ -109,7 +109,7 @@ export class ChannelRestarts {
    */
   restoredAs(drawn: string): void {
     const { channels, executed, state, options } = this.#kernel;
-    if (uniquePartOf(state.incarnation) === uniquePartOf(drawn)) return;
+    if (uniqueSuffixOf(state.incarnation) === uniqueSuffixOf(drawn)) return;
     const towardsPeers = Array.from(state.histories?.values() ?? [], (history) => history.incarnation);
     const incarnation = laterThan(drawn, [state.incarnation, ...towardsPeers]);
     const parts = options.part === undefined ? [] : otherParts(options.part);

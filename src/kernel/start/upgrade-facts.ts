@@ -89,12 +89,12 @@ function describeUnset({ name, unset, objects }: ClassChange): string {
 
 /** Formats a change, for example as `Bank: new notes, #seq; dropped #old (1 object)`. */
 function describeClassChange({ name, storedName, objects, added, dropped, left, renamed = {} }: ClassChange): string {
-  const parts = [
+  const pieces = [
     ...Object.entries(renamed).map(([from, to]) => (to === null ? `deleted ${from}` : `renamed ${from} to ${to}`)),
     ...(added.length > 0 ? [`new ${added.join(", ")}`] : []),
     ...(dropped.length > 0 ? [`dropped ${dropped.join(", ")}`] : []),
     ...(left.length > 0 ? [`no longer declared, still stored: ${left.join(", ")}`] : []),
     ...(name === storedName ? [] : [`was ${storedName}`]),
   ];
-  return `${name}: ${parts.length === 0 ? "fields in another order" : parts.join("; ")} (${objects} ${objects === 1 ? "object" : "objects"})`;
+  return `${name}: ${pieces.length === 0 ? "fields in another order" : pieces.join("; ")} (${objects} ${objects === 1 ? "object" : "objects"})`;
 }

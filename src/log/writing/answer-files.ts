@@ -12,7 +12,7 @@ import { damaged, withLogErrors } from "../disk/log-error.ts";
 import { readPiece, createPieceFile } from "../format/piece-file.ts";
 
 /** Space left free for the log and its snapshots, which the node cannot do without. */
-const spareBytes = 256 * 1024 * 1024;
+const slackBytes = 256 * 1024 * 1024;
 
 export class AnswerFiles {
   readonly #disk: Disk;
@@ -55,7 +55,7 @@ export class AnswerFiles {
   #create(path: string, number: number, content: Uint8Array): DiskFile {
     const disk = this.#disk;
     const freeBytes = disk.freeBytes?.(this.#directory) ?? Infinity;
-    if (freeBytes < content.length + spareBytes) throw new DiskError("ENOSPC", "create", path);
+    if (freeBytes < content.length + slackBytes) throw new DiskError("ENOSPC", "create", path);
     // Left by a process that died before a record named this file.
     if (disk.kind(path) !== null) disk.unlink(path);
     return createPieceFile(disk, this.#work, this.#salt, path, number, content);

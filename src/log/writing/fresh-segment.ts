@@ -72,7 +72,7 @@ export function beginSegment(
       .map((segment) => close(disk, directory, segment));
     for (const name of superfluous) disk.unlink(pathIn(directory, name));
     // One file waits to become the next segment; more than that would only take space.
-    for (const spare of reusable.splice(1)) disk.unlink(spare);
+    for (const recycled of reusable.splice(1)) disk.unlink(recycled);
     return { epoch, current, closed, free: reusable.map((from) => setFree(disk, directory, from)) };
   } catch (error) {
     closeFile(disk, file);

@@ -106,8 +106,8 @@ export class History {
     const { quota, needed } = this.#ports;
     if (quota !== "spare") return quota;
     const { liveBytes, snapshotBytes, isTakingSnapshot } = needed();
-    const spareBytes = (isTakingSnapshot ? 3 : 4) * snapshotBytes + 48 * mebibyte - liveBytes;
-    return this.#disk.isInOrder ? Math.min(spareBytes, maxRemoteHistoryBytes) : spareBytes;
+    const reservedBytes = (isTakingSnapshot ? 3 : 4) * snapshotBytes + 48 * mebibyte - liveBytes;
+    return this.#disk.isInOrder ? Math.min(reservedBytes, maxRemoteHistoryBytes) : reservedBytes;
   }
 
   #pathOf(name: string): string {

@@ -38,8 +38,8 @@ import {
  * On file systems where space cannot be reserved: requests are refused when there is free space for fewer
  * segments than the first number, and accepted again when there is space for the second.
  */
-const spareSegments = 4;
-const spareSegmentsAgain = 5;
+const minFreeSegments = 4;
+const minFreeSegmentsToResume = 5;
 
 /**
  * What can be missing: room for a group that waits to be written, the next segment, a block of messages, or free space
@@ -95,9 +95,9 @@ export class TurnLog {
     this.#work = new DiskWork(disk, options.archive, () => this.#writer.lastGroup);
     this.#letGo = start.letGo;
     this.answers = new AnswerFiles(disk, this.#work, options);
-    const reporting = (part: ShortageKind): ShortageReports => ({
+    const reporting = (kind: ShortageKind): ShortageReports => ({
       onFailed: (error) => this.#fail(error),
-      onLacking: (error) => this.#report(part, error),
+      onLacking: (error) => this.#report(kind, error),
     });
     const { directory, salt, archive, sliceBytes = defaultSliceBytes } = options;
     const { segmentBytes } = this;
@@ -192,10 +192,10 @@ export class TurnLog {
   }
 
   /** `error`: why this part lacks something; null if it has what it needs. */
-  #report(part: ShortageKind, error: DiskError | null): void {
+  #report(kind: ShortageKind, error: DiskError | null): void {
     const was = this.reserved;
-    if (error !== null) this.#shortages.set(part, error);
-    else if (!was) this.#shortages.delete(part);
+    if (error !== null) this.#shortages.set(kind, error);
+    else if (!was) this.#shortages.delete(kind);
     this.#makeRoomAfter(error?.code);
     if (this.reserved !== was) this.#options.onReserved?.(!was);
   }
@@ -299,10 +299,10 @@ export class TurnLog {
   #checkFreeSpace(): void {
     const { directory } = this.#options;
     try {
-      const spareBytes = this.#disk.spareBytes(directory);
-      this.#mayLoseRoom = spareBytes < Infinity;
-      const min = this.segmentBytes * (this.#shortages.has("spare") ? spareSegmentsAgain : spareSegments);
-      this.#report("spare", spareBytes < min ? new DiskError("ENOSPC", "write", directory) : null);
+      const freeBytes = this.#disk.spareBytes(directory);
+      this.#mayLoseRoom = freeBytes < Infinity;
+      const min = this.segmentBytes * (this.#shortages.has("spare") ? minFreeSegmentsToResume : minFreeSegments);
+      this.#report("spare", freeBytes < min ? new DiskError("ENOSPC", "write", directory) : null);
     } catch (error) {
       // A disk that cannot report its free space may still have enough.
       if (!(error instanceof DiskError)) throw error;

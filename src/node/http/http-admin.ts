@@ -57,7 +57,7 @@ export class AdminPages {
 
   /** Whether `handle` answers the URL with one of the pages of `has`. */
   isProbe(url: string): boolean {
-    return this.has(lastPart(pathOf(url)));
+    return this.has(lastSegment(pathOf(url)));
   }
 
   /**
@@ -66,7 +66,7 @@ export class AdminPages {
    * if the framework has other routes to try.
    */
   mounted(exchange: HttpExchange, pass?: () => void): void {
-    const page = lastPart(pathOf(exchange.url));
+    const page = lastSegment(pathOf(exchange.url));
     if (this.#isPage(page)) return this.handle(exchange, "mounted");
     if (pass !== undefined) return pass();
     const isDashboard = page === "/admin" || exchange.headers.accept?.includes("text/html") === true;
@@ -76,7 +76,7 @@ export class AdminPages {
   /** A framework or a proxy may have put the pages below any path, so only its last part counts. */
   handle(exchange: HttpExchange, access: AdminAccess = "mounted"): void {
     const path = pathOf(exchange.url);
-    const page = lastPart(path);
+    const page = lastSegment(path);
     if (this.#isPage(page)) this.#routes?.name(exchange, page);
     const { metricsOfParts } = this.#options;
     if (page === "/metrics" && metricsOfParts !== undefined && ["GET", "HEAD"].includes(exchange.method))
@@ -151,7 +151,7 @@ export class AdminPages {
   }
 }
 
-function lastPart(path: string): string {
+function lastSegment(path: string): string {
   return path.slice(path.lastIndexOf("/"));
 }
 

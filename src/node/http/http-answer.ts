@@ -164,8 +164,8 @@ function lossOfObject(value: object, maxDepth: number): string | undefined {
   if ((stepsLeft -= keys.length + ancestors.length) < 0) return " has too many parts";
   ancestors.push(value);
   for (const key of keys) {
-    const part = (value as Record<string, unknown>)[key];
-    const loss = typeof part === "object" && part !== null ? lossOfObject(part, maxDepth) : lossOfPrimitive(part);
+    const child = (value as Record<string, unknown>)[key];
+    const loss = typeof child === "object" && child !== null ? lossOfObject(child, maxDepth) : lossOfPrimitive(child);
     if (loss !== undefined) return `${isArray ? `[${key}]` : fieldText(key)}${loss}`;
   }
   ancestors.pop();

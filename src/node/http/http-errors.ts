@@ -61,13 +61,13 @@ const maxHoles = 10_000;
 export function nearestJson(value: unknown): unknown {
   if (value === undefined) return null;
   try {
-    const text = JSON.stringify(value, (_, part: unknown) => {
-      if (typeof part === "bigint") return String(part);
+    const text = JSON.stringify(value, (_, child: unknown) => {
+      if (typeof child === "bigint") return String(child);
       // A few bytes can describe an array with millions of holes, and JSON would write out each of them.
-      if (Array.isArray(part) && part.length > Object.keys(part).length + maxHoles) return null;
-      if (part instanceof Map) return [...part];
-      if (part instanceof Set) return [...part];
-      return part instanceof Error ? { name: part.name, message: part.message } : part;
+      if (Array.isArray(child) && child.length > Object.keys(child).length + maxHoles) return null;
+      if (child instanceof Map) return [...child];
+      if (child instanceof Set) return [...child];
+      return child instanceof Error ? { name: child.name, message: child.message } : child;
     }) as string | undefined;
     return text === undefined ? null : JSON.parse(text);
   } catch {

@@ -112,7 +112,7 @@ export function bodyFormat(headers: MessageHeaders): BodyFormat {
   const [name = "", ...parameters] = (type ?? "")
     .toLowerCase()
     .split(";")
-    .map((part) => part.trim());
+    .map((piece) => piece.trim());
   const charset =
     parameters
       .find((parameter) => parameter.startsWith("charset="))

@@ -53,20 +53,20 @@ function typesBeyondJson(description: unknown): string[] {
   return [...names];
 }
 
-interface ZodPart {
+interface ZodNode {
   readonly _zod: {
     readonly def: {
       readonly type: string;
       readonly coerce?: boolean;
       readonly values?: unknown[];
-      readonly in?: ZodPart;
+      readonly in?: ZodNode;
     };
     readonly bag?: { readonly Class?: unknown };
   };
 }
 
 /** What to say of a part instead of `said`, which is Zod's description; undefined if that is right. */
-function correctedForZod({ _zod: { def, bag } }: ZodPart, said: JsonSchema, use: Use): JsonSchema | undefined {
+function correctedForZod({ _zod: { def, bag } }: ZodNode, said: JsonSchema, use: Use): JsonSchema | undefined {
   if (use === "argument") {
     if (def.coerce === true && def.type === "date") return dateTime;
     if (def.coerce === true && def.type === "bigint") return { type: ["string", "integer"], pattern: "^-?\\d+$" };
@@ -79,7 +79,7 @@ function correctedForZod({ _zod: { def, bag } }: ZodPart, said: JsonSchema, use:
 }
 
 /** What ArkType says about a part that JSON Schema cannot express. */
-interface ArkPart {
+interface ArkNode {
   readonly code: string;
   readonly base: unknown;
   readonly domain?: string;
@@ -91,7 +91,7 @@ interface ArkPart {
 const lenient: Readonly<Record<string, (use: Use) => Record<string, unknown>>> = {
   zod: (use) => ({
     unrepresentable: "any",
-    override({ zodSchema, jsonSchema }: { zodSchema: ZodPart; jsonSchema: Record<string, unknown> }): void {
+    override({ zodSchema, jsonSchema }: { zodSchema: ZodNode; jsonSchema: Record<string, unknown> }): void {
       const corrected = correctedForZod(zodSchema, jsonSchema, use);
       if (corrected === undefined) return;
       for (const key of Object.keys(jsonSchema)) if (!annotations.has(key)) delete jsonSchema[key];
@@ -100,12 +100,12 @@ const lenient: Readonly<Record<string, (use: Use) => Record<string, unknown>>> =
   }),
   valibot: (use) => ({
     errorMode: "ignore",
-    overrideSchema: ({ valibotSchema: part }: { valibotSchema: JsonSchema }) =>
-      beyondJson(typeof part["literal"] === "bigint" ? "bigint" : (part["class"] ?? part["type"]), use),
+    overrideSchema: ({ valibotSchema: piece }: { valibotSchema: JsonSchema }) =>
+      beyondJson(typeof piece["literal"] === "bigint" ? "bigint" : (piece["class"] ?? piece["type"]), use),
   }),
   arktype: (use) => ({
     fallback: {
-      default: ({ code, base, domain, proto, unit }: ArkPart) =>
+      default: ({ code, base, domain, proto, unit }: ArkNode) =>
         beyondJson(code === "unit" ? typeof unit : (domain ?? proto ?? code), use) ?? base,
     },
   }),
@@ -160,7 +160,7 @@ export function complaintOf(schema: StandardSchemaV1, value: unknown): string | 
     }
     if (result.issues === undefined) return undefined;
     const [{ path = [], message } = { message: "invalid" }] = result.issues;
-    return [...path.map((part) => String(typeof part === "object" ? part.key : part)), message].join(": ");
+    return [...path.map((piece) => String(typeof piece === "object" ? piece.key : piece)), message].join(": ");
   } catch (error) {
     return messageOf(error);
   }
@@ -181,34 +181,34 @@ const ofData: ReadonlySet<string> = new Set(["const", "default", "enum", "exampl
 const ofNames: ReadonlySet<string> = new Set(["properties", "patternProperties", "dependentSchemas", "$defs"]);
 
 /** A copy in which each reference is what `replace` makes of it. */
-function withReferences(part: unknown, replace: (reference: string) => string, hasNames = false): unknown {
-  if (Array.isArray(part)) return part.map((each) => withReferences(each, replace));
-  if (typeof part !== "object" || part === null) return part;
+function withReferences(piece: unknown, replace: (reference: string) => string, hasNames = false): unknown {
+  if (Array.isArray(piece)) return piece.map((each) => withReferences(each, replace));
+  if (typeof piece !== "object" || piece === null) return piece;
   const copy = (key: string, value: unknown): unknown => {
     if (hasNames) return withReferences(value, replace);
     if (key === "$ref" && typeof value === "string") return replace(value);
     return ofData.has(key) ? value : withReferences(value, replace, ofNames.has(key));
   };
-  return Object.fromEntries(Object.entries(part).map(([key, value]) => [key, copy(key, value)]));
+  return Object.fromEntries(Object.entries(piece).map(([key, value]) => [key, copy(key, value)]));
 }
 
 /** The parts of a description by the references to them. */
-type Parts = ReadonlyMap<string, unknown>;
+type Definitions = ReadonlyMap<string, unknown>;
 
-function partsOf(description: JsonSchema): Parts {
+function definitionsOf(description: JsonSchema): Definitions {
   // JSON drops what is undefined, and refuses what the document could not hold.
   const { $schema: _, $id: __, $defs = {}, ...whole } = JSON.parse(JSON.stringify(description)) as JsonSchema;
-  const defined = Object.entries($defs as object).map(([name, part]) => [`#/$defs/${name}`, part] as const);
+  const defined = Object.entries($defs as object).map(([name, piece]) => [`#/$defs/${name}`, piece] as const);
   return new Map<string, unknown>([[wholeSchema, whole], ...defined]);
 }
 
 /** The part in which a reference ends, and the way within it. */
-function split(reference: string, parts: Parts): readonly [part: string, rest: string] {
+function split(reference: string, definitions: Definitions): readonly [piece: string, rest: string] {
   const [, name = "", rest = ""] = /^#\/\$defs\/([^/]*)(.*)$/.exec(reference) ?? [];
   const spellings = [name, decodeURIComponent(name).replaceAll("~1", "/").replaceAll("~0", "~")];
-  const part = spellings.map((each) => `#/$defs/${each}`).find((each) => parts.has(each));
-  if (part !== undefined) return [part, rest];
-  return parts.has(reference) ? [reference, ""] : [wholeSchema, reference.slice(1)];
+  const piece = spellings.map((each) => `#/$defs/${each}`).find((each) => definitions.has(each));
+  if (piece !== undefined) return [piece, rest];
+  return definitions.has(reference) ? [reference, ""] : [wholeSchema, reference.slice(1)];
 }
 
 export class Schemas {
@@ -226,11 +226,11 @@ export class Schemas {
   /** `what`: such as `orders.place argument 1`. */
   of(schema: StandardSchemaV1, use: Use, what: string): JsonSchema {
     try {
-      const parts = partsOf(described(schema, use));
-      const types = typesBeyondJson([...parts.values()]);
+      const definitions = definitionsOf(described(schema, use));
+      const types = typesBeyondJson([...definitions.values()]);
       if (types.length > 0)
         this.warnings.push(`${what} has a type that JSON lacks (${types.join(", ")}), ${consequences[use]}`);
-      return this.#placed(wholeSchema, parts, what) as JsonSchema;
+      return this.#placed(wholeSchema, definitions, what) as JsonSchema;
     } catch (error) {
       const why = firstLine(messageOf(error));
       this.warnings.push(`${what} has no type: ${why}`);
@@ -238,37 +238,37 @@ export class Schemas {
     }
   }
 
-  #placed(part: string, parts: Parts, what: string): unknown {
-    return withReferences(parts.get(part), (reference) => {
+  #placed(piece: string, definitions: Definitions, what: string): unknown {
+    return withReferences(definitions.get(piece), (reference) => {
       if (!reference.startsWith("#")) return reference;
-      const [referred, rest] = split(reference, parts);
-      return `#/components/schemas/${this.#nameOf(referred, parts, what)}${rest}`;
+      const [referred, rest] = split(reference, definitions);
+      return `#/components/schemas/${this.#nameOf(referred, definitions, what)}${rest}`;
     });
   }
 
-  #nameOf(part: string, parts: Parts, what: string): string {
-    const content = contentOf(part, parts);
+  #nameOf(piece: string, definitions: Definitions, what: string): string {
+    const content = contentOf(piece, definitions);
     let name = this.#names.get(content);
     if (name !== undefined) return name;
-    const own = part.slice("#/$defs/".length);
+    const own = piece.slice("#/$defs/".length);
     // Libraries number the parts that the program has not named.
     name = unusedName(/^(?:__schema|intersection|union)?\d*$/.test(own) ? what : own, this.named);
     this.#names.set(content, name);
     // The part may refer to itself.
     this.named.set(name, {});
-    this.named.set(name, this.#placed(part, parts, what));
+    this.named.set(name, this.#placed(piece, definitions, what));
     return name;
   }
 }
 
 /** The part with all that it refers to, as text. */
-function contentOf(part: string, parts: Parts): string {
-  const reached = new Set([part]);
+function contentOf(piece: string, definitions: Definitions): string {
+  const reached = new Set([piece]);
   const reach = (reference: string): string => {
-    if (reference.startsWith("#")) reached.add(split(reference, parts)[0]);
+    if (reference.startsWith("#")) reached.add(split(reference, definitions)[0]);
     return reference;
   };
   // The loop also visits the entries that it adds.
-  for (const each of reached) withReferences(parts.get(each), reach);
-  return JSON.stringify(Array.from(reached, (each) => [each, parts.get(each)]));
+  for (const each of reached) withReferences(definitions.get(each), reach);
+  return JSON.stringify(Array.from(reached, (each) => [each, definitions.get(each)]));
 }

@@ -14,7 +14,7 @@ import { outcomeText, describePayload, requestText } from "../../observe/state/p
 import { suspendedCallReport } from "../../observe/state/suspended.ts";
 import { timerReport } from "../../observe/state/timers.ts";
 import { formatValueList } from "../../observe/words/print-view.ts";
-import { containerParts, type Parts } from "../../observe/words/view.ts";
+import { containerContents, type ContainerContents } from "../../observe/words/view.ts";
 import type { Matches } from "../../observe/words/word-match.ts";
 import { Service } from "../../service/service.ts";
 import { effectOf } from "../../turn/failures/held-calls.ts";
@@ -72,7 +72,7 @@ export async function findWaiting(node: Searched, matches: Matches, timeoutMs: n
 }
 
 function* searching(candidates: Candidates, kind: HitKind, matches: Matches, hits: Hits): Generator<void, void> {
-  const large = new Map<object, Parts>();
+  const large = new Map<object, ContainerContents>();
   for (const candidate of candidates) {
     if (hits.isFull(kind)) return;
     const hit =
@@ -98,12 +98,12 @@ function isOpaque(value: object): boolean {
 export function* contains(
   values: readonly unknown[],
   matches: Matches,
-  large?: Map<object, Parts>,
+  large?: Map<object, ContainerContents>,
 ): Generator<void, boolean> {
   const seen = new Set<object>([values]);
   let left = maxValues;
   for (const object of seen) {
-    const parts = large?.get(object) ?? containerParts(object, true);
+    const parts = large?.get(object) ?? containerContents(object, true);
     if (parts.size > maxValues) large?.set(object, parts);
     for (const [key, value] of parts.each()) {
       const name = typeof key === "object" ? key.key : key;

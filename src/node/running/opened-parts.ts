@@ -1,5 +1,5 @@
 /** What a node has opened, in order. Closes it once, the last first, whoever asks: a start that failed, `stop`, or a hand-over. */
-export class OpenedParts {
+export class CleanupStack {
   readonly #steps: (() => unknown)[] = [];
   #closed: Promise<void> | undefined;
 

@@ -20,7 +20,7 @@ import type { CheckedOptions } from "./checked-options.ts";
 import type { SubmittedRequest } from "../http/http-edge.ts";
 import { LazyHttp } from "./lazy-http.ts";
 import type { LockedLog } from "./locked-log.ts";
-import type { OpenedParts } from "./opened-parts.ts";
+import type { CleanupStack } from "./opened-parts.ts";
 import type { OtherParts } from "../parts/other-parts.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
 import type { NodeStorage } from "./storage.ts";
@@ -35,7 +35,7 @@ const hasMoved = "another process has taken over the node";
 
 type Commands = (request: unknown) => Promise<unknown>;
 
-export interface NodeParts {
+export interface NodeComponents {
   readonly options: CheckedOptions;
   readonly storage: NodeStorage;
   readonly kernel: Kernel;
@@ -47,7 +47,7 @@ export interface NodeParts {
   readonly tracer: Tracer | undefined;
   readonly parts: OtherParts | undefined;
   /** Closed when the node ends. */
-  readonly opened: OpenedParts;
+  readonly opened: CleanupStack;
 }
 
 export class RunningNode {
@@ -65,7 +65,7 @@ export class RunningNode {
   isNew = false;
   /** When clients had to wait for a hand-over lately, in ms since 1970; also for one that failed. */
   readonly takenOver: number[] = [];
-  readonly #parts: NodeParts;
+  readonly #parts: NodeComponents;
   readonly #keepAlive = new KeepAlive();
   /** "moved": the node is in another process, and this one only passes requests and answers on. */
   #phase: "starting" | "ready" | "moved" | "stopping" = "starting";
@@ -75,18 +75,18 @@ export class RunningNode {
   #commands: Promise<Commands> | undefined;
   #control: Promise<() => Promise<void>> | undefined;
 
-  constructor(parts: NodeParts) {
-    this.#parts = parts;
-    this.options = parts.options;
-    this.storage = parts.storage;
-    this.kernel = parts.kernel;
-    this.driver = parts.driver;
-    this.effects = parts.effects;
-    this.parts = parts.parts;
-    this.http = this.#makeHttp(parts);
+  constructor(components: NodeComponents) {
+    this.#parts = components;
+    this.options = components.options;
+    this.storage = components.storage;
+    this.kernel = components.kernel;
+    this.driver = components.driver;
+    this.effects = components.effects;
+    this.parts = components.parts;
+    this.http = this.#makeHttp(components);
   }
 
-  #makeHttp({ options, storage, kernel, driver, effects, watch, tracer, parts }: NodeParts): LazyHttp {
+  #makeHttp({ options, storage, kernel, driver, effects, watch, tracer, parts: components }: NodeComponents): LazyHttp {
     const { old } = storage;
     return new LazyHttp({
       app: kernel.view.options.app,
@@ -98,7 +98,7 @@ export class RunningNode {
         executed: () => kernel.view.executed,
         watch: (changed) => void (driver.onDurable = changed),
         keyFile: join(storage.directory, identityName),
-        parts,
+        parts: components,
       },
       traceOf: tracer && ((headers) => tracer.incoming(headers["traceparent"], headers["tracestate"])),
       activeRoute: tracer && (() => tracer.activeRoute()),
@@ -119,7 +119,7 @@ export class RunningNode {
         effectTries: effects.tries,
         pausedEffects: this.isReady ? [...(kernel.view.state.paused ?? [])] : [],
         log: driver.log,
-        parts: parts?.view,
+        parts: components?.view,
       }),
       keepAlive: this.#keepAlive,
       onRefused: (error) => this.noteRefused(error),

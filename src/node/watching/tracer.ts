@@ -151,14 +151,14 @@ export class Tracer implements TurnTracer {
 
   #begin(name: string, options: Otel.SpanOptions, cause: string | undefined): Otel.Span {
     const [parentName, state] = splitTrace(cause ?? "");
-    const parts = traceparent.exec(parentName);
+    const pieces = traceparent.exec(parentName);
     const parent =
-      parts === null
+      pieces === null
         ? root
         : this.#trace.setSpanContext(root, {
-            traceId: parts[1]!,
-            spanId: parts[2]!,
-            traceFlags: Number.parseInt(parts[3]!, 16) & 1,
+            traceId: pieces[1]!,
+            spanId: pieces[2]!,
+            traceFlags: Number.parseInt(pieces[3]!, 16) & 1,
             isRemote: true,
             ...(state !== "" && { traceState: this.#parseState(state) }),
           });

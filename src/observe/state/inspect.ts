@@ -47,7 +47,7 @@ export function inspectState(
 ): Inspection {
   const all = { ...defaultBounds, ...bounds };
   if (path === "") {
-    const parts = new Map<object, Sized>();
+    const sizes = new Map<object, Sized>();
     const shown: ViewBounds = { ...all, depth: bounds.depth ?? 1, skip: 0 };
     const { keyed = new Map<string, object>(), services } = state;
     const skip = all.skip ?? 0;
@@ -55,7 +55,7 @@ export function inspectState(
     let seen = 0;
     for (const [name, service] of allServices(state)) {
       if (seen >= services.size && fields.length >= all.items) break;
-      if (seen++ >= skip) fields.push([name, viewOf(service, shown, name, parts)]);
+      if (seen++ >= skip) fields.push([name, viewOf(service, shown, name, sizes)]);
     }
     const size = services.size + keyed.size;
     const view: View = { $: "object", size, fields, ...(size > seen ? { more: size - seen } : {}) };
@@ -63,7 +63,7 @@ export function inspectState(
     return {
       path,
       view,
-      ...measured(measuring, roots, parts),
+      ...measured(measuring, roots, sizes),
       ...(withPending ? { pending: pendingOf(state, all.items) } : {}),
     };
   }
@@ -85,7 +85,7 @@ function inspectService(
   bounds: ViewBounds,
   measuring: Measuring | undefined,
 ): Inspection {
-  const parts = new Map<object, Sized>();
+  const sizes = new Map<object, Sized>();
   let value: unknown = findService(state, service);
   let at = service;
   for (const step of parseSteps(path, service.length)) {
@@ -94,16 +94,18 @@ function inspectService(
     value = found.value;
     at += step.text;
   }
-  const view = viewOf(value, bounds, at, parts);
-  return { path, view, ...(typeof value === "object" && value !== null ? measured(measuring, [value], parts) : {}) };
+  const view = viewOf(value, bounds, at, sizes);
+  return { path, view, ...(typeof value === "object" && value !== null ? measured(measuring, [value], sizes) : {}) };
 }
 
 function measured(
   measuring: Measuring | undefined,
   roots: readonly object[],
-  parts: Map<object, Sized>,
+  sizes: Map<object, Sized>,
 ): { measured?: boolean } {
-  return measuring === undefined ? {} : { measured: measureParts(measuring.heap, roots, parts, measuring.maxObjects) };
+  return measuring === undefined
+    ? {}
+    : { measured: measureChildren(measuring.heap, roots, sizes, measuring.maxObjects) };
 }
 
 interface Step {
@@ -221,14 +223,14 @@ interface Frame {
 }
 
 /**
- * Fills in the sizes of `parts`, which are objects at or below `roots`: how many objects each one consists of, and their
+ * Fills in the sizes of `sizes`, which are objects at or below `roots`: how many objects each one consists of, and their
  * bytes in a snapshot. An object counts only where it is reached first. Iterative. Returns false if it stopped at
  * `maxObjects`.
  */
-function measureParts(
+function measureChildren(
   heap: KernelView["heap"],
   roots: readonly object[],
-  parts: ReadonlyMap<object, Sized>,
+  sizes: ReadonlyMap<object, Sized>,
   maxObjects: number,
 ): boolean {
   const meter = new ImageMeter(heapToMeasure(heap));
@@ -245,7 +247,7 @@ function measureParts(
     const measured = meter.measure(object);
     if (measured === undefined) return;
     seen.add(object);
-    const own = parts.get(object);
+    const own = sizes.get(object);
     const size = own ?? around ?? {};
     if (own !== undefined) own.objects = own.bytes = 0;
     size.objects = (size.objects ?? 0) + 1;

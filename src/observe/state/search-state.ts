@@ -6,7 +6,7 @@ import { allServices } from "../../turn/state/service-table.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { fieldText } from "../words/field-text.ts";
 import { brief, printView } from "../words/print-view.ts";
-import { keyText, containerParts, viewOf, type Parts } from "../words/view.ts";
+import { keyText, containerContents, viewOf, type ContainerContents } from "../words/view.ts";
 import type { Matches } from "../words/word-match.ts";
 
 export interface FoundValue {
@@ -45,7 +45,7 @@ export function searchState(
   }
   for (let at = 0; at < queue.length && found.length <= max; at++) {
     const visit = queue[at]!;
-    for (const [key, value] of containerParts(visit.value).each()) {
+    for (const [key, value] of containerContents(visit.value).each()) {
       if (found.length > max) break;
       const name = typeof key === "object" ? key.key : key;
       // A position in a list is no name.
@@ -60,7 +60,7 @@ export function searchState(
   return { found: found.slice(0, max), more: found.length > max };
 }
 
-type Key = Parts extends { each(): Iterable<readonly [infer K, unknown]> } ? K : never;
+type Key = ContainerContents extends { each(): Iterable<readonly [infer K, unknown]> } ? K : never;
 
 /** Whole keys, where `keyText` cuts long ones: `inspect` has to find them. */
 function stepOf(key: Key): string {

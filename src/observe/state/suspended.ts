@@ -111,10 +111,10 @@ function sourcesOf(awaited: DurablePromise | null, state: NodeState): string[] {
     else if (source instanceof ReplyState) found.push(`reply of ${source.what}`);
     else if (source instanceof TimerState) found.push(`until ${new Date(source.dueAt).toISOString()}`);
     else if (source !== null && source !== undefined && !Object.hasOwn(source, "$at")) {
-      for (const part of "waiters" in source
+      for (const child of "waiters" in source
         ? [source as DurablePromise]
         : ((source as { parts?: DurablePromise[] }).parts ?? []))
-        seen.add(part);
+        seen.add(child);
     }
   }
   return found;

@@ -13,24 +13,26 @@ export interface Long {
 const minShownLength = 12;
 
 export class Phrase {
-  readonly #parts: readonly (string | Long)[];
+  readonly #pieces: readonly (string | Long)[];
 
-  constructor(parts: readonly (string | Long)[]) {
-    this.#parts = parts;
+  constructor(pieces: readonly (string | Long)[]) {
+    this.#pieces = pieces;
   }
 
   get text(): string {
-    return this.#parts.map((part) => (typeof part === "string" ? part : part.long)).join("");
+    return this.#pieces.map((piece) => (typeof piece === "string" ? piece : piece.long)).join("");
   }
 
   /** The phrase in at most `width` columns. */
   within(width: number): string {
-    const flat = this.#parts.map((part) => (typeof part === "string" ? flatText(part) : { long: flatText(part.long) }));
+    const flat = this.#pieces.map((piece) =>
+      typeof piece === "string" ? flatText(piece) : { long: flatText(piece.long) },
+    );
     let room = width;
     const lengths: number[] = [];
-    for (const part of flat) {
-      if (typeof part === "string") room -= part.length;
-      else lengths.push(part.long.length);
+    for (const piece of flat) {
+      if (typeof piece === "string") room -= piece.length;
+      else lengths.push(piece.long.length);
     }
     // A value that is shorter than its share leaves the rest to the others.
     lengths.sort((a, b) => a - b);
@@ -40,17 +42,17 @@ export class Phrase {
       if (length <= equal) room -= length;
       else share = Math.min(share, Math.max(equal, minShownLength));
     });
-    return cut(flat.map((part) => (typeof part === "string" ? part : cut(part.long, share))).join(""), width);
+    return cut(flat.map((piece) => (typeof piece === "string" ? piece : cut(piece.long, share))).join(""), width);
   }
 }
 
 /** phrase`${path}: ${long(before)} -> ${long(after)}` */
 export function phrase(texts: TemplateStringsArray, ...values: (string | number | Long)[]): Phrase {
-  const parts: (string | Long)[] = [texts[0]!];
+  const pieces: (string | Long)[] = [texts[0]!];
   values.forEach((value, i) => {
-    parts.push(typeof value === "object" ? value : String(value), texts[i + 1]!);
+    pieces.push(typeof value === "object" ? value : String(value), texts[i + 1]!);
   });
-  return new Phrase(parts);
+  return new Phrase(pieces);
 }
 
 export function long(text: string): Long {

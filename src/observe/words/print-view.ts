@@ -47,7 +47,7 @@ function printContainer(view: ContainerView, indent: string, width: number): str
   const [open, close] = view.$ === "array" ? ["[", "]"] : ["{", "}"];
   const label = labelOf(view);
   const inner = `${indent}  `;
-  const parts = [
+  const pieces = [
     ...(view.items ?? []).map((item) => printView(item, inner, width)),
     ...(view.entries ?? []).map(
       ([key, value]) => `${printView(key, inner, width)} => ${printView(value, inner, width)}`,
@@ -55,13 +55,13 @@ function printContainer(view: ContainerView, indent: string, width: number): str
     ...(view.fields ?? []).map(([name, value]) => `${fieldName(name)}: ${printView(value, inner, width)}`),
     ...(view.more === undefined ? [] : [`… ${view.more.toLocaleString("en")} more`]),
   ];
-  if (parts.length === 0) return `${label}${open}${close}`;
-  const flat = `${label}${open} ${parts.join(", ")} ${close}`;
+  if (pieces.length === 0) return `${label}${open}${close}`;
+  const flat = `${label}${open} ${pieces.join(", ")} ${close}`;
   const size = sizeText(view);
   // A container that is not shown whole takes several lines if its size is known: the first one then shows the size.
   if (!flat.includes("\n") && indent.length + flat.length <= width && (view.more === undefined || size === ""))
     return flat;
-  return `${label}${open}${size === "" ? "" : `  // ${size}`}\n${parts.map((part) => `${inner}${part}`).join(",\n")}\n${indent}${close}`;
+  return `${label}${open}${size === "" ? "" : `  // ${size}`}\n${pieces.map((piece) => `${inner}${piece}`).join(",\n")}\n${indent}${close}`;
 }
 
 const kindNames: Readonly<Record<string, string>> = { map: "Map", set: "Set", array: "Array" };
@@ -69,7 +69,7 @@ const kindNames: Readonly<Record<string, string>> = { map: "Map", set: "Set", ar
 /** Prints a service for the list of all services: a line for each field. */
 export function printService(name: string, view: View): string {
   if (typeof view !== "object" || view === null || view.$ !== "object") return `${name}: ${printView(view)}\n`;
-  const head = [name, view.class ?? "object", sizeText(view)].filter((part) => part !== "").join("  ");
+  const head = [name, view.class ?? "object", sizeText(view)].filter((piece) => piece !== "").join("  ");
   const rows = (view.fields ?? []).map(([field, value]) => `  ${fieldName(field)}: ${printView(value, "  ")}\n`);
   if (view.more !== undefined) rows.push(`  … ${view.more} more\n`);
   return `${head}\n${rows.join("")}`;

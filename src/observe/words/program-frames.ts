@@ -11,20 +11,20 @@ const ownSources = packageUrl("src/").pathname;
  * and below them. If all frames are MaceKen's, it returns `otherwise`: by default all of them.
  */
 export function programFrames(stack: string, otherwise?: ""): string {
-  const parts: string[][] = [[]];
+  const pieces: string[][] = [[]];
   const heads = [""];
   for (const line of stack.split("\n")) {
-    if (line.trimStart().startsWith("at ")) parts.at(-1)!.push(`    ${line.trim()}`);
+    if (line.trimStart().startsWith("at ")) pieces.at(-1)!.push(`    ${line.trim()}`);
     else if (line.startsWith(causedBy)) {
       heads.push(`${line}\n`);
-      parts.push([]);
+      pieces.push([]);
     }
   }
-  const found = parts.flatMap((frames, i) => {
+  const found = pieces.flatMap((frames, i) => {
     const theirs = withoutOurs(frames);
     return theirs.length === 0 ? [] : [`${heads[i]}${theirs.join("\n")}`];
   });
-  return found.length > 0 ? found.join("\n") : (otherwise ?? parts[0]!.join("\n"));
+  return found.length > 0 ? found.join("\n") : (otherwise ?? pieces[0]!.join("\n"));
 }
 
 function withoutOurs(frames: readonly string[]): readonly string[] {
@@ -43,7 +43,7 @@ function withoutOurs(frames: readonly string[]): readonly string[] {
 export function programStack(thrown: unknown, defined = ""): string | undefined {
   const frames = programFrames(stackOf(thrown) ?? "", "");
   const location = isOfEngine(frames) ? programFrames(defined, "").split("\n", 1)[0]! : "";
-  const known = [frames, location].filter((part) => part !== "");
+  const known = [frames, location].filter((piece) => piece !== "");
   return known.length === 0 ? undefined : [nameAndMessageOf(thrown), ...known].join("\n");
 }
 

@@ -74,28 +74,28 @@ export const deepest = 500;
 const hexBytes = 32;
 
 /**
- * `path` is where the value is, for references within the picture. Every container shown is added to `parts`, so that
+ * `path` is where the value is, for references within the picture. Every container shown is added to `sizes`, so that
  * its size can be filled in later (state/inspect.ts).
  */
 export function viewOf(
   value: unknown,
   bounds: ViewBounds = defaultBounds,
   path = "(this)",
-  parts?: Map<object, Sized>,
+  sizes?: Map<object, Sized>,
 ): View {
-  return new Viewer(bounds, parts).view(value, 0, path);
+  return new Viewer(bounds, sizes).view(value, 0, path);
 }
 
 class Viewer {
   readonly #bounds: ViewBounds;
   readonly #seen = new Map<object, string>();
   readonly #open = new Set<object>();
-  readonly #parts: Map<object, Sized> | undefined;
+  readonly #sizes: Map<object, Sized> | undefined;
   #left: number;
 
-  constructor(bounds: ViewBounds, parts: Map<object, Sized> | undefined) {
+  constructor(bounds: ViewBounds, sizes: Map<object, Sized> | undefined) {
     this.#bounds = bounds;
-    this.#parts = parts;
+    this.#sizes = sizes;
     this.#left = bounds.total;
   }
 
@@ -146,30 +146,30 @@ class Viewer {
       const name = typedArrays.find((type) => type.prototype === Object.getPrototypeOf(view))?.name ?? "TypedArray";
       return bytesView(name, new Uint8Array(view.buffer, view.byteOffset, view.byteLength), viewLength(view));
     }
-    const parts = containerParts(object, this.#bounds.isLive);
-    if (depth >= Math.min(this.#bounds.depth, deepest) && parts.size > 0) {
-      const deep: DeepView = { $: "deep", what: parts.class ?? parts.kind, size: parts.size };
-      this.#parts?.set(object, deep);
+    const sizes = containerContents(object, this.#bounds.isLive);
+    if (depth >= Math.min(this.#bounds.depth, deepest) && sizes.size > 0) {
+      const deep: DeepView = { $: "deep", what: sizes.class ?? sizes.kind, size: sizes.size };
+      this.#sizes?.set(object, deep);
       return deep;
     }
-    return this.#container(object, parts, depth, path);
+    return this.#container(object, sizes, depth, path);
   }
 
-  #container(object: object, parts: Parts, depth: number, path: string): View {
+  #container(object: object, sizes: ContainerContents, depth: number, path: string): View {
     const shown: ContainerView = {
-      $: parts.kind,
-      size: parts.size,
-      ...(parts.class === undefined ? {} : { class: parts.class }),
+      $: sizes.kind,
+      size: sizes.size,
+      ...(sizes.class === undefined ? {} : { class: sizes.class }),
     };
     this.#seen.set(object, path);
-    this.#parts?.set(object, shown);
+    this.#sizes?.set(object, shown);
     this.#open.add(object);
     const view = shown as { items?: View[]; entries?: [View, View][]; fields?: [string, View][]; more?: number };
     const skip = depth === 0 ? (this.#bounds.skip ?? 0) : 0;
     let count = 0;
-    for (const [key, value] of parts.each()) {
+    for (const [key, value] of sizes.each()) {
       if (count - skip >= this.#bounds.items || this.#left <= 0) {
-        view.more = parts.size - count;
+        view.more = sizes.size - count;
         break;
       }
       if (++count <= skip) continue;
@@ -187,7 +187,7 @@ class Viewer {
 
 const longList = 10_000;
 
-export interface Parts {
+export interface ContainerContents {
   readonly kind: ContainerView["$"];
   readonly class?: string;
   readonly size: number;
@@ -195,7 +195,7 @@ export interface Parts {
   each(): Iterable<readonly [string | number | { readonly key: unknown }, unknown]>;
 }
 
-export function containerParts(object: object, isLive = false): Parts {
+export function containerContents(object: object, isLive = false): ContainerContents {
   switch (builtInOf(object)) {
     case "array": {
       const array = object as unknown[];

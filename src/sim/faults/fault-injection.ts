@@ -195,9 +195,9 @@ export class FaultInjection {
     stranger.leave();
   }
 
-  #noSpace(machine: SimulatedMachine, spareBytes: number, ms: number): void {
+  #noSpace(machine: SimulatedMachine, freeBytes: number, ms: number): void {
     machine.diskFaults.met = true;
-    machine.disk.capacityBytes = machine.disk.usedBytes + spareBytes;
+    machine.disk.capacityBytes = machine.disk.usedBytes + freeBytes;
     // `#change` does not work here: a process that restarts has another disk object.
     this.#for(ms, () => void (machine.disk.capacityBytes = Infinity));
   }

@@ -209,40 +209,40 @@ export class CallHistory {
 
 /** Why no order of these calls explains their answers; undefined if one does. */
 export function unexplained(calls: readonly TimedCall[], model: SequentialModel): string | undefined {
-  const parts = new Map<string, TimedCall[]>();
+  const partitions = new Map<string, TimedCall[]>();
   for (const call of calls) {
     if (!Object.hasOwn(model.calls, call.method) || (call.outcome !== undefined && hasDoneNothing(call.outcome)))
       continue;
-    const part = partOfCall(model, call);
-    const known = parts.get(part);
-    if (known === undefined) parts.set(part, [call]);
+    const partition = partitionOfCall(model, call);
+    const known = partitions.get(partition);
+    if (known === undefined) partitions.set(partition, [call]);
     else known.push(call);
   }
-  for (const part of parts.values()) {
-    const what = unexplainedPart(part, new ModelRun(model));
+  for (const partition of partitions.values()) {
+    const what = unexplainedPartition(partition, new ModelRun(model));
     if (what !== undefined) return what;
   }
   return undefined;
 }
 
-export function partOfCall({ part }: SequentialModel, { args }: ModelCall): string {
-  return part === undefined ? "" : JSON.stringify(part(...args));
+export function partitionOfCall({ part: partition }: SequentialModel, { args }: ModelCall): string {
+  return partition === undefined ? "" : JSON.stringify(partition(...args));
 }
 
 /** The same model with one state for all parts. */
-export function withParts(model: SequentialModel): SequentialModel<Map<string, unknown>> {
+export function withPartitions(model: SequentialModel): SequentialModel<Map<string, unknown>> {
   const calls = Object.entries(model.calls).map(([method, call]) => [
     method,
-    (parts: Map<string, unknown>, ...args: unknown[]) => {
-      const part = partOfCall(model, { method, args });
-      if (!parts.has(part)) parts.set(part, model.start());
-      return call(parts.get(part), ...args);
+    (partitions: Map<string, unknown>, ...args: unknown[]) => {
+      const partition = partitionOfCall(model, { method, args });
+      if (!partitions.has(partition)) partitions.set(partition, model.start());
+      return call(partitions.get(partition), ...args);
     },
   ]);
   return { start: () => new Map(), calls: Object.fromEntries(calls) };
 }
 
-function unexplainedPart(calls: readonly TimedCall[], run: ModelRun): string | undefined {
+function unexplainedPartition(calls: readonly TimedCall[], run: ModelRun): string | undefined {
   const answered = [...calls.entries()]
     .flatMap(([id, call]) =>
       call.outcome !== undefined && isCertain(call.outcome) ? [{ id, call, answer: call.outcome }] : [],

@@ -5,7 +5,7 @@
 import { type DurablePromise, pending, settle, waitersOf } from "../../async/durable-promise.ts";
 import { leftPromises } from "../../async/left-promises.ts";
 import { noteHandled } from "../../async/ready-jobs.ts";
-import { partsOf } from "../../async/suspended-calls.ts";
+import { childrenOf } from "../../async/suspended-calls.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { appended } from "../../base/short-list.ts";
 import { hasPolicy } from "../../service/effect.ts";
@@ -29,7 +29,8 @@ function drop(turn: ActiveTurn, effects: Outside, promise: DurablePromise, dropp
   dropped.add(promise);
   const { source } = promise;
   if (source instanceof ReplyState) end(turn, effects, promise, source.call);
-  else if (source !== null) for (const part of partsOf(source)) if (part !== null) drop(turn, effects, part, dropped);
+  else if (source !== null)
+    for (const child of childrenOf(source)) if (child !== null) drop(turn, effects, child, dropped);
 }
 
 function end({ state, outputs }: ActiveTurn, effects: Outside, promise: DurablePromise, call: number): void {

@@ -6,7 +6,7 @@
  */
 import { DurablePromise, pending, waitersOf } from "../../async/durable-promise.ts";
 import type { Waiter } from "../../async/ready-jobs.ts";
-import { partsOf } from "../../async/suspended-calls.ts";
+import { childrenOf } from "../../async/suspended-calls.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { childrenOfObject } from "../../heap/heap.ts";
 import { Service } from "../../service/service.ts";
@@ -30,7 +30,7 @@ export function ownerOfCall(state: NodeState, call: DurablePromise): object | un
   // The loop also visits the promises that it adds.
   for (const promise of promises) {
     const { source } = promise;
-    const inner = source === null ? [] : [(source as { $awaits?: DurablePromise }).$awaits, ...partsOf(source)];
+    const inner = source === null ? [] : [(source as { $awaits?: DurablePromise }).$awaits, ...childrenOf(source)];
     const awaited = inner.filter((each) => each instanceof DurablePromise);
     if (awaited.length === 0 && promise.state === pending) return ownerOf(state, promise);
     for (const each of awaited) promises.add(each);

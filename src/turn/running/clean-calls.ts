@@ -5,7 +5,7 @@
  */
 import { CallFrame } from "../../async/call-frame.ts";
 import { type DurablePromise, pending, waitersOf } from "../../async/durable-promise.ts";
-import { framesBelow, partsOf } from "../../async/suspended-calls.ts";
+import { framesBelow, childrenOf } from "../../async/suspended-calls.ts";
 import type { MaceKenError } from "../../base/error.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { KeyedChanges } from "../../heap/changes/keyed-changes.ts";
@@ -117,7 +117,7 @@ function promisesOf({ promise }: SuspendedCall): DurablePromise[] {
   // The loop also visits the promises that it adds.
   for (const { source } of promises) {
     if (source === null) continue;
-    for (const part of [(source as Partial<CallFrame>).$awaits, ...partsOf(source)]) if (part) promises.add(part);
+    for (const child of [(source as Partial<CallFrame>).$awaits, ...childrenOf(source)]) if (child) promises.add(child);
   }
   return [...promises];
 }

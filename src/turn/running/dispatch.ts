@@ -152,7 +152,7 @@ function invalid(what: string, index: number, issues: readonly StandardSchemaV1.
   // Not with `map`: ArkType has its own classes of arrays, which a message cannot carry.
   const found = Array.from(issues, (issue) => ({
     argument: index,
-    path: Array.from(issue.path ?? [], (part) => String(typeof part === "object" ? part.key : part)),
+    path: Array.from(issue.path ?? [], (piece) => String(typeof piece === "object" ? piece.key : piece)),
     message: issue.message,
   }));
   return new MaceKenError(

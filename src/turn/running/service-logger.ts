@@ -13,7 +13,7 @@ interface NotingTurn {
 }
 
 /** More parts than anybody reads in a line of a log. */
-const maxNotedParts = 1_000;
+const maxNotedValues = 1_000;
 
 export class ServiceLogger implements TurnLogger {
   readonly service: object;
@@ -55,7 +55,7 @@ function writerOf(logger: ServiceLogger, level: Level): TurnLogger[Level] {
 /** The note is written after the turn, and perhaps by the program. */
 function asTheyAre(fields: object): object {
   try {
-    return ownCopy(fields, maxNotedParts);
+    return ownCopy(fields, maxNotedValues);
   } catch {
     return fields;
   }
