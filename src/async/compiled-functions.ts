@@ -10,7 +10,7 @@ import { isTurnOpen } from "../heap/changes/barrier.ts";
 import { classOf, registerClass } from "../heap/classes/class-registry.ts";
 import { successorOf } from "../heap/loading/retired-classes.ts";
 import { CallFrame, run, suspend, type Step } from "./call-frame.ts";
-import { unusedValue } from "./spare-values.ts";
+import { unusedValue } from "./unused-values.ts";
 import { closeIterator, iterate, iterateAsync } from "./durable-iterators.ts";
 import { DurablePromise } from "./durable-promise.ts";
 import { PromiseInDurableCode } from "./promise-joins.ts";

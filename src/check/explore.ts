@@ -15,7 +15,7 @@ import type { Refinements } from "./tables/refinements.ts";
 import type { PropertyViolation } from "./trace/counterexample.ts";
 import { traceOf } from "./trace/trace.ts";
 import { type CheckGap, type GapKind, verdictOf, wantsCloser } from "./verdict/gaps.ts";
-import { locationOfError } from "./verdict/program-place.ts";
+import { locationOfError } from "./verdict/source-location.ts";
 import type { SearchNotes } from "./verdict/search-notes.ts";
 import type { AppModel } from "./world/app-model.ts";
 import { shortName } from "../heap/classes/class-record.ts";

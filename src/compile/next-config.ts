@@ -8,7 +8,7 @@ import { createRequire } from "node:module";
 import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { MaceKenError } from "../base/error.ts";
-import { buildUrl } from "../base/package-place-node.ts";
+import { buildUrl } from "../base/package-location-node.ts";
 
 interface WebpackConfig {
   readonly module: { readonly rules: object[] };

@@ -7,7 +7,7 @@ import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseSync } from "oxc-parser";
 import { MaceKenError } from "../base/error.ts";
-import { buildUrl } from "../base/package-place-node.ts";
+import { buildUrl } from "../base/package-location-node.ts";
 import { compileForBundler } from "./compile-for-bundler.ts";
 import { afterDirectives, type Node } from "./text/ast.ts";
 import { nearestPackage } from "./text/class-path.ts";

@@ -23,7 +23,7 @@ import { linkToView, ownDashboard } from "./ask.ts";
 import { Button } from "./parts.tsx";
 import { addressOfPeer, keepAddressOfPeer } from "./peer-dashboard.tsx";
 import { linkTo } from "./state-view.tsx";
-import { counted, shown } from "./words.ts";
+import { counted, shown } from "./format.ts";
 
 /** A token is kept for one address, and only while the tab is open. */
 function tokenKey(node: string, address: string): string {

@@ -2,7 +2,7 @@
 import type { MachineSummary, Overview, PartSummary } from "../node/operators/dashboard-data.ts";
 import { linkToView } from "./ask.ts";
 import { Table } from "./parts.tsx";
-import { bytesText, shown } from "./words.ts";
+import { bytesText, shown } from "./format.ts";
 
 export type CountOf = (of: Pick<Overview, "waiting">) => number;
 

@@ -6,7 +6,7 @@ import { Table } from "./parts.tsx";
 import { PeerDashboard } from "./peer-dashboard.tsx";
 import { Plot } from "./plot.tsx";
 import { added, beforeLast, countOf, mean, p99, rate, together } from "./samples.ts";
-import { bytesText, counted, figure, secondsText, shown, spanText } from "./words.ts";
+import { bytesText, counted, figure, secondsText, shown, spanText } from "./format.ts";
 
 const maxHandlers = 20;
 

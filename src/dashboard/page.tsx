@@ -17,7 +17,7 @@ import { StateView } from "./state-view.tsx";
 import { TurnsView } from "./turns-view.tsx";
 import { updates, useAnswer, type Asked } from "./use-answer.ts";
 import { CallsView, DeadView, EffectsView, TimersView } from "./waiting-view.tsx";
-import { counted, shown, spanText } from "./words.ts";
+import { counted, shown, spanText } from "./format.ts";
 
 const everyMs = 2_000;
 /** A node that takes longer is busy with a turn. */

@@ -7,7 +7,7 @@ import { viewed } from "./ask.ts";
 import { ActionButton, Button, Table, Trouble } from "./parts.tsx";
 import { PeerDashboard } from "./peer-dashboard.tsx";
 import { useAnswer } from "./use-answer.ts";
-import { bytesText, counted, figure, shown, timeText } from "./words.ts";
+import { bytesText, counted, figure, shown, timeText } from "./format.ts";
 
 interface Seen {
   readonly atMs: number;

@@ -1,7 +1,7 @@
 /** A small plot of some lines over the last minutes. Its figures are also there as text. */
 import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
-import { spanText } from "./words.ts";
+import { spanText } from "./format.ts";
 
 export interface Line {
   readonly name: string;

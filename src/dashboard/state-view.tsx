@@ -3,12 +3,12 @@ import { useEffect, useState } from "preact/hooks";
 import { askNode, linkToView } from "./ask.ts";
 import type { Inspection } from "../observe/state/inspect.ts";
 import type { FoundValue } from "../observe/state/search-state.ts";
-import type { ContainerView, Sized } from "../observe/words/view.ts";
+import type { ContainerView, Sized } from "../observe/format/view.ts";
 import { announce } from "./announce.ts";
 import { Button, Trouble } from "./parts.tsx";
 import { isContainer, kindText, entriesIn, previewText, Value, type ValueEntry } from "./value.tsx";
 import { useAnswer } from "./use-answer.ts";
-import { bytesText, counted, shown } from "./words.ts";
+import { bytesText, counted, shown } from "./format.ts";
 
 const atOnce = 100;
 

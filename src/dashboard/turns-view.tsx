@@ -1,12 +1,12 @@
 /** The timeline: what each turn consumed, changed and sent, the latest first. The node's log is read for it beside the node. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { TurnsFound } from "../node/operators/dashboard-data.ts";
-import type { TurnDescription } from "../observe/log/turn-words.ts";
+import type { TurnDescription } from "../observe/log/describe-turn.ts";
 import { announce, useKeptFocus } from "./announce.ts";
 import { Button, Trouble } from "./parts.tsx";
 import { linkTo } from "./state-view.tsx";
 import { useAnswer } from "./use-answer.ts";
-import { bytesText, counted, shown, timeText } from "./words.ts";
+import { bytesText, counted, shown, timeText } from "./format.ts";
 
 export function TurnsView() {
   /** The turn with which each page began; the latest one has none. */

@@ -1,7 +1,7 @@
 /** A part of the state as text, coloured by kind. Longer containers are opened by state-view.tsx; this shows what it is given. */
-import { fieldText } from "../observe/words/field-text.ts";
-import type { ContainerView, View } from "../observe/words/view.ts";
-import { bytesText, shown } from "./words.ts";
+import { fieldText } from "../observe/format/field-text.ts";
+import type { ContainerView, View } from "../observe/format/view.ts";
+import { bytesText, shown } from "./format.ts";
 
 export function isContainer(view: View): view is ContainerView {
   return typeof view === "object" && view !== null && ["array", "object", "map", "set", "error"].includes(view.$);

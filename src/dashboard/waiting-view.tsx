@@ -4,14 +4,14 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type { DeadLetterReports } from "../node/operators/dead-letters.ts";
 import type { DeferredReports } from "../observe/state/deferred.ts";
 import type { EffectReport, EffectReports } from "../observe/state/effects.ts";
-import { letterText } from "../observe/words/phrase.ts";
+import { letterText } from "../observe/format/phrase.ts";
 import type { SuspendedCallReports } from "../observe/state/suspended.ts";
 import type { TimerReports } from "../observe/state/timers.ts";
 import { announce, useKeptFocus } from "./announce.ts";
 import { viewed } from "./ask.ts";
 import { ActionButton, Button, Table, Trouble } from "./parts.tsx";
 import { useAnswer, type Asked } from "./use-answer.ts";
-import { shown, spanText, timeText } from "./words.ts";
+import { shown, spanText, timeText } from "./format.ts";
 import { Value } from "./value.tsx";
 
 const everyMs = 5_000;

@@ -1,8 +1,8 @@
 /**
  * Log replication for a standby: keeps a copy of the files of a log in PostgreSQL up to date while another process owns
- * it, and claims the log in a failover. node/moving/new-database-standby.ts decides whether and when.
+ * it, and claims the log in a failover. node/handover/new-database-standby.ts decides whether and when.
  */
-import { askOwner } from "./beat-thread.ts";
+import { askOwner } from "./heartbeat-thread.ts";
 import type { BothClocks } from "./both-clocks.ts";
 import { pollMs, type OwnerSeen, OwnerWatch } from "./claim.ts";
 import { FileCopy } from "./working-copy.ts";

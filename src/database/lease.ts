@@ -4,7 +4,7 @@
  * valid. The owner counts from when it sent its last acknowledged heartbeat. A standby counts from when it saw that
  * heartbeat, which is later.
  */
-import type { HeartbeatEvents } from "./beat-thread.ts";
+import type { HeartbeatEvents } from "./heartbeat-thread.ts";
 import { type BothClocks, msSince } from "./both-clocks.ts";
 import type { DatabasePorts } from "./ports.ts";
 

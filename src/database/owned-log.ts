@@ -10,7 +10,7 @@ import type { CrashNote } from "../kernel/contract/crash-note.ts";
 import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { pathIn } from "../log/disk/disk.ts";
 import { type FileStore, MirroredDisk } from "../log/disk/mirrored-disk.ts";
-import { HeartbeatThread, RunningNote } from "./beat-thread.ts";
+import { HeartbeatThread, RunningNote } from "./heartbeat-thread.ts";
 import {
   acceptLoss,
   type Claimed,

@@ -15,7 +15,7 @@ export const tablesFormat = 1;
  * stay in them.
  *
  * `maceken_pieces` has the content of files, and `maceken_files` their names. One name has no content, but says what a
- * process in a crash loop is running (beat-thread.ts). Names compare by their bytes.
+ * process in a crash loop is running (heartbeat-thread.ts). Names compare by their bytes.
  *
  * The content is compressed if the server has LZ4, because a log is repetitive and a commit waits until all of it is on
  * two disks. PostgreSQL's other method takes more time than it saves.

@@ -23,7 +23,7 @@ import { type ImagedHeap, Refused } from "./images/image-writer.ts";
 import { LoggedObjects } from "./images/logged-objects.ts";
 import { PatchWriter } from "./images/patch-writer.ts";
 import { refuseDetached } from "./images/storable-shape.ts";
-import type { UnwrittenCollections } from "./images/unwritten-parts.ts";
+import type { UnwrittenCollections } from "./images/unwritten-collections.ts";
 import { shapeIn } from "./objects/mark.ts";
 import { markConstants, ReferencedConstants } from "./objects/referenced-constants.ts";
 import { type HeapNote, ShapeTable } from "./objects/shapes.ts";

@@ -22,7 +22,7 @@ import { ClockKeeper } from "./waiting/clock-keeper.ts";
 import { ClientRequests } from "./requests/client-requests.ts";
 import { expireKeys, oldestKeyAt } from "../turn/state/request-keys.ts";
 import { type Attempt, runOf } from "./contract/crash-note.ts";
-import { PoisonInputs, nothingRuns, type InputFilter } from "./start/deadly-inputs.ts";
+import { PoisonInputs, nothingRuns, type InputFilter } from "./start/poison-inputs.ts";
 import { KernelClock } from "./time/kernel-clock.ts";
 import type { KernelEffect, Note } from "./contract/kernel-effect.ts";
 import {
@@ -554,7 +554,7 @@ export class KernelCore implements KernelView {
     return { kind: "parked", attempt: runOf(this.state.effects.get(effectKey)!) };
   }
 
-  /** Called by deadly-inputs.ts: consumes an input that has ended the process too often, without running it. */
+  /** Called by poison-inputs.ts: consumes an input that has ended the process too often, without running it. */
   parkDeadly(next: NextTurn, attempt: Attempt, deaths: number): void {
     this.recorder.begin(next.input);
     this.executed++;

@@ -16,7 +16,7 @@ import type { KernelOptions } from "../kernel/contract/kernel-options.ts";
 import type { KernelEffect, Note } from "../kernel/contract/kernel-effect.ts";
 import type { HostPort } from "../transport/transport.ts";
 import { watchAbsentPeers, ConnectionNotes } from "./watching/peer-notes.ts";
-import { callsArriveAt } from "./effects/asking-effects.ts";
+import { callsArriveAt } from "./effects/effect-context.ts";
 import type { CheckedOptions } from "./running/checked-options.ts";
 import { CrashNoteFile } from "./process/crash-note-file.ts";
 import { circleNotes, effectNotes } from "./effects/effect-notes.ts";
@@ -31,7 +31,7 @@ import { engineHeap } from "./process/engine-heap.ts";
 import { memoryLimits } from "./process/memory-limits.ts";
 import type { HttpAddresses, HttpPort } from "./server/node-http.ts";
 import { machineTime, nodeScheduler } from "./process/node-time.ts";
-import type { CleanupStack } from "./running/opened-parts.ts";
+import type { CleanupStack } from "./running/cleanup-stack.ts";
 import { openDiscovery, openWire, transportTo } from "./running/open-peers.ts";
 import type { OtherParts } from "./parts/other-parts.ts";
 import { OutsideEffects } from "./effects/outside-effects.ts";
@@ -257,7 +257,7 @@ export async function start<S>(
   const elsewhere =
     storage.log &&
     loadedSoon(
-      () => import("./moving/old-database.ts"),
+      () => import("./handover/old-database.ts"),
       () => node.isReady,
     );
   storage.log?.whenAsked(async (by, at) => {

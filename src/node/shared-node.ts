@@ -5,7 +5,7 @@
 import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
 import { MaceKenError } from "../base/error.ts";
-import { warningsToStderr } from "../observe/words/notes.ts";
+import { warningsToStderr } from "../observe/format/notes.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
 import { methodProxy } from "./clients/method-proxy.ts";
 import { KeptNode } from "./kept-node.ts";

@@ -3,12 +3,12 @@ import { enterEmptyContext } from "../base/async-context.ts";
 import { useInstancesOf } from "../heap/classes/module-instances.ts";
 import { AppDefinition, notAnApp } from "../service/app.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
-import { StartAgain } from "./moving/new-process.ts";
+import { StartAgain } from "./handover/new-process.ts";
 import { start } from "./node.ts";
 import { checkedOptions } from "./running/checked-options.ts";
 import { withoutLineEnds } from "./running/line-ends.ts";
 import type { NodeOptions } from "./running/node-options.ts";
-import { CleanupStack } from "./running/opened-parts.ts";
+import { CleanupStack } from "./running/cleanup-stack.ts";
 import { loadRetired } from "./running/retired-modules.ts";
 import type { RunningNode } from "./running/running-node.ts";
 

@@ -1,5 +1,5 @@
 /** Brings failures back to the test that caused them: to its line, and also when it never awaits the answer. */
-import { programFrames } from "../observe/words/program-frames.ts";
+import { programFrames } from "../observe/format/program-frames.ts";
 
 class Answer<T> extends Promise<T> {
   /** `await`, Promise.all and assertions call `then`. */

@@ -13,7 +13,7 @@ import type { Outside } from "../service/turn-context.ts";
 import { copyOfOutcome } from "../sim/world/message-copies.ts";
 import type { SimulatedProcess } from "../sim/machines/simulated-process.ts";
 import type { Timeline } from "../sim/time/timeline.ts";
-import { startStallTimer } from "./patience.ts";
+import { startStallTimer } from "./stall-timer.ts";
 
 /** The fakes of a node, by effect. */
 export type NodeFakes = Readonly<Record<string, ((...args: readonly unknown[]) => unknown) | undefined>>;

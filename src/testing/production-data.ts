@@ -9,7 +9,7 @@ import { NodeDisk } from "../log/disk/disk-node.ts";
 import { listLogFiles } from "../log/disk/file-names.ts";
 import { withLogErrors } from "../log/disk/log-error.ts";
 import { readDirectory } from "../observe/log/read-directory.ts";
-import { partDirectory, readParts } from "../node/places/parts-directory.ts";
+import { partDirectory, readParts } from "../node/discovery/parts-directory.ts";
 import { MemoryDisk } from "../sim/machines/memory-disk.ts";
 import { dataPath } from "../sim/machines/simulated-process.ts";
 import { restoredDisk } from "../sim/machines/simulated-machine.ts";

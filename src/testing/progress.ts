@@ -10,7 +10,7 @@ import { clearTimeout, setImmediate } from "../base/timers-node.ts";
 import { SimulatedCrash } from "../sim/machines/memory-disk.ts";
 import type { Timeline } from "../sim/time/timeline.ts";
 import { installTraps, withTraps } from "../sim/time/turn-traps.ts";
-import { startStallTimer } from "./patience.ts";
+import { startStallTimer } from "./stall-timer.ts";
 import type { Next } from "./what-is-next.ts";
 
 /** The parts of the system that are not events on its timeline. */

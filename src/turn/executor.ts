@@ -5,7 +5,7 @@
  * it. The kernel decides about retries, and when outputs leave.
  */
 import { hasAsyncWork, hasReadyJobs } from "../async/ready-jobs.ts";
-import { keepUnusedValues } from "../async/spare-values.ts";
+import { keepUnusedValues } from "../async/unused-values.ts";
 import { outermost } from "../async/suspended-calls.ts";
 import { type Address, nodeOfAddress } from "../base/address.ts";
 import { enterAtOnce, runIn } from "../base/async-context.ts";

@@ -3,7 +3,7 @@
  * timer, the continuation of a reply, or the functions that have waited. The turn around it is executor.ts.
  */
 import { DurablePromise, subscribe } from "../async/durable-promise.ts";
-import { keepUnusedValues } from "../async/spare-values.ts";
+import { keepUnusedValues } from "../async/unused-values.ts";
 import { type Address, handlerName, MethodAddress } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
 import { contextToKeep, keepContext } from "../base/async-context.ts";

@@ -20,7 +20,7 @@ import {
 import { nodeInternals } from "#maceken/node/node.js";
 import { findWaiting } from "#maceken/node/operators/find-waiting.js";
 import type { NodeResult } from "#maceken/node/operators/find-client.js";
-import { matchingWord } from "#maceken/observe/words/word-match.js";
+import { matchingWord } from "#maceken/observe/format/word-match.js";
 import { Browser, findBrowser } from "../lib/browser.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { until } from "../lib/until.ts";

@@ -19,7 +19,7 @@ import {
 } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { describeError } from "#maceken/base/error.js";
-import { notePrinter } from "#maceken/observe/words/notes.js";
+import { notePrinter } from "#maceken/observe/format/notes.js";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-first-mistakes-"));
 

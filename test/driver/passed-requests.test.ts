@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ForwardedRequests, type ForwardingPorts } from "#maceken/driver/passed-requests.js";
+import { ForwardedRequests, type ForwardingPorts } from "#maceken/driver/forwarded-requests.js";
 import { Reader } from "#maceken/codec/reader.js";
 
 class Part {

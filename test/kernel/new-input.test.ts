@@ -21,7 +21,7 @@ const named = {
   "driver/driver.ts": ["#performOne"],
   "kernel/kernel-core.ts": ["#take"],
   "kernel/operations.ts": ["operationTurn"],
-  "kernel/start/deadly-inputs.ts": ["nameOf"],
+  "kernel/start/poison-inputs.ts": ["nameOf"],
   "kernel/waiting/retry-lanes.ts": ["#isPending", "groupOf"],
   "kernel/waiting/turn-queue.ts": ["#laneOf"],
   "turn/input-runner.ts": ["run"],

@@ -632,7 +632,7 @@ export const ofReplicatedLogs: readonly Mutant[] = [
   },
   {
     name: "crash-upgrades",
-    file: "node/moving/new-database-standby.js",
+    file: "node/handover/new-database-standby.js",
     invariant: "liveness",
     find: '"stopped" || !this.#hasSeenOwner || !isOther || this.#options.asks',
     replace: '"stopped" || true',
@@ -668,7 +668,7 @@ export const ofParts: readonly Mutant[] = [
   },
   {
     name: "passed-request-repeated",
-    file: "driver/passed-requests.js",
+    file: "driver/forwarded-requests.js",
     invariant: "K10",
     find: "else if (mayRepeat(asked))",
     replace: "else if (true)",

@@ -10,9 +10,9 @@ import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { startNode } from "#maceken/index.js";
-import { connectDirectly, type MeetingPoint } from "#maceken/node/moving/direct-connection.js";
-import { handOverElsewhere } from "#maceken/node/moving/old-database.js";
-import { OwnerLine } from "#maceken/node/moving/new-database-line.js";
+import { connectDirectly, type MeetingPoint } from "#maceken/node/handover/direct-connection.js";
+import { handOverElsewhere } from "#maceken/node/handover/old-database.js";
+import { OwnerLine } from "#maceken/node/handover/new-database-line.js";
 import { appOf, Idle } from "../lib/services.ts";
 
 const empty = appOf({ empty: Idle });

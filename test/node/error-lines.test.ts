@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 import { app, effect, Rejection, Service, startNode, type Messages } from "#maceken/index.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { notePrinter } from "#maceken/observe/words/notes.js";
+import { notePrinter } from "#maceken/observe/format/notes.js";
 import type { EffectReports } from "#maceken/observe/state/effects.js";
 import { until } from "../lib/until.ts";
 

@@ -12,7 +12,7 @@ import { after, describe, it } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { type MaceNode, type NodeOptions, startNode } from "#maceken/index.js";
 import { controlLine, controlPaths } from "#maceken/node/operators/control-socket.js";
-import { HandOver, reserve } from "#maceken/node/moving/old-process.js";
+import { HandOver, reserve } from "#maceken/node/handover/old-process.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import type { RunningNode } from "#maceken/node/running/running-node.js";
 import { appOf, Recorder } from "../lib/services.ts";

@@ -5,8 +5,8 @@
  */
 import { OwnedLog } from "#maceken/database/owned-log.js";
 import { startNode } from "#maceken/index.js";
-import { HandleChannel } from "#maceken/node/moving/handle-channel.js";
-import { LineChannel } from "#maceken/node/moving/line-channel.js";
+import { HandleChannel } from "#maceken/node/handover/handle-channel.js";
+import { LineChannel } from "#maceken/node/handover/line-channel.js";
 import { RenewableLock } from "#maceken/node/process/renewable-lock.js";
 import { appOf, Recorder } from "../lib/services.ts";
 

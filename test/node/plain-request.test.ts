@@ -7,7 +7,7 @@ import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { createServer, Server, type IncomingMessage } from "node:http";
 import { Duplex } from "node:stream";
 import { test } from "node:test";
-import { readFastPathRequest } from "#maceken/node/server/plain-request.js";
+import { readFastPathRequest } from "#maceken/node/server/fast-path-request.js";
 import { Random } from "../lib/random.ts";
 import { post, Raw, startEdge } from "./http-harness.ts";
 

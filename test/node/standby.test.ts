@@ -16,8 +16,8 @@ import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
-import { StartAgain } from "#maceken/node/moving/new-process.js";
-import { Standby } from "#maceken/node/moving/new-database-standby.js";
+import { StartAgain } from "#maceken/node/handover/new-process.js";
+import { Standby } from "#maceken/node/handover/new-database-standby.js";
 import { appOf, Counter } from "../lib/services.ts";
 
 const version = (number: number) => appOf({ counter: Counter }, number);

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { after, describe, it, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { app, startNode, type MaceNode, type NodeOptions } from "#maceken/index.js";
-import { beginHandOver } from "#maceken/node/moving/old-same-machine.js";
+import { beginHandOver } from "#maceken/node/handover/old-same-machine.js";
 import { UpgradedCounter, upgrade } from "./upgraded-counter.ts";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-take-over-"));

@@ -7,7 +7,7 @@ import { spawn } from "node:child_process";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
-import { notePrinter, type NotePrinterOptions } from "#maceken/observe/words/notes.js";
+import { notePrinter, type NotePrinterOptions } from "#maceken/observe/format/notes.js";
 
 function printed(note: Note, options: NotePrinterOptions = {}): string {
   let text = "";
@@ -34,7 +34,7 @@ test("time, level, code, service, message, fields", () => {
 });
 
 test("stacks with errors and warnings, without the message that was told and without our own frames", () => {
-  const here = import.meta.resolve("#maceken/observe/words/notes.js");
+  const here = import.meta.resolve("#maceken/observe/format/notes.js");
   const stack = `Error: boom\n    at Bank.bad (/app/bank.ts:3:9)\n    at callHandler (${here}:1:2)\n    at more (/x.js:1:1)`;
   assert.equal(
     printed({ level: "error", message: "boom", fields: { stack, lane: "x" } }),
@@ -113,7 +113,7 @@ test("a reader far behind gets nothing more until it has caught up, and then the
 });
 
 test("F40: a process goes on, in bounded memory, while nobody reads its stderr or after its reader is gone", async () => {
-  const module = fileURLToPath(import.meta.resolve("#maceken/observe/words/notes.js"));
+  const module = fileURLToPath(import.meta.resolve("#maceken/observe/format/notes.js"));
   const program = `
     import { notesToStderr } from ${JSON.stringify(module)};
     const note = notesToStderr(false);

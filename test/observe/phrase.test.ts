@@ -1,7 +1,7 @@
 /** Goal: a line of `maceken log` says something of all that it is about, however long one part is. Method: changes of every kind, in a line of 60 columns. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { long, phrase } from "#maceken/observe/words/phrase.js";
+import { long, phrase } from "#maceken/observe/format/phrase.js";
 
 test("what is long shares the room, what is short is whole", () => {
   const state = `TimerState { id: 1, service: Orders { customers: [Array (3)] }, method: "expire" }`;

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { ConnectionNotes } from "#maceken/node/watching/peer-notes.js";
-import { rareNotes } from "#maceken/observe/words/rare-notes.js";
+import { rareNotes } from "#maceken/observe/format/rare-notes.js";
 
 function clock() {
   let now = 0;

@@ -5,9 +5,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { inspectState } from "#maceken/observe/state/inspect.js";
-import { printService, printView } from "#maceken/observe/words/print-view.js";
+import { printService, printView } from "#maceken/observe/format/print-view.js";
 import { printPending } from "#maceken/observe/state/pending.js";
-import type { ContainerView } from "#maceken/observe/words/view.js";
+import type { ContainerView } from "#maceken/observe/format/view.js";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
 

@@ -8,7 +8,7 @@ import { Kernel } from "#maceken/kernel/kernel.js";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { span } from "#maceken/base/span.js";
-import { TurnDescriber, type TurnDescription } from "#maceken/observe/log/turn-words.js";
+import { TurnDescriber, type TurnDescription } from "#maceken/observe/log/describe-turn.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";

@@ -6,8 +6,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ref } from "#maceken/index.js";
 import { inspectState } from "#maceken/observe/state/inspect.js";
-import { printView } from "#maceken/observe/words/print-view.js";
-import { viewOf } from "#maceken/observe/words/view.js";
+import { printView } from "#maceken/observe/format/print-view.js";
+import { viewOf } from "#maceken/observe/format/view.js";
 import { NodeState } from "#maceken/turn/state/node-state.js";
 
 class Account {

@@ -7,7 +7,7 @@ import { performance } from "node:perf_hooks";
 import type { TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { partOf } from "#maceken/base/part.js";
-import { type Machine, machinesOf } from "#maceken/node/places/machines-table.js";
+import { type Machine, machinesOf } from "#maceken/node/discovery/machines-table.js";
 import { Folder, type Started } from "../cli/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { type Answer, isFinal, post } from "../lib/keyed-requests.ts";

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { lostMs } from "#maceken/node/places/machines-table.js";
+import { lostMs } from "#maceken/node/discovery/machines-table.js";
 import { createPair, findPostgres, type PostgresPair, replicate } from "../lib/postgres.ts";
 import { Machines } from "./machines-world.ts";
 

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { MachineNotes } from "#maceken/cluster/machines/machines-notes.js";
 import { Stepper } from "#maceken/cluster/rules/stepper.js";
-import { lostMs, machinesOf, MachinesTable } from "#maceken/node/places/machines-table.js";
+import { lostMs, machinesOf, MachinesTable } from "#maceken/node/discovery/machines-table.js";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { until } from "../lib/until.ts";
 import { Machines } from "./machines-world.ts";

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { Stepper } from "#maceken/cluster/rules/stepper.js";
 import { deploymentSteps } from "#maceken/cluster/rules/deployment-rules.js";
 import { deploymentAmong } from "#maceken/cluster/rules/deployment-views.js";
-import { type DeploymentStage, lostMs, type MachineState } from "#maceken/node/places/machines-table.js";
+import { type DeploymentStage, lostMs, type MachineState } from "#maceken/node/discovery/machines-table.js";
 
 const tickMs = 50;
 const leaseMs = 1_000;

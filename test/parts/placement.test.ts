@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { place } from "#maceken/cluster/rules/placement.js";
-import type { MachineState } from "#maceken/node/places/machines-table.js";
+import type { MachineState } from "#maceken/node/discovery/machines-table.js";
 import { Random } from "../lib/random.ts";
 import { PlacementWorld } from "./placement-world.ts";
 

@@ -12,7 +12,7 @@
  * Some of these rules are heuristics on the names in the program. Each rule can hide a race.
  */
 import type { Outcome } from "../../base/rejection.ts";
-import { formatOutcome, formatValues } from "../../sim/world/value-words.ts";
+import { formatOutcome, formatValues } from "../../sim/world/format-values.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import {
   differingColumns,

@@ -5,7 +5,7 @@
  * No list of numbers covers every use of a random number. So the line that draws one is read: `random() < p` has two
  * outcomes, and `Math.floor(random() * 6)` six. Any other use is a gap.
  */
-import { type SourceLocation, sourceOf } from "../verdict/program-place.ts";
+import { type SourceLocation, sourceOf } from "../verdict/source-location.ts";
 import type { SearchNotes } from "../verdict/search-notes.ts";
 
 const almostOne = 1 - 2 ** -53;

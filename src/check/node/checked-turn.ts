@@ -6,7 +6,7 @@ import { assert } from "../../base/assert.ts";
 import type { TrappedTurn } from "../../sim/time/turn-traps.ts";
 import { TimerState } from "../../turn/state/node-state.ts";
 import { type Coverage, type GapKind, turnCoverage } from "../verdict/gaps.ts";
-import { type SourceLocation, programLocation, isCalledByProgram } from "../verdict/program-place.ts";
+import { type SourceLocation, programLocation, isCalledByProgram } from "../verdict/source-location.ts";
 import type { SearchNotes } from "../verdict/search-notes.ts";
 import type { Chance } from "./chance.ts";
 import { nativeDefineProperty } from "../../heap/objects/own-properties.ts";

@@ -15,7 +15,7 @@ import {
   type Explanation,
   type ModelCall,
 } from "../../sim/world/linearizability.ts";
-import { formatOutcome } from "../../sim/world/value-words.ts";
+import { formatOutcome } from "../../sim/world/format-values.ts";
 import type { ClientCall, LinearizableProperty } from "../../sim/world/world-definition.ts";
 
 interface LinearState {

@@ -36,7 +36,7 @@ import { TurnExecutor, type TurnResult } from "../../turn/executor.ts";
 import { callOfInput, type TurnInput } from "../../turn/running/turn-input.ts";
 import { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import { nameOfService } from "../../turn/state/service-table.ts";
-import { programLocation, locationInFile } from "../verdict/program-place.ts";
+import { programLocation, locationInFile } from "../verdict/source-location.ts";
 import type { SearchNotes } from "../verdict/search-notes.ts";
 import { canonicalForm } from "./canonical-form.ts";
 import type { Chance } from "./chance.ts";

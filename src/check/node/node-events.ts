@@ -4,7 +4,7 @@
  * whose guard holds, or the outcome of an effect.
  */
 import type { Outcome } from "../../base/rejection.ts";
-import { formatOutcome, formatValues, formatReceived } from "../../sim/world/value-words.ts";
+import { formatOutcome, formatValues, formatReceived } from "../../sim/world/format-values.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { DeferredRequests } from "../../turn/running/deferred-requests.ts";
 import { handlerOf, messageInput, requestOf, type TurnInput } from "../../turn/running/turn-input.ts";

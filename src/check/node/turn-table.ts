@@ -20,7 +20,7 @@ import type { RanTurn } from "./loaded-node.ts";
 import type { Image } from "./object-images.ts";
 import type { NodeStates } from "./node-states.ts";
 import { PairTable } from "../tables/pair-table.ts";
-import { programLocation, locationOfUse, locationOfError, framesOf } from "../verdict/program-place.ts";
+import { programLocation, locationOfUse, locationOfError, framesOf } from "../verdict/source-location.ts";
 import { stateDifference } from "./state-difference.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import { classOfService, methodOf } from "../../service/service-class.ts";

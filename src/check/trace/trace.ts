@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import type { AppModel, Action } from "../world/app-model.ts";
-import { formatOutcome, formatValues } from "../../sim/world/value-words.ts";
+import { formatOutcome, formatValues } from "../../sim/world/format-values.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { outcomePayload, readPayload } from "../../turn/state/payload.ts";
 import { canonicalForm } from "../node/canonical-form.ts";

@@ -8,7 +8,7 @@ import { WorldNames, type MessageView, type WorldView, messageView } from "../..
 import { memberWith } from "../../sim/world/members.ts";
 import type { AppModel } from "./app-model.ts";
 import { findService } from "../../turn/state/service-table.ts";
-import { programLocation } from "../verdict/program-place.ts";
+import { programLocation } from "../verdict/source-location.ts";
 
 /** The levels of what a predicate has read: only services, also the answers that clients got, or anything. */
 export const readScopes = { services: 0, answers: 1, all: 2 } as const;

@@ -9,7 +9,7 @@ import { noteRestartHooks, TurnTable, type SharedTables } from "../node/turn-tab
 import { readyDeferred, type NodeEvent } from "../node/node-events.ts";
 import { loadStoredNode, underWay, type StoredNode } from "../node/stored-node.ts";
 import { sourceFlag } from "../tables/model.ts";
-import { formatValues } from "../../sim/world/value-words.ts";
+import { formatValues } from "../../sim/world/format-values.ts";
 
 /** One of the ways in which a node can begin. There are several if it draws something by chance when it is born. */
 export interface Birth {

@@ -11,7 +11,7 @@ import { readPayload } from "../../turn/state/payload.ts";
 import { formatNodeEvent } from "../node/node-events.ts";
 import { PairTable } from "../tables/pair-table.ts";
 import type { TurnEffect } from "../node/turn-table.ts";
-import { locationOfError, sourceOf } from "../verdict/program-place.ts";
+import { locationOfError, sourceOf } from "../verdict/source-location.ts";
 import type { AppModel } from "./app-model.ts";
 import { type Compared, Likeness, matchQuality } from "./likeness.ts";
 import type { OwnEvent } from "./model-node.ts";

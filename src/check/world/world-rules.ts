@@ -7,7 +7,7 @@ import type { AppModel } from "./app-model.ts";
 import { AppView } from "./app-view.ts";
 import type { SearchRules, StepTaken } from "../tables/model.ts";
 import { PredicateMemory } from "./predicate-memory.ts";
-import { wrongStep } from "../../sim/world/value-words.ts";
+import { wrongStep } from "../../sim/world/format-values.ts";
 import {
   everythingEnds,
   isLiveness,
@@ -19,7 +19,7 @@ import {
 } from "../../sim/world/world-definition.ts";
 import { lookAhead, stepsAhead } from "./look-ahead.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
-import { locationOfUse } from "../verdict/program-place.ts";
+import { locationOfUse } from "../verdict/source-location.ts";
 
 /** A watcher is notified of each state, in order, to check liveness properties. */
 export interface PathWatch {

@@ -3,7 +3,7 @@ import { styleText } from "node:util";
 import { visibleText } from "../../base/visible-text.ts";
 import type { CheckOptions, CheckResult, CheckProgress, Verdict } from "../../check/check.ts";
 import { traceTable } from "../../check/trace/trace-table.ts";
-import { readableBytes } from "../../observe/words/readable-bytes.ts";
+import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import { everythingEnds, type WorldDefinition, noHandlerThrows } from "../../sim/world/world-definition.ts";
 
 export interface ReportFacts {

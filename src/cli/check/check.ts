@@ -16,7 +16,7 @@ import { print, printJson, printStyled } from "../command/output.ts";
 import { usage, wholeNumber } from "../command/parse.ts";
 import { progressLine } from "../command/progress-line.ts";
 import { readDirectory, whileRunning } from "../../observe/log/read-directory.ts";
-import { partDirectory, readParts } from "../../node/places/parts-directory.ts";
+import { partDirectory, readParts } from "../../node/discovery/parts-directory.ts";
 import { requireWritable, exportOptions, writeExports, writeTraceFile } from "./trace-output.ts";
 
 export const command: CommandSpec = {

@@ -4,7 +4,7 @@ import type { RaceSearch } from "../../check/generate/find-races.ts";
 import { asIfOneAtATime, formatClientCall } from "../../check/generate/serializability.ts";
 import type { Counterexample } from "../../check/trace/counterexample.ts";
 import { traceTable } from "../../check/trace/trace-table.ts";
-import { formatValues } from "../../sim/world/value-words.ts";
+import { formatValues } from "../../sim/world/format-values.ts";
 import { everythingEnds, noHandlerThrows } from "../../sim/world/world-definition.ts";
 import type { LoadedApp } from "../command/load-world.ts";
 

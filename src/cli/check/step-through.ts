@@ -3,8 +3,8 @@ import { visibleLine } from "../../base/visible-text.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import { emitKeypressEvents } from "node:readline";
 import type { Explorer } from "../../check/trace/replay.ts";
-import { printService } from "../../observe/words/print-view.ts";
-import { viewOf } from "../../observe/words/view.ts";
+import { printService } from "../../observe/format/print-view.ts";
+import { viewOf } from "../../observe/format/view.ts";
 import { ReplayScreen, type Key, type ShownSteps } from "./replay-screen.ts";
 
 const enterScreen = "\x1b[?1049h\x1b[?25l";

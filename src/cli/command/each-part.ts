@@ -5,7 +5,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import type { ErrorCode } from "../../base/error-codes.ts";
 import { nameOfPart } from "../../base/part.ts";
-import { partDirectory, readParts } from "../../node/places/parts-directory.ts";
+import { partDirectory, readParts } from "../../node/discovery/parts-directory.ts";
 
 export interface NodeInParts {
   readonly name: string;
@@ -38,7 +38,7 @@ export async function partsAt(location: string, log: string | undefined): Promis
     if (found === undefined) return undefined;
     return { name: found.name, log, places: Array.from({ length: found.count }, (_, i) => partDirectory(location, i)) };
   }
-  const { partsInDatabase } = await import("../../node/places/parts-table.ts");
+  const { partsInDatabase } = await import("../../node/discovery/parts-table.ts");
   const length = await partsInDatabase(log, location);
   if (length === undefined) return undefined;
   return { name: location, log, places: Array.from({ length }, (_, i) => nameOfPart(location, i)) };

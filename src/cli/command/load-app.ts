@@ -11,7 +11,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { installLoader, type LoaderOptions } from "../../compile/loader/loader.ts";
 import { AppDefinition, notAnApp } from "../../service/app.ts";
 import { isOfAnotherCopy } from "../../base/other-copy.ts";
-import { buildUrl } from "../../base/package-place-node.ts";
+import { buildUrl } from "../../base/package-location-node.ts";
 import { missingModule } from "./missing-module.ts";
 import { usage } from "./parse.ts";
 

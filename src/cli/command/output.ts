@@ -6,7 +6,7 @@
 import { writeSync } from "node:fs";
 import { MaceKenError, messageOf, ownStackOf, withoutFalseCalls } from "../../base/error.ts";
 import { visibleLine, visibleText } from "../../base/visible-text.ts";
-import { programFrames } from "../../observe/words/program-frames.ts";
+import { programFrames } from "../../observe/format/program-frames.ts";
 
 /** Writes to stdout immediately, because `process.stdout` is a stream that takes milliseconds to create. */
 export function printNow(text: string): void {

@@ -3,7 +3,7 @@ import { openStore } from "../../archive/archive-location.ts";
 import { checkArchive } from "../../archive/check-archive.ts";
 import { type Period, periodsOf } from "../../archive/periods.ts";
 import { gapsBetween, minLagMs, type Stretch, stretchesIn, wholeNodeOf } from "../../archive/stretches.ts";
-import { readableBytes } from "../../observe/words/readable-bytes.ts";
+import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { print, printError, printJson, table } from "../command/output.ts";

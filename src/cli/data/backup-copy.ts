@@ -17,7 +17,7 @@ import { listPastFiles } from "../../log/disk/file-names.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import { callControl } from "../../node/operators/control-socket.ts";
-import { partDirectory } from "../../node/places/parts-directory.ts";
+import { partDirectory } from "../../node/discovery/parts-directory.ts";
 import { requireDirectory, whileRunning } from "../../observe/log/read-directory.ts";
 import { identityName } from "../../transport/identity-node.ts";
 import type { CommandSpec } from "../command/command.ts";

@@ -1,6 +1,6 @@
 /** `maceken backup`: makes a complete copy of a node's data, even while the node is running. The backup contains the node's private key. */
 import { resolve } from "node:path";
-import { readableBytes } from "../../observe/words/readable-bytes.ts";
+import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import type { NodeLogs } from "../command/each-part.ts";
 import { exitCode } from "../command/exit-codes.ts";

@@ -3,7 +3,7 @@ import { type Disk, pathIn, writeWholeFile } from "../../log/disk/disk.ts";
 import { partsName } from "../../log/disk/data-directory.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { markFinished } from "../../log/reading/copy-directory.ts";
-import { textOfParts, versionName } from "../../node/places/parts-directory.ts";
+import { textOfParts, versionName } from "../../node/discovery/parts-directory.ts";
 
 /** Whether an entry of such a directory is there because the node has parts. */
 export function isOfParts(entry: string): boolean {

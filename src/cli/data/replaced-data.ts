@@ -6,7 +6,7 @@ import type { Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { copyAsItIs, isUnfinished, markUnfinished } from "../../log/reading/copy-directory.ts";
-import { partDirectory, readParts } from "../../node/places/parts-directory.ts";
+import { partDirectory, readParts } from "../../node/discovery/parts-directory.ts";
 import { identityName } from "../../transport/identity-node.ts";
 import type { CommandInput } from "../command/command.ts";
 import { finishParts } from "./parts-files.ts";

@@ -3,7 +3,7 @@ import { MaceKenError } from "../../base/error.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { damaged } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
-import { readableBytes } from "../../observe/words/readable-bytes.ts";
+import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import type { ArchivedMoment } from "./archived-moment.ts";
 
 /** The log of a node in one piece, or of one part. */

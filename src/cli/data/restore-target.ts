@@ -24,7 +24,7 @@ import {
   markFinished,
   markUnfinished,
 } from "../../log/reading/copy-directory.ts";
-import { partDirectory, readParts } from "../../node/places/parts-directory.ts";
+import { partDirectory, readParts } from "../../node/discovery/parts-directory.ts";
 import { crashNoteName } from "../../node/process/crash-note-file.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
 import { identityName } from "../../transport/identity-node.ts";
@@ -275,7 +275,7 @@ class DatabaseTarget implements RestoreTarget {
 
   /** Stores the new number of parts, and writes all logs but that of part 0. Returns them by the index of their part. */
   async #writeOtherParts(oldCount: number, logs: readonly ReadyLog[]): Promise<WrittenLog[]> {
-    const { replacePartsInDatabase } = await import("../../node/places/parts-table.ts");
+    const { replacePartsInDatabase } = await import("../../node/discovery/parts-table.ts");
     for (let index = oldCount; index < this.#count; index++) await this.#withPart(index, clearLog);
     await replacePartsInDatabase(this.#log, this.#name, this.#count);
     const parts: WrittenLog[] = [];
@@ -301,7 +301,7 @@ class DatabaseTarget implements RestoreTarget {
   }
 
   async #oldCount(): Promise<number> {
-    const { partsInDatabase } = await import("../../node/places/parts-table.ts");
+    const { partsInDatabase } = await import("../../node/discovery/parts-table.ts");
     return (await partsInDatabase(this.#log, this.#name)) ?? 1;
   }
 

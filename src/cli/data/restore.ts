@@ -13,7 +13,7 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
-import { readParts } from "../../node/places/parts-directory.ts";
+import { readParts } from "../../node/discovery/parts-directory.ts";
 import { identityName, openIdentity } from "../../transport/identity-node.ts";
 import type { ArchivedMoment } from "./archived-moment.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";

@@ -4,9 +4,9 @@
  */
 import type { LogWatch, RecordHead } from "../../kernel/kernel-loader.ts";
 import { NodeState } from "../../turn/state/node-state.ts";
-import { type Change, type ChangedObjects, changeLine } from "../../observe/state/patch-words.ts";
+import { type Change, type ChangedObjects, changeLine } from "../../observe/state/describe-patch.ts";
 import type { TurnsRead } from "../../observe/log/read-turns.ts";
-import type { TurnDescription } from "../../observe/log/turn-words.ts";
+import type { TurnDescription } from "../../observe/log/describe-turn.ts";
 
 export interface ServiceChanges {
   readonly service: string;

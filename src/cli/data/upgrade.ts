@@ -11,7 +11,7 @@ import { loadApp } from "../command/load-app.ts";
 import { print, printError, printJson, errorAsJson } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { resumeWarnings, formatSuspendedFate } from "./suspended-fates.ts";
-import { readableBytes } from "../../observe/words/readable-bytes.ts";
+import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import { whileRunning } from "../../observe/log/read-directory.ts";
 import type { PendingReport } from "../../observe/state/pending.ts";
 import type { ClassOfChanged, ServiceChanges } from "./upgrade-changes.ts";

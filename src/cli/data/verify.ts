@@ -3,7 +3,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { nameOfPart } from "../../base/part.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { verifyLog, type FileReport, type LogReport } from "../../log/reading/verify.ts";
-import { misplacedPart } from "../../node/places/parts-directory.ts";
+import { misplacedPart } from "../../node/discovery/parts-directory.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart, type NodeLogs, type PartLog } from "../command/each-part.ts";
 import { withDirectory, withNode } from "../command/log-option.ts";

@@ -13,7 +13,7 @@ import { callHit, effectHit, Hits, letterHit, valueHit, timerHit, type Hit } fro
 import type { FoundValue } from "../../observe/state/search-state.ts";
 import type { SuspendedCallReport } from "../../observe/state/suspended.ts";
 import type { TimerReport } from "../../observe/state/timers.ts";
-import { matchingWord } from "../../observe/words/word-match.ts";
+import { matchingWord } from "../../observe/format/word-match.ts";
 
 const maxPages = 20;
 

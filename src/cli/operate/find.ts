@@ -13,7 +13,7 @@ import {
   unlistedPeers,
   type NodeResult,
 } from "../../node/operators/find-client.ts";
-import { validateWord } from "../../observe/words/word-match.ts";
+import { validateWord } from "../../observe/format/word-match.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { devDashboardsName, readDashboards } from "../command/dashboards-file.ts";
 import { exitCode } from "../command/exit-codes.ts";

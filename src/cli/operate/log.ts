@@ -7,10 +7,10 @@ import { MaceKenError } from "../../base/error.ts";
 import { partOfName } from "../../base/part.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { groupsOf, verifyLog, type GroupReport } from "../../log/reading/verify.ts";
-import type { Change } from "../../observe/state/patch-words.ts";
-import { Phrase } from "../../observe/words/phrase.ts";
-import { readableBytes } from "../../observe/words/readable-bytes.ts";
-import type { TurnDescription } from "../../observe/log/turn-words.ts";
+import type { Change } from "../../observe/state/describe-patch.ts";
+import { Phrase } from "../../observe/format/phrase.ts";
+import { readableBytes } from "../../observe/format/readable-bytes.ts";
+import type { TurnDescription } from "../../observe/log/describe-turn.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart, type NodeLogs, onlyForOnePart } from "../command/each-part.ts";
 import { withDirectory, withNode } from "../command/log-option.ts";
@@ -185,7 +185,7 @@ function* byTime(logs: readonly Generator<ShownTurn>[]): Iterable<ShownTurn> {
 
 /** Returns whether there were any turns. */
 async function printTurns(turns: Iterable<ShownTurn>, node: string, json: boolean): Promise<boolean> {
-  const { changeLine } = await import("../../observe/state/patch-words.ts");
+  const { changeLine } = await import("../../observe/state/describe-patch.ts");
   let isAny = false;
   function* lines(): Iterable<string> {
     for (const turn of turns) {

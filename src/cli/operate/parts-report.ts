@@ -15,7 +15,7 @@ import {
   mixedVersions,
   formatPartIndexes,
 } from "../../observe/state/missing-parts.ts";
-import type { Machine } from "../../node/places/machines-table.ts";
+import type { Machine } from "../../node/discovery/machines-table.ts";
 import type { NodeInParts } from "../command/each-part.ts";
 import { table } from "../command/output.ts";
 import type { NodeAnswer } from "./ask.ts";
@@ -56,7 +56,9 @@ export async function describeParts(
 ): Promise<PartsStatus> {
   const { name, log } = whole;
   const machines =
-    log === undefined ? undefined : await (await import("../../node/places/machines-table.ts")).machinesOf(log, name);
+    log === undefined
+      ? undefined
+      : await (await import("../../node/discovery/machines-table.ts")).machinesOf(log, name);
   const runningParts = answered.filter(({ running }) => running).map(({ index }) => node.parts[index!]!);
   const unasked = node.parts.filter((part) => !runningParts.includes(part)).map(({ index }) => index!);
   const owners = log === undefined ? undefined : await livingOwners(log, whole.places, unasked);
@@ -119,7 +121,7 @@ async function laterViews(
   running: readonly AskedPart[],
 ): Promise<(readonly MissingPart[] | undefined)[]> {
   const published =
-    log === undefined ? undefined : await (await import("../../node/places/views-table.ts")).viewsOf(log, places);
+    log === undefined ? undefined : await (await import("../../node/discovery/views-table.ts")).viewsOf(log, places);
   const views = places.map((name) => published?.get(name)?.missing);
   await node.each(async (part) => {
     views[part.index!] = await missedBy(part);

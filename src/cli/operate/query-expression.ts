@@ -4,7 +4,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { stripTypes } from "../../compile/text/strip-types.ts";
-import { fieldsOf } from "../../observe/words/view.ts";
+import { fieldsOf } from "../../observe/format/view.ts";
 
 /** Errors: MK_QUERY_FAILED. */
 export function evaluate(given: string, services: ReadonlyMap<string, object>): unknown {

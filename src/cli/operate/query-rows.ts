@@ -5,7 +5,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import { builtInOf } from "../../codec/built-in.ts";
 import { refAddress } from "../../codec/ref-value.ts";
-import { deepest, fieldsOf } from "../../observe/words/view.ts";
+import { deepest, fieldsOf } from "../../observe/format/view.ts";
 
 export interface QueryRows {
   readonly columns: readonly string[];

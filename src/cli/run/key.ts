@@ -8,7 +8,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import { ensureDirectory, readManifest, refuseStrangers } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
-import { claimParts, requireOwnFolder, partDirectory, readParts } from "../../node/places/parts-directory.ts";
+import { claimParts, requireOwnFolder, partDirectory, readParts } from "../../node/discovery/parts-directory.ts";
 import { identityName, openIdentity } from "../../transport/identity-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";

@@ -14,7 +14,7 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { nodeInternals } from "../../node/node.ts";
 import { loadRetired } from "../../node/running/retired-modules.ts";
 import { ownProcess, Watchdog } from "../../node/watching/watchdog.ts";
-import { notesToStderr } from "../../observe/words/notes.ts";
+import { notesToStderr } from "../../observe/format/notes.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { requireFile, loadApp } from "../command/load-app.ts";
 import { printError } from "../command/output.ts";

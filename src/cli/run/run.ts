@@ -7,7 +7,7 @@ import { isName } from "../../base/address.ts";
 import { validatePartCount } from "../../base/part.ts";
 import type { RunOptions, RunSettings } from "../../cluster/parts/launch.ts";
 import type { MaceNode } from "../../node/clients/mace-node.ts";
-import { notesToStderr } from "../../observe/words/notes.ts";
+import { notesToStderr } from "../../observe/format/notes.ts";
 import { parseHostPort, parsePeerAddress, showHostPort } from "../../transport/addresses.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";

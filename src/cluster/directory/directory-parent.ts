@@ -8,7 +8,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { ControlSocket } from "../../node/operators/control-socket.ts";
-import { claimParts, requireOwnFolder, readParts, unclaimParts } from "../../node/places/parts-directory.ts";
+import { claimParts, requireOwnFolder, readParts, unclaimParts } from "../../node/discovery/parts-directory.ts";
 import { RenewableLock } from "../../node/process/renewable-lock.ts";
 import type { HttpAddresses, HttpPort } from "../../node/server/node-http.ts";
 import type { Launch, RunOptions } from "../parts/launch.ts";

@@ -6,7 +6,7 @@
  */
 import type { Socket } from "node:net";
 import { MaceKenError } from "../../base/error.ts";
-import { connectWithHandles, HandleChannel } from "../../node/moving/handle-channel.ts";
+import { connectWithHandles, HandleChannel } from "../../node/handover/handle-channel.ts";
 import {
   controlLine,
   controlPaths,

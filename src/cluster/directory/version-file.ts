@@ -4,7 +4,7 @@
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { versionName } from "../../node/places/parts-directory.ts";
+import { versionName } from "../../node/discovery/parts-directory.ts";
 
 export interface NotedVersion {
   readonly version: number;

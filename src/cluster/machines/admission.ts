@@ -9,7 +9,7 @@ import { delay } from "../../base/timers-node.ts";
 import { nameOfProcess } from "../../database/claim.ts";
 import { privateCopy } from "../../database/read-copy.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import { lostMs, type Machine, type MachinesTable } from "../../node/places/machines-table.ts";
+import { lostMs, type Machine, type MachinesTable } from "../../node/discovery/machines-table.ts";
 import { remedyOfVersions, remedyWhileMixed } from "../rules/mixed-versions.ts";
 
 export interface Applicant {

@@ -1,7 +1,7 @@
 /** Tells the operator when machines come and go, and when parts cannot run. This file makes no decisions. */
 import { nameOfProcess } from "../../database/claim.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import type { MachineState } from "../../node/places/machines-table.ts";
+import type { MachineState } from "../../node/discovery/machines-table.ts";
 import type { Steps, MachinesView } from "../rules/stepper.ts";
 
 export class MachineNotes {

@@ -2,13 +2,13 @@
  * The coordinator of the two-phase commit: carries out what rules/deployment-rules.ts says for the new processes of one
  * parent, and informs the operator.
  */
-import type { DeploymentStage } from "../../node/places/machines-table.ts";
+import type { DeploymentStage } from "../../node/discovery/machines-table.ts";
 import { type DeploymentStep, deploymentSteps, type DeploymentView } from "../rules/deployment-rules.ts";
 import type { PartProcesses } from "./part-processes.ts";
 
 /**
  * How long old processes may be paused, in addition to the time that the first turns took on copies. The old processes
- * wait a little longer (node/moving/old-process.ts).
+ * wait a little longer (node/handover/old-process.ts).
  */
 const pauseTimeoutMs = 8_000;
 const allowanceMs = 1_000;

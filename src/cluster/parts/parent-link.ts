@@ -4,7 +4,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
-import type { DeploymentGate } from "../../node/moving/deployment-gate.ts";
+import type { DeploymentGate } from "../../node/handover/deployment-gate.ts";
 import type { HttpPort, NodeHttp } from "../../node/server/node-http.ts";
 import { useParentPorts } from "../../node/server/parent-ports.ts";
 import type { SocketHandle } from "../../node/server/socket-internals.ts";

@@ -26,7 +26,7 @@ export interface RunOrder extends RunSettings {
   readonly addresses: HttpAddresses;
   /** The child refuses an app of any other version. */
   readonly version: number | undefined;
-  /** Whether the child waits for "open" and "commit" (node/moving/deployment-gate.ts). */
+  /** Whether the child waits for "open" and "commit" (node/handover/deployment-gate.ts). */
   readonly deploys: boolean;
   /** Whether the child loads the modules from the message "sources". They may be too long for the environment. */
   readonly usesKeptSources: boolean;

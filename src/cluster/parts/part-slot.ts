@@ -4,7 +4,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import type { DeploymentStage } from "../../node/places/machines-table.ts";
+import type { DeploymentStage } from "../../node/discovery/machines-table.ts";
 import type { HttpPort } from "../../node/server/node-http.ts";
 import type { SocketHandle } from "../../node/server/socket-internals.ts";
 import { Supervisor } from "../process/supervisor.ts";

@@ -6,7 +6,7 @@
  * This table says what a parent tells each of its new processes. It is the same for a directory and for a database, where
  * each machine applies it to what all have published.
  */
-import type { DeploymentStage } from "../../node/places/machines-table.ts";
+import type { DeploymentStage } from "../../node/discovery/machines-table.ts";
 import { firstRule, otherwise, type Rule } from "./rule.ts";
 
 export interface DeploymentView {

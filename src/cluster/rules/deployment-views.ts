@@ -1,5 +1,5 @@
 /** Builds the input of deployment-rules.ts, for a parent with a directory and for one of several machines. */
-import type { DeploymentStage, MachineState } from "../../node/places/machines-table.ts";
+import type { DeploymentStage, MachineState } from "../../node/discovery/machines-table.ts";
 import type { DeploymentView } from "./deployment-rules.ts";
 import type { PlacedPart } from "./placement.ts";
 

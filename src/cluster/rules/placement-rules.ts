@@ -2,7 +2,7 @@
  * The reconciliation rules: what one machine does about one part, so that the part gets to where placement.ts wants it.
  * A wrong step costs a move or a process, but never data, because the epoch of each log decides who owns it (K1).
  */
-import type { MachineState } from "../../node/places/machines-table.ts";
+import type { MachineState } from "../../node/discovery/machines-table.ts";
 import { nearness, type PlacedPart } from "./placement.ts";
 import { firstRule, otherwise, type Rule } from "./rule.ts";
 

@@ -3,7 +3,7 @@
  * what the machines have published, so all of them come to the same result without a coordinator. placement-rules.ts
  * says how the parts get there.
  */
-import type { MachineState } from "../../node/places/machines-table.ts";
+import type { MachineState } from "../../node/discovery/machines-table.ts";
 
 export interface PlacedPart {
   readonly index: number;

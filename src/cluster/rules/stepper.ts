@@ -4,7 +4,7 @@
  * clock.
  */
 import { isDeepStrictEqual } from "node:util";
-import { lostMs, type Machine, type MachineState, type Published } from "../../node/places/machines-table.ts";
+import { lostMs, type Machine, type MachineState, type Published } from "../../node/discovery/machines-table.ts";
 import { nearness, place, type PlacedPart } from "./placement.ts";
 import { type PartTiming, type PlacementAction, placementAction } from "./placement-rules.ts";
 

@@ -23,7 +23,7 @@ export interface AsyncRuntime {
    * Definition: called once for each function, from the static block at the end of its class. Returns `frames`, which
    * the heap knows from then on. `owner` is the class, or the module's path for a function that belongs to the module.
    * `lines` contains the line of each await in the original file; `inBlocks` lists the awaits that are in a `catch` or
-   * `finally` block. `sites` and `details` are called when a frame is stored for the first time (await-places.ts).
+   * `finally` block. `sites` and `details` are called when a frame is stored for the first time (await-sites.ts).
    */
   f(
     frames: FrameClass,

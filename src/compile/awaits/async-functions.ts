@@ -26,7 +26,7 @@ import type { CodeWarning } from "../text/warnings.ts";
 import { asyncContinuation, findAsyncContinuations } from "./async-continuations.ts";
 import { AsyncNames, choosePrefix, runtime } from "./async-names.ts";
 import { isDurable, Storage } from "./async-storage.ts";
-import { AwaitSites } from "./await-places.ts";
+import { AwaitSites } from "./await-sites.ts";
 import { lowerFunction } from "./await-statements.ts";
 import { outputOf, type OutputPiece } from "./step-output.ts";
 import { type AsyncUnit, type CompiledInner, StepWriter } from "./step-writer.ts";

@@ -1,6 +1,6 @@
 /**
  * Finds the variables that a step still needs after each wait. Of the others, the frame only gets what surely persists
- * (async/spare-values.ts). The search goes backwards through the instructions and repeats until nothing changes. Sets of slots
+ * (async/unused-values.ts). The search goes backwards through the instructions and repeats until nothing changes. Sets of slots
  * are bits of a bigint.
  */
 import { type Instruction, type Label, labelsOf, type Slot, slotsOf } from "./step-text.ts";

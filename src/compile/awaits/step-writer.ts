@@ -8,7 +8,7 @@ import type { Node } from "../text/ast.ts";
 import type { Scope, Variable } from "../text/scopes.ts";
 import type { AsyncNames } from "./async-names.ts";
 import type { Storage } from "./async-storage.ts";
-import type { AwaitSites } from "./await-places.ts";
+import type { AwaitSites } from "./await-sites.ts";
 import type { Instruction, Label, Piece, Slot } from "./step-text.ts";
 
 /** The data that an outermost async function shares with all functions inside it. */

@@ -4,7 +4,7 @@
  * compiled it. Nor Next.js, whose many megabytes would take longer than all else, and never get to see a node's state.
  */
 import { fileURLToPath } from "node:url";
-import { buildUrl } from "../../base/package-place-node.ts";
+import { buildUrl } from "../../base/package-location-node.ts";
 
 const ownBuild = fileURLToPath(buildUrl);
 const leftOut =

@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename } from "node:path";
-import { buildUrl } from "../../base/package-place-node.ts";
+import { buildUrl } from "../../base/package-location-node.ts";
 import type { CompiledModule } from "../module/compile-module.ts";
 import { classPathOf } from "../text/class-path.ts";
 import { contentHash } from "../text/content-hash.ts";

@@ -6,7 +6,7 @@
  * `.apply` and `.bind`.
  */
 import { arrayMutators, touch, touchArray } from "./barrier.ts";
-import { copyNameAndLength, replaceNative } from "./engine-look.ts";
+import { copyNameAndLength, replaceNative } from "./native-disguise.ts";
 import { collectionMethods } from "./tracked-collections.ts";
 
 type Callable = (this: unknown, ...list: unknown[]) => unknown;

@@ -6,7 +6,7 @@
  */
 import { isPersistent } from "../objects/mark.ts";
 import { touch, touchBytes } from "./barrier.ts";
-import { precedeMethod } from "./engine-look.ts";
+import { precedeMethod } from "./native-disguise.ts";
 
 /** The globals of Node that are used here. Other runtimes may lack any of them. */
 interface Host {

@@ -1,7 +1,7 @@
 /**
  * Wraps the engine functions that write into an object passed to them, such as Object.assign and Reflect.set. This is
  * done once, at the start. The wrapped functions call the barrier for their target first. To programs they look like
- * the engine's own (engine-look.ts). Changes that cannot be undone (freezing, properties that cannot be configured) are
+ * the engine's own (native-disguise.ts). Changes that cannot be undone (freezing, properties that cannot be configured) are
  * refused on a persistent object. Objects that will need a closer look are noted (unusual-objects.ts).
  */
 import { MaceKenError } from "../../base/error.ts";
@@ -12,7 +12,7 @@ import { isPersistent } from "../objects/mark.ts";
 import { isMemo, nativeDefineProperty } from "../objects/own-properties.ts";
 import { isShared } from "../objects/shared-prototypes.ts";
 import { touch, touchKey } from "./barrier.ts";
-import { interceptMethod, precedeMethod, replaceNative } from "./engine-look.ts";
+import { interceptMethod, precedeMethod, replaceNative } from "./native-disguise.ts";
 
 let installed = false;
 

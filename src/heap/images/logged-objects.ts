@@ -1,10 +1,10 @@
 /**
  * Which objects of a heap a reader of the log knows, so that a patch can refer to them by their IDs. The log may begin
  * with a snapshot, which lacks the objects that were unreachable then; and it lacks the collections that a growth has
- * given to objects (unwritten-parts.ts). Also connects the patches with the snapshot that is being taken.
+ * given to objects (unwritten-collections.ts). Also connects the patches with the snapshot that is being taken.
  */
 import { assert } from "../../base/assert.ts";
-import type { KnownIds, UnwrittenCollections } from "./unwritten-parts.ts";
+import type { KnownIds, UnwrittenCollections } from "./unwritten-collections.ts";
 
 /** A snapshot that is being taken, and must not miss the objects that turns move (heap-snapshot.ts). */
 export interface OpenSnapshot {

@@ -270,7 +270,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
     this.writeNew(object);
   }
 
-  /** Whether the object is an unwritten part (unwritten-parts.ts). Its owner is written then. */
+  /** Whether the object is an unwritten part (unwritten-collections.ts). Its owner is written then. */
   #writesOwner(id: number): boolean {
     const owner = this.heap.logged.parts?.ownerOf(id);
     if (owner !== undefined) touch(owner);

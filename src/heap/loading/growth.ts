@@ -4,7 +4,7 @@
  * reader of the log gives the fields to all objects that had this shape then (K1). So the turn is as short as with
  * unchanged classes. What the objects look like afterwards is as if each had been written.
  *
- * Which objects are meant is decided by loaded-growths.ts; unwritten-parts.ts holds the collections, which the log does not have.
+ * Which objects are meant is decided by loaded-growths.ts; unwritten-collections.ts holds the collections, which the log does not have.
  */
 import { track } from "../changes/tracked-collections.ts";
 import { makeBare } from "../classes/bare-instances.ts";

@@ -2,7 +2,7 @@
  * The objects of a heap that is being loaded that get new fields all at once (growth.ts): in turns of the log, and in the first turn of this start.
  * heap-loader.ts says when.
  */
-import { UnwrittenCollections } from "../images/unwritten-parts.ts";
+import { UnwrittenCollections } from "../images/unwritten-collections.ts";
 import { idOf, setId, unnumbered } from "../objects/mark.ts";
 import type { Shape, ShapeTable } from "../objects/shapes.ts";
 import { Growth, growthOf, type StoredGrowth } from "./growth.ts";

@@ -22,7 +22,7 @@ export type KernelEffect =
    * part of this node.
    */
   | { readonly kind: "admit"; readonly connection: number; readonly maxFrameBytes: number; readonly part?: number }
-  /** A frame of another part that is meant for the driver (driver/passed-requests.ts). */
+  /** A frame of another part that is meant for the driver (driver/forwarded-requests.ts). */
   | { readonly kind: "passed"; readonly connection: number; readonly frame: Uint8Array }
   /**
    * Store the bytes as the block with this number, which is new, and send `blockWritten`. The block has to be durable

@@ -68,7 +68,7 @@ export interface ExternalRequest {
   readonly trace?: string | undefined;
   /** The caller's async context, if the caller is in this process. The request's handler runs in that context. */
   readonly context?: AsyncContext | undefined;
-  /** The keys of the effects that wait for the answer (node/effects/asking-effects.ts). */
+  /** The keys of the effects that wait for the answer (node/effects/effect-context.ts). */
   readonly effects?: string | undefined;
   /** Called when the request's first turn gives the answer. An error undoes the turn, and becomes the answer. */
   readonly accepts?: AcceptsAnswer | undefined;

@@ -148,7 +148,7 @@ export interface KernelLimits {
   readonly maxMessageBytes: number;
   /** How many times an input (a poison message) may crash the process before it is parked. */
   readonly deathsBeforeParked: number;
-  /** How many inputs are written down after an unclean stop, before they run (deadly-inputs.ts). */
+  /** How many inputs are written down after an unclean stop, before they run (poison-inputs.ts). */
   readonly watchedInputs: number;
   /**
    * Limit for the messages that wait for one peer. Above half of it, requests from outside cannot send to the peer;

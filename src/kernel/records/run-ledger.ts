@@ -2,7 +2,7 @@
  * Detects crash loops. Keeps account of the runs of the process, from the events in the node's records: whether the
  * last run was stopped cleanly, how many in a row were not, and how often an input or effect has ended the process. The
  * ledger is recovered from records and snapshots like everything else, and grows only after an unclean stop.
- * deadly-inputs.ts acts on it.
+ * poison-inputs.ts acts on it.
  */
 import type { Reader } from "../../codec/reader.ts";
 import type { Writer } from "../../codec/writer.ts";

@@ -22,7 +22,7 @@ const temporaryName = `${manifestName}.tmp`;
 const probeName = "maceken.probe";
 /** This file holds the owner's process id, for people to read. */
 export const ownerName = "maceken.owner";
-/** A directory with this file is not a data directory: it holds one for each part of a node (node/places/parts-directory.ts). */
+/** A directory with this file is not a data directory: it holds one for each part of a node (node/discovery/parts-directory.ts). */
 export const partsName = "maceken.parts";
 /**
  * Files that a directory may contain and still count as empty: those that we create first, and those that file systems

@@ -7,7 +7,7 @@ import type { ServerResponse } from "node:http";
 import type { ErrorCode } from "../../base/error-codes.ts";
 import { callsIn, MaceKenError } from "../../base/error.ts";
 import { Rejection } from "../../base/rejection.ts";
-import { programFrames } from "../../observe/words/program-frames.ts";
+import { programFrames } from "../../observe/format/program-frames.ts";
 import type { PlatformResponse } from "../../service/http-options.ts";
 import { errorBody, statusOf } from "../http/http-errors.ts";
 import type { NodeResponse } from "./mace-node.ts";

@@ -8,7 +8,7 @@ import { type Duration, optionMs } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { Client } from "../../service/messages.ts";
-import { callingEffects, effectsHeader } from "../effects/asking-effects.ts";
+import { callingEffects, effectsHeader } from "../effects/effect-context.ts";
 import { asMistake, forCaller } from "./call-errors.ts";
 import { CallNumbers } from "./call-numbers.ts";
 import type { Exchange } from "./client-exchange.ts";

@@ -13,7 +13,7 @@ import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import type { ExternalRequest } from "../../kernel/contract/kernel-input.ts";
-import { callingEffects } from "../effects/asking-effects.ts";
+import { callingEffects } from "../effects/effect-context.ts";
 import { validateIdempotencyKey } from "../http/idempotency-key.ts";
 import type { StatusChooser } from "../http/chosen-status.ts";
 import { forCaller } from "./call-errors.ts";

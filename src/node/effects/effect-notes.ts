@@ -4,7 +4,7 @@
  */
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import { rareNotes } from "../../observe/words/rare-notes.ts";
+import { rareNotes } from "../../observe/format/rare-notes.ts";
 import type { EffectPorts, FailedTry } from "./outside-effects.ts";
 
 export function effectNotes(onNote: (note: Note) => void): FailedTry {

@@ -1,6 +1,6 @@
 /**
  * Knows which effect's code is running, so that one that ends the process is found, like an input of the kernel
- * (kernel/start/deadly-inputs.ts). After an unclean stop, each stretch of an effect's code is written down, down to callbacks
+ * (kernel/start/poison-inputs.ts). After an unclean stop, each stretch of an effect's code is written down, down to callbacks
  * and code behind an `await`; while it only waits, nothing is, so a process that is killed for other reasons does not
  * count against it. This makes all promises of the process slower, so it ends after a minute.
  */

@@ -13,12 +13,12 @@ import { clearTimeout, setTimeout, wallMs } from "../../base/timers-node.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import type { EffectProgress } from "../../observe/state/effects.ts";
 import type { TryCounts } from "../../observe/state/metrics.ts";
-import { programStack } from "../../observe/words/program-frames.ts";
+import { programStack } from "../../observe/format/program-frames.ts";
 import { type EffectPolicy, hasPolicy, policyOf } from "../../service/effect.ts";
 import type { Outside, EffectContext } from "../../service/turn-context.ts";
 import { copyValue } from "../../turn/state/payload.ts";
-import { runInEffectContext } from "./asking-effects.ts";
-import { EffectSlots } from "./effect-places.ts";
+import { runInEffectContext } from "./effect-context.ts";
+import { EffectSlots } from "./effect-slots.ts";
 import type { EffectWatch } from "./effect-watch.ts";
 import type { Watchdog } from "../watching/watchdog.ts";
 

@@ -3,8 +3,8 @@ import { Rejection } from "../../base/rejection.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import { programStack } from "../../observe/words/program-frames.ts";
-import { rareNotes } from "../../observe/words/rare-notes.ts";
+import { programStack } from "../../observe/format/program-frames.ts";
+import { rareNotes } from "../../observe/format/rare-notes.ts";
 import type { HttpOptions } from "../../service/http-options.ts";
 
 /** Undefined if the app chooses none for this error. */

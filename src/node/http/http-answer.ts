@@ -12,7 +12,7 @@ import { didNotRunHeader, encodeOutcome, statusHeader, valueMediaType } from "./
 import { answerFormat, mayRepeat, type BodyFormat } from "./http-request.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { codecOf, shownAs } from "../../codec/value-codec.ts";
-import { fieldText } from "../../observe/words/field-text.ts";
+import { fieldText } from "../../observe/format/field-text.ts";
 
 const jsonHeaders = ["content-type", "application/json"];
 const valueHeaders = ["content-type", valueMediaType];

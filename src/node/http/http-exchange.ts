@@ -5,7 +5,7 @@
  */
 import type { IncomingHttpHeaders } from "node:http";
 import type { AsyncContext } from "../../base/async-context.ts";
-import type { effectsHeader } from "../effects/asking-effects.ts";
+import type { effectsHeader } from "../effects/effect-context.ts";
 import type { BodyLimits } from "./http-body.ts";
 import type { MaceKenError } from "../../base/error.ts";
 

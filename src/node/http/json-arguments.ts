@@ -6,7 +6,7 @@
 import { isUtf8 } from "node:buffer";
 import { MaceKenError } from "../../base/error.ts";
 import { copyArguments } from "../../turn/state/payload.ts";
-import { fieldText } from "../../observe/words/field-text.ts";
+import { fieldText } from "../../observe/format/field-text.ts";
 
 /**
  * Throws MK_HTTP_BAD_REQUEST if the body is not UTF-8, not JSON, nested too deep, or not an array, and

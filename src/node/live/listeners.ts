@@ -5,7 +5,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { clearInterval, setInterval, setTimeout } from "../../base/timers-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { LiveFigures } from "../../observe/state/metrics.ts";
-import { rareNotes } from "../../observe/words/rare-notes.ts";
+import { rareNotes } from "../../observe/format/rare-notes.ts";
 import type { HttpExchange } from "../http/http-exchange.ts";
 import { type LiveEdge, orComeAgain } from "../http/http-live.ts";
 import { LiveListener, type ListenRequest, type ListenerPorts } from "./listener.ts";

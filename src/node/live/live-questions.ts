@@ -8,14 +8,14 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Caller } from "../../kernel/contract/kernel-input.ts";
-import { rareNotes } from "../../observe/words/rare-notes.ts";
+import { rareNotes } from "../../observe/format/rare-notes.ts";
 import type { LiveNode } from "../http/http-live.ts";
 import { statusOf } from "../http/http-errors.ts";
 import { decodeArgumentValues, encodeArgumentValues } from "../http/http-protocol.ts";
 import type { Target } from "../http/http-request.ts";
 import { liveAnswer, type AnswerOf, type LiveAnswer } from "./live-answer.ts";
 import type { LiveMemory } from "./live-memory.ts";
-import { TokenBucketQueue, type ThrottledJob } from "./paced-work.ts";
+import { TokenBucketQueue, type ThrottledJob } from "./token-bucket-queue.ts";
 
 const slowMs = 20;
 /** For so long after a slow run, new questions for the same message count as slow. */

@@ -2,7 +2,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import { rareNotes } from "../../observe/words/rare-notes.ts";
+import { rareNotes } from "../../observe/format/rare-notes.ts";
 import type { MessageEntry } from "../../service/messages.ts";
 import type { Target } from "../http/http-request.ts";
 import { describe, type Description } from "./document.ts";

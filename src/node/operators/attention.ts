@@ -12,7 +12,7 @@ import { canRetry } from "../../turn/failures/letter-operations.ts";
 import type { ArchiveProgress } from "../../log/disk/kept-for-archive.ts";
 import type { DriverFigures } from "../../observe/state/metrics.ts";
 import { isOwnPart } from "../../observe/state/own-parts.ts";
-import { readableBytes } from "../../observe/words/readable-bytes.ts";
+import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import { suspendedCallReport, waitsForOthers } from "../../observe/state/suspended.ts";
 import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import type { Attention } from "./dashboard-data.ts";

@@ -2,7 +2,7 @@
  * The rows that the dashboard adds to the table of operators' commands (command-table.ts). Only its page sends these
  * commands, so they are loaded with the dashboard and not at a node's start.
  */
-import { validateWord } from "../../observe/words/word-match.ts";
+import { validateWord } from "../../observe/format/word-match.ts";
 import {
   type AnyRow,
   type Check,

@@ -1,7 +1,7 @@
 /** What a node tells its dashboard (src/dashboard), beside the answers to an operator's commands. Only types. */
 import type { PartView } from "../../observe/state/missing-parts.ts";
 import type { PeerReport } from "../../observe/state/peers.ts";
-import type { TurnDescription } from "../../observe/log/turn-words.ts";
+import type { TurnDescription } from "../../observe/log/describe-turn.ts";
 
 /** Something that an operator should know of. */
 export interface Attention {

@@ -12,7 +12,7 @@ import { parseLogUrl } from "../../database/log-url.ts";
 import type { OwnedLog } from "../../database/owned-log.ts";
 import { DatabaseSession, type Row } from "../../database/session.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import { answerMs, hasTable, hintTableError, makeTable } from "../places/hint-tables.ts";
+import { answerMs, hasTable, hintTableError, makeTable } from "../discovery/hint-tables.ts";
 import { answerRequest, valueOfAnswer } from "./control-socket.ts";
 
 export const commandsTable = `CREATE TABLE IF NOT EXISTS maceken_commands (

@@ -5,9 +5,9 @@
  */
 import { callsOf, firstLine, MaceKenError } from "../../base/error.ts";
 import { canRetry } from "../../turn/failures/letter-operations.ts";
-import { formatValueList } from "../../observe/words/print-view.ts";
-import { describePayload } from "../../observe/state/payload-words.ts";
-import { type ContainerView, viewOf, type View, type ViewBounds } from "../../observe/words/view.ts";
+import { formatValueList } from "../../observe/format/print-view.ts";
+import { describePayload } from "../../observe/state/describe-payload.ts";
+import { type ContainerView, viewOf, type View, type ViewBounds } from "../../observe/format/view.ts";
 import { isHeldLetter } from "../../turn/failures/held-calls.ts";
 import type { DeadLetter, NodeState } from "../../turn/state/node-state.ts";
 import { readPayload, type Payload } from "../../turn/state/payload.ts";

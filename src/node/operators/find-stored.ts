@@ -8,10 +8,10 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { readBlock } from "../../log/writing/outbox-blocks.ts";
 import { requireDirectory, type DirectoryState } from "../../observe/log/read-directory.ts";
 import { describeTurns } from "../../observe/log/read-turns.ts";
-import type { TurnDescription } from "../../observe/log/turn-words.ts";
+import type { TurnDescription } from "../../observe/log/describe-turn.ts";
 import { Hits, maxPerKind, valueHit, type Hit } from "../../observe/state/hits.ts";
 import { searchState } from "../../observe/state/search-state.ts";
-import { matchingWord, type Matches } from "../../observe/words/word-match.ts";
+import { matchingWord, type Matches } from "../../observe/format/word-match.ts";
 import { LoadedBlock, type StoredBlock } from "../../protocol/outbox-block.ts";
 import { contains, messageHit, valuesOfPayload } from "./find-waiting.ts";
 

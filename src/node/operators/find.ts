@@ -2,7 +2,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
 import { Hits, type Findings } from "../../observe/state/hits.ts";
-import { matchingWord } from "../../observe/words/word-match.ts";
+import { matchingWord } from "../../observe/format/word-match.ts";
 import { peerNames } from "./attention.ts";
 import { maxNodes, type NodeFindings } from "./find-client.ts";
 import type { StoredQuestion } from "./find-stored.ts";

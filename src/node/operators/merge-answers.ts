@@ -5,7 +5,7 @@ import { merged } from "../../observe/state/merged.ts";
 import { isInTrouble } from "../../observe/state/own-parts.ts";
 import type { PeerReport } from "../../observe/state/peers.ts";
 import type { FirstOf, PendingReport } from "../../observe/state/pending.ts";
-import { type ContainerView, defaultBounds } from "../../observe/words/view.ts";
+import { type ContainerView, defaultBounds } from "../../observe/format/view.ts";
 import type { MergedNode, PartAnswer } from "./command-row.ts";
 
 /** Joins the lists of all services, which are the answers for the empty path. Any other path is in a single part. */

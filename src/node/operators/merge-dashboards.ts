@@ -5,7 +5,7 @@ import { wallMs } from "../../base/timers-node.ts";
 import { Hits } from "../../observe/state/hits.ts";
 import { firstValue, minOf, merged } from "../../observe/state/merged.ts";
 import { causeTexts, missedParts, mixedVersions, formatPartIndexes } from "../../observe/state/missing-parts.ts";
-import type { Machine } from "../places/machines-table.ts";
+import type { Machine } from "../discovery/machines-table.ts";
 import type { MergedNode, PartAnswer } from "./command-row.ts";
 import type { Attention, Overview, PartSummary, TimesOf } from "./dashboard-data.ts";
 import type { NodeFindings } from "./find-client.ts";

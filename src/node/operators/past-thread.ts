@@ -16,8 +16,8 @@ import {
 } from "../../observe/log/read-directory.ts";
 import { describeTurns } from "../../observe/log/read-turns.ts";
 import { searchState } from "../../observe/state/search-state.ts";
-import type { TurnDescription } from "../../observe/log/turn-words.ts";
-import { matchingText } from "../../observe/words/word-match.ts";
+import type { TurnDescription } from "../../observe/log/describe-turn.ts";
+import { matchingText } from "../../observe/format/word-match.ts";
 import { commandTable } from "./command-table.ts";
 import { storedReader } from "./control-commands.ts";
 import type { TurnsFound } from "./dashboard-data.ts";

@@ -6,7 +6,7 @@ import { MaceKenError } from "../../base/error.ts";
 import type { NodePart } from "../../base/part.ts";
 import { delay, wallMs } from "../../base/timers-node.ts";
 import { partsMetricsText } from "../../observe/state/part-metrics.ts";
-import type { Machine } from "../places/machines-table.ts";
+import type { Machine } from "../discovery/machines-table.ts";
 import { askParts } from "../parts/ask-parts.ts";
 import type { ControlRequest } from "./command-table.ts";
 import { type DashboardRow, figuresTimeoutMs, findDashboardRow, validateForPage } from "./dashboard-commands.ts";
@@ -108,7 +108,7 @@ export class WholeNode {
     if (log === undefined || wallMs() < this.#machinesAgainMs) return this.#machines;
     // Open no second connection while the first one waits.
     this.#machinesAgainMs = Infinity;
-    const read = import("../places/machines-table.ts")
+    const read = import("../discovery/machines-table.ts")
       .then(({ machinesOf }) => machinesOf(log, part.node))
       .then((all) => (all.length === 0 ? undefined : all))
       .catch(() => undefined)

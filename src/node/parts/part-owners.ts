@@ -11,8 +11,8 @@ import { hostName } from "../../database/claim.ts";
 import type { OwnedLog } from "../../database/owned-log.ts";
 import type { PartProcess } from "../../driver/part-contact.ts";
 import { lockOwner, nameOfOwner } from "../../log/disk/directory-lock-node.ts";
-import { partDirectory } from "../places/parts-directory.ts";
-import { exchangeViews, type OwnerRow, type OwnersAndViews, type PublishedView } from "../places/views-table.ts";
+import { partDirectory } from "../discovery/parts-directory.ts";
+import { exchangeViews, type OwnerRow, type OwnersAndViews, type PublishedView } from "../discovery/views-table.ts";
 import type { Evidence } from "./diagnosis.ts";
 
 export type FoundOwners = ReadonlyMap<number, Evidence["owner"]>;

@@ -9,7 +9,7 @@ import { type PartContact, suspectAfterChecks } from "../../driver/part-contact.
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Reach } from "../../kernel/kernel-view.ts";
 import { causeTexts, type MissingPart, mixedVersions, type PartView } from "../../observe/state/missing-parts.ts";
-import type { PublishedView } from "../places/views-table.ts";
+import type { PublishedView } from "../discovery/views-table.ts";
 import { diagnose, type Evidence } from "./diagnosis.ts";
 import { type FindOwners, type FoundOwners, type MetProcess, unlessUnavailable } from "./part-owners.ts";
 

@@ -6,7 +6,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { indexOfPart, nameOfPart, type NodePart, otherParts, parsePart } from "../../base/part.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { KernelLimits, KernelOptions, Peering } from "../../kernel/contract/kernel-options.ts";
-import { notesToStderr, warningsToStderr } from "../../observe/words/notes.ts";
+import { notesToStderr, warningsToStderr } from "../../observe/format/notes.ts";
 import { minMessageLimitBytes } from "../../protocol/frame.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { sizeInBytes, type Size, sizeRemedy } from "../../service/size.ts";
@@ -17,7 +17,7 @@ import type { HttpLimits } from "../http/http-limits.ts";
 import { memoryLimits } from "../process/memory-limits.ts";
 import type { HttpAddresses } from "../server/node-http.ts";
 import type { NodeOptions } from "./node-options.ts";
-import type { StartAgain } from "../moving/new-process.ts";
+import type { StartAgain } from "../handover/new-process.ts";
 import type { StorageOptions } from "./storage.ts";
 
 const maxDurationMs = 2 ** 31 - 1;

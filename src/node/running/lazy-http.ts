@@ -6,7 +6,7 @@ import { enterEmptyContext } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { DriverFigures, ProgramMetric } from "../../observe/state/metrics.ts";
-import { rareNotes } from "../../observe/words/rare-notes.ts";
+import { rareNotes } from "../../observe/format/rare-notes.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { openApiOptionsOf } from "../../service/http-options.ts";
 import type { MessageEntry } from "../../service/messages.ts";

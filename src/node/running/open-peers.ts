@@ -1,7 +1,7 @@
 /** The key of a node that starts, and its connections with peers. */
 import { join, resolve } from "node:path";
 import type { FoundLog } from "../../driver/node-log.ts";
-import type { Discovery } from "../places/places.ts";
+import type { Discovery } from "../discovery/discovery.ts";
 import { identityName, openIdentity } from "../../transport/identity-node.ts";
 import { plainWire, type Wire } from "../../transport/wire.ts";
 import type { CheckedOptions } from "./checked-options.ts";
@@ -44,12 +44,12 @@ export async function openDiscovery(options: CheckedOptions, { log }: NodeStorag
     onNote,
   } = options;
   if (log === undefined)
-    return part && new (await import("../places/directory-places.ts")).DirectoryDiscovery(resolve(data!), part);
+    return part && new (await import("../discovery/directory-discovery.ts")).DirectoryDiscovery(resolve(data!), part);
   const sought = new Map(
     [...peering.listed].filter((peer) => !peers.has(peer)).map((peer) => [peer, peering.keys.get(peer)]),
   );
   if (sought.size === 0 && listen === undefined) return undefined;
-  const { DatabaseDiscovery } = await import("../places/database-places.ts");
+  const { DatabaseDiscovery } = await import("../discovery/database-discovery.ts");
   return new DatabaseDiscovery({
     log,
     sought,

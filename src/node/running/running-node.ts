@@ -20,7 +20,7 @@ import type { CheckedOptions } from "./checked-options.ts";
 import type { SubmittedRequest } from "../http/http-edge.ts";
 import { LazyHttp } from "./lazy-http.ts";
 import type { LockedLog } from "./locked-log.ts";
-import type { CleanupStack } from "./opened-parts.ts";
+import type { CleanupStack } from "./cleanup-stack.ts";
 import type { OtherParts } from "../parts/other-parts.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
 import type { NodeStorage } from "./storage.ts";
@@ -368,7 +368,7 @@ export async function openControl(node: RunningNode): Promise<() => Promise<void
     ]);
     takeCommandsFromDatabase(node, handle);
     const handOver = loadedSoon(
-      () => import("../moving/old-same-machine.ts"),
+      () => import("../handover/old-same-machine.ts"),
       () => node.isReady,
     );
     const control = await startControlSocket(node.directory, async (request) =>

@@ -16,9 +16,9 @@ import { identityName } from "../../transport/identity-node.ts";
 import { FollowerMemory } from "../../driver/follower-memory.ts";
 import { collectGarbage, engineHeap } from "../process/engine-heap.ts";
 import { memoryLimits } from "../process/memory-limits.ts";
-import type { DeploymentGate } from "../moving/deployment-gate.ts";
-import type { Predecessor } from "../moving/new-process.ts";
-import type { StandbyOptions } from "../moving/new-database-standby.ts";
+import type { DeploymentGate } from "../handover/deployment-gate.ts";
+import type { Predecessor } from "../handover/new-process.ts";
+import type { StandbyOptions } from "../handover/new-database-standby.ts";
 import { RenewableLock } from "../process/renewable-lock.ts";
 
 export interface NodeStorage {
@@ -93,7 +93,7 @@ async function lockOrReach(
   onNote: (note: Note) => void,
 ): Promise<Predecessor | undefined> {
   if (takeOver) {
-    const { TakeOver } = await import("../moving/new-same-machine.ts");
+    const { TakeOver } = await import("../handover/new-same-machine.ts");
     if (gate !== undefined) return TakeOver.beginAtGate(directory, lock, onNote, gate);
     const old = await TakeOver.begin(directory, lock, onNote);
     if (old !== undefined) return old;
@@ -105,7 +105,7 @@ async function lockOrReach(
 /** Errors: MK_PARTS_DIFFER, and those of `claimParts` and `requireOwnFolder`. */
 async function ownDirectory(data: string, part: NodePart | undefined): Promise<string> {
   if (part === undefined && !existsSync(join(data, partsName))) return data;
-  const { claimParts, requireOwnFolder, partDirectory, readParts } = await import("../places/parts-directory.ts");
+  const { claimParts, requireOwnFolder, partDirectory, readParts } = await import("../discovery/parts-directory.ts");
   if (part === undefined) throw partsDiffer(`the node in ${data}`, readParts(data)!.count, 1);
   claimParts(data, part.node, part.count);
   requireOwnFolder(data, part.node, part.index);
@@ -123,19 +123,20 @@ async function openDatabase(
   const [{ findDatabase, OwnedLog }, { FollowedLog }, { Standby }, { claimPartsIn }] = await Promise.all([
     import("../../database/owned-log.ts"),
     import("../../database/followed-log.ts"),
-    import("../moving/new-database-standby.ts"),
-    import("../places/parts-table.ts"),
+    import("../handover/new-database-standby.ts"),
+    import("../discovery/parts-table.ts"),
   ]);
   // A standby that begins again does not end because the database is away just then.
   const goesOn = (): boolean => hasSeenOwner === true && waitMs === undefined && signal?.aborted !== true;
   const database = await findDatabase(url, name, waitMs ?? 0, goesOn, async (session, at) => {
     await claimPartsIn(session, at, part?.node ?? name, part?.count ?? 1);
-    if (part !== undefined) await (await import("../places/database-places.ts")).ensureDiscoveryTable(session, at);
+    if (part !== undefined)
+      await (await import("../discovery/database-discovery.ts")).ensureDiscoveryTable(session, at);
   });
   const { lock, found } = await lockWorkingDirectory(database);
   const { directory } = found;
   const log = new OwnedLog(found, onNote);
-  const line = asks ? new (await import("../moving/new-database-line.ts")).OwnerLine(directory, onNote) : undefined;
+  const line = asks ? new (await import("../handover/new-database-line.ts")).OwnerLine(directory, onNote) : undefined;
   const release = async (): Promise<void> => {
     await archive?.stop();
     await log.release(line?.isWanted);

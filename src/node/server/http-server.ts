@@ -19,7 +19,7 @@ import { PausedConnections } from "./paused-connections.ts";
 import { handleOf, injectConnection, listenWithoutPort, type SocketHandle } from "./socket-internals.ts";
 import { answerFormat, mayRepeat } from "../http/http-request.ts";
 import { NodeExchange, type ExchangeOptions } from "./node-exchange.ts";
-import { FastPathConnections } from "./plain-connection.ts";
+import { FastPathConnections } from "./fast-path-connection.ts";
 import { waitUntil } from "../process/node-time.ts";
 
 export interface HttpServerOptions {

@@ -4,7 +4,7 @@
  */
 import type { Socket } from "node:net";
 import type { Server } from "node:http";
-import type { FastPathConnections } from "./plain-connection.ts";
+import type { FastPathConnections } from "./fast-path-connection.ts";
 import {
   handleOf,
   idleConnections,

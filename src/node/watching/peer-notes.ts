@@ -1,7 +1,7 @@
 /** Notes for the operator about connections, and about peers that stay away. Decides nothing. */
 import { errorCodes } from "../../base/error-codes.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import { rareNotes } from "../../observe/words/rare-notes.ts";
+import { rareNotes } from "../../observe/format/rare-notes.ts";
 import { setTimeout } from "../../base/timers-node.ts";
 
 const maxIntervalMs = 10 * 60_000;

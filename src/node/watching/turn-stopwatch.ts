@@ -8,7 +8,7 @@ import { performance } from "node:perf_hooks";
 import { Histograms, type Histogram } from "../../base/histogram.ts";
 import { setImmediate, wallMs } from "../../base/timers-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import { rareNotes } from "../../observe/words/rare-notes.ts";
+import { rareNotes } from "../../observe/format/rare-notes.ts";
 import type { Watchdog } from "./watchdog.ts";
 import type { TurnWatch } from "../../turn/running/turn-ports.ts";
 import { messageOf } from "../../base/error.ts";

@@ -6,7 +6,7 @@
  *
  * It counts its own ticks and not the time. When a process is suspended both threads stand still, and on a busy machine
  * the watchdog acts late, never early. The next run of the process decides what happens to the message
- * (kernel/start/deadly-inputs.ts).
+ * (kernel/start/poison-inputs.ts).
  */
 import { performance } from "node:perf_hooks";
 import { Worker } from "node:worker_threads";
@@ -14,7 +14,7 @@ import { errorCodes } from "../../base/error-codes.ts";
 import { messageOf } from "../../base/error.ts";
 import { clearInterval, setImmediate, setInterval } from "../../base/timers-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import { programFrames } from "../../observe/words/program-frames.ts";
+import { programFrames } from "../../observe/format/program-frames.ts";
 
 /**
  * The exit code that a supervisor sees, see docs/reference/commands.md. It is 137 (SIGKILL) if the loop is in native code.

@@ -7,7 +7,7 @@ import type { Kernel } from "../../kernel/kernel.ts";
 import { KernelLoader } from "../../kernel/kernel-loader.ts";
 import { followFrom } from "../../log/reading/history-start.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
-import { TurnDescriber, type TurnDescription } from "./turn-words.ts";
+import { TurnDescriber, type TurnDescription } from "./describe-turn.ts";
 import { kernelWithoutApp } from "./read-directory.ts";
 
 export interface TurnsRead {

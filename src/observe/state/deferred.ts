@@ -8,7 +8,7 @@ import { classOfService } from "../../service/service-class.ts";
 import { isLockedOut } from "../../turn/running/exclusive.ts";
 import type { NodeState, RequestMessage } from "../../turn/state/node-state.ts";
 import { findService } from "../../turn/state/service-table.ts";
-import { requestText } from "./payload-words.ts";
+import { requestText } from "./describe-payload.ts";
 
 export interface DeferredReport {
   /** Counted apart from the IDs of suspended calls. */

@@ -8,7 +8,7 @@ import { effectOf } from "../../turn/failures/held-calls.ts";
 import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
 import type { LostCall } from "../../turn/running/turn-input.ts";
 import { runOf } from "../../kernel/contract/crash-note.ts";
-import { formatValueList } from "../words/print-view.ts";
+import { formatValueList } from "../format/print-view.ts";
 
 export interface EffectReport {
   readonly id: number;

@@ -4,8 +4,8 @@
  * graph may be a chain of a million objects.
  */
 import { isDense } from "../../codec/built-in.ts";
-import { fieldText } from "../words/field-text.ts";
-import { classNameOf, fieldsOf, isArrayKey, keyText } from "../words/view.ts";
+import { fieldText } from "../format/field-text.ts";
+import { classNameOf, fieldsOf, isArrayKey, keyText } from "../format/view.ts";
 
 /** A place in a container: a field, a key or index, or an item of a Set. */
 type Step =

@@ -9,10 +9,18 @@ import { nearestName } from "../../base/near-names.ts";
 import { heapToMeasure } from "../../heap/heap.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import { fieldText } from "../words/field-text.ts";
+import { fieldText } from "../format/field-text.ts";
 import { pendingOf, type PendingReport } from "./pending.ts";
-import { formatValue } from "../words/print-view.ts";
-import { classNameOf, defaultBounds, fieldsOf, viewOf, type Sized, type View, type ViewBounds } from "../words/view.ts";
+import { formatValue } from "../format/print-view.ts";
+import {
+  classNameOf,
+  defaultBounds,
+  fieldsOf,
+  viewOf,
+  type Sized,
+  type View,
+  type ViewBounds,
+} from "../format/view.ts";
 import { allServices, findService } from "../../turn/state/service-table.ts";
 import { ImageMeter } from "../../heap/images/image-meter.ts";
 

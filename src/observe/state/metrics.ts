@@ -14,7 +14,7 @@ import type { AppDefinition } from "../../service/app.ts";
 import type { MetricValue } from "../../service/metric-options.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { findService } from "../../turn/state/service-table.ts";
-import { programStack } from "../words/program-frames.ts";
+import { programStack } from "../format/program-frames.ts";
 import { causeTexts, type PartView } from "./missing-parts.ts";
 
 /** Answers to requests over HTTP, by their status: below 400, below 500, 503, and the others. */

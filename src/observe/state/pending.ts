@@ -4,11 +4,11 @@
  */
 import { visibleLine } from "../../base/visible-text.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import { formatValue, formatValueList } from "../words/print-view.ts";
+import { formatValue, formatValueList } from "../format/print-view.ts";
 import { suspendedCallReports, suspendedCallText } from "./suspended.ts";
 import { rhythmOf, soonestTimers, type TimerReport } from "./timers.ts";
 import { serviceName } from "../../turn/running/turn-input.ts";
-import { requestText } from "./payload-words.ts";
+import { requestText } from "./describe-payload.ts";
 
 /** The first few entries of a list, and how many there are. */
 export interface FirstOf<T = string> {

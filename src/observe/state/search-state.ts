@@ -4,10 +4,10 @@
  */
 import { allServices } from "../../turn/state/service-table.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import { fieldText } from "../words/field-text.ts";
-import { brief, printView } from "../words/print-view.ts";
-import { keyText, containerContents, viewOf, type ContainerContents } from "../words/view.ts";
-import type { Matches } from "../words/word-match.ts";
+import { fieldText } from "../format/field-text.ts";
+import { brief, printView } from "../format/print-view.ts";
+import { keyText, containerContents, viewOf, type ContainerContents } from "../format/view.ts";
+import type { Matches } from "../format/word-match.ts";
 
 export interface FoundValue {
   /** As `inspect` takes it, such as `bank.accounts["anna"]`. */

@@ -9,7 +9,7 @@ import { describeFrame, framesBelow } from "../../async/suspended-calls.ts";
 import { idOf } from "../../heap/objects/mark.ts";
 import { EventState, ReplyState, TimerState, type NodeState } from "../../turn/state/node-state.ts";
 import { waitingCalls, type WaitingCall } from "../../turn/state/suspended-call.ts";
-import { formatValue } from "../words/print-view.ts";
+import { formatValue } from "../format/print-view.ts";
 import { firstItems } from "./first-items.ts";
 
 export interface SuspendedFunctionReport {

@@ -2,7 +2,7 @@
 import { exactSpan } from "../../base/span.ts";
 import type { NodeState, TimerState } from "../../turn/state/node-state.ts";
 import { TimedPromise } from "../../turn/state/timed-promises.ts";
-import { formatValueList } from "../words/print-view.ts";
+import { formatValueList } from "../format/print-view.ts";
 import { firstItems } from "./first-items.ts";
 import { serviceName } from "../../turn/running/turn-input.ts";
 

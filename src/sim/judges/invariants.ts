@@ -13,7 +13,7 @@ import type { Timeline } from "../time/timeline.ts";
 import type { ChannelHistory, NodeHistory, TurnHistory } from "./turn-history.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { readPayload } from "../../turn/state/payload.ts";
-import { formatOutcome, formatValues, formatReceived } from "../world/value-words.ts";
+import { formatOutcome, formatValues, formatReceived } from "../world/format-values.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import type { TurnClock } from "../../turn/running/turn-ports.ts";
 import { noHandlerThrows } from "../world/world-definition.ts";

@@ -4,7 +4,7 @@
  */
 import { unexplained, type SequentialModel, type TimedCall } from "../world/linearizability.ts";
 import { bytesOf, valuesOf } from "../world/message-copies.ts";
-import { wrongStep } from "../world/value-words.ts";
+import { wrongStep } from "../world/format-values.ts";
 import {
   isLiveness,
   isOfStates,

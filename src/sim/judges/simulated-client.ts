@@ -12,7 +12,7 @@ import { bytesOf, copyOfOutcome, valuesOf } from "../world/message-copies.ts";
 import type { SimulatedMachine } from "../machines/simulated-machine.ts";
 import type { SimulatedProcess } from "../machines/simulated-process.ts";
 import type { TimedCall } from "../world/linearizability.ts";
-import { formatOutcome } from "../world/value-words.ts";
+import { formatOutcome } from "../world/format-values.ts";
 import type { Timeline } from "../time/timeline.ts";
 import type { ClientCall } from "../world/world-definition.ts";
 

@@ -10,7 +10,7 @@ import { isDeepStrictEqual } from "node:util";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { bytesOf, valuesOf } from "./message-copies.ts";
-import { formatOutcome, formatValues } from "./value-words.ts";
+import { formatOutcome, formatValues } from "./format-values.ts";
 
 /**
  * What calls do when they come one after the other.

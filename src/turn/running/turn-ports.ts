@@ -76,7 +76,7 @@ export interface TurnPorts extends LetterLimits {
   /** Overrides call numbering. The model checker needs it so that equal states get equal numbers. */
   nextCall?(node: string): number;
   /**
-   * False in the model checker: what suspended functions keep for later texts of them (async/spare-values.ts) would make
+   * False in the model checker: what suspended functions keep for later texts of them (async/unused-values.ts) would make
    * states differ that are equal.
    */
   readonly keepsSpares?: boolean;

@@ -5,7 +5,7 @@
 import { nodeOfAddress, serviceOfAddress } from "#maceken/base/address.js";
 import type { Outcome } from "#maceken/base/rejection.js";
 import type { KernelCore } from "#maceken/kernel/kernel-core.js";
-import type { InputFilter } from "#maceken/kernel/start/deadly-inputs.js";
+import type { InputFilter } from "#maceken/kernel/start/poison-inputs.js";
 import type { NextTurn } from "#maceken/kernel/waiting/turn-queue.js";
 import { frameType } from "#maceken/protocol/frame.js";
 import { findService } from "#maceken/turn/state/service-table.js";

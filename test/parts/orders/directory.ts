@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { deploymentSteps } from "#maceken/cluster/rules/deployment-rules.js";
 import { deploymentInDirectory, mayGiveUpInDirectory } from "#maceken/cluster/rules/deployment-views.js";
 import { restartsPart } from "#maceken/cluster/rules/restart-rules.js";
-import type { DeploymentStage } from "#maceken/node/places/machines-table.js";
+import type { DeploymentStage } from "#maceken/node/discovery/machines-table.js";
 import type { Move, World } from "./search.ts";
 
 interface Part {

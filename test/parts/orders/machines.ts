@@ -8,7 +8,7 @@ import { deploymentAmong } from "#maceken/cluster/rules/deployment-views.js";
 import { nearness, place } from "#maceken/cluster/rules/placement.js";
 import { placementAction } from "#maceken/cluster/rules/placement-rules.js";
 import { restartsPart } from "#maceken/cluster/rules/restart-rules.js";
-import type { DeploymentStage, MachineState } from "#maceken/node/places/machines-table.js";
+import type { DeploymentStage, MachineState } from "#maceken/node/discovery/machines-table.js";
 import type { Move, World } from "./search.ts";
 
 type Process = "none" | "starting" | "following" | "owner" | DeploymentStage;

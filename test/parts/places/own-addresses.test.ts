@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { networkInterfaces } from "node:os";
 import { test } from "node:test";
-import { dialOrder, isOnForeignLoopback, ownAddresses, publishedHost } from "#maceken/node/places/own-addresses.js";
+import { dialOrder, isOnForeignLoopback, ownAddresses, publishedHost } from "#maceken/node/discovery/own-addresses.js";
 
 type Interfaces = Readonly<Record<string, readonly string[]>>;
 

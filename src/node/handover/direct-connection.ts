@@ -11,7 +11,7 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { openIdentity } from "../../transport/identity-node.ts";
 import type { Wire } from "../../transport/wire.ts";
 import type { HostPort } from "../../transport/transport.ts";
-import { maxAddresses, ownAddresses } from "../places/own-addresses.ts";
+import { maxAddresses, ownAddresses } from "../discovery/own-addresses.ts";
 
 /** The connect timeout. The old process still serves its clients while it waits. */
 const connectMs = 3_000;

@@ -19,7 +19,7 @@
 import type { Outcome } from "../../base/rejection.ts";
 import { ExcessError, Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
-import { type OutsideRequest, readRequest, writeRequest } from "../../driver/passed-frames.ts";
+import { type OutsideRequest, readRequest, writeRequest } from "../../driver/forwarded-frames.ts";
 import type { AcceptsAnswer } from "../../turn/running/turn-input.ts";
 import { encodeAnswer } from "../../turn/state/kept-answers.ts";
 import { copiedBytes, copyValue, unreadable } from "../../turn/state/payload.ts";

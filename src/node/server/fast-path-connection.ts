@@ -1,6 +1,6 @@
 /**
  * The fast path of the HTTP server, for connections on which only plain requests have come, one at a time
- * (plain-request.ts). Their answers are written as text, which takes half the time of Node's request and response
+ * (fast-path-request.ts). Their answers are written as text, which takes half the time of Node's request and response
  * objects. As soon as anything else happens, Node's own HTTP server gets the connection, together with its unanswered
  * request.
  */
@@ -22,7 +22,7 @@ import type {
 } from "../http/http-exchange.ts";
 import type { HttpLimits } from "../http/http-limits.ts";
 import { longBodyBytes, NodeExchange, type ExchangeOptions } from "./node-exchange.ts";
-import { readFastPathRequest, type FastPathRequest } from "./plain-request.ts";
+import { readFastPathRequest, type FastPathRequest } from "./fast-path-request.ts";
 
 const requestBegins = channel("http.server.request.start");
 

@@ -28,7 +28,7 @@ import {
   writeOutcome,
   writePing,
   writeRequest,
-} from "./passed-frames.ts";
+} from "./forwarded-frames.ts";
 import type { PartPorts, Scheduled, Scheduler } from "./ports.ts";
 
 /** The timeout after which requests stop waiting for a part that is away. */

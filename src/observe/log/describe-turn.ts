@@ -25,11 +25,11 @@ import { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import { TimedPromise } from "../../turn/state/timed-promises.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import { whoWaitsFor } from "../../turn/running/who-waits.ts";
-import { PatchDescriber, type Change, type ChangedObjects } from "../state/patch-words.ts";
-import { formatValue, formatValueList } from "../words/print-view.ts";
-import { outcomeText, describePayload, requestText, type PayloadDescription } from "../state/payload-words.ts";
+import { PatchDescriber, type Change, type ChangedObjects } from "../state/describe-patch.ts";
+import { formatValue, formatValueList } from "../format/print-view.ts";
+import { outcomeText, describePayload, requestText, type PayloadDescription } from "../state/describe-payload.ts";
 import { rhythmOf } from "../state/timers.ts";
-import { viewOf } from "../words/view.ts";
+import { viewOf } from "../format/view.ts";
 
 export interface TurnDescription {
   readonly turn: number;

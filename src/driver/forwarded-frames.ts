@@ -1,5 +1,5 @@
 /**
- * Encodes the frames in which the parts of a node forward requests from outside and answer them (passed-requests.ts).
+ * Encodes the frames in which the parts of a node forward requests from outside and answer them (forwarded-requests.ts).
  * The layout is in docs/internals/parts.md.
  */
 import { MaceKenError } from "../base/error.ts";

@@ -6,7 +6,7 @@ import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { indexOfPart, nameOfPart, type NodePart } from "../../base/part.ts";
-import type { PeerEndpoint, Discovery } from "./places.ts";
+import type { PeerEndpoint, Discovery } from "./discovery.ts";
 
 export class DirectoryDiscovery implements Discovery {
   readonly host = "127.0.0.1";

@@ -1,6 +1,6 @@
 /** Shortens a stack to the parts that a program's author can use. */
 import { causedBy, nameAndMessageOf, stackOf } from "../../base/error.ts";
-import { buildUrl, packageUrl } from "../../base/package-place-node.ts";
+import { buildUrl, packageUrl } from "../../base/package-location-node.ts";
 
 const ownBuild = buildUrl.href;
 /** What source maps name in a clone of the repository. */

@@ -1,6 +1,6 @@
 /**
  * Describes what a turn's patch changed: `auction.pending: 3 -> 4`, `bank.accounts.set("anna", 90)`. It does not read
- * the patch but compares each object before and after, so it is right for every form of patch. turn-words.ts describes
+ * the patch but compares each object before and after, so it is right for every form of patch. describe-turn.ts describes
  * changes of the system's own tables.
  */
 import { isDense } from "../../codec/built-in.ts";
@@ -9,9 +9,9 @@ import type { LoaderWatch } from "../../heap/loading/loader-watch.ts";
 import { idOf, unnumbered } from "../../heap/objects/mark.ts";
 import type { Shape } from "../../heap/objects/shapes.ts";
 import { eachChild, GraphPaths, stepText } from "./graph-paths.ts";
-import { long, phrase, Phrase, type Long } from "../words/phrase.ts";
-import { printView, formatValue, formatValueList, brief } from "../words/print-view.ts";
-import { classNameOf, fieldsOf, isArrayKey, keyText, viewOf, type View } from "../words/view.ts";
+import { long, phrase, Phrase, type Long } from "../format/phrase.ts";
+import { printView, formatValue, formatValueList, brief } from "../format/print-view.ts";
+import { classNameOf, fieldsOf, isArrayKey, keyText, viewOf, type View } from "../format/view.ts";
 
 export interface Change {
   readonly path: string;

@@ -2,7 +2,7 @@
  * The parser of the fast path. It reads a request that arrives whole and has nothing unusual in its head, as nearly all
  * do. It accepts only what Node's parser would understand in the same way, and leaves everything else to that parser.
  */
-import { effectsHeader } from "../effects/asking-effects.ts";
+import { effectsHeader } from "../effects/effect-context.ts";
 import type { MessageHeaders } from "../http/http-exchange.ts";
 import { isHost } from "../http/http-request.ts";
 

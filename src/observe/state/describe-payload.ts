@@ -4,8 +4,8 @@
  */
 import { messageOf } from "../../base/error.ts";
 import { readPayload, type Payload } from "../../turn/state/payload.ts";
-import { formatValue, formatValueList } from "../words/print-view.ts";
-import { viewOf, type View } from "../words/view.ts";
+import { formatValue, formatValueList } from "../format/print-view.ts";
+import { viewOf, type View } from "../format/view.ts";
 import type { RequestMessage } from "../../turn/state/node-state.ts";
 
 export interface PayloadDescription {

@@ -1,7 +1,7 @@
 /** Finds the line of the program that uses something, from the stack. */
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { buildUrl, packageUrl } from "../../base/package-place-node.ts";
+import { buildUrl, packageUrl } from "../../base/package-location-node.ts";
 
 export interface SourceLocation {
   /** The file and the line, such as `shop.ts:12`. */

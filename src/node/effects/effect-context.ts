@@ -1,6 +1,6 @@
 /**
  * Knows which effects wait for the call that is being made: a node that is called by an effect, and needs another
- * one for its answer, can then give it the place of the first (effect-places.ts). The keys of the effects are in the
+ * one for its answer, can then give it the place of the first (effect-slots.ts). The keys of the effects are in the
  * context of the running function, and travel in a header, also over further nodes.
  *
  * In older versions of Node.js, such a context makes every promise of the process slower. So only the first tries of each

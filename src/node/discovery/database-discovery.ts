@@ -23,7 +23,7 @@ import {
   publishedHost,
 } from "./own-addresses.ts";
 import { partsTable, storeParts } from "./parts-table.ts";
-import type { PeerEndpoint, Discovery } from "./places.ts";
+import type { PeerEndpoint, Discovery } from "./discovery.ts";
 
 /**
  * A row counts only while `id` and `epoch` are those of the node's log. So the row of a node that was removed or restored does no harm, nor does one that
