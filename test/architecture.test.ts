@@ -10,6 +10,7 @@ import { basename, join } from "node:path";
 import { describe, test } from "node:test";
 import { repository, writeFiles } from "./lib/consumer-project.ts";
 import { doors } from "./lib/doors.ts";
+import { keptNames, usualNamesRule } from "./lib/name-rules.ts";
 import {
   allowed,
   allowedPackages,
@@ -45,6 +46,7 @@ const namesMost = 25;
 
 /** Known violations, by what they begin with, and why they are. */
 const exceptions: Readonly<Record<string, string>> = {
+  ...keptNames,
   "src shows 26 names": "its 25 rooms, which ARCHITECTURE.md lists, and the entry of the package",
   "src/node/register.ts imports ../index.ts":
     "an entry of the package like index.ts: what it loads before the loader is in place need not go through the loader",
@@ -407,6 +409,25 @@ describe("files", () => {
       "async function run() {}",
     ])
       finds(frameRule, { "src/library/a.ts": text }, /a\.ts:1 has an async function/);
+  });
+
+  test("name things with the usual words of the field", () => {
+    holds(usualNamesRule);
+    for (const [text, expected] of [
+      ["const mostBytes = 1;", /mostBytes in src\/base\/a\.ts: the usual word is max/],
+      ["interface A { bytesMax: number }", /usual word is max/],
+      ["function wait(shortestPauseMs: number) {}", /usual word is min/],
+      ["class A { #demandRoom() {} }", /usual word is validate/],
+      ["port.lackOf(service);", /usual word is unavailable/],
+      ["let patienceMs;", /usual word is timeout/],
+      ["let lookMs;", /usual word is poll/],
+      ["class BeatThread {}", /usual word is heartbeat/],
+      ["function faultInWords() {}", /usual word is format/],
+      ["type DeadlyInput = never;", /usual word is poison/],
+    ] as const)
+      finds(usualNamesRule, { "src/base/a.ts": text }, expected);
+    const harmless = '// at most one\nconst outermost = "mostBytes", heartbeatMs = lookUp(lacksBody);';
+    assert.deepEqual(usualNamesRule([{ path: "src/base/a.ts", text: harmless }]), []);
   });
 
   test("use one word for one thing", () => {
