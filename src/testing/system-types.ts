@@ -4,6 +4,7 @@ import type { Duration } from "../base/duration.ts";
 import type { CallOptions } from "../node/clients/local-client.ts";
 import type { App, NamedOf, OutsideOf, UserOf } from "../service/app.ts";
 import type { PlatformRequest, PlatformResponse } from "../service/http-options.ts";
+import type { KeyIn, KindNames, ServiceIn } from "../service/kind-types.ts";
 import type { Client, MethodName } from "../service/messages.ts";
 import type { EffectArgs, EffectResult } from "../service/turn-context.ts";
 
@@ -14,8 +15,14 @@ export interface Apps {
 }
 
 type ServicesOf<A> = A extends App<infer S, any, any, any> ? S : never;
+/** The names of the kinds among the services `S`. A system without types is taken to have none. */
+type KindsOf<S> = 0 extends 1 & S ? never : KindNames<S>;
 /** `orders/orders`, for each service of each node. */
-export type Addresses<A> = { [N in keyof A & string]: `${N}/${keyof ServicesOf<A[N]> & string}` }[keyof A & string];
+export type Addresses<A> = {
+  [N in keyof A & string]: `${N}/${Exclude<keyof ServicesOf<A[N]> & string, KindsOf<ServicesOf<A[N]>>>}`;
+}[keyof A & string];
+/** `desk/tickets`, for each kind of each node. */
+export type KindAddresses<A> = { [N in keyof A & string]: `${N}/${KindsOf<ServicesOf<A[N]>>}` }[keyof A & string];
 /** The service at an address. */
 export type At<A, P> = P extends `${infer N}/${infer K}`
   ? N extends keyof A
@@ -29,12 +36,17 @@ export type At<A, P> = P extends `${infer N}/${infer K}`
  * The nodes whose apps have keyed services.
  * @group Supporting types
  */
-export type KeyedNodes<A> = { [N in keyof A & string]: string extends keyof ServicesOf<A[N]> ? N : never }[keyof A &
-  string];
+export type KeyedNodes<A> = {
+  [N in keyof A & string]: string extends keyof ServicesOf<A[N]>
+    ? N
+    : [KindsOf<ServicesOf<A[N]>>] extends [never]
+      ? never
+      : N;
+}[keyof A & string];
 
 type Together<U> = (U extends unknown ? (each: U) => void : never) extends (all: infer I) => void ? I : never;
 type EffectsOfEach<S> = { [K in keyof S]: OutsideOf<S[K]> }[keyof S];
-type EffectsOf<S> = Together<EffectsOfEach<S> | EffectsOfEach<NamedOf<S>>>;
+type EffectsOf<S> = Together<EffectsOfEach<S> | EffectsOfEach<NamedOf<S>> | EffectsOfEach<Pick<S, KindsOf<S>>>>;
 /** A fake has the effect's own parameters and no context, so `expect(fake).toHaveBeenCalledWith("ann", "Welcome")` reads well. */
 export type Fakes<O> = {
   readonly [K in keyof O]?: (...args: EffectArgs<O[K]>) => EffectResult<O[K]> | Promise<EffectResult<O[K]>>;
@@ -134,7 +146,10 @@ export interface FailedWork {
 export interface CrashOptions {
   /** How long the node is down, in the system's time. Default 1 s. */
   readonly downMs?: Duration | undefined;
-  /** For a node with keyed services: only the part that has this key. Default: all parts. */
+  /**
+   * For a node with keyed services: only the part that has this key. For a kind, give the first parameter of the path. The name of a named service
+   * means part 0. Default: all parts.
+   */
   readonly key?: string | undefined;
 }
 
@@ -146,18 +161,29 @@ export interface CrashOptions {
  * await system.stop();
  */
 export interface System<A extends Apps> extends AsyncDisposable {
+  /** Clients for the keys of a kind: `system.client("desk/tickets")(org, id)`. */
+  client<P extends KindAddresses<A>>(
+    kind: P,
+    options?: CallOptions<UserOf<At<A, P>>>,
+  ): (...key: KeyIn<At<A, P>>) => Client<ServiceIn<At<A, P>>>;
   /**
    * A client for a service. A call is answered when the system is at rest again: everything is done, except what waits for a later time. If the answer itself
    * waits for that, the call fails after a second with MK_TIMED_OUT, which names the timer. A call is repeated after a crash, and runs once.
    */
   client<P extends Addresses<A>>(address: P, options?: CallOptions<UserOf<At<A, P>>>): Client<At<A, P>>;
+  /** Reads the keys of a kind: `system.read("desk/tickets")(org, id)`. The result is undefined if the key does not exist. */
+  read<P extends KindAddresses<A>>(kind: P): (...key: KeyIn<At<A, P>>) => ServiceIn<At<A, P>> | undefined;
   /**
    * The service itself, after the last turn. You can read its fields, and call methods that only read. A write throws MK_WRITE_OUTSIDE_TURN. After a crash, a
    * move, an upgrade or a restore, call `read` again.
    */
   read<P extends Addresses<A>>(address: P): At<A, P>;
+  /** The keys of a kind as text: `system.inspect("desk/tickets")(org, id)`. Throws MK_SERVICE_UNKNOWN if the key does not exist. */
+  inspect<P extends KindAddresses<A>>(kind: P): (...key: KeyIn<At<A, P>>) => string;
   /** The service as text, with its #private fields: for snapshots. */
   inspect(address: Addresses<A>): string;
+  /** The messages that were sent to a key of a kind so far: `system.sent("desk/tickets")(org, id)`. */
+  sent<P extends KindAddresses<A>>(kind: P): (...key: KeyIn<At<A, P>>) => readonly Sent<ServiceIn<At<A, P>>>[];
   /** The messages that were sent to a service so far, in order. */
   sent<P extends Addresses<A>>(address: P): readonly Sent<At<A, P>>[];
   /** Sends a request to a node's HTTP interface. `authenticate` runs, too. */
@@ -182,7 +208,7 @@ export interface System<A extends Apps> extends AsyncDisposable {
   crash(node: keyof A & string, options?: CrashOptions): void;
   /**
    * Moves the part that has this key to another machine: it stops cleanly and starts again with its data, so `restarted` runs and volatile fields begin
-   * again. Other parts go on, and no time passes. A node in one piece moves as a whole.
+   * again. Other parts go on, and no time passes. A node in one piece moves as a whole. For a kind, `key` is the first parameter of the path.
    * @example
    * const carts = app({ version: 1 }).keyed((customer) => new Cart(customer));
    * await using system = await startSystem({ carts }, { parts: { carts: 2 } });

@@ -6,6 +6,7 @@ import { outcomeOf, startDesk } from "./desk.ts";
 test("only a message with `creates` makes a key, even if it changes nothing", async () => {
   await using desk = await startDesk();
   const { org, system } = desk;
+  // @ts-expect-error no such message
   const refused = await Promise.all([org("new").note("x"), org("new").name(), org("new").other()].map(outcomeOf));
   assert.deepEqual(refused, ["MK_NO_SUCH_KEY", "MK_NO_SUCH_KEY", "MK_METHOD_UNKNOWN"]);
   assert.equal(system.read("desk/orgs")("new"), undefined);

@@ -156,7 +156,7 @@ test("self.key is the key as its caller wrote it, in any script and up to 512 ch
     shop.mails,
     keys.map((key) => `reminder ${key}`),
   );
-  assert.throws(() => ref("shop", "x".repeat(513)), { code: "MK_ADDRESS_INVALID", message: /512 characters/ });
+  assert.throws(() => ref<object>("shop", "x".repeat(513)), { code: "MK_ADDRESS_INVALID", message: /512 characters/ });
 });
 
 test("a watch fires for a call that nobody awaits in an inner object, also one that an upgrade has started", async () => {

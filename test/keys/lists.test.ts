@@ -7,12 +7,12 @@ import { startSystem } from "#maceken/testing/testing.js";
 import { encodeSortable } from "#maceken/turn/lists/sortable.js";
 import { outcomeOf, startDesk } from "./desk.ts";
 
-const ids = (page) => page.rows.map(({ id }) => id).join();
+const ids = (page: { rows: readonly { id: string }[] }) => page.rows.map(({ id }) => id).join();
 
 test("encoded values sort as null, false, true, numbers and texts do, also when others follow them", () => {
-  const rank = (value) =>
+  const rank = (value: unknown) =>
     value === null ? 0 : value === false ? 1 : value === true ? 2 : typeof value === "number" ? 3 : 4;
-  const compare = (a, b) => Math.sign(rank(a) - rank(b)) || (a < b ? -1 : a > b ? 1 : 0);
+  const compare = (a: any, b: any) => Math.sign(rank(a) - rank(b)) || (a < b ? -1 : a > b ? 1 : 0);
   const text = fc.string({ unit: fc.constantFrom("\0", "\x01", "\x02", "a", "\xff", "\ud800", "\uffff") });
   const value = fc.oneof(fc.constantFrom(null, false, true, 0, -0), fc.double({ noNaN: true }), text);
   fc.assert(
@@ -129,16 +129,16 @@ test("no cursor and no group reaches the rows of another owner", async () => {
   for (const after of forged)
     for (const reverse of [false, true])
       for (const { title } of (await org("acme").tickets("open", { after, reverse })).rows) assert.equal(title, "acme");
-  for (const after of ["x", ".-00", ".-uffff", ".-04a", 17, {}])
+  for (const after of ["x", ".-00", ".-uffff", ".-04a", 17, {}] as string[])
     await assert.rejects(org("acme").tickets("open", { after }), { name: "Rejection", message: /not a cursor/ });
-  assert.equal((await org("acme").tickets("open", { after: null })).rows.length, 2);
+  assert.equal((await org("acme").tickets("open", { after: null as never })).rows.length, 2);
   assert.equal(await outcomeOf(org("acme").tickets("open", { limit: 1_001 })), "MK_USAGE");
 });
 
 class Item extends Service {
   static readonly messages: Messages<Item> = { set: true };
-  static readonly lists = { odd: list((item: Item) => Item.behaviours[item.mode]!(item)) };
-  static readonly behaviours = {
+  static readonly lists = { odd: list((item: Item): { row: unknown } => Item.behaviours[item.mode]!(item)) };
+  static readonly behaviours: Record<string, (item: any) => any> = {
     fine: () => ({ row: 1 }),
     throws: () => JSON.parse("{"),
     writes: (item) => ({ row: item.count++ }),
@@ -153,6 +153,11 @@ class Item extends Service {
   mode = "fine";
   count = 0;
   seen = new Set();
+  readonly id: string;
+  constructor(id: string) {
+    super();
+    this.id = id;
+  }
   set(mode: string) {
     this.mode = mode;
     this.seen.add(2);

@@ -1,8 +1,8 @@
 /** Goal: a list that is new or has changed is rebuilt, and no reader sees it half done. Method: upgrades of simulated nodes, with crashes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, list, type Messages, ref, Service } from "#maceken/index.js";
-import { startSystem } from "#maceken/testing/testing.js";
+import { app, type List, list, type Messages, ref, Service } from "#maceken/index.js";
+import { type System, startSystem } from "#maceken/testing/testing.js";
 
 /** Stands for a helper function, whose change the text of a list's function does not show. */
 const helpers = { parity: (n: number) => n % 2 };
@@ -28,8 +28,11 @@ class Shop extends Service {
 
 class Good extends Service {
   static readonly messages: Messages<Good> = { set: true };
-  static lists = {};
+  static lists: Record<string, List<[number], never, number>> = {};
   n = -1;
+  constructor(_shop: string, _id: string) {
+    super();
+  }
   set(n: number) {
     this.n = n;
   }
@@ -46,10 +49,11 @@ class Stats extends Service {
   }
 }
 
-const byParity = (good: Good) => ({ group: [helpers.parity(good.n)], row: good.n });
-const byThirds = (good: Good) => ({ group: [good.n % 3], row: good.n });
+type Entry = (good: Good) => { group?: [number]; row: number };
+const byParity: Entry = (good) => ({ group: [helpers.parity(good.n)], row: good.n });
+const byThirds: Entry = (good) => ({ group: [good.n % 3], row: good.n });
 
-function version(number: number, entry?) {
+function version(number: number, entry?: Entry) {
   Good.lists = entry === undefined ? {} : { own: list(entry), all: list(entry, { global: true }) };
   return app({ version: number })
     .service("stats", () => new Stats())
@@ -59,14 +63,14 @@ function version(number: number, entry?) {
 
 const sizes = { a: 450, b: 6, z: 240 };
 
-async function filled(parts: number, entry?) {
+async function filled(parts: number, entry?: Entry) {
   const system = await startSystem({ mall: version(1, entry) }, { parts: { mall: parts } });
   for (const [name, size] of Object.entries(sizes)) await system.client("mall/shops")(name).fill(size);
   await system.advance(1_000);
   return system;
 }
 
-async function assertCounts(system, divisor: number) {
+async function assertCounts(system: System<{ mall: ReturnType<typeof version> }>, divisor: number) {
   const shop = system.client("mall/shops");
   const counts = await Promise.all([shop("z").count(0), shop("a").count(0), system.client("mall/stats").count(0)]);
   assert.deepEqual(counts, [240 / divisor, 450 / divisor, 696 / divisor]);
@@ -105,6 +109,6 @@ for (const parts of [1, 2]) {
 
 test("a new function that throws for a stored key refuses the upgrade", async () => {
   await using system = await filled(1, byParity);
-  const broken = version(2, (good) => ({ row: good.missing.field }));
+  const broken = version(2, (good) => ({ row: (good as any).missing.field }));
   await assert.rejects(system.upgrade("mall", broken), { code: "MK_LIST_FAILED", message: /shops\/a\/goods\/0/ });
 });
