@@ -143,7 +143,7 @@ export interface AppOptions {
   readonly failure?: FailureRule | undefined;
 }
 
-/** Called with each app that is made, also with those to which more is still added. */
+/** Called with each app that is made, including the intermediate ones of a chain of calls. */
 export const appWatchers = new Set<(app: AppDefinition) => void>();
 
 /** An app as the kernel reads it. */
@@ -335,7 +335,7 @@ export function app(options: AppOptions): App {
 /** Why `found` is refused where an app is needed. `what`: how messages call it, such as "the default export of bank.ts". */
 export function notAnApp(found: unknown, what: string): MaceKenError {
   const isOther = isOfAnotherCopy(found, AppDefinition);
-  // This is not a name for a service.
+  // The empty name makes the other copy throw, and the stack of its error says where that copy is.
   if (isOther) noteCopyBy(() => (found as AppDefinition).service("", Object));
   return isOther
     ? new MaceKenError("MK_APP_INVALID", `${what} was made by another copy of maceken`, { remedy: oneCopyRemedy() })

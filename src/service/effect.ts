@@ -43,14 +43,14 @@ export interface EffectOptions {
 export interface EffectPolicy extends EffectHooks {
   readonly tries: number;
   readonly concurrency: number;
-  /** The program has set it. */
+  /** The program has set `concurrency` itself. */
   readonly isLimited: boolean;
   /** Infinity for no limit. */
   readonly timeoutMs: number;
   readonly spacingMs: number;
-  /** The pause after this many failed tries. */
+  /** The backoff after this many failed tries, in ms. */
   backoffAfter(tries: number): number;
-  /** Its stack says where the effect was made. */
+  /** An error whose stack says where the effect was made. */
   readonly defined?: Error;
 }
 
@@ -79,10 +79,10 @@ const usual: EffectPolicy = {
   backoffAfter: (tries) => defaultBackoffMs[tries - 1] ?? 10_000 * 2 ** (tries - defaultBackoffMs.length - 1),
 };
 
-/** Of the platform: a longer one rings at once. */
+/** The longest delay that the platform's timers take. With a longer one they fire at once. */
 const maxTimerMs = 2 ** 31 - 1;
 
-/** Of the effects that any copy of maceken in this process has made. */
+/** The policies of the effects that any copy of maceken in this process has made. */
 const policies = sharedState("effects", () => new WeakMap<object, EffectPolicy>());
 
 /** The program's own functions, by the effects that call them. */

@@ -30,9 +30,8 @@ const durableTail = /\.apply\(this,\s*arguments\);?\s*\}$/;
 const known = new WeakMap<object, ParameterList>();
 
 export function parametersOf(method: object): ParameterList {
-  let parameters = known.get(method);
-  if (parameters === undefined) known.set(method, (parameters = listOf(parameterTexts(method))));
-  return parameters;
+  if (!known.has(method)) known.set(method, listOf(parameterTexts(method)));
+  return known.get(method)!;
 }
 
 /** The parameters that take the arguments of `this.turn.outside`. */
@@ -97,7 +96,8 @@ function hasDefault(parameter: string): boolean {
   let depth = 0;
   for (const { 0: token, index } of parameter.matchAll(tokens)) {
     if ("([{".includes(token)) depth++;
-    else if (")]}".includes(token) && --depth === 0) return index < parameter.length - 1;
+    else if (")]}".includes(token)) depth--;
+    if (depth === 0) return index < parameter.length - 1;
   }
   return false;
 }

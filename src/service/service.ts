@@ -17,7 +17,6 @@ declare const userBrand: unique symbol;
  * The constructor and `born()` run once, when the service is created; `restarted()` runs after each restart, and `upgraded(from)` after the app's
  * `version` was raised. `O` is the type of the effects that the service uses, and `U` of the users who call it over HTTP.
  *
- *
  * Static fields and variables of modules are not stored. A node warns once about each that a turn changes, unless its name contains `cache` or
  * `memo`.
  * @example
@@ -47,7 +46,7 @@ describeAs(Service, "a service; send ref(this) instead");
 export function notAService(name: string, found: object): MaceKenError {
   const what = `the factory of ${name} returned ${found.constructor?.name || "an object"}`;
   const isOther = isOfAnotherCopy(found, Service);
-  // There is no turn of that copy.
+  // No turn of the other copy runs, so `turn` throws, and the stack of its error says where that copy is.
   if (isOther) noteCopyBy(() => (found as { readonly turn?: unknown }).turn);
   return isOther
     ? new MaceKenError("MK_SERVICE_INVALID", `${what}, which extends Service of another copy of maceken`, {

@@ -28,7 +28,7 @@ export interface Timer {
   readonly dueAt: number;
 }
 
-/** At least five fields, or a shortcut: an expression that lacks a field does not compile. */
+/** At least five fields, or a shortcut: an expression with a missing field does not compile. */
 export type CronExpression =
   | `${string} ${string} ${string} ${string} ${string}`
   | `@${"yearly" | "annually" | "monthly" | "weekly" | "daily" | "midnight" | "hourly"}`;
@@ -121,11 +121,11 @@ export type Sender<U = unknown> = {
  * this.turn.log.warn("no apples left", { ordered: 5 });
  */
 export interface TurnLogger {
-  /** For what is as it should be. */
+  /** For normal events. */
   info(message: string, fields?: object): void;
-  /** For what somebody should look at some time. */
+  /** For problems that can wait. */
   warn(message: string, fields?: object): void;
-  /** For what somebody should look at now. */
+  /** For problems that need attention now. */
   error(message: string, fields?: object): void;
 }
 

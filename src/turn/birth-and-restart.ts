@@ -1,6 +1,6 @@
 /**
  * The turns that no message causes: birth, and the turn after each recovery, which also does the upgrade when the app's
- * version rose, and the way back when it fell.
+ * version rose, and the rollback when it fell.
  */
 import { MaceKenError, nameAndMessageOf } from "../base/error.ts";
 import { touch } from "../heap/changes/barrier.ts";
@@ -46,7 +46,7 @@ export function namedServices({ part }: NodeState, app: AppDefinition): string[]
   return part === undefined || part.index === 0 ? [...app.factories.keys()] : [];
 }
 
-/** The next version of the program is compared with this one. */
+/** Stores the fields that the constructors made, so that the next start can compare its program with this one. */
 function noteConstructed(state: NodeState, unset: ConstructedFields, left: ConstructedFields): void {
   const now = constructedFields(state.constructed, unset, left);
   if (now !== state.constructed) touch(state).constructed = now;
@@ -84,7 +84,7 @@ export function runRestart(
   if (keys !== undefined) beginKeys(turn, keys, false);
   if (keys !== undefined && work.lost.length + work.resumed.length > 0) rebuildAfterChanges(turn, keys, "calls");
   work.bringUpToDate();
-  // Every release that keeps a history notes constructed fields. Operators of the others rely on a snapshot to erase deleted data.
+  // Data without `constructed` come from a release that kept no history. Its operators rely on a snapshot to erase deleted data.
   if (state.constructed === undefined) touch(state).keepsNoHistory = true;
   noteConstructed(state, work.unset, work.left ?? new Map());
   const { incarnation } = state;
@@ -101,7 +101,7 @@ export function runRestart(
     if (keys === undefined && state.keyed !== undefined) dropKeyTables(state);
     else if (keys !== undefined && state.keyed === undefined) touch(state).keyed = new Map();
     stayed = [...state.services];
-    // Existing services are upgraded before the constructors of new services get them. The older code knows nothing of the way back.
+    // Existing services are upgraded before the constructors of new services get them. A rollback calls no hook, because the older code does not know the newer version.
     if (!isWayBack) callUpgraded(turn, keys, from);
     const added = namedServices(state, app).filter((name) => !state.services.has(name));
     for (const name of added)
@@ -118,7 +118,7 @@ export function runRestart(
     asPartOf("MK_UPGRADE_FAILED", `${method}, which goes on for a suspended call,`, () =>
       resumeElsewhere(frame, method),
     );
-  // Services that were created in this turn have not been restarted. Those of keys learn it when they are next used.
+  // Services that were created in this turn have not been restarted. A key's `restarted()` runs when the key is next used.
   for (const [name, service] of stayed)
     asPartOf("MK_START_FAILED", `restarted() of ${name}`, () => callHook(service, "restarted"));
   work.checkHarm?.();

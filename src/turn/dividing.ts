@@ -30,9 +30,9 @@ import type { StoredList } from "./state/key-tables.ts";
 interface Calls {
   /** Which new part waits for each. */
   readonly callers: Map<number, number>;
-  /** Which new part will answer it. */
+  /** Which new part will answer each. */
   readonly servers: Map<number, number>;
-  /** Those whose answer is on its way. */
+  /** The calls whose answer is on its way. */
   readonly answered: Set<number>;
 }
 
@@ -43,7 +43,7 @@ export class Division {
   readonly #plan: DivisionPlan;
   readonly #id: string;
   readonly #calls: readonly Calls[];
-  /** What old parts that have not started since an earlier restore still have from that. */
+  /** Messages from an earlier restore that are still stored in old parts, because those parts have not started since. */
   readonly #untaken: [from: number | undefined, to: number, payload: Uint8Array][] = [];
   /** By new part. */
   readonly #arrivals: readonly Arrival[][];
@@ -174,7 +174,7 @@ export class Division {
     return { ...restored, grownAfterTurn: (hasStarted ? undefined : earlier.grownAfterTurn) ?? turnNumber - 1 };
   }
 
-  /** In part 0: stores what it would have stored if it had passed on each open call between a peer and another part (routes.ts). */
+  /** In part 0: stores what it would have stored if it had forwarded each open call between a peer and another part (routes.ts). */
   #relayCalls(turn: ActiveTurn, whole: NodeState, owners: WorkOwners): void {
     const { node: own } = this.#plan;
     for (const reply of owners.replies.values()) {
@@ -195,7 +195,7 @@ export class Division {
     }
   }
 
-  /** In place, because a call and its deferred reply must keep the same origin. */
+  /** Changes the origin in place, because a call and its deferred reply must keep the same origin. */
   #redirect(origin: Origin, part: number, whole: NodeState): void {
     if (origin.kind === "external") return;
     const isOfPeer = origin.kind === "node" && this.#isPeer(origin.node);
@@ -232,7 +232,7 @@ function isCurrent({ node, begun }: NodeOrigin, { histories }: NodeState): boole
   return begun === histories?.get(node)?.begun;
 }
 
-/** The answer to `reply` is passed on to `origin`. */
+/** Forwards the answer of `reply` to `origin`. */
 function relay({ state }: ActiveTurn, reply: ReplyState, origin: Origin): void {
   claim(reply, { forward: origin });
   state.calls.set(reply.call, reply);
@@ -261,7 +261,7 @@ function keepOwn(turn: ActiveTurn, whole: NodeState, owners: WorkOwners, part: n
     ...(refused && { refused: copyOfCounts(refused) }),
     ...(answers && { answers: { ...answers, files: copyOfCounts(answers.files) } }),
   });
-  // It is about records, and refers to objects of any key.
+  // `grown` describes records of the old log, and refers to objects of any key.
   delete written.grown;
   for (const key of whole.keys.keys()) if (owners.ofKey(key) !== part) forgetKey(state, key);
   for (const [id, letter] of whole.dead) if (owners.ofLetter(letter) !== part) removeLetter(state, id);

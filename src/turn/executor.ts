@@ -191,7 +191,7 @@ export class TurnExecutor {
     return this.#isInvented(input.request) ? "unknown message" : handlerOf(input, this.state);
   }
 
-  /** Whether there is no such message. Its name is then somebody's invention, of which there may be any number. */
+  /** Whether there is no such message. Callers can make up any number of such names, so they must not become names of spans. */
   #isInvented({ service, method }: RequestMessage): boolean {
     const type = findService(this.state, service)?.constructor ?? this.#keyed?.typeOf(service);
     return type === undefined
@@ -236,7 +236,7 @@ export class TurnExecutor {
     if (!mustWait(error)) this.#ports.watch?.failed?.(handlerOf(input, this.state), error);
   }
 
-  /** The functions that the input resumed keep waiting for it, as if it had not come yet. */
+  /** Whether the functions that the input resumed keep waiting for it, as if it had not come yet. */
   #staysWaiting(input: TurnInput, error: unknown): boolean {
     if (error instanceof Rejection || error instanceof PutOff) return false;
     return this.replies.promiseSettledBy(input) !== undefined && (mustWait(error) || this.holdsFailure(input));

@@ -54,7 +54,7 @@ export class InputRunner {
   readonly #replies: WaitingReplies;
   readonly #keyed: KeyedServices | undefined;
   readonly #rules: FailureRules;
-  /** Methods that were found to wait while the node is draining. Peers' messages for them are deferred. */
+  /** The methods that have tried to suspend while the node is draining. Peers' messages for them are deferred. */
   readonly #late = new Set<string>();
 
   constructor(
@@ -113,13 +113,13 @@ export class InputRunner {
   }
 
   #settle(turn: ActiveTurn, input: TurnInput, settledCall: number): Rejection | MaceKenError | undefined {
-    // The input keeps the outcome of an effect for the case that this turn fails, after it has changed what it got.
+    // The program gets a copy of an effect's outcome, because the turn may change it, then fail, and be retried with the same input.
     const outcome = input.kind === "effect" ? ownCopy(input.outcome) : outcomeOf(input, turn.state);
     const reply = this.#replies.to(settledCall);
     const failed = input.kind === "effect" && hasFailed(outcome) ? turn.state.effects.get(input.key) : undefined;
     const holds = failed !== undefined && this.#rules.holdsFailure(input);
     consume(turn, input, settledCall);
-    // Somebody has to know of it, also if the program does without the effect.
+    // An effect that has crashed the process again and again becomes a dead letter, even if the program handles its failure.
     const isKept = !holds && failed !== undefined && input.kind === "effect" && input.isDeadly === true;
     if (isKept) keepFailedEffect(turn, failed, outcome.error!);
     return this.#outcome(turn, reply, outcome, isKept ? undefined : failed, holds);
@@ -218,7 +218,7 @@ export class InputRunner {
     }
   }
 
-  /** Whether the call leaves nothing but what the one leaves whose reply it returns. */
+  /** Whether the handler has done nothing except make the call whose reply it returns. */
   #onlyPassesOn(turn: ActiveTurn, reply: ReplyState, dirtyCountBefore: number): boolean {
     if (this.#heap.dirtyCount !== dirtyCountBefore || turn.keys?.hasRemovals === true) return false;
     return turn.onlyAsks(reply) && this.#keyed?.newService()?.isChanged !== true;
@@ -282,7 +282,7 @@ export class InputRunner {
     return call;
   }
 
-  /** `isPart`: the handler has left something beside the call whose reply it returns. */
+  /** `isPart`: the handler returns the reply of a call, and has also changed or sent something else. */
   #answer(turn: ActiveTurn, origin: Origin, value: unknown, what: string, isPart: boolean): void {
     if (value instanceof DeferredState) {
       if (value.origin !== origin)

@@ -1,6 +1,6 @@
 /**
- * What an operator has put back to work while the node was stopped, when nobody could know whether the program has the code
- * for it. If the program that starts next lacks it, a dead letter becomes a dead letter again, and a call that was
+ * Work that an operator has retried or cancelled while the node was stopped. The command cannot know whether the program has the code
+ * for it. If the program that starts next does not, a dead letter becomes a dead letter again, and a call that was
  * cancelled ends without its `catch` and `finally` blocks. Neither keeps the node from starting.
  */
 import { framesBelow, outermost } from "../async/suspended-calls.ts";
@@ -18,13 +18,13 @@ import type { CallFrame } from "../async/call-frame.ts";
 import { takeJob, type Job } from "../async/ready-jobs.ts";
 import { isOfUnloadedClass } from "../heap/classes/class-registry.ts";
 
-/** In the turn that has put it back. `id`: of the timer, call or message to itself. `letter`: null for a cancelled call. */
+/** Records work that this turn has put back. `id`: of the timer, call or message to itself. `letter`: null for a cancelled call. */
 function noteReturned({ state }: ActiveTurn, id: number, letter: DeadLetter | null): void {
   if (state.returned === undefined) touch(state).returned = new Map();
   state.returned!.set(id, letter);
 }
 
-/** The same for the letter that the turn has retried. */
+/** Records the work that this turn has made of a retried dead letter. */
 export function noteRetried(turn: ActiveTurn, letter: DeadLetter): void {
   const { timers, localIds, effectKeys } = turn.outputs;
   const [timer] = timers;
@@ -38,14 +38,14 @@ export function noteRetried(turn: ActiveTurn, letter: DeadLetter): void {
   }
 }
 
-/** What the start does with lost work that was put back, in place of refusing; undefined for any other. */
+/** For lost work that an operator has put back: makes it a dead letter again, so that the start is not refused. Undefined for other work. */
 export function lostAgain({ returned }: NodeState, { id = 0, what, isOfRemoved }: LostWork): LostWork | undefined {
   const letter = returned?.get(id);
   return letter == null ? undefined : { what, isOfRemoved, park: (turn) => putBack(turn, id, letter) };
 }
 
 /**
- * The same for suspended functions that are lost, by their frames. `stay`: those that go on waiting, because their call is
+ * Like `lostAgain`, for the frames of suspended functions. `stay`: the frames that go on waiting, because their call is
  * held again.
  */
 export function lostFramesAgain(
@@ -72,7 +72,7 @@ export function lostFramesAgain(
   return { lost, stay };
 }
 
-/** Several functions of one call may be lost. */
+/** Makes the work a dead letter again. Several functions of one call may be lost, so only the first call of this has an effect. */
 function putBack(turn: ActiveTurn, id: number, letter: DeadLetter): void {
   const { state, outputs } = turn;
   if (!state.returned!.delete(id)) return;
@@ -105,7 +105,7 @@ function takeOutcome({ calls, local }: NodeState, id: number): Outcome<unknown> 
 
 /**
  * Ends a turn without the program's code. Functions of the program that it has made ready go on after the next start, each
- * because of a message of the node to itself. Whatever else waits is the system's, and goes on at once.
+ * because of a message of the node to itself. All other waiters belong to MaceKen, and run at once.
  */
 export function postponeFunctions(turn: ActiveTurn): void {
   for (let job = takeJob(); job !== undefined; job = takeJob()) {
@@ -118,7 +118,7 @@ export function postponeFunctions(turn: ActiveTurn): void {
 
 function postpone(turn: ActiveTurn, { waiter, ok, value, promise }: Job): void {
   const frame = waiter as CallFrame;
-  // As when a frame is called: it was cancelled since.
+  // The frame no longer waits for this promise if it was cancelled after the job was queued.
   if (frame.$awaits !== promise) return;
   const reply = new ReplyState(turn.nextId(), "", "an operator");
   const again = new DurablePromise(reply);

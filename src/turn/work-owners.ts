@@ -42,7 +42,7 @@ export interface Server {
   readonly what: string;
 }
 
-/** The new part for what the old part `index` has for this service. What is for none of its own keys stays in the part with its number. */
+/** The new part that inherits the work which the old part `index` has for this service. Other work than that of its own keys stays in part `index`. */
 export function heirOf(service: string | undefined, index: number, { before, count, named }: DivisionPlan): number {
   const part =
     service === undefined || named.has(service) || service === upkeepService || isLeaving({ service })
@@ -51,7 +51,7 @@ export function heirOf(service: string | undefined, index: number, { before, cou
   return part % before === index ? part : index;
 }
 
-/** One Map takes no more than 2^24 entries. */
+/** The table of IDs is split into pages, because a Map holds at most 2^24 entries. */
 const idsInPage = 2 ** 20;
 
 export class WorkOwners {
@@ -82,7 +82,7 @@ export class WorkOwners {
     return heirOf(name, this.#index, this.#plan);
   }
 
-  /** For a timer, a reply, a suspended call or the promise of a held one. */
+  /** The new part of a timer, a reply, a suspended call or the promise of a held call. */
   of(work: object): number {
     return this.#get(work)!;
   }
@@ -216,7 +216,7 @@ export class WorkOwners {
     }
   }
 
-  /** What the object is, if a copy of it would do something twice or never. */
+  /** Describes an object that must not be copied, because its work would then run twice or never. Undefined for any other. */
   #whyOnlyOnce(object: object): string | undefined {
     if (nameOfService(this.#state, object) !== undefined) return "a service";
     if (object instanceof TimerState && this.#state.timers.has(object.id)) return "a timer";
@@ -238,7 +238,10 @@ export class WorkOwners {
     const id = idOf(object);
     const number = Math.floor(id / idsInPage);
     let page = this.#pages.get(number);
-    if (page === undefined) this.#pages.set(number, (page = new Map()));
+    if (page === undefined) {
+      page = new Map();
+      this.#pages.set(number, page);
+    }
     page.set(id, part);
   }
 }
@@ -255,7 +258,7 @@ export function isLeaving({ service }: { readonly service: string }): boolean {
   return service.includes("/");
 }
 
-/** What the kinds of dead letters say about whose they are. */
+/** The fields by which dead letters of the various kinds name their service. */
 interface LetterOwners {
   readonly service?: string;
   readonly method?: string;
@@ -264,7 +267,7 @@ interface LetterOwners {
   readonly origin?: Origin;
 }
 
-/** Without refs and the constants of the program, which have no IDs. */
+/** The stored objects that an object refers to. Refs and the constants of the program have no IDs, and are left out. */
 function* storedChildren(object: object): Iterable<object> {
   for (const [, child] of childrenOfObject(object))
     if (typeof child === "object" && child !== null && idOf(child) !== 0) yield child;

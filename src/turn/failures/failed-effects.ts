@@ -15,7 +15,7 @@ export function hasFailed(outcome: Outcome<unknown>): boolean {
   return !outcome.ok && !(outcome.error instanceof Rejection);
 }
 
-/** Nobody waits for the outcome. Errors: MK_DEAD_LETTERS_FULL; then the outcome must come again. */
+/** Makes a dead letter of a failed effect for which nobody waits. Errors: MK_DEAD_LETTERS_FULL; then the outcome must come again. */
 export function keepFailedEffect(turn: ActiveTurn, effect: EffectState, error: Error): void {
   requireRoomForLetter(turn.state, turn.ports, error);
   turn.addLetter(
@@ -31,7 +31,7 @@ export function triesOf(error: unknown): number {
   return tries ?? 1;
 }
 
-/** In a system turn. */
+/** In a system turn: queues the effect again, with its old idempotency key. */
 export function runEffectAgain({ state, outputs }: ActiveTurn, effect: EffectState): void {
   state.effects.set(effect.key, effect);
   outputs.effectKeys = appended(outputs.effectKeys, effect.key);

@@ -49,11 +49,11 @@ export function holdsFailure(
     return calls.some(({ what }) => holds(what));
   }
   const request = requestOf(input, state);
-  // Nothing of it is done yet, and whoever cannot ask for the answer later may as well send it again.
+  // The request has changed nothing yet, so a caller that cannot fetch the answer later can simply send it again.
   return request !== undefined && canAskAgain(request.origin) && holds(`${request.service}.${request.method}`);
 }
 
-/** `what`: `bank.transfer`. */
+/** Whether a failure of the handler `what`, such as `bank.transfer`, is held. */
 export function isToBeHeld(
   state: NodeState,
   { failure }: AppDefinition,
@@ -97,8 +97,8 @@ export function describeWaiting(
 }
 
 /**
- * In the turn that keeps the letter: clients that wait for the answer are told to come again. One without a key cannot: it is told what happened, and
- * the call goes on without it.
+ * In the turn that keeps the letter: clients that wait for the answer are asked to retry later. A client without an idempotency key cannot,
+ * so it gets the error, and the call goes on without it.
  */
 export function postpone(
   turn: ActiveTurn,

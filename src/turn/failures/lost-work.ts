@@ -19,11 +19,11 @@ import { serviceName } from "../running/turn-input.ts";
 export interface LostWork {
   /** For people: `timer bank.tick`. */
   readonly what: string;
-  /** Whether it is lost with the service that it belongs to. */
+  /** Whether the work is lost because its service was removed. */
   readonly isOfRemoved: boolean;
-  /** Of the timer, the call or the message to itself. */
+  /** The number of the timer, the call or the message to itself. */
   readonly id?: number;
-  /** Removes it from its table and sends an error to the caller that waits for it. Only in a turn. */
+  /** Removes the work from its table and sends an error to the caller that waits for it. Only in a turn. */
   park(turn: ActiveTurn): void;
 }
 

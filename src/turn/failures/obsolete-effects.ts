@@ -1,6 +1,6 @@
 /**
- * Effects for which nobody waits any more, because the call was cancelled or a time limit is over. They end, and
- * free their places. Only for effects that were made by `effect`: a plain one goes on, because a program may rely on it.
+ * Aborts effects for which nobody waits any more, because the call was cancelled or has timed out. That frees their concurrency
+ * slots. It applies only to effects that were made by `effect`: a plain one goes on, because a program may rely on it.
  */
 import { type DurablePromise, pending, settle, waitersOf } from "../../async/durable-promise.ts";
 import { leftPromises } from "../../async/left-promises.ts";
@@ -21,7 +21,7 @@ export function endObsoleteEffects(turn: ActiveTurn, effects: Outside): void {
 
 function drop(turn: ActiveTurn, effects: Outside, promise: DurablePromise, dropped: Set<DurablePromise>): void {
   if (promise.state !== pending || dropped.has(promise)) return;
-  // A limit that is over, and a Promise.all that nobody waits for, want nothing any more.
+  // An expired `within`, and a Promise.all that nobody awaits, do not count as waiters.
   const isWanted = ({ passesTo }: { readonly passesTo?: DurablePromise | undefined }): boolean =>
     passesTo === undefined || (passesTo.state === pending && !dropped.has(passesTo));
   // Waiters usually leave in the order in which they came, so the last one is most likely still there.

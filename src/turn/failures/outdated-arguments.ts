@@ -52,7 +52,7 @@ interface StoredCall {
 
 /** Call it before the first turn, whose own work has the arguments of the new code. */
 export function findOutdatedArguments(state: NodeState, app: AppDefinition, last: LastOutline): OutdatedArguments[] {
-  /** Null if such calls fit. */
+  /** Calls by their target and number of arguments. The value is null if these calls fit. */
   const groups = new Map<
     string,
     { found: Omit<OutdatedArguments, "remains">; keys: unknown[]; call: StoredCall } | null
@@ -71,7 +71,7 @@ export function findOutdatedArguments(state: NodeState, app: AppDefinition, last
     .map(({ found, keys, call }) => ({ ...found, remains: () => keys.some((key) => call.table.has(key)) }));
 }
 
-/** Without those at the end that are undefined. */
+/** The number of arguments, without trailing ones that are undefined. */
 function countGiven(args: readonly unknown[]): number {
   return args.findLastIndex((arg) => arg !== undefined) + 1;
 }
@@ -105,7 +105,7 @@ function examine(
   return { work, target, problem, count, before, now };
 }
 
-/** Whether a parameter that has a stored argument is at another place now. */
+/** Whether a parameter that has a stored argument has another position now. */
 function hasMoved(before: ParameterList, now: ParameterList): boolean {
   const nameOf = (parameter: string): string => parameter.replace(/\?$|^\.\.\.$/, "");
   const names = now.map(nameOf);
@@ -160,7 +160,7 @@ function* storedCalls(state: NodeState): Iterable<StoredCall> {
   }
 }
 
-/** For work that has the name of its service. */
+/** The stored call of work that refers to its service by name. */
 function byName(
   state: NodeState,
   {

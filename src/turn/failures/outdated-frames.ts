@@ -35,8 +35,8 @@ export function fateOf(frame: object): FrameFate {
 }
 
 /**
- * First of all in the first turn. From now on functions wait in the new text of their code. The others wait no longer,
- * because they could not be told.
+ * Runs at the beginning of the first turn. Moves frames into the new text of their functions. The other frames are unsubscribed,
+ * because they have no code that could be resumed.
  */
 export function applyFates(fates: ReadonlyMap<object, FrameFate>): void {
   for (const [frame, fate] of fates) {
@@ -51,7 +51,7 @@ export interface ResumedFrame {
   readonly method: string;
 }
 
-/** Whether the program lacks the text of the function in which the frame waits. */
+/** Whether the program no longer has the text of the function in which the frame waits. */
 export function isOutdated(frame: object): boolean {
   return classOfInstance(frame) instanceof StandInRecord && !isOfUnloadedClass(frame);
 }
@@ -68,7 +68,7 @@ export function formatCallFrame(frame: object): string {
 
 export const keptArguments = "the call that it has made keeps its old arguments";
 
-/** For the notes of a start. */
+/** Describes a moved frame, for the notes of a start. */
 export function formatFrameMove(frame: object, { file, line, hasOtherArguments }: FrameMove): string {
   const remarks = [hasOtherArguments ? keptArguments : undefined, whyNotResumed(frame, true)];
   const all = [`${formatCallFrame(frame)}, goes on in ${file}:${line}`, ...remarks];

@@ -10,7 +10,7 @@ import { hasRoomForLetter, type RefusedShare } from "../state/dead-letters.ts";
 import { lengthOfArguments } from "../state/payload.ts";
 import { type TurnInput, requestOf } from "../running/turn-input.ts";
 
-/** What a node keeps for each peer; for all that are not configured together, the same. */
+/** The quota of each peer. All peers that are not configured share one quota. */
 const max = { letters: 1_000, bytes: 4 * 1024 * 1024 };
 
 /** These refusals are decisions of the service. A letter for a key that is gone would also keep data that were to be erased. */

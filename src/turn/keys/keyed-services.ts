@@ -163,7 +163,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     return true;
   }
 
-  /** The same before the functions go on that wait for the promise. */
+  /** Like `enter`, before the functions that wait for the promise are resumed. */
   enterWaiting(turn: ActiveTurn, promise: DurablePromise): boolean {
     return this.#enterOwner(turn, ownerOf(turn.state, promise));
   }

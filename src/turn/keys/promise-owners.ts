@@ -1,7 +1,7 @@
 /**
  * Says which key waits for a promise that a reply or a timer settles. The promise stores that when it is made (active-turn.ts).
  *
- * Promises of releases before 0.4.0 do not, and neither do those that initialisers of new fields have made. Their key is the one that
+ * Promises of releases before 0.4.0 store no key, and neither do those that initialisers of new fields have made. Their key is the one that
  * reaches the waiting functions. That is found in memory and not written, because a start must not rewrite a million waiting calls.
  */
 import { DurablePromise, pending, waitersOf } from "../../async/durable-promise.ts";

@@ -77,7 +77,7 @@ interface PendingSend extends OutgoingMessage {
   readonly reply: ReplyState;
   /** Sent with this.turn.send, which may name any method of the service itself. */
   readonly own: boolean;
-  /** Of a request that is passed on to another part, unless the node itself has sent it. */
+  /** The original sender of a request that is forwarded to another part. Undefined if the node itself has sent it. */
   readonly sender: Sender | undefined;
   readonly context: AsyncContext | undefined;
 }
@@ -92,8 +92,8 @@ const unfinished = new Uint8Array(0);
 const latestDate = 8.64e15;
 
 /**
- * While another system is down, effects wait that nobody else does. Each may have the context of a request, with all that
- * this holds; more of them run without it.
+ * Effects pile up while an external system is down, and each may keep the asynchronous context of a request in memory. Effects beyond
+ * this number run without their context.
  */
 const maxWithContext = 10_000;
 
@@ -153,15 +153,15 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   /** Where the running request's answer goes; a deferred reply takes it over. */
   origin: Origin | undefined;
   originTaken = false;
-  /** Of the running request, if its caller cannot take every value. */
+  /** Checks the answer of the running request, if its caller cannot take every value. */
   accepts: AcceptsAnswer | undefined;
   /** The running request may only read. */
   mustRead: MustRead = false;
-  /** The program has looked at who calls. */
+  /** The program has read `this.turn.sender`. */
   sawSender = false;
-  /** Why its caller cannot be given the answer: the turn has to be undone. */
+  /** Why the caller cannot be given the answer. If this is set, the turn is undone. */
   unacceptable: MaceKenError | undefined;
-  /** The input keeps its place if the turn fails, and comes again. Not so for starts, commands and new requests. */
+  /** The input keeps its place if the turn fails, and comes again. False for starts, commands and new requests. */
   comesAgain = false;
   #effectIndex = 0;
   readonly #host: TurnHost;
@@ -233,7 +233,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     return listsOf(this).open(this, list, group);
   }
 
-  /** Where a request for this service has to be passed on; undefined if it is for this part, or the node has no parts. */
+  /** Where a request for this service has to be forwarded; undefined if it is for this part, or the node has no parts. */
   onwardAddress(service: string): Address | undefined {
     return this.#host.routes?.onwardAddress(service);
   }
@@ -250,7 +250,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     return nameOfService(this.state, service) ?? this.state.ended?.get(service)?.name ?? this.constructing;
   }
 
-  /** `sender`: of a request that is passed on. */
+  /** `sender`: the original sender of a request that is forwarded. */
   send(to: MethodAddress, args: readonly unknown[], sender?: Sender): Reply<unknown> {
     const { method, what } = to;
     const { node, service } = this.#host.routes?.hopTo(to) ?? to;
@@ -313,7 +313,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     return true;
   }
 
-  /** What the turn begins belongs to its trace. */
+  /** Adds a call, timer or effect that the turn starts to the turn's trace. */
   #traced<T extends { trace?: string }>(begun: T): T {
     const trace = this.ports.tracer?.current;
     if (trace !== undefined) begun.trace = trace;
@@ -437,9 +437,9 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     const copy = copyOutcome(outcome, "an event");
     touch(event).outcome = copy;
     if (!event.claimed) return;
-    // The promise of an earlier release names no key. The one that resolves the event is the one that has it.
+    // A promise of an earlier release stores no owner. The key that resolves the event is the key that holds it.
     if (event.promise !== undefined && event.promise.owner === undefined) this.keys?.assignOwner(touch(event.promise));
-    // What waits goes on in a turn of its own, so that its failures are not those of this turn.
+    // The waiting function resumes in a turn of its own, so that its failures are not those of this turn.
     this.state.calls.set(event.call, event);
     this.addLocal({ call: event.call, outcome: copy });
   }
@@ -561,7 +561,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     this.outputs.localIds = appended(this.outputs.localIds, id);
   }
 
-  /** Keeps what would be lost, for an operator. */
+  /** Stores an input that cannot run as a dead letter, for an operator. */
   addLetter(input: unknown, error: string, attempts: number): void {
     putLetter(this.state, this.nextId(), new DeadLetter(this.now, input, error, attempts));
   }
@@ -635,7 +635,7 @@ function bytesByNode(sends: readonly PendingSend[]): Map<string, number> {
   return bytes;
 }
 
-/** Most answers are such: nobody can change them, and any message has room for them. */
+/** Most answers are small primitives, which cannot be changed and fit into any message. */
 function needsNoCopy({ ok, value }: Outcome<unknown>): boolean {
   return ok && (value === undefined || value === null || typeof value === "number" || typeof value === "boolean");
 }
@@ -649,7 +649,7 @@ function copyOutcome(outcome: Outcome<unknown>, what: string): Outcome<unknown> 
   const value = copyValue(outcome.ok ? outcome.value : outcome.error, `${what}: ${nameOfOutcome(outcome)}`);
   if (outcome.ok) return { ok: true, value };
   const error = value as MaceKenError;
-  // Message values do not contain these. The remedy may name the very line that is missing.
+  // The message codec drops these two fields, and the caller needs them: the remedy may name the line of code that is missing.
   if (outcome.error instanceof MaceKenError) {
     const { remedy, certainlyDidNotRun } = outcome.error;
     Object.assign(error, { remedy, certainlyDidNotRun });

@@ -22,7 +22,7 @@ export class AspectWatcher {
   readonly #heap: Heap;
   #watched: Watched[] = [];
   #changed = false;
-  /** How many of them are of named services. The others are those of one turn. */
+  /** How many entries of `#watched` belong to named services. The rest belong to a key, and last for one turn. */
   #lasting = 0;
   /** A service that this turn has made: the heap does not notice its changes. */
   #newborn: object | undefined;

@@ -41,13 +41,13 @@ export interface LostCalls {
    * calls' code runs any more.
    */
   readonly caught: CaughtErrors | undefined;
-  /** A dead letter says already what happened. */
+  /** A dead letter already records the failure. */
   readonly hasLetter?: boolean;
   /** The errors are as a caller sees them, because something that the program threw could not be stored. */
   readonly arePublic?: boolean;
 }
 
-/** The limit for the jobs of one turn. So many take a fraction of a second. */
+/** The limit for the jobs of one turn. This many jobs take a fraction of a second. */
 const maxJobs = 1_000_000;
 
 /** Thrown inside `turn/` to undo a turn: some of its calls ended in errors that nobody caught. */
@@ -251,7 +251,7 @@ export class TurnWork {
   }
 
   #note(what: string, error: unknown): void {
-    // The place where it waited is no help then.
+    // The stack of a cancelled call shows no bug, so it is left out.
     const isCancelled = isCancellation(error);
     const fields = error instanceof Error && !isCancelled ? { stack: stackWithWaits(error) } : undefined;
     this.#turn.outputs.note({
@@ -271,7 +271,7 @@ function isNotPersistent(error: unknown): boolean {
   return error instanceof MaceKenError && error.code === "MK_VALUE_NOT_PERSISTENT";
 }
 
-/** What remains of an error that holds a socket, a function or the like: its words. */
+/** A copy with only the message and the stack, for an error that holds a socket, a function or the like. */
 function storable(error: unknown): Error {
   const told = publicError(error);
   const stack = stackOf(error);
@@ -279,7 +279,7 @@ function storable(error: unknown): Error {
   return told;
 }
 
-/** Somebody has cancelled the call on purpose. */
+/** Whether the program or an operator has cancelled the call. */
 function isCancellation(error: unknown): boolean {
   return error instanceof MaceKenError && error.code === "MK_CANCELLED";
 }

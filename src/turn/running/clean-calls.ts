@@ -18,7 +18,7 @@ import { TimedPromise } from "../state/timed-promises.ts";
 import type { ActiveTurn } from "./active-turn.ts";
 import type { NewService } from "./turn-keys.ts";
 
-/** A change of any further object in a call's variables counts as a change of the service. */
+/** How many objects in a call's variables are tracked. A change of any further one counts as a change of the service. */
 const maxLocals = 1_000;
 /** A call that waits for more promises at once is not clean, because each of its turns would have to list them all. */
 const maxPromises = 1_000;

@@ -59,7 +59,7 @@ function consumeTimer(turn: ActiveTurn, id: number): void {
   turn.outputs.timers = appended(turn.outputs.timers, timer);
 }
 
-/** Periods that were missed are joined into this one. The later ones keep their rhythm. */
+/** Coalesces the missed periods into this firing. Later firings stay on the original schedule. */
 function keepRhythm(timer: TimerState, now: number): void {
   const missed = Math.floor((now - timer.dueAt) / timer.periodMs);
   touch(timer).dueAt = timer.dueAt + (Math.max(0, missed) + 1) * timer.periodMs;

@@ -1,7 +1,7 @@
 /**
  * Requests that have to wait because their guard, or `exclusive`, said "later". The requests themselves are durable, in
  * a table of the node's state; this file only keeps the order in which to try them. Guards see nothing but state, so
- * they are asked only after a turn that wrote, once per method. Requests behind a lock are not looked at until it is released.
+ * they are asked only after a turn that wrote, once per method. Requests behind a lock are skipped until it is released.
  * The oldest request for a method runs first.
  */
 import { runIn } from "../../base/async-context.ts";

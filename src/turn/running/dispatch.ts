@@ -68,7 +68,7 @@ export function requireMessageEntry(request: Addressed, service: object | undefi
   return requireEntry(request, classOfService(service));
 }
 
-/** The same for a service that need not exist. */
+/** Like `requireMessageEntry`, by class, for a service that need not exist. */
 export function requireEntry(request: Addressed, type: ServiceClass): MessageEntry {
   const entry = entryOf(type, request.method);
   if (entry === undefined)

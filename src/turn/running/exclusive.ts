@@ -21,7 +21,7 @@ function isInGroup({ exclusive }: ServiceClass, method: string): boolean {
   return messages === true || messages.includes(method);
 }
 
-/** The message must wait until the call that has locked its group has ended. */
+/** Whether the message must wait until the call that has locked its group has ended. */
 export function isLockedOut(state: NodeState, type: ServiceClass, service: string, method: string): boolean {
   return state.holds?.has(service) === true && isInGroup(type, method);
 }

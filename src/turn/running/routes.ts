@@ -1,13 +1,13 @@
 /**
- * Which way a message takes from a part of a node. Parts send to each other directly, and only part 0 talks with other
- * nodes. A part that gets a request for a service that is not its own passes it on, in a turn. The way depends on nothing
+ * Routes the messages that a part of a node sends. Parts send to each other directly, and only part 0 talks with other
+ * nodes. A part that gets a request for a service that is not its own forwards it, in a turn. The route depends on nothing
  * that changes, so the messages of one sender to one service stay in order (K4) and arrive once (K3), hop by hop.
  */
 import type { Address, MethodAddress } from "../../base/address.ts";
 import { nameOfPart, type NodePart } from "../../base/part.ts";
 import type { AppDefinition } from "../../service/app.ts";
 
-/** The next node, and what a request calls its service there: by its whole address, if that node is to pass it out. */
+/** The next node, and what a request calls its service there: by its whole address, if that node is to forward it to a peer. */
 export interface Hop {
   readonly node: string;
   readonly service: string;

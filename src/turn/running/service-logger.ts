@@ -12,7 +12,7 @@ interface NotingTurn {
   knownName(service: object): string | undefined;
 }
 
-/** More parts than anybody reads in a line of a log. */
+/** The limit for the values that are copied for one note. Nobody reads more in a line of a log. */
 const maxNotedValues = 1_000;
 
 export class ServiceLogger implements TurnLogger {
@@ -52,7 +52,7 @@ function writerOf(logger: ServiceLogger, level: Level): TurnLogger[Level] {
   };
 }
 
-/** The note is written after the turn, and perhaps by the program. */
+/** Copies the fields, because the note is written after the turn, when the program may have changed them. */
 function asTheyAre(fields: object): object {
   try {
     return ownCopy(fields, maxNotedValues);

@@ -29,7 +29,7 @@ import { nameOfService } from "../state/service-table.ts";
 import { whoWaitsFor } from "./who-waits.ts";
 import { classOfService } from "../../service/service-class.ts";
 
-/** Returns why the caller cannot be given this value; undefined if it can. `sawSender`: the handler has looked at who asks. */
+/** Returns why the caller cannot be given this value; undefined if it can. `sawSender`: the handler has read `this.turn.sender`. */
 export type AcceptsAnswer = (value: unknown, sawSender: boolean) => MaceKenError | undefined;
 
 /** A system turn: `run` writes the system's own tables. */
@@ -168,7 +168,7 @@ export function senderOf(input: TurnInput, state: NodeState): Sender {
   }
 }
 
-/** The trace that the input belongs to. `reply`: the one that it settles. */
+/** The trace that the input belongs to. `reply`: the reply that it settles. */
 export function traceOfInput(input: TurnInput, state: NodeState, reply: ReplyState | undefined): string | undefined {
   const task = taskOf(input, state);
   switch (task.kind) {
@@ -186,7 +186,7 @@ export function traceOfInput(input: TurnInput, state: NodeState, reply: ReplySta
 
 /**
  * The asynchronous context in which the turn runs: that of the caller in this process for whom it runs, if there is one.
- * `reply`: returns the one that the input settles.
+ * `reply`: returns the reply that the input settles.
  */
 export function contextOfInput(
   input: TurnInput,
@@ -315,11 +315,11 @@ export interface LostCall {
   /** `bank.transfer`. */
   readonly what: string;
   readonly sender: Sender;
-  /** What it was called with. Absent if that was nothing. */
+  /** The arguments of the call. Absent if there were none. */
   readonly args?: readonly unknown[];
-  /** Where it waited last, and with which variables. */
+  /** Where the call waited last, and with which variables. */
   readonly waited: SuspendedFunction | undefined;
-  /** It still waits there, for this promise, which gets the outcome again when the letter is retried. */
+  /** A held call still waits there for this promise, which gets the outcome again when the letter is retried. */
   readonly promise?: DurablePromise;
   readonly outcome?: Outcome<unknown>;
   /** The outcome was the failure of this effect, which runs again instead. */
@@ -352,7 +352,7 @@ export function describeInput(
     }
     case "system":
     case "unusable":
-      // Dead letters of all releases call it so.
+      // All releases store an unusable input under the kind "nothing".
       return { kind: task.kind === "unusable" ? "nothing" : "system" };
   }
 }

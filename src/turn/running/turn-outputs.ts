@@ -39,7 +39,7 @@ export class TurnOutputs {
   /** The services whose `exclusive` group this turn has released. */
   unlocked: readonly string[] = none;
   effectKeys: readonly string[] = none;
-  /** Of effects for which nobody waits any more: this turn took their outcome, or gave them up. */
+  /** The keys of the effects that are over: this turn has consumed their outcome, or has abandoned them. */
   abandonedKeys: readonly string[] = none;
   notes: readonly TurnNote[] = none;
   /** An erasure or the rebuild of some rows is over, so postponed inputs may run now (postponing.ts). */

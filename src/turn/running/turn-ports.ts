@@ -12,7 +12,7 @@ export interface TurnWatch {
    * system's own turns. `service` is empty if the name of what runs has no dot.
    */
   begins(service: string, method: string): void;
-  /** There is no such message: the names that `begins` got are somebody's invention. */
+  /** There is no such message: the caller has made up the names that `begins` got. */
   unknown?(): void;
   /** The turn is over, however it ended. Also called for turns for which `begins` was not called. */
   ends(): void;
@@ -45,7 +45,7 @@ export interface TurnClock {
 }
 
 export interface TurnPorts extends LetterLimits {
-  /** Of a part: its own name, such as `carts.3`. */
+  /** The name of the node. A part has a name of its own, such as `carts.3`. */
   readonly nodeName: string;
   readonly part?: NodePart | undefined;
   random(): number;
@@ -80,7 +80,7 @@ export interface TurnPorts extends LetterLimits {
    * states differ that are equal.
    */
   readonly keepsSpares?: boolean;
-  /** Is notified of each handler while it runs. */
+  /** Notified when each handler begins and ends. */
   readonly watch: TurnWatch | undefined;
   /** Absent unless the program is traced. */
   readonly tracer?: TurnTracer | undefined;

@@ -48,7 +48,7 @@ export class WaitingReplies {
     return this.#open.get(call) ?? this.#stateNow().calls.get(call);
   }
 
-  /** Those that wait for a peer. */
+  /** The replies that wait for a peer. */
   of(peer: string): ReplyState[] {
     return [...this.#open.values()].filter(({ node }) => node === peer);
   }

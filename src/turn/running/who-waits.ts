@@ -53,10 +53,10 @@ export function waitingFunction(promise: DurablePromise): SuspendedFunction | un
   return undefined;
 }
 
-/** So many calls of the node to itself may be between two effects. */
+/** The longest chain of calls of the node to itself that is followed between two effects. */
 const maxSteps = 100;
 
-/** The keys of the effects that wait for this one, the latest first. They came with the request from outside. */
+/** The keys of the effects that wait for this one, the latest first, as the request from outside has listed them. */
 export function effectsAbove({ calls, effects }: NodeState, key: string): readonly string[] {
   let call = effects.get(key)?.call;
   for (let steps = 0; call !== undefined && steps < maxSteps; steps++) {
@@ -69,7 +69,7 @@ export function effectsAbove({ calls, effects }: NodeState, key: string): readon
   return [];
 }
 
-/** Where the answer goes of the handler's call that waits for the promise; undefined if nobody awaits it. */
+/** The origin of the suspended handler that waits for the promise; undefined if no handler does. */
 function originThatWaits(promise: DurablePromise): Origin | null | undefined {
   for (const waiter of waitersAbove(promise))
     if (waiter.sender !== undefined) return (waiter as unknown as SuspendedCall).origin;

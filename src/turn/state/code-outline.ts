@@ -15,12 +15,12 @@ import type { NodeState } from "./node-state.ts";
 type Table<T> = Readonly<Record<string, T>>;
 
 /**
- * Has JSON under "methods CLASS", without the methods that have no parameters, under "effect NAME", and under
+ * An outline has JSON under "methods CLASS", without the methods that have no parameters, under "effect NAME", and under
  * "kinds CLASS". So a start writes only the entries that have changed.
  */
 type Outline = ReadonlyMap<string, string>;
 
-/** Simulations start the same app many times. */
+/** A cache, because simulations start the same app many times. */
 const knownOutlines = new WeakMap<AppDefinition, { readonly key: string; readonly outline: Outline }>();
 
 /** Whether the running code has the outline that the state has. */
@@ -30,11 +30,14 @@ export function hasSameOutline(state: NodeState, app: AppDefinition): boolean {
   return outline?.size === now.size && [...now].every(([key, text]) => outline.get(key) === text);
 }
 
-/** In a turn. */
+/** In a turn: stores the outline of the running code. */
 export function noteOutline(state: NodeState, app: AppDefinition): void {
   const now = outlineOf(state, app);
   const { outline } = state;
-  if (outline === undefined) return void (touch(state).outline = new Map(now));
+  if (outline === undefined) {
+    touch(state).outline = new Map(now);
+    return;
+  }
   for (const key of [...outline.keys()]) if (!now.has(key)) outline.delete(key);
   for (const [key, text] of now) if (outline.get(key) !== text) outline.set(key, text);
 }

@@ -1,6 +1,6 @@
 /**
- * The table of dead letters: adds and removes them, and says whether there is room for more. Their number is limited, and
- * so is what they take together. What cannot become a letter because of that is not lost: its input stays where it is, and
+ * The table of dead letters: adds and removes them, and says whether there is room for more. Their number and their total
+ * size are limited. An input that cannot become a letter because of that is not lost: it stays where it is, and
  * is tried again later (kernel/waiting/parking.ts).
  */
 import { MaceKenError, messageOf } from "../../base/error.ts";
@@ -27,7 +27,7 @@ export interface RefusedShare {
   readonly bytes: number;
 }
 
-/** What the refused letters of a share take together. */
+/** The number and total size of the refused letters of a share. */
 export interface RefusedTotal {
   letters: number;
   bytes: number;
@@ -35,7 +35,7 @@ export interface RefusedTotal {
 
 export interface LetterLimits {
   readonly maxDeadLetters: number;
-  /** The last letter may exceed it. */
+  /** The last letter may exceed this limit. */
   readonly maxDeadLetterBytes: number;
 }
 
@@ -57,7 +57,7 @@ export function isFull(error: unknown): boolean {
   return error instanceof MaceKenError && (error.code === "MK_OUTBOX_FULL" || error.code === "MK_DEAD_LETTERS_FULL");
 }
 
-/** In a turn. */
+/** In a turn: stores the letter and counts its size. */
 export function putLetter<L extends Letter>(state: LetterTable<L>, id: number, letter: L): void {
   letter.bytes = letter.error.length + bytesOf(letter.input as Partial<Weighed>);
   state.dead.set(id, letter);
@@ -79,7 +79,7 @@ function count(state: LetterTable, { input, bytes = 0 }: Letter, by: 1 | -1): vo
   if (refused !== undefined) countRefused(state, refused, by);
 }
 
-/** What refused messages take of their sender's share (refused-letters.ts). */
+/** Counts a refused message against its sender's quota (refused-letters.ts). */
 function countRefused(state: LetterTable, { share, bytes }: RefusedShare, by: 1 | -1): void {
   if (state.refused === undefined) touch(state).refused = new Map();
   const refused = state.refused!;

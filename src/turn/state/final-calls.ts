@@ -4,7 +4,7 @@
  */
 import type { Origin } from "./node-state.ts";
 
-/** No node makes that many calls. */
+/** Added to the number of a final call. No node makes this many calls, so no other number is as large. */
 const finalMark = 2 ** 52;
 
 export function withFinalMark(call: number): number {

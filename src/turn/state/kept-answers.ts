@@ -1,7 +1,7 @@
 /**
- * Which answers are kept for idempotency keys, so that a repetition gets the same answer (K10), and how long ones are.
- * They are stored as bytes from the first turn on, so that their size is known. Later they move into files beside the
- * log, and the key keeps only their place. The counts are part of the node's state: they are undone and recovered with it. This file does no I/O:
+ * Which answers are kept for idempotency keys, so that a repetition gets the same answer (K10), and how long answers are
+ * stored. A long answer is stored as bytes from the first turn on, so that its size is known. Later it moves into a file beside the
+ * log, and the key keeps only its position. The counts are part of the node's state: they are undone and recovered with it. This file does no I/O:
  * kernel/requests/answer-storage.ts does.
  */
 import { MaceKenError } from "../../base/error.ts";
@@ -15,7 +15,7 @@ import { unreadable } from "./payload.ts";
 
 /** A shorter answer is stored as a value beside its key: its bytes would take more memory. */
 export const longAnswerBytes = 256;
-/** The place of an answer is the number of its file times this, plus its number in the file. */
+/** The position of an answer is the number of its file times this, plus its number in the file. */
 export const answersInFile = 4096;
 
 /** What a node stores about long answers. Absent until there is one. */
@@ -36,9 +36,8 @@ export interface KeptAnswers {
 
 /** Returns the counts; makes them on first use. Only in a turn. */
 export function getOrCreateAnswers(state: NodeState): KeptAnswers {
-  return (
-    state.answers ??
-    (touch(state).answers = {
+  if (state.answers === undefined)
+    touch(state).answers = {
       memoryBytes: 0,
       fileBytes: 0,
       lastFile: 0,
@@ -49,8 +48,8 @@ export function getOrCreateAnswers(state: NodeState): KeptAnswers {
           certainlyDidNotRun: false,
         }),
       },
-    })
-  );
+    };
+  return state.answers!;
 }
 
 /** `copied`: the value or error of the outcome, as copyValue encodes it. */

@@ -30,11 +30,11 @@ export class NodeState {
   declare restoredAt?: number;
   /** The highest version that was taken back, until it or a higher one runs again. */
   declare takenBack?: number;
-  /** Of peers whose channel was reset. Absent while there are none. */
+  /** The histories of peers whose channel was reset. Absent while there are none. */
   declare histories?: Map<string, PeerHistory>;
   /** The services that the app names. */
   readonly services = new Map<string, object>();
-  /** Those that it makes for keys (keys/keyed-services.ts). Absent if the app has none. */
+  /** The services of keys (keys/keyed-services.ts). Absent if the app has none. */
   declare keyed?: Map<string, object>;
   /** The kinds of keys, by name. Absent if the app has none. */
   declare kinds?: ReadonlyMap<string, StoredKind>;
@@ -72,7 +72,7 @@ export class NodeState {
   declare holds?: Map<string, { readonly call: SuspendedCall; readonly timer: TimerState | null }>;
   /** Absent where the machine gives no information about its clocks. */
   declare clock?: StoredClock;
-  /** What the dead letters take together. Absent until there is one. */
+  /** The total size of the dead letters. Absent until there is one. */
   declare letterBytes?: number;
   /** How many dead letters are messages that were refused, by share (refused-letters.ts). Absent until there is one. */
   declare refused?: Map<string, RefusedTotal>;
@@ -105,7 +105,7 @@ export class NodeState {
 export interface RestoredWith {
   /** The same in all parts that were restored together. */
   readonly id: string;
-  /** The first turn makes messages of the node to itself of them. */
+  /** The messages that were under way. The first turn makes messages of the node to itself of them. */
   readonly arrivals: readonly Arrival[];
   /** Messages to itself up to this number are older than any message of another part. Infinity before that turn. */
   readonly lastId: number;
@@ -126,9 +126,9 @@ export interface StoredClock {
   /** The machine's uptime, and node time at that moment. */
   readonly uptimeMs: number;
   readonly now: number;
-  /** How far node time was ahead of the machine's clock then. It goes slower until the clock has caught up. */
+  /** How far node time was ahead of the machine's clock then. Node time runs slower until the clock has caught up. */
   readonly aheadMs: number;
-  /** The machine's clock was set in this run of the machine, so it was right in the end. */
+  /** The machine's clock was set since this boot, so its last reading can be trusted. */
   readonly wasSet: boolean;
   /** Where node time went forward although perhaps no time had passed. The latest is the last. */
   readonly jumps: readonly Jump[];
@@ -167,11 +167,10 @@ export class PeerHistory {
 
 /** In a turn: returns the history of a peer; makes it on first use. */
 export function getOrCreateHistory(state: NodeState, peer: string): PeerHistory {
-  let { histories } = state;
-  if (histories === undefined) touch(state).histories = histories = new Map();
-  let history = histories.get(peer);
-  if (history === undefined) histories.set(peer, (history = new PeerHistory()));
-  return history;
+  if (state.histories === undefined) touch(state).histories = new Map();
+  const histories = state.histories!;
+  if (!histories.has(peer)) histories.set(peer, new PeerHistory());
+  return histories.get(peer)!;
 }
 
 /** The run-time form of Reply. */
@@ -222,7 +221,7 @@ export class ReplyState {
   }
 }
 
-/** The reply of nobody: the program settles it itself. */
+/** The run-time form of an event: a reply that the program settles itself. */
 export class EventState extends ReplyState {
   resolve(value: unknown): void {
     turnOf("an event").settleEvent(this, { ok: true, value });
@@ -241,7 +240,7 @@ function sendable(error: Error): Rejection | MaceKenError {
 export class DeferredState {
   readonly origin: Origin;
   settled = false;
-  /** As in a promise. */
+  /** The keyed service that has deferred the reply, as `owner` of a promise. */
   declare owner?: object | null;
 
   constructor(origin: Origin) {
@@ -269,7 +268,7 @@ export class TimerState {
   declare letter?: number;
   /** Its schedule, if that is more than a period. */
   declare timetable?: Timetable;
-  /** As in a reply. Absent in timers with a period. */
+  /** The trace of the turn that set the timer. Absent in timers with a period. */
   declare trace?: string;
 
   constructor(id: number, service: object, method: string, args: readonly unknown[], dueAt: number, periodMs: number) {
@@ -285,7 +284,7 @@ export class TimerState {
     turnOf("a timer").state.timers.delete(this.id);
   }
 
-  /** Whether it does the same at the same times. */
+  /** Whether the timer calls this method with these arguments on this schedule. */
   follows(method: string, args: readonly unknown[], { periodMs, timetable }: Planned): boolean {
     const { cron, timeZone } = this.timetable ?? {};
     return (
@@ -315,7 +314,7 @@ export type Origin =
   | { readonly kind: "external"; readonly request: number; readonly key: string | null; readonly effects?: string };
 
 export interface RequestMessage {
-  /** In part 0 also the address of another node's service, to which it passes the request on (running/routes.ts). */
+  /** In part 0 also the address of another node's service, to which it forwards the request (running/routes.ts). */
   readonly service: string;
   readonly method: string;
   readonly args: readonly unknown[];
@@ -323,7 +322,7 @@ export interface RequestMessage {
   readonly sender: Sender;
   /** Why the arguments were refused, if they were. Then `args` does not contain them. */
   readonly refused?: string;
-  /** As in a reply. */
+  /** The trace of the turn that sent the request. */
   readonly trace?: string;
 }
 
@@ -357,7 +356,7 @@ export class EffectState {
   declare at?: number;
   /** The idempotency key that the program gave. Absent if it gave none. */
   declare givenKey?: string;
-  /** As in a reply. */
+  /** The trace of the turn that asked for the effect. */
   declare trace?: string;
 
   constructor(key: string, name: string, args: readonly unknown[], call: number) {
@@ -373,7 +372,7 @@ export class KeyState {
   readonly fingerprint: string;
   readonly at: number;
   outcome: Outcome<unknown> | null = null;
-  /** A long answer in place of the outcome: its bytes, or its place in a file (kept-answers.ts). */
+  /** A long answer in place of the outcome: its bytes, or its position in a file (kept-answers.ts). */
   declare answer?: Uint8Array | number;
 
   constructor(fingerprint: string, at: number) {
@@ -398,7 +397,7 @@ export class DeadLetter {
   readonly input: unknown;
   readonly error: string;
   readonly attempts: number;
-  /** What it takes, as far as it is measured (dead-letters.ts). Absent in letters of earlier versions. */
+  /** The size of the letter, as far as it is measured (dead-letters.ts). Absent in letters of earlier versions. */
   declare bytes?: number;
 
   constructor(at: number, input: unknown, error: string, attempts: number) {

@@ -19,8 +19,8 @@ export function byteOf({ ok, error }: Outcome<unknown>): number {
 }
 
 /**
- * Whether a call that ended with this code left nothing, if its node does not say so. Earlier versions do not, and use
- * MK_HANDLER_FAILED for handlers that have waited too.
+ * Whether a call that ended with this code left nothing, for an outcome that does not say. Earlier versions never say, and they also
+ * use MK_HANDLER_FAILED for handlers that failed after an `await`.
  */
 function isCertain(error: MaceKenError): boolean {
   const { code, certainlyDidNotRun } = error;

@@ -43,7 +43,7 @@ export function encodeArguments(args: readonly unknown[], what: string): Uint8Ar
   return payloadOf(scratch);
 }
 
-/** How many bytes arguments have that a message has brought: they were measured then, and are not refused now. */
+/** The encoded size of arguments that came in a message. They were checked on arrival, so no limit applies here. */
 export function lengthOfArguments(args: readonly unknown[]): number {
   scratch.reset();
   writeArguments(scratch, args, "arguments", true);
@@ -94,7 +94,7 @@ export function copyArguments(args: readonly unknown[], what: string): unknown[]
 /** The length of what copyValue has just copied, and its bytes: a view, valid until the next message. */
 export const copiedLength = (): number => scratch.length;
 export const copiedBytes = (): Uint8Array => scratch.view();
-/** Shorter strings are copied, because a slice would keep the whole of its string in memory. */
+/** Strings up to this length are copied, because a slice would keep the whole of its string in memory. */
 const maxCopiedLength = 1024 * 1024;
 
 /**

@@ -3,7 +3,7 @@
  * name of one.
  */
 
-/** The part of a node's state that holds them. */
+/** The tables of a node's state that hold services. */
 interface ServiceTables {
   readonly services: ReadonlyMap<string, object>;
   readonly keyed?: ReadonlyMap<string, object>;
@@ -14,7 +14,7 @@ export function findService({ services, keyed }: ServiceTables, name: string): o
   return services.get(name) ?? keyed?.get(name);
 }
 
-/** Names of keyed services. There may be a million, so they are not searched for one. */
+/** A reverse index from keyed services to their names. There may be a million, which is too many to search. */
 const namesOfKeyed = new WeakMap<object, string>();
 
 export function noteKeyed(service: object, name: string): void {

@@ -56,7 +56,7 @@ export class SuspendedCall implements Waiter {
 
 registerClass(SuspendedCall, "maceken#SuspendedCall");
 
-/** The handlers that learn how the functions end that wait for the promise. */
+/** The suspended handlers that wait for the promise, directly or through the functions that they have called. */
 export function callsAbove(promise: DurablePromise): SuspendedCall[] {
   return [...outermost(promise), promise].flatMap((each) =>
     waitersOf(each).filter((waiter): waiter is SuspendedCall => waiter instanceof SuspendedCall),
@@ -106,7 +106,8 @@ function* awaitedPromises({ calls, timers }: NodeState): Iterable<DurablePromise
 export function getOrCreateSuspended(state: NodeState, heap: Heap): Set<SuspendedCall> {
   let { suspended } = state;
   if (suspended === undefined) {
-    touch(state).suspended = suspended = new Set();
+    suspended = new Set();
+    touch(state).suspended = suspended;
     heap.declareUnordered(suspended);
   }
   return suspended;

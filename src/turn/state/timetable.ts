@@ -19,7 +19,7 @@ export interface Timetable {
 
 export interface Planned {
   readonly dueAt: number;
-  /** For a cron expression about the time from one firing to the next: enough for whoever only reads it. */
+  /** For a cron expression, this is the time between its next two firings. It is only shown, and does not schedule anything. */
   readonly periodMs: number;
   readonly timetable: Timetable | undefined;
 }
@@ -45,14 +45,15 @@ export function plan(schedule: Schedule, now: number): Planned {
 /** The first time after `now`. `Schedule` says what happens when the clocks change. Errors: MK_TIMER_PERIOD. */
 export function nextTime({ cron = "", timeZone = "UTC" }: Timetable, now: number): number {
   const key = `${now} ${timeZone} ${cron}`;
-  let time = recent.get(key);
-  if (time !== undefined) return time;
+  const cached = recent.get(key);
+  if (cached !== undefined) return cached;
   if (recent.size >= maxRecent) recent.clear();
-  recent.set(key, (time = findNextTime(cron, timeZone, now)));
+  const time = findNextTime(cron, timeZone, now);
+  recent.set(key, time);
   return time;
 }
 
-/** The model checker asks for the same few times again and again. */
+/** A cache, because the model checker asks for the same few times again and again. */
 const recent = new Map<string, number>();
 const maxRecent = 64;
 
@@ -102,7 +103,7 @@ function nextIntervalTime(nextReading: NextReading, zone: Zone, now: number): nu
 /** How far the local clock is ahead of UTC at a moment, ms. */
 type Zone = (at: number) => number;
 
-/** Making a format takes twenty times as long as using it. Callers may choose the spelling, so few are kept. */
+/** A cache, because making a format takes twenty times as long as using it. It is bounded, because callers may choose the spelling. */
 const zones = new Map<string, Zone>();
 const maxZones = 1_000;
 
@@ -125,8 +126,10 @@ const nearMs = 2 * 86_400_000;
 
 /** The first moment of the new offset, and the offsets around it; undefined if the clocks do not change near `at`. */
 function changeNear(zone: Zone, at: number): Record<"at" | "before" | "after", number> | undefined {
-  let [early, late] = [at - nearMs, at + nearMs];
-  const [before, after] = [zone(early), zone(late)];
+  let early = at - nearMs;
+  let late = at + nearMs;
+  const before = zone(early);
+  const after = zone(late);
   if (before === after) return undefined;
   while (late - early > 1) {
     const middle = Math.floor((early + late) / 2);
