@@ -1,6 +1,6 @@
 /** Every command of `maceken`, in the order of its help. The file of a command is only loaded when that command is used. */
 import type { CommandSpec } from "./command/command.ts";
-// The bundle has this one in the file that all commands load.
+// `run` is imported statically, so that the bundle has it in the first file and a restart loads no second one.
 import { command as run } from "./run/run.ts";
 
 export const commands: Readonly<Record<string, () => Promise<{ readonly command: CommandSpec }>>> = {

@@ -6,7 +6,7 @@ import { useLayoutEffect } from "preact/hooks";
 
 const announceMs = 10_000;
 
-/** Says something when the voice has finished its sentence, but not twice in a row. Nothing is seen of it. */
+/** Adds a text to the hidden ARIA live region, for screen readers. A text is not repeated twice in a row. */
 export function announce(text: string): void {
   const said = document.getElementById("said")!;
   if (said.lastChild?.textContent === text) return;
@@ -22,14 +22,14 @@ function focusOn(element: HTMLElement | null | undefined): void {
   element.focus();
 }
 
-/** Where somebody begins to read a view: its title, or the place in the state that was asked for. */
+/** Moves the focus to the start of a view: its title, or the requested path in the state. */
 export function focusTitle(): void {
   focusOn(document.querySelector<HTMLElement>("main .path") ?? document.querySelector<HTMLElement>("main h2, main h1"));
 }
 
 /**
- * An update may remove or move what has the focus, and the browser then begins again at the top of the page. Call this in the
- * component that changes: the row that has taken the place gets the focus, or the title if there is none.
+ * An update may remove or move the focused element, and the browser then resets the focus to the top of the page. Call this in the
+ * component that changes: it focuses the row that is now at the same position, or the title if there is none.
  */
 export function useKeptFocus(): void {
   const focused = document.activeElement as HTMLElement | null;
@@ -41,7 +41,7 @@ export function useKeptFocus(): void {
     if (focused.isConnected) return focused.focus({ preventScroll: true });
     const next = rows?.isConnected ? rows.children[Math.min(at, rows.children.length - 1)] : undefined;
     if (next === undefined) focusTitle();
-    // Not the cell itself: readers would take the table for a form.
+    // If the cell itself had the focus, screen readers would treat the table as a form.
     else focusOn(next.querySelector<HTMLElement>("summary, code, th > span"));
   });
 }

@@ -1,4 +1,4 @@
-/** The page's way to the node: asks a question, or gives an order, over HTTP. Keeps the token for as long as its tab is open. */
+/** The page's HTTP client, which sends commands to the node. Keeps the token for as long as the tab is open. */
 import type { DashboardRequest } from "../node/operators/dashboard-data.ts";
 
 /** The commands of the command line that the page uses (node/operators/command-table.ts). */
@@ -30,7 +30,7 @@ interface ErrorBody {
   readonly details?: { readonly standby?: string } | null;
 }
 
-/** An error that the node has answered. */
+/** An error that the node has returned. */
 export class AnsweredError extends Error {
   readonly code: string;
   readonly remedy: string;
@@ -49,7 +49,7 @@ const tokenKey = "maceken token";
 /** The page may be mounted below any path, with or without a slash at its end. */
 const address = location.origin + location.pathname.replace(/\/$/, "");
 
-/** The node whose page this is. */
+/** The address and token of the node that serves this page. */
 export function ownDashboard(): { readonly address: string; readonly token?: string } {
   const token = sessionStorage.getItem(tokenKey);
   return { address, ...(token === null ? {} : { token }) };
@@ -59,7 +59,7 @@ export function rememberToken(token: string): void {
   sessionStorage.setItem(tokenKey, token);
 }
 
-/** In a node with parts: the one that the view on the screen is about. All questions go there. */
+/** In a node with parts: the part that the current view shows. All requests are sent to it. */
 export const viewed: { part: number | undefined } = { part: undefined };
 
 export function linkToView(view: string, query: Readonly<Record<string, string>> = {}, part = viewed.part): string {

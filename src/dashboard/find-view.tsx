@@ -63,7 +63,7 @@ async function search(node: string, word: string, overview: Overview): Promise<N
   );
 }
 
-/** Of the nodes without an address. */
+/** The limit for listed nodes that have no address. */
 const maxShown = 20;
 
 export function FindView({ word, overview }: { readonly word: string; readonly overview: Overview }) {
@@ -87,7 +87,9 @@ export function FindView({ word, overview }: { readonly word: string; readonly o
     askAgain.current = ask;
     if (word !== "") ask(overview.name);
     setResults(new Map(known));
-    return () => void (isOver = true);
+    return () => {
+      isOver = true;
+    };
   }, [word, round]);
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
@@ -133,7 +135,7 @@ function summaryOf(results: readonly (NodeResult | undefined)[]): string {
   return `${counted(hits, "hit")}. Searched: ${searched.length} of ${counted(results.length, "node")}.`;
 }
 
-/** The views that show more, and have the buttons. */
+/** For each kind of hit, the view that has its details and actions. */
 const views: Readonly<Partial<Record<HitKind, string>>> = {
   call: "calls",
   deferred: "calls",

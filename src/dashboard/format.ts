@@ -1,4 +1,4 @@
-/** Figures and times as the page writes them. */
+/** Formats numbers, times and untrusted text for the page. */
 
 const units: readonly (readonly [string, number])[] = [
   ["d", 86_400_000],
@@ -40,7 +40,7 @@ export function counted(count: number, one: string, many = `${one}s`): string {
   return `${count.toLocaleString("en")} ${count === 1 ? one : many}`;
 }
 
-/** User text could otherwise hide or turn around what stands beside it. */
+/** Escapes control and format characters, with which a user's text could hide or reverse the text beside it. */
 export function shown(text: string): string {
   return text.replace(
     /[\p{Cc}\p{Cf}\u2028\u2029]/gu,

@@ -1,4 +1,4 @@
-/** The first page: what needs somebody, how much the node does now, and which handlers take its time. */
+/** The first view: problems that need an operator, the current load, and the handlers that take the most time. */
 import type { Attention, Overview, TimesOf } from "../node/operators/dashboard-data.ts";
 import { linkToView } from "./ask.ts";
 import { MachineList, PartList } from "./node-parts.tsx";
@@ -10,7 +10,7 @@ import { bytesText, counted, figure, secondsText, shown, spanText } from "./form
 
 const maxHandlers = 20;
 
-/** `isOld`: the node does not answer, so nobody knows that nothing is wrong. */
+/** `isOld`: the node does not answer, so the view must not claim that everything is fine. */
 export function OverviewView({ samples, isOld }: { readonly samples: readonly Overview[]; readonly isOld: boolean }) {
   const last = samples.at(-1)!;
   const { attention, atMs, parts, machines, keys } = last;
@@ -95,13 +95,13 @@ function Notice({
   );
 }
 
-/** Between each sample and the one before it. */
+/** Maps each pair of consecutive samples to a value. */
 function changes<T>(samples: readonly Overview[], visit: (from: Overview, to: Overview) => T): T[] {
   return samples.slice(1).map((to, i) => visit(samples[i]!, to));
 }
 
 function Plots({ samples }: { readonly samples: readonly Overview[] }) {
-  /** There is nothing yet to compare it with. */
+  // Rates need two samples.
   const isFirst = samples.length === 1;
   const times = changes(samples, (_, { atMs }) => atMs / 1_000);
   const rates = (valueOf: (sample: Overview) => number): number[] =>

@@ -1,5 +1,5 @@
 /**
- * The dashboard's page: looks at the node every two seconds while it is visible, and shows the view that the address names.
+ * The dashboard's page: polls the node every two seconds while it is visible, and shows the view that the address names.
  * Runs in a browser (tsconfig.page.json). The build bundles it, with Preact and uPlot, into one file that loads nothing else.
  */
 import { Fragment, render, type ComponentChildren } from "preact";
@@ -20,7 +20,7 @@ import { CallsView, DeadView, EffectsView, TimersView } from "./waiting-view.tsx
 import { counted, shown, spanText } from "./format.ts";
 
 const everyMs = 2_000;
-/** A node that takes longer is busy with a turn. */
+/** After this time without an answer, the page reports that the node is silent. */
 const silentMs = 5_000;
 
 interface Address {
@@ -57,10 +57,10 @@ function Page() {
       setAddress(addressNow());
       window.scrollTo(0, 0);
       const from = document.activeElement;
-      // When the new view is there.
+      // The timeout runs after the new view has been rendered.
       setTimeout(() => {
         focusTitle();
-        // A reader that was at a link which is gone does not notice where it is now.
+        // A screen reader does not announce the new focus if the focused link has been removed.
         if (from?.isConnected === false) announce(document.activeElement!.textContent!);
       });
     };
@@ -151,7 +151,7 @@ function Page() {
   );
 }
 
-/** Says how the node is, and then once what happens. */
+/** Announces the node's condition to screen readers when the page opens, and each later change once. */
 function useNews(answer: Overview | undefined, silence: string | undefined): void {
   const last = useRef<Overview>(undefined);
   useEffect(() => {
@@ -226,7 +226,7 @@ function Login({ error, again }: { readonly error: AnsweredError; again(): Promi
     event.preventDefault();
     const form = event.currentTarget as HTMLFormElement;
     rememberToken(String(new FormData(form).get("token")));
-    // Readers pass on all keys while a field has the focus, and would go on with it when the field is gone.
+    // Screen readers stay in focus mode if a field is removed while it has the focus.
     form.querySelector("button")!.focus();
     await again();
     setTimeout(() => {

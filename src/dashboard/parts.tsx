@@ -1,4 +1,4 @@
-/** Parts that several views share: tables, errors, and buttons that ask before they do something for good. */
+/** Components that several views share: tables, errors, and buttons that ask before an irreversible action. */
 import { cloneElement, toChildArray, type ComponentChildren, type RefObject, type VNode } from "preact";
 import { useEffect, useId, useRef, useState } from "preact/hooks";
 import { askNode, AnsweredError, type Command } from "./ask.ts";
@@ -19,7 +19,7 @@ export function Trouble({ error }: { readonly error: Error | undefined }) {
   );
 }
 
-/** One that can do nothing now keeps the focus, which `disabled` would take away. */
+/** An inactive button uses `aria-disabled`, because `disabled` would take the focus away from it. */
 export function Button({
   isOff = false,
   isGrave = false,
@@ -28,9 +28,9 @@ export function Button({
   children,
 }: {
   readonly isOff?: boolean;
-  /** What it does cannot be taken back. */
+  /** The action is irreversible. */
   readonly isGrave?: boolean;
-  /** Its name for those who hear the page, if what is written on it is not enough. */
+  /** The name for screen readers, if the visible label is not enough. */
   readonly about?: string;
   onClick(): void;
   readonly children: ComponentChildren;
@@ -41,7 +41,9 @@ export function Button({
       class={isGrave ? "grave" : ""}
       aria-label={about}
       aria-disabled={isOff || undefined}
-      onClick={() => void (isOff || onClick())}
+      onClick={() => {
+        if (!isOff) onClick();
+      }}
     >
       {children}
     </button>
@@ -63,7 +65,7 @@ export function Table({
 }) {
   const rows = toChildArray(children) as VNode<{ readonly children: ComponentChildren }>[];
   return (
-    // What can be scrolled must be reachable by keyboard: by its buttons, or itself.
+    // A scrollable area must be reachable by keyboard, either through its buttons or itself.
     <div class="table" tabIndex={heads.includes("") ? undefined : 0}>
       <table aria-label={name}>
         <thead>
@@ -90,15 +92,15 @@ export function Table({
   );
 }
 
-/** Opens a `Popup` and goes to its first button or field. */
+/** Opens a `Popup` and focuses its first button or field. */
 export function openPopup({ current }: RefObject<HTMLDialogElement | null>): void {
   current!.showPopover();
   current!.querySelector<HTMLElement>("input, button")!.focus();
 }
 
 /**
- * A question over the page. Escape, or going elsewhere, closes it. It is not modal: that
- * would take the page away from screen readers, and Orca then forgets to say that there is a question.
+ * A dialog over the page, which closes on Escape or when it loses the focus. It is not modal, because a modal dialog
+ * hides the page from screen readers, and Orca then fails to announce the dialog.
  */
 export function Popup({
   dialogRef,
@@ -132,15 +134,15 @@ export function Popup({
 export interface OperatorAction {
   readonly label: string;
   readonly command: Command;
-  /** What happens, if it cannot be taken back. */
+  /** The consequences of an irreversible action, which the operator must confirm. */
   readonly warning?: string;
-  /** What it is done to. */
+  /** The object of the action, such as `letter 17`. */
   readonly about: string;
-  /** What to say when it is done. */
+  /** The announcement after the action has succeeded. */
   readonly result: string;
 }
 
-/** `done`: shows what has changed. */
+/** `done` reloads the view after the action. */
 export function ActionButton({ action, done }: { readonly action: OperatorAction; done(): Promise<void> }) {
   const popup = useRef<HTMLDialogElement>(null);
   const [error, setError] = useState<Error>();

@@ -1,5 +1,5 @@
 /**
- * The way to a peer's dashboard. Its address depends on who looks: ports are forwarded, and proxies stand in between. So no node
+ * The link to a peer's dashboard. Its address depends on the operator's forwarded ports and proxies, so no node
  * knows it. An operator types it once for each peer, and the browser keeps it.
  */
 import { useRef, useState } from "preact/hooks";
@@ -22,7 +22,7 @@ export function keepAddressOfPeer(peer: string, address: string): void {
   localStorage.setItem(keyOf(peer), address);
 }
 
-/** The address of a page; undefined if `text` is none. Only of a page: a link may not run a script. */
+/** Returns `text` as an http or https URL, so that a link cannot run a script; undefined if it is not a valid URL. */
 function pageAddress(text: string): string | undefined {
   const address = /^https?:\/\//i.test(text) ? text : `http://${text}`;
   return URL.canParse(address) ? new URL(address).href : undefined;

@@ -1,4 +1,4 @@
-/** The node's peers, those in trouble first, with what passes between them now. */
+/** The node's peers, those in trouble first, with their current message rates. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { PeersFound } from "../node/operators/dashboard-data.ts";
 import type { PeerReport } from "../observe/state/peers.ts";
@@ -103,7 +103,7 @@ export function PeersView() {
   );
 }
 
-/** Messages a second, out and in, since the answer before. */
+/** Messages per second, sent and received, since the previous answer. */
 function useRates(answer: PeersFound | undefined): ReadonlyMap<string, readonly [string, string]> {
   const seen = useRef<Seen>(undefined);
   const rates = useRef<ReadonlyMap<string, readonly [string, string]>>(new Map());

@@ -13,7 +13,7 @@ export interface Line {
 const height = 130;
 const minSeconds = 60;
 
-/** The first values stand at the right, so that the line does not change its scale with each. */
+/** The time axis spans at least `minSeconds`, so that its scale does not change with each of the first samples. */
 function rangeOf(from: number | null, to: number | null): [number, number] {
   const end = to ?? Date.now() / 1_000;
   return [Math.min(from ?? end, end - minSeconds), end];
@@ -90,7 +90,7 @@ export function Plot({
   }, []);
   useEffect(() => {
     const end = Date.now() / 1_000;
-    // Without two values there is no time for the axis.
+    // The time axis needs two values.
     if (times.length < 2) plot.current?.setData([[end - minSeconds, end], ...lines.map(() => [null, null])]);
     else plot.current?.setData([[...times], ...lines.map(({ values }) => [...values])]);
   }, [times]);

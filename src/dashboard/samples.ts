@@ -1,12 +1,12 @@
-/** Live rates: what has changed between two looks at a node's counters and histograms. The node itself keeps no history. */
+/** Computes rates and percentiles from samples of a node's cumulative counters and histograms. The node itself keeps no history. */
 import { histogramBounds } from "../base/histogram.ts";
 import type { Overview, TimesOf } from "../node/operators/dashboard-data.ts";
 
 const maxSamples = 300;
-/** Live figures are of this time. */
-const lateMs = 10_000;
+/** The length of the sliding window for current rates. */
+const windowMs = 10_000;
 
-/** `samples` with one more. They begin anew when the process did, or other processes answer for the parts. */
+/** Appends a sample. A restart of the process, or of a part's process, resets the counters, so it also discards the earlier samples. */
 export function withSample(samples: readonly Overview[], next: Overview): readonly Overview[] {
   const last = samples.at(-1);
   if (last === undefined || next.uptimeMs < last.uptimeMs || processesOf(next) !== processesOf(last)) return [next];
@@ -17,10 +17,10 @@ function processesOf({ parts = [] }: Overview): string {
   return parts.map(({ runs }) => runs?.pid).join();
 }
 
-/** The sample from which live figures are counted. */
+/** The oldest sample in the sliding window. */
 export function beforeLast(samples: readonly Overview[]): Overview | undefined {
   const last = samples.at(-1);
-  return last && samples.find(({ atMs }) => atMs >= last.atMs - lateMs);
+  return last && samples.find(({ atMs }) => atMs >= last.atMs - windowMs);
 }
 
 export function rate(from: Overview, to: Overview, valueOf: (sample: Overview) => number): number {
@@ -31,7 +31,7 @@ export function countOf({ counts }: Pick<TimesOf, "counts">): number {
   return counts.reduce((sum, count) => sum + count, 0);
 }
 
-/** What was added between two looks. */
+/** The difference between two samples of a histogram. */
 export function added(from: TimesOf | undefined, to: TimesOf): TimesOf {
   if (from === undefined) return to;
   return { name: to.name, counts: to.counts.map((count, i) => count - (from.counts[i] ?? 0)), sum: to.sum - from.sum };
@@ -39,16 +39,19 @@ export function added(from: TimesOf | undefined, to: TimesOf): TimesOf {
 
 export function together(all: readonly TimesOf[]): TimesOf {
   const counts = histogramBounds.map(() => 0).concat(0);
-  for (const each of all) each.counts.forEach((count, i) => (counts[i]! += count));
+  for (const each of all) for (const [i, count] of each.counts.entries()) counts[i]! += count;
   return { name: "", counts, sum: all.reduce((sum, each) => sum + each.sum, 0) };
 }
 
-/** The time in seconds within which 99 % were done, to the nearest class; undefined for none. */
+/** The 99th percentile in seconds, as the upper bound of its bucket; undefined for an empty histogram. */
 export function p99({ counts }: Pick<TimesOf, "counts">): number | undefined {
   const all = countOf({ counts });
   if (all === 0) return undefined;
   let left = all * 0.99;
-  for (const [i, count] of counts.entries()) if ((left -= count) <= 0) return histogramBounds[i] ?? Infinity;
+  for (const [i, count] of counts.entries()) {
+    left -= count;
+    if (left <= 0) return histogramBounds[i] ?? Infinity;
+  }
   return Infinity;
 }
 

@@ -1,4 +1,4 @@
-/** The state as a tree that is read as far as it is opened: as it is now, or as it was after an earlier turn. With a search. */
+/** Shows the current state, or the state after an earlier turn, as a tree that loads its branches when they are opened. Also searches it. */
 import { useEffect, useState } from "preact/hooks";
 import { askNode, linkToView } from "./ask.ts";
 import type { Inspection } from "../observe/state/inspect.ts";
@@ -14,7 +14,7 @@ const atOnce = 100;
 
 export interface StateLocation {
   readonly path: string;
-  /** Undefined for now. */
+  /** Undefined for the current state. */
   readonly turn: number | undefined;
 }
 
@@ -104,7 +104,7 @@ function questionFor({ path, turn }: StateLocation, skip: number) {
   } as const;
 }
 
-/** The place that the address names. It is read again now and then, and what is open below it stays. */
+/** The value at the path in the page's URL. The current state is polled, and open branches stay open. */
 function Top(location: StateLocation) {
   const { answer, error } = useAnswer<Inspection>(questionFor(location, 0), location.turn === undefined ? 5_000 : 0);
   if (answer === undefined) return error === undefined ? <p class="soft">Reading …</p> : <Trouble error={error} />;
@@ -119,7 +119,7 @@ function Top(location: StateLocation) {
   );
 }
 
-/** `isMeasured`: the whole place was counted, so the sizes of its parts are right. */
+/** `isMeasured`: the whole container was measured, so the sizes of its children are exact. */
 function Children({
   location,
   first,
@@ -156,7 +156,7 @@ function Children({
   );
 }
 
-/** Small ones need no figures. */
+/** Sizes are not shown for values with fewer objects. */
 const minMeasuredSize = 20;
 
 function sizeText({ objects = 0, bytes = 0 }: Sized): string {

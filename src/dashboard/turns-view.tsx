@@ -1,4 +1,4 @@
-/** The timeline: what each turn consumed, changed and sent, the latest first. The node's log is read for it beside the node. */
+/** The timeline: what each turn consumed, changed and sent, the latest first. A thread of the node reads them from the log. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { TurnsFound } from "../node/operators/dashboard-data.ts";
 import type { TurnDescription } from "../observe/log/describe-turn.ts";
@@ -9,7 +9,7 @@ import { useAnswer } from "./use-answer.ts";
 import { bytesText, counted, shown, timeText } from "./format.ts";
 
 export function TurnsView() {
-  /** The turn with which each page began; the latest one has none. */
+  /** The newest turn of each page that was visited; undefined for the first page, which follows the log. */
   const [pages, setPages] = useState<readonly (number | undefined)[]>([undefined]);
   const [text, setText] = useState("");
   const upTo = pages.at(-1);
@@ -20,7 +20,7 @@ export function TurnsView() {
   );
   const list = useRef<HTMLOListElement>(null);
   const frozen = useRef<TurnsFound>(undefined);
-  // On a busy node, what somebody reads would be gone after some seconds.
+  // The list is frozen while it is being read, because a busy node replaces its turns within seconds.
   const isRead = list.current?.matches(":focus-within, :has([open])") === true;
   if (!isRead || latest === undefined || frozen.current === undefined) frozen.current = latest;
   const answer = frozen.current;

@@ -1,17 +1,17 @@
-/** Asks the node again and again while somebody looks at the page, and never twice at once. */
+/** A hook that polls the node while the page is visible, with one request at a time. */
 import { useCallback, useEffect, useRef, useState } from "preact/hooks";
 import { askNode, type Question } from "./ask.ts";
 
 export interface Asked<T> {
   readonly answer: T | undefined;
   readonly error: Error | undefined;
-  /** When the question was sent that has no answer yet. */
+  /** When the unanswered request was sent. */
   readonly pending: { readonly sinceMs: number | undefined };
   /** Asks at once. Resolves when the answer is there. */
   again(): Promise<void>;
 }
 
-/** Somebody may want to read in peace. New questions are still asked. */
+/** The operator can pause polling. A view that is opened still loads once. */
 export const updates = { arePaused: false };
 
 /**

@@ -14,14 +14,14 @@ export function kindText(view: ContainerView): string {
 }
 
 export interface ValueEntry {
-  /** How to write it in front of the value. */
+  /** The label in front of the value. */
   readonly name: string;
   /** What to add to the path of the container; undefined if no path leads there. */
   readonly step: string | undefined;
   readonly view: View;
 }
 
-/** `skip`: so many were left out before the first. */
+/** `skip` is the index of the first item in the whole container. */
 export function entriesIn({ items = [], entries = [], fields = [] }: ContainerView, skip = 0): ValueEntry[] {
   return [
     ...items.map((view, i) => ({ name: String(skip + i), step: `[${skip + i}]`, view })),

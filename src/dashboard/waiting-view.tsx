@@ -1,4 +1,4 @@
-/** What waits: suspended calls with their lines, effects, dead letters and timers, each with what an operator can do about it. */
+/** The views of pending work: suspended calls with their lines, effects, dead letters and timers, each with the operator's actions. */
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { DeadLetterReports } from "../node/operators/dead-letters.ts";
@@ -17,7 +17,7 @@ import { Value } from "./value.tsx";
 const everyMs = 5_000;
 const maxLetterLength = 200;
 
-/** As commands take it. */
+/** The ID as the command line takes it, such as `3/17`. */
 function idInPart(id: number): string {
   return viewed.part === undefined ? String(id) : `${viewed.part}/${id}`;
 }
@@ -97,7 +97,7 @@ function RetryOrDrop({
   );
 }
 
-/** A list in parts, in the order of IDs. `none`: what to say of an empty one. */
+/** A paged list in the order of IDs. `none` is the text for an empty list. */
 function List<T extends { readonly more: boolean }, Row extends { readonly id: number }>({
   title,
   none,
@@ -109,19 +109,19 @@ function List<T extends { readonly more: boolean }, Row extends { readonly id: n
 }: {
   readonly title: string;
   readonly none: string;
-  /** What to say of a row that was not there before. */
+  /** The announcement for a new row. */
   news?(row: Row): string;
   readonly command: "dead ls" | "frames ls" | "deferred ls" | "timers ls" | "effects ls";
   rowsOf(answer: T): readonly Row[];
   children(rows: readonly Row[], again: () => Promise<void>): ComponentChildren;
-  /** What comes before the list, also if that is empty. */
+  /** The content above the list, which is also shown if the list is empty. */
   before?(answer: T, again: () => Promise<void>): ComponentChildren;
 }) {
   const [after, setAfter] = useState<readonly number[]>([0]);
   const { answer, error, again }: Asked<T> = useAnswer<T>({ command, after: after.at(-1)! }, everyMs);
   const rows = answer === undefined ? [] : rowsOf(answer);
   useKeptFocus();
-  /** The last of all IDs. As long as there are more than on the first page, nobody can tell what is new. */
+  /** The highest ID that was seen. Infinity while there are several pages, because new rows cannot be recognised then. */
   const seen = useRef<number>(undefined);
   useEffect(() => {
     if (answer === undefined || after.length > 1) return;

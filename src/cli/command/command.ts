@@ -26,7 +26,7 @@ export interface OptionSpec {
   readonly formerly?: string;
   /** The name of the value in the help text, for options that take a value. */
   readonly value?: string;
-  /** What the option means without a value. Only for numbers. */
+  /** The value of the option if it is given without one. Only for numbers. */
   readonly otherwise?: number;
   readonly multiple?: boolean;
   readonly required?: boolean;

@@ -44,7 +44,7 @@ export async function partsAt(location: string, log: string | undefined): Promis
   return { name: location, log, places: Array.from({ length }, (_, i) => nameOfPart(location, i)) };
 }
 
-/** The same error, which also says in which part it happened. */
+/** Returns the error with the number of its part in front of the message. */
 export function inPart<E>(index: number | undefined, error: E): E | MaceKenError {
   if (index === undefined || !(error instanceof MaceKenError)) return error;
   const { code, message, remedy, details } = error;

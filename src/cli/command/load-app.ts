@@ -105,7 +105,7 @@ function asLoadError(file: string, path: string, error: unknown): MaceKenError {
   );
 }
 
-/** The place of the first stack frame that is in a file of the user and not in the loader, such as `bank.ts:3:7`. */
+/** The location of the first stack frame that is in a file of the user and not in the loader, such as `bank.ts:3:7`. */
 function lineOf(stack: string): string | undefined {
   for (const frame of stack.split("\n")) {
     const found = /(?:file:\/\/)?(\/[^()]+?|[A-Za-z]:[^()]+?):(\d+):(\d+)\)?$/.exec(frame.trim());

@@ -1,4 +1,4 @@
-/** Loads the file of a declared world in the same way as an app, or the apps of which a world is to be made. */
+/** Loads the file of a declared world in the same way as an app, or the apps from which a model is generated. */
 import { existsSync } from "node:fs";
 import { MaceKenError } from "../../base/error.ts";
 import { WorldDefinition } from "../../sim/world/world-definition.ts";

@@ -7,7 +7,7 @@ import type { CommandInput, CommandSpec, OptionSpec } from "./command.ts";
 import type { NodeLogs } from "./each-part.ts";
 import type { LogLocation } from "../../node/stopped-node.ts";
 
-/** For each directory that holds only a copy of a log, the place of the original in its database. */
+/** For each directory that holds only a copy of a log, the location of the original in its database. */
 export const copiedLogs = new Map<string, Extract<LogLocation, { readonly url: string }>>();
 
 export const logOption: OptionSpec = {
@@ -54,7 +54,7 @@ export async function withNode<T>(
 }
 
 /**
- * Calls `action` with a directory in which the log can be read: `place` itself, or with `log` the working directory of
+ * Calls `action` with a directory in which the log can be read: `location` itself, or with `log` the working directory of
  * that node, or a copy that is removed afterwards. `orStandby`: see `readCopy`.
  */
 export async function withDirectory<T>(

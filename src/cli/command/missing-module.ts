@@ -11,7 +11,7 @@ export interface MissingModule {
 }
 
 const packageName = /^(?:@[a-z\d~-][\w.~-]*\/)?[a-z\d~-][\w.~-]*$/i;
-/** Endings that people leave out, in the order in which TypeScript would look for them. */
+/** File extensions that people leave out, in the order in which TypeScript would look for them. */
 const endings = [".ts", ".tsx", ".mts", ".cts", ".js", ".mjs", ".cjs", ".json", "/index.ts", "/index.js"];
 
 /** Returns undefined for other errors. */
@@ -54,7 +54,7 @@ function missingFile(wanted: string, from: string): MissingModule {
 }
 
 /**
- * The place of the import, such as `bank.ts:3`. The line is the first one with the name in a string, and is left out if
+ * The location of the import, such as `bank.ts:3`. The line is the first one with the name in a string, and is left out if
  * there is none.
  */
 function locate(from: string, name: string): string {

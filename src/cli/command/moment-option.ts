@@ -10,7 +10,7 @@ export function parseMoment(command: CommandSpec, given: string | undefined): Tu
   if (given === undefined) return undefined;
   const at = given.trim();
   if (/^[\d_]+$/.test(at)) return { turn: wholeNumber(command, "--at", at) };
-  // Without a time, JavaScript takes a day for one of Greenwich.
+  // JavaScript parses a date without a time as UTC, and one with a time as local.
   const ms = Date.parse(/^\d{4}-\d\d-\d\d$/.test(at) ? `${at}T00:00` : at);
   if (!/^\d{4}-\d\d-\d\d/.test(at) || Number.isNaN(ms))
     throw usage(command, `--at ${JSON.stringify(at)} is neither a turn nor a time such as "2026-12-01 14:00"`);

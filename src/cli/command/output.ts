@@ -27,7 +27,7 @@ export function print(text: string): Promise<void> {
   return printStyled(visibleText(text));
 }
 
-/** The same for text that may colour the terminal. */
+/** Like `print`, but lets escape sequences through, so that the text can be coloured. */
 export function printStyled(text: string): Promise<void> {
   // Each write reports its error to its own callback. But without a listener, the stream's error event would end the
   // process.
@@ -59,7 +59,7 @@ function errorAsText(error: unknown): string {
 
 const codesOfRunningCode: ReadonlySet<string> = new Set(["MK_START_FAILED", "MK_UPGRADE_FAILED", "MK_UNCAUGHT"]);
 
-/** MaceKen's own messages may have several lines. That of the program's error, which may quote a caller, stays on one. */
+/** MaceKen's own messages may have several lines. The message of a program's error may quote a caller, so it is kept on one line. */
 function messageText({ code, message, cause }: MaceKenError): string {
   if (!codesOfRunningCode.has(code) || cause === undefined || cause instanceof MaceKenError) return message;
   const quoted = message.includes(messageOf(cause)) ? messageOf(cause) : withoutFalseCalls(messageOf(cause));

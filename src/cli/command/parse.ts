@@ -12,10 +12,10 @@ import type { CommandInput, CommandSpec, OptionSpec } from "./command.ts";
 
 export function parseCommand(spec: CommandSpec, args: readonly string[]): CommandInput {
   const options: Record<string, { type: "string" | "boolean"; multiple: boolean }> = {};
-  // All are read as lists, so that an option given twice by mistake is noticed.
+  // All options are read as lists, so that an option given twice by mistake is noticed.
   for (const [name, { type }] of Object.entries(spec.options))
     options[name] = { type: type === "boolean" ? type : "string", multiple: true };
-  // Not strict, so that the error messages can be our own.
+  // The parser is not strict, so that the error messages can be our own.
   const { tokens } = parseArgs({
     args: withValues(spec, args),
     options,
@@ -88,7 +88,8 @@ function takeOption(
   if (value === undefined || value === "" || value.startsWith("--"))
     throw usage(spec, `${rawName} needs a value: ${rawName} ${option.value ?? "VALUE"}`);
   assertChoice(spec, rawName, value, option.choices);
-  const list = (given[name] ??= []);
+  given[name] ??= [];
+  const list = given[name];
   if (list.length > 0 && option.multiple !== true) throw usage(spec, `${rawName} was given twice`);
   list.push(value);
 }

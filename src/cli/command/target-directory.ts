@@ -9,7 +9,7 @@ import type { CommandInput } from "./command.ts";
 
 export interface TargetDirectory {
   readonly directory: string;
-  /** Where the directory is, in words. */
+  /** The location of the directory, as it is shown to the operator. */
   readonly shown: string;
   readonly disk: Disk;
   /** Call it for files that were written without `disk`. */

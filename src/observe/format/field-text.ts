@@ -1,4 +1,4 @@
-/** How paths in a state name a field. Also for the dashboard's page, so it imports nothing. */
+/** Formats a field as a step of a path in the state. The dashboard's page uses this file too, so it imports nothing. */
 
 const identifier = /^#?[\p{ID_Start}$_][\p{ID_Continue}$]*$/u;
 

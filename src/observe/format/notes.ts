@@ -1,5 +1,5 @@
 /**
- * Prints notes for people, one line each: `12:34:56.789 warn  MK_… service: message key=value`, or as JSON lines. It
+ * The logger. Prints notes (log messages), one line each: `12:34:56.789 warn  MK_… service: message key=value`, or as JSON lines. It
  * never waits: if the reader is slow or gone, notes are dropped, but turns go on. Notes do not wait until
  * their turn is durable, and nothing depends on them.
  */
@@ -19,11 +19,11 @@ export interface NotePrinterOptions {
   /** Colours a word of the line. */
   readonly paint?: (level: Note["level"], text: string) => string;
   readonly now?: () => Date;
-  /** Of the part that this process runs, if others share its output. */
+  /** The number of the part that this process runs, if other parts share its output. */
   readonly part?: number | undefined;
 }
 
-/** While more than this is unread, notes are dropped. The first line after that says how many. */
+/** Notes are dropped while more output than this is unread. The next line that is printed says how many were dropped. */
 const maxPendingBytes = 1024 * 1024;
 const maxValueLength = 500;
 
@@ -115,7 +115,7 @@ function plain(value: unknown): unknown {
 
 const colours = { info: "cyan", warn: "yellow", error: "red" } as const;
 
-/** In colour on a terminal. The stream is only created for the first note, because most starts have none. */
+/** Prints in colour on a terminal. The stream is only created for the first note, because most starts have none. */
 export function notesToStderr(json: boolean, part?: number): (note: Note) => void {
   let printer: ((note: Note) => void) | undefined;
   return (note) => (printer ??= makePrinter(json, part))(note);
@@ -133,7 +133,7 @@ function makePrinter(json: boolean, part: number | undefined): (note: Note) => v
   });
 }
 
-/** For a node inside of another program: only what somebody should look at. */
+/** Prints only warnings and errors, for a node that is embedded in another program. */
 export function warningsToStderr(): (note: Note) => void {
   const print = notesToStderr(false);
   return (note) => {

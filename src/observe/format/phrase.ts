@@ -9,7 +9,7 @@ export interface Long {
   readonly long: string;
 }
 
-/** A value is not cut shorter than this: it would say nothing. */
+/** A value is not cut shorter than this, because the rest would be meaningless. */
 const minShownLength = 12;
 
 export class Phrase {

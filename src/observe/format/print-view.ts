@@ -1,5 +1,5 @@
 /**
- * Prints pictures of values (view.ts) in the style of Node's own inspect: `Map(2) { "a" => 1 }`. An object shown before
+ * Prints views of values (view.ts) in the style of Node's own inspect: `Map(2) { "a" => 1 }`. An object shown before
  * is printed as `-> its path`. A container that does not fit on one line shows its size, if it was measured.
  */
 import { visibleLine } from "../../base/visible-text.ts";
@@ -102,7 +102,7 @@ function labelOf(view: ContainerView): string {
   }
 }
 
-/** For values within a line. */
+/** The bounds for a value that is shown within a line. */
 export const brief: ViewBounds = { depth: 2, items: 4, stringUnits: 60, total: 40 };
 
 /** A value on one line, shortened. */

@@ -3,7 +3,7 @@ import { causedBy, nameAndMessageOf, stackOf } from "../../base/error.ts";
 import { buildUrl, packageUrl } from "../../base/package-location-node.ts";
 
 const ownBuild = buildUrl.href;
-/** What source maps name in a clone of the repository. */
+/** In a clone of the repository, source maps point into this folder. */
 const ownSources = packageUrl("src/").pathname;
 
 /**
@@ -37,8 +37,8 @@ function withoutOurs(frames: readonly string[]): readonly string[] {
 }
 
 /**
- * The message of what a function of the program threw, above the program's own frames. `defined`: the stack of where the
- * function was made, for values without a stack, and errors that come from elsewhere. Undefined if no line is known.
+ * Formats the value that a function of the program threw: its message, then the program's own frames. `defined` is the stack at
+ * the function's definition, which is shown if the value has no frame in the program. Returns undefined if no line is known.
  */
 export function programStack(thrown: unknown, defined = ""): string | undefined {
   const frames = programFrames(stackOf(thrown) ?? "", "");
@@ -47,7 +47,7 @@ export function programStack(thrown: unknown, defined = ""): string | undefined 
   return known.length === 0 ? undefined : [nameAndMessageOf(thrown), ...known].join("\n");
 }
 
-/** Whether no frame is in a file, as where `fetch` found no server. */
+/** Whether all frames are inside Node or the engine, as they are when `fetch` finds no server. */
 function isOfEngine(frames: string): boolean {
   return frames.split("\n").every((frame) => !/^ {4}at /.test(frame) || /\bnode:|<anonymous>/.test(frame));
 }

@@ -1,7 +1,7 @@
 /**
- * Limits notes that could come in floods, so that nobody can fill the log by connecting again and again. The first is
- * printed at once, then at most one in each pause, with the number left out. The last note of a flood is printed too,
- * at the end of its pause. While the flood lasts, the pauses double, up to a limit. No invariant depends on it.
+ * Rate-limits notes that could come in floods, so that nobody can fill the log by connecting again and again. The first note is
+ * printed at once. After that, the last note of each interval is printed at its end, with the number that were left out. While the
+ * flood lasts, the intervals double up to a limit (exponential backoff). No invariant depends on this file.
  */
 import { setTimeout } from "../../base/timers-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";

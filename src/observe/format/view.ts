@@ -1,5 +1,5 @@
 /**
- * A bounded, JSON-safe picture of a value in the heap, which `inspect` sends over the control socket and prints. It
+ * A bounded, JSON-safe view of a value in the heap, which `inspect` sends over the control socket and prints. It
  * shows private fields, and refers to shared objects and cycles by path. Of the program's code, it runs only the
  * `encode` functions of values, and no getters or toString. It is not an encoding: the value cannot be restored from
  * it.
@@ -24,7 +24,7 @@ export type View =
     }
   | { readonly $: "string"; readonly value: string; readonly more: number }
   | { readonly $: "bytes"; readonly type: string; readonly length: number; readonly hex: string }
-  /** An object shown elsewhere in this picture, with its path there; `cycle` when that object contains this place. */
+  /** An object shown elsewhere in this view, with its path there. `cycle` is true if that object contains this reference. */
   | { readonly $: "seen"; readonly path: string; readonly cycle: boolean }
   | DeepView
   | ContainerView;
@@ -57,24 +57,24 @@ export interface ContainerView extends Sized {
 export interface ViewBounds {
   readonly depth: number;
   readonly items: number;
-  /** So many items, entries or fields of the value itself are left out at its beginning. */
+  /** The number of items, entries or fields to skip at the beginning of the outermost value. */
   readonly skip?: number;
-  /** The node waits meanwhile: names that a very long list has beside its items are left out. */
+  /** True in a running node, which is blocked meanwhile. The named properties of very long arrays are then not searched for. */
   readonly isLive?: boolean;
   readonly stringUnits: number;
-  /** Says in words what an object is that should not be shown with its fields. */
+  /** Returns a description for an object that should not be shown with its fields. */
   readonly formatObject?: (object: object) => string | undefined;
-  /** At most this many values in the whole picture. */
+  /** At most this many values in the whole view. */
   readonly total: number;
 }
 
 export const defaultBounds: ViewBounds = { depth: 4, items: 20, stringUnits: 1000, total: 10_000 };
-/** The greatest depth of a picture, because it is made by recursion. */
+/** The maximum depth of a view, which is built by recursion. */
 export const deepest = 500;
 const hexBytes = 32;
 
 /**
- * `path` is where the value is, for references within the picture. Every container shown is added to `sizes`, so that
+ * `path` is where the value is, for references within the view. Every container shown is added to `sizes`, so that
  * its size can be filled in later (state/inspect.ts).
  */
 export function viewOf(

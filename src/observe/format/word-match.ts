@@ -1,4 +1,4 @@
-/** Decides whether a value is what an operator searches for. Looks at one value, and not at its parts. */
+/** Decides whether a value is what an operator searches for. Tests one value, and not the values that it contains. */
 import { MaceKenError } from "../../base/error.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 
@@ -14,13 +14,13 @@ export function validateWord(word: unknown, code: "MK_USAGE" | "MK_HTTP_BAD_REQU
   });
 }
 
-/** Texts and refs that contain the text, whatever its case, and numbers and booleans that are written as it is. */
+/** Matches strings and refs that contain the text in any case, and numbers and booleans that are written exactly like it. */
 export function matchingText(text: string): Matches {
   const needle = text.toLowerCase();
   return matching(needle, (each) => each.toLowerCase().includes(needle));
 }
 
-/** The same, but a number is not found within a longer one: 4005 is in `order-4005`, and not in `order-14005`. */
+/** Like `matchingText`, but a number is not found within a longer one: 4005 is in `order-4005`, and not in `order-14005`. */
 export function matchingWord(word: string): Matches {
   const literal = word.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&");
   const pattern = new RegExp(

@@ -44,7 +44,7 @@ export interface TurnDescription {
   readonly kept: readonly Kept[];
   readonly sent: readonly SentDescription[];
   readonly patchBytes: number;
-  /** True if the turn changed so much that some of it was left out. Otherwise absent. */
+  /** True if the turn changed so much that some changes were left out. Otherwise absent. */
   readonly isPart?: true;
   /** The changed objects by class. Only for readers that leave out changes, because they want no more than a summary. */
   readonly objects?: ReadonlyMap<string, ChangedObjects>;
@@ -78,7 +78,7 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
     this.#onTurn = report;
   }
 
-  /** Learns the names and places of all objects that exist before the first watched turn. */
+  /** Learns the names and paths of all objects that exist before the first watched turn. */
   begin(root: object): void {
     this.#nameRoot(root as NodeState);
     this.paths.spread(root);
@@ -88,11 +88,11 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
     for (const { index, peer } of head.peers) this.#peers.set(index, peer);
     const born = this.#state === undefined;
     if (born) this.begin(root);
-    const words = new SystemDescriber(this.paths, root as NodeState, now);
-    const changes = this.take((object, entries, before) => words.take(object, entries, before));
+    const system = new SystemDescriber(this.paths, root as NodeState, now);
+    const changes = this.take((object, entries, before) => system.take(object, entries, before));
     for (const [name, service] of allServices({ services: (root as NodeState).services }))
       this.paths.name(service, name);
-    const input = born ? "birth" : runText(head.run, words.input ?? this.#otherInput(head, words));
+    const input = born ? "birth" : runText(head.run, system.input ?? this.#otherInput(head, system));
     this.#onTurn({
       turn: head.turn,
       atMs: now,
@@ -101,7 +101,7 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
       ...(this.isPart && { isPart: true }),
       ...(this.isSummary && { objects: this.changed }),
       changes: born ? this.#birth(root as NodeState) : changes,
-      kept: words.kept,
+      kept: system.kept,
       sent: head.sent.map(({ index, payload }) => ({ to: this.#peer(index), ...describePayload(payload) })),
     });
     this.isPart = false;
@@ -145,7 +145,7 @@ type DescribeEntry = (what: "new" | "gone", key: unknown, value: any) => void;
 class SystemDescriber {
   readonly kept: Kept[] = [];
   input: string | undefined;
-  /** The request, if it had a key. */
+  /** The request, if it had an idempotency key. */
   keyed: string | undefined;
   readonly #paths: PatchDescriber["paths"];
   readonly #state: NodeState;
@@ -168,12 +168,12 @@ class SystemDescriber {
     if (object instanceof ReplyState) return this.#reply(object, before as Map<string, unknown>);
     if (object instanceof KeyState || object instanceof SessionState || object instanceof DeferredState)
       return this.#answered(object);
-    // Frames and promises need no words: the next thing a call waits for, or its end, already shows that it went on.
+    // Frames and promises are not described: the next thing a call waits for, or its end, already shows that it went on.
     if (object instanceof DurablePromise || Object.hasOwn(object, "$at")) return true;
     if (object === state.suspended || object === state.holds) return this.#callsEnded(entries);
-    // It describes the code, and is no change of the data.
+    // The outline describes the code, so its changes are not changes of the data.
     if (object === state.outline) return true;
-    // Counts of what the dead letters show.
+    // These objects only count dead letters and stored answers, which are described themselves.
     const { answers, refused } = state;
     if (refused !== undefined && [refused, ...Map.prototype.values.call(refused)].includes(object)) return true;
     if (answers !== undefined && [answers, answers.files, ...Map.prototype.values.call(answers.files)].includes(object))
@@ -209,12 +209,17 @@ class SystemDescriber {
       [effects, (what, _, effect: EffectState) => this.#effect(what, effect)],
       [
         keys,
-        (what, key, entry: KeyState) =>
-          void (what === "new"
-            ? (this.keyed = `request ${methodOf(entry)} with ${keyName(key)}`)
-            : this.#keep(`${keyName(key)} forgotten`)),
+        (what, key, entry: KeyState) => {
+          if (what === "new") this.keyed = `request ${methodOf(entry)} with ${keyName(key)}`;
+          else this.#keep(`${keyName(key)} forgotten`);
+        },
       ],
-      [sessions, (what, key) => void (what === "gone" && this.#keep(`session ${String(key)} forgotten`))],
+      [
+        sessions,
+        (what, key) => {
+          if (what === "gone") this.#keep(`session ${String(key)} forgotten`);
+        },
+      ],
       [
         dead,
         (what, key, letter: DeadLetter) =>
@@ -337,7 +342,7 @@ function runText(event: RecordHead["run"], consumed: string): string {
   }
 }
 
-/** Without the words of a request, which say next to nothing and are long. */
+/** Leaves out the description of a request, which is long and adds little to the name of its handler. */
 function attemptText({ handler, input }: Attempt): string {
   return `attempt of ${handler}${/^request |\n/.test(input) ? "" : ` (${input})`}`;
 }
@@ -350,7 +355,7 @@ function letterText({ input, error }: DeadLetter): string {
     : `${first}, for ${node}: ${describePayload(payload).text}`;
 }
 
-/** A key is bound to `SERVICE.METHOD` and a digest of the arguments. */
+/** The fingerprint of an idempotency key is `SERVICE.METHOD` followed by a digest of the arguments. */
 function methodOf({ fingerprint }: KeyState): string {
   return fingerprint.slice(0, fingerprint.lastIndexOf(" "));
 }

@@ -55,8 +55,8 @@ const tries = 5;
 const betweenTriesMs = 200;
 
 /**
- * For reading the directory of a node that may be running: files may vanish or be written meanwhile. Then `read` starts
- * again, with the snapshot that is the newest by then. What is wrong with a directory that nobody uses stays wrong.
+ * Retries `read` on the directory of a running node, whose files may vanish or change while they are read. Each try
+ * starts from the newest snapshot. If no process uses the directory, the error is real and is thrown at once.
  */
 export async function whileRunning<T>(
   path: string,
@@ -67,21 +67,21 @@ export async function whileRunning<T>(
     try {
       return read();
     } catch (error) {
-      if (attempt >= tries || !mayPass(error) || !(await isRunning()))
+      if (attempt >= tries || !isTransient(error) || !(await isRunning()))
         throw error instanceof DiskError ? logFailure(error) : error;
     }
     await delay(betweenTriesMs);
   }
 }
 
-function mayPass(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   if (error instanceof DiskError) return error.code === "ENOENT";
   return error instanceof MaceKenError && (error.code === "MK_LOG_DAMAGED" || error.code === "MK_LOG_READ_FAILED");
 }
 
 /**
  * The state after turn `upTo`, or after the last one. Load the app first if its classes matter. Errors: those of
- * demandDirectory, MK_LOG_DAMAGED, MK_LOG_READ_FAILED, and MK_USAGE for a turn that is not in the log.
+ * `requireDirectory`, MK_LOG_DAMAGED, MK_LOG_READ_FAILED, and MK_USAGE for a turn that is not in the log.
  */
 export function readDirectory(path: string, upTo = Infinity): DirectoryState {
   const disk = new NodeDisk();
@@ -131,7 +131,7 @@ function beginsLater(wantedMs: number, firstMs: number): MaceKenError {
   });
 }
 
-/** For the state of a node that does not run. With `part`, it writes the format of parts. */
+/** A kernel into which the state of a stopped node can be loaded. With `part`, it writes the record format of parts. */
 export function kernelWithoutApp(
   { name, meta }: Manifest,
   newIncarnation: () => string = () => "",

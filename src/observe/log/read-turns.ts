@@ -12,7 +12,7 @@ import { kernelWithoutApp } from "./read-directory.ts";
 
 export interface TurnsRead {
   readonly kernel: Kernel;
-  /** Where the reading begins; 0 at birth. If that is not before turn `first - 1`, no earlier turn is kept. */
+  /** The turn of the snapshot where reading began, or 0. If it is `first - 1` or later, the log has no earlier turns. */
   readonly snapshotTurn: number;
   readonly turns: Iterable<TurnDescription>;
   /** The names of the services that exist after the last turn. Call it only after reading all turns. */
@@ -20,9 +20,9 @@ export interface TurnsRead {
 }
 
 export interface TurnsAsked {
-  /** Of more objects of a shape in one turn, the changes are left out. */
+  /** The limit for objects of one shape whose changes are described in one turn. */
   readonly maxPerShape?: number;
-  /** A turn that is not in the log, because it was only tried; with its record. Later turns are left out. */
+  /** The record of a dry run, which is not in the log. It replaces the log's turns from this number on. */
   readonly tried?: { readonly turn: number; readonly record: Uint8Array };
 }
 
@@ -38,32 +38,34 @@ export function describeTurns(
   // One turn earlier than needed, so that `snapshotTurn` tells whether there are turns before `first`.
   const log = followFrom(disk, directory, manifest.salt, first - 2);
   for (const chunk of log.chunks()) loader.snapshotChunk(chunk);
-  const told: TurnDescription[] = [];
-  const words = new TurnDescriber(
+  const described: TurnDescription[] = [];
+  const describer = new TurnDescriber(
     (index) => kernel.view.channels.at(index)?.peer,
-    (turn) => void (turn.turn >= first && told.push(turn)),
+    (turn) => {
+      if (turn.turn >= first) described.push(turn);
+    },
     maxPerShape,
   );
   let watching = false;
   const watch = (): void => {
     if (watching) return;
     watching = true;
-    const root = loader.watch(words);
-    if (root !== undefined) words.begin(root);
+    const root = loader.watch(describer);
+    if (root !== undefined) describer.begin(root);
   };
   function* turns(): Iterable<TurnDescription> {
     for (const { bytes, lastTurn } of log.entries()) {
       // Turns before `first` are applied but not described.
       if (lastTurn >= first) watch();
       loader.records(bytes, tried === undefined ? Infinity : tried.turn - 1);
-      yield* told.splice(0);
+      yield* described.splice(0);
       // The node may have gone on since. Later records need the names in those that were skipped.
       if (tried !== undefined && lastTurn >= tried.turn) break;
     }
     watch();
     if (tried === undefined) return;
     loader.records(tried.record);
-    yield* told;
+    yield* described;
   }
-  return { kernel, snapshotTurn: log.snapshotTurn, turns: turns(), services: () => words.services };
+  return { kernel, snapshotTurn: log.snapshotTurn, turns: turns(), services: () => describer.services };
 }

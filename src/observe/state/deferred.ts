@@ -11,7 +11,7 @@ import { findService } from "../../turn/state/service-table.ts";
 import { requestText } from "./describe-payload.ts";
 
 export interface DeferredReport {
-  /** Counted apart from the IDs of suspended calls. */
+  /** Deferred messages and suspended calls are numbered separately. */
   readonly id: number;
   /** `gate.enter("ann")` */
   readonly what: string;

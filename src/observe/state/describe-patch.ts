@@ -44,7 +44,7 @@ export interface ChangedObjects {
   readonly first: Change[];
 }
 
-/** To tell a change takes longer than to find it, and of many only the first are told. */
+/** Changes are described lazily, because that takes longer than finding them, and only the first few are shown. */
 type DescribeChange = () => Change;
 
 type Entry = { readonly kind: KeyedOperation; readonly key: unknown; readonly had: boolean; readonly before: unknown };
@@ -58,8 +58,8 @@ export class PatchDescriber implements LoaderWatch {
   /** Whether something of the last patch was left out. */
   isPart = false;
   /**
-   * The objects that the last patch changed, by class; not those that are new. Of objects that were left out, all count to
-   * which the turn has written.
+   * The existing objects that the last patch changed, by class. An object whose changes were left out counts as changed if
+   * the turn has written to it.
    */
   changed = new Map<string, ChangedObjects>();
   readonly #maxPerShape: number;
@@ -68,7 +68,7 @@ export class PatchDescriber implements LoaderWatch {
   readonly #entries = new Map<object, Entry[]>();
   readonly #made: object[] = [];
 
-  /** `maxPerShape`: of more objects of a shape in one patch, the changes are left out. */
+  /** `maxPerShape` limits the objects of one shape whose changes are described for one patch. */
   constructor(maxPerShape = Infinity) {
     this.#maxPerShape = maxPerShape;
   }
@@ -80,19 +80,25 @@ export class PatchDescriber implements LoaderWatch {
   image(object: object, shape: Shape, made: boolean): void {
     if (made) this.#made.push(object);
     else if (this.isSummary && this.#countAlike(object, shape) > this.#maxPerShape) this.isPart = true;
-    else if (!this.#before.has(object)) this.#before.set(object, pictureOf(object));
+    else if (!this.#before.has(object)) this.#before.set(object, contentOf(object));
   }
 
   #countAlike(object: object, shape: Shape): number {
     let alike = this.#alike.get(shape);
-    if (alike === undefined) this.#alike.set(shape, (alike = { count: 0, one: object }));
+    if (alike === undefined) {
+      alike = { count: 0, one: object };
+      this.#alike.set(shape, alike);
+    }
     return ++alike.count;
   }
 
   #countChanged(object: object, changes: readonly Change[]): void {
     const kind = kindOf(object);
     let known = this.changed.get(kind);
-    if (known === undefined) this.changed.set(kind, (known = { objects: 0, first: [] }));
+    if (known === undefined) {
+      known = { objects: 0, first: [] };
+      this.changed.set(kind, known);
+    }
     known.objects++;
     known.first.push(...changes.slice(0, maxPerKind - known.first.length));
   }
@@ -100,7 +106,10 @@ export class PatchDescriber implements LoaderWatch {
   entry(collection: object, kind: KeyedOperation, key: unknown): void {
     if (!this.#before.has(collection) || !(collection instanceof Map || collection instanceof Set)) return;
     let entries = this.#entries.get(collection);
-    if (entries === undefined) this.#entries.set(collection, (entries = []));
+    if (entries === undefined) {
+      entries = [];
+      this.#entries.set(collection, entries);
+    }
     const map = collection instanceof Map ? collection : undefined;
     entries.push({
       kind,
@@ -118,7 +127,7 @@ export class PatchDescriber implements LoaderWatch {
   take(isTaken: (object: object, entries: readonly Entry[] | undefined, before: unknown) => boolean): Change[] {
     const changed = [...this.#before];
     this.changed = new Map();
-    // Note all places first: the path of a new object says where it is now.
+    // Paths are updated first, so that a new object is described by its current path.
     for (const object of this.#made) eachChild(object, (step, child) => this.paths.note(object, step, child));
     for (const [object] of changed) this.#noteChildren(object);
     const changes: Change[] = [];
@@ -161,13 +170,14 @@ export class PatchDescriber implements LoaderWatch {
   *#changesOf(object: object, before: unknown, entries: readonly Entry[] | undefined): Iterable<DescribeChange> {
     const path = this.paths.of(object);
     if (object instanceof Map || object instanceof Set) yield* entryChanges(path, object, entries ?? []);
-    else if (Array.isArray(object)) yield* arrayChanges(path, before as ArrayPicture, arrayPicture(object));
+    else if (Array.isArray(object)) yield* arrayChanges(path, before as ArrayContent, arrayContent(object));
     else if (before instanceof Map)
       yield* fieldChanges(path, before as Map<string, unknown>, new Map(fieldsOf(object)));
     else {
-      const after = pictureOf(object) as string;
+      const after = contentOf(object) as string;
       if (after !== before)
-        yield () => told(path, "content", phrase`${path}: ${long(before as string)} -> ${long(after)}`, before, after);
+        yield () =>
+          changeOf(path, "content", phrase`${path}: ${long(before as string)} -> ${long(after)}`, before, after);
     }
   }
 }
@@ -176,7 +186,7 @@ function kindOf(object: object): string {
   return classNameOf(object) ?? "object";
 }
 
-interface ArrayPicture {
+interface ArrayContent {
   readonly length: number;
   /** Undefined for an array with holes: it may be long and almost empty. */
   readonly items: readonly unknown[] | undefined;
@@ -184,7 +194,7 @@ interface ArrayPicture {
   readonly fields: ReadonlyMap<string, unknown>;
 }
 
-function arrayPicture(array: readonly unknown[]): ArrayPicture {
+function arrayContent(array: readonly unknown[]): ArrayContent {
   const { length } = array;
   const names = Object.getOwnPropertyNames(array);
   if (isDense(array, names)) return { length, items: array.slice(), fields: new Map() };
@@ -194,16 +204,16 @@ function arrayPicture(array: readonly unknown[]): ArrayPicture {
 }
 
 /** All properties by key, including the items. */
-function allFields({ items, fields }: ArrayPicture): Map<string, unknown> {
+function allFields({ items, fields }: ArrayContent): Map<string, unknown> {
   return new Map([...(items ?? []).map((item, i): [string, unknown] => [String(i), item]), ...fields]);
 }
 
 /**
  * An object's content, to find later what changed. Undefined for Maps and Sets: their entries are noted as they change.
  */
-function pictureOf(object: object): unknown {
+function contentOf(object: object): unknown {
   if (object instanceof Map || object instanceof Set) return undefined;
-  if (Array.isArray(object)) return arrayPicture(object);
+  if (Array.isArray(object)) return arrayContent(object);
   if (object instanceof ArrayBuffer) return bytesText(new Uint8Array(object));
   if (object instanceof Date || object instanceof RegExp)
     return (
@@ -232,18 +242,24 @@ function* fieldChanges(
     const at = path + step(name);
     if (!before.has(name)) {
       changed = true;
-      yield () => told(at, "new", phrase`${at} = ${lazyText(value)}`, undefined, value);
+      yield () => changeOf(at, "new", phrase`${at} = ${longValue(value)}`, undefined, value);
     } else if (!Object.is(before.get(name), value) && !isFirstImage(before.get(name), value)) {
       changed = true;
       yield () =>
-        told(at, "set", phrase`${at}: ${lazyText(before.get(name))} -> ${lazyText(value)}`, before.get(name), value);
+        changeOf(
+          at,
+          "set",
+          phrase`${at}: ${longValue(before.get(name))} -> ${longValue(value)}`,
+          before.get(name),
+          value,
+        );
     }
   }
   for (const [name, value] of before) {
     if (after.has(name)) continue;
     changed = true;
     const at = path + step(name);
-    yield () => told(at, "delete", phrase`delete ${at} (was ${lazyText(value)})`, value);
+    yield () => changeOf(at, "delete", phrase`delete ${at} (was ${longValue(value)})`, value);
   }
   if (!changed && [...before.keys()].join("\0") !== [...after.keys()].join("\0"))
     yield () => ({ path, what: "order", text: `${path}: its keys have another order` });
@@ -255,14 +271,20 @@ function isFirstImage(before: unknown, after: unknown): boolean {
   return isPart && printView(viewOf(before)) === printView(viewOf(after));
 }
 
-function* arrayChanges(path: string, was: ArrayPicture, now: ArrayPicture): Iterable<DescribeChange> {
+function* arrayChanges(path: string, was: ArrayContent, now: ArrayContent): Iterable<DescribeChange> {
   const { items: before } = was;
   const { items: after } = now;
   if (before === undefined || after === undefined) {
     yield* fieldChanges(path, allFields(was), allFields(now), true);
     if (was.length !== now.length)
       yield () =>
-        told(`${path}.length`, "set", phrase`${path}.length: ${was.length} -> ${now.length}`, was.length, now.length);
+        changeOf(
+          `${path}.length`,
+          "set",
+          phrase`${path}.length: ${was.length} -> ${now.length}`,
+          was.length,
+          now.length,
+        );
     return;
   }
   yield* itemChanges(path, before, after);
@@ -282,24 +304,24 @@ function* itemChanges(path: string, before: readonly unknown[], after: readonly 
       if (Object.is(removed[i], added[i])) continue;
       const at = `${path}[${start + i}]`;
       yield () =>
-        told(at, "set", phrase`${at}: ${lazyText(removed[i])} -> ${lazyText(added[i])}`, removed[i], added[i]);
+        changeOf(at, "set", phrase`${at}: ${longValue(removed[i])} -> ${longValue(added[i])}`, removed[i], added[i]);
     }
   } else if (removed.length === 0 && end === 0)
-    yield () => told(path, "push", phrase`${path}.push(${long(formatValueList(added))})`, undefined, added);
+    yield () => changeOf(path, "push", phrase`${path}.push(${long(formatValueList(added))})`, undefined, added);
   else if (added.length === 0 && end === 0)
     yield () =>
-      told(
+      changeOf(
         path,
         "pop",
         removed.length === 1
-          ? phrase`${path}: its last item ${lazyText(removed[0])} went`
+          ? phrase`${path}: its last item ${longValue(removed[0])} went`
           : phrase`${path}: its last ${removed.length} items went: ${long(formatValueList(removed))}`,
         removed,
       );
   else {
     const [gone, come] = [removed, added].map((items) => long(formatValueList(items))) as [Long, Long];
     yield () =>
-      told(
+      changeOf(
         path,
         "splice",
         added.length === 0
@@ -323,20 +345,21 @@ function* entryChanges(
     // The entry was added and removed within the turn.
     if (kind === operation.delete && !had) continue;
     yield () => {
-      if (kind === operation.clear) return told(path, "clear", phrase`${path}.clear() (had ${String(before)})`, before);
+      if (kind === operation.clear)
+        return changeOf(path, "clear", phrase`${path}.clear() (had ${String(before)})`, before);
       const name = long(formatKey(key));
       if (kind === operation.delete) {
         const text = isMap
-          ? phrase`${path}.delete(${name}) (was ${lazyText(before)})`
+          ? phrase`${path}.delete(${name}) (was ${longValue(before)})`
           : phrase`${path}.delete(${name})`;
-        return told(path, "remove", text, isMap ? before : key, undefined, key);
+        return changeOf(path, "remove", text, isMap ? before : key, undefined, key);
       }
-      if (!isMap) return told(path, "add", phrase`${path}.add(${lazyText(key)})`, undefined, key);
+      if (!isMap) return changeOf(path, "add", phrase`${path}.add(${longValue(key)})`, undefined, key);
       const value: unknown = Map.prototype.get.call(collection, key);
       const text = had
-        ? phrase`${path}.set(${name}, ${lazyText(value)}) (was ${lazyText(before)})`
-        : phrase`${path}.set(${name}, ${lazyText(value)})`;
-      return told(path, "entry", text, had ? before : undefined, value, key);
+        ? phrase`${path}.set(${name}, ${longValue(value)}) (was ${longValue(before)})`
+        : phrase`${path}.set(${name}, ${longValue(value)})`;
+      return changeOf(path, "entry", text, had ? before : undefined, value, key);
     };
   }
 }
@@ -349,10 +372,10 @@ export function changeLine(change: Change, width: number): string {
   return (phrases.get(change) ?? new Phrase([long(change.text)])).within(width);
 }
 
-function told(
+function changeOf(
   path: string,
   what: Change["what"],
-  lazyText: Phrase,
+  line: Phrase,
   before?: unknown,
   after?: unknown,
   key?: unknown,
@@ -360,16 +383,16 @@ function told(
   const change: Change = {
     path,
     what,
-    text: lazyText.text,
+    text: line.text,
     ...(before === undefined ? {} : { before: viewOf(before, brief) }),
     ...(after === undefined ? {} : { after: viewOf(after, brief) }),
     ...(what === "remove" || what === "entry" ? { key: viewOf(key, brief) } : {}),
   };
-  phrases.set(change, lazyText);
+  phrases.set(change, line);
   return change;
 }
 
-function lazyText(value: unknown): Long {
+function longValue(value: unknown): Long {
   return long(formatValue(value));
 }
 

@@ -1,6 +1,6 @@
 /**
- * Describes effects for operators: those that wait or run, and those that failed at every try and of which the
- * program has not learned. How the tries went is known to the running process only.
+ * Describes effects for operators: those that wait or run, and those that failed at every try without the program
+ * being notified. Only the running process knows the results of single tries.
  */
 import { callsOf, firstLine } from "../../base/error.ts";
 import { triesOf } from "../../turn/failures/failed-effects.ts";
@@ -20,19 +20,19 @@ export interface EffectReport {
   readonly state: "waits" | "runs" | "failed";
   /** An operator has paused the effects of this name. Absent if not. */
   readonly paused?: true;
-  /** When it was asked for. */
+  /** When the service requested the effect. */
   readonly since: string | null;
-  /** What it gives to the other system as its idempotency key, the same at each try. */
+  /** The idempotency key for the other system, which is the same at each try. */
   readonly key: string;
-  /** With those that ended the process. Null if the node is not running and there were none. */
+  /** Includes the tries during which the process ended. Null if the node is not running and there were no such tries. */
   readonly tries: number | null;
   /** When the next try is due; absent if it runs, has failed, or only waits for others of its kind. */
   readonly nextTry?: string;
-  /** Why it failed, or its last try. */
+  /** The error of the effect, or of its last try. */
   readonly error?: string;
-  /** Where in the program that was: the lines of the stack. Absent if none is known. */
+  /** The lines of that error's stack. Absent if none is known. */
   readonly stack?: readonly string[];
-  /** The dead letter that keeps a failed one. */
+  /** The dead letter that holds a failed effect. */
   readonly letter?: number;
 }
 
@@ -50,7 +50,7 @@ export interface EffectProgress {
   readonly isRunning: boolean;
   readonly tries: number;
   readonly error?: string;
-  /** With the program's own lines only. */
+  /** The stack of the error, with only the program's own frames. */
   readonly stack?: string;
   /** In ms since 1970. */
   readonly nextTryAt?: number;

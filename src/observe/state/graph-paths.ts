@@ -1,13 +1,13 @@
 /**
  * Finds the paths of objects in a graph that changes: `auction.lots["x"].bids[0]`, `bank.#secret`. For each object it
- * remembers one place that holds it, and checks that place when the path is requested. Iterative everywhere, because a
+ * remembers one parent that refers to it, and checks that link when the path is requested. Iterative everywhere, because a
  * graph may be a chain of a million objects.
  */
 import { isDense } from "../../codec/built-in.ts";
 import { fieldText } from "../format/field-text.ts";
 import { classNameOf, fieldsOf, isArrayKey, keyText } from "../format/view.ts";
 
-/** A place in a container: a field, a key or index, or an item of a Set. */
+/** A link from a container to a child: a field, a key or index, or an item of a Set. */
 type Step =
   | { readonly kind: "field" | "item"; readonly key: string }
   | { readonly kind: "key" | "keyOf" | "index"; readonly key: unknown };
@@ -29,7 +29,7 @@ export class GraphPaths {
     this.#names.set(object, name);
   }
 
-  /** Notes everything below `root`, nearest places first. */
+  /** Notes the links below `root` breadth first, so that each object gets its shortest path. */
   spread(root: object): void {
     const queue: object[] = [root];
     const seen = new Set<object>(queue);
@@ -44,14 +44,14 @@ export class GraphPaths {
     }
   }
 
-  /** Remembers this place of `child`, unless a place is known that still leads to a name. */
+  /** Remembers this link to `child`, unless a known link still leads to a named object. */
   note(container: object, step: Step, child: unknown): void {
     if (typeof child !== "object" || child === null) return;
     const known = this.#visits.get(child);
     if (known === undefined || !this.#isAnchored(child)) this.#visits.set(child, { container, step });
   }
 
-  /** Whether the known places lead from the object to a name. Assumed to be so after `maxSteps` steps. */
+  /** Whether the known links lead from the object to a named one. After `maxSteps` steps, they are assumed to. */
   #isAnchored(object: object): boolean {
     let at = object;
     for (let steps = 0; steps < maxSteps; steps++) {
@@ -63,7 +63,7 @@ export class GraphPaths {
     return true;
   }
 
-  /** The path of an object. It begins with a class in parentheses if the known places do not lead to a name. */
+  /** The path of an object. It begins with a class in parentheses if the known links do not lead to a named object. */
   of(object: object): string {
     const steps: string[] = [];
     let at = object;
@@ -94,7 +94,7 @@ export function stepText(step: Step): string {
   }
 }
 
-/** The objects that an object holds, with their places. */
+/** Visits the objects to which a container refers, each with its link. */
 export function eachChild(container: object, visit: (step: Step, child: object) => void): void {
   const give = (kind: Step["kind"], key: unknown, value: unknown): void => {
     if (typeof value === "object" && value !== null) visit({ kind, key } as Step, value);

@@ -8,7 +8,7 @@ export type HitKind = "state" | "call" | "reply" | "deferred" | "timer" | "effec
 
 export interface Hit {
   readonly kind: HitKind;
-  /** As the command for this kind takes it. Absent for places in the state, replies and messages. */
+  /** The ID that the command for this kind of hit takes. Absent for values in the state, replies and messages. */
   readonly id?: number;
   /** In a node with parts: the one in which it was found. */
   readonly part?: number;
@@ -51,7 +51,7 @@ export class Hits implements Findings {
     if (!this.isFull(kind)) this.more.push(kind);
   }
 
-  /** Whether it is of no use to look for more. */
+  /** Whether the search for this kind can stop, because further hits would be dropped. */
   isFull(kind: HitKind): boolean {
     return this.more.includes(kind);
   }

@@ -1,11 +1,11 @@
-/** Makes one answer of the answers that the parts of a node give to the same question. */
+/** Merges the answers that the parts of a node give to the same request. */
 
 /** For the fields that need more than the usual rule. Each gets the values of the parts that have one. */
 export type MergeRules<T> = { readonly [K in keyof T]?: (values: NonNullable<T[K]>[]) => T[K] };
 
 /**
  * Numbers are added, lists are joined without repeating a text, true wins over false, and objects are merged field by
- * field. Of texts, the first counts.
+ * field. For strings, the first value is taken.
  */
 export function merged<T extends object>(answers: readonly T[], rules: MergeRules<T> = {}): T {
   const whole: Partial<T> = {};

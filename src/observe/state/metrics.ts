@@ -23,14 +23,14 @@ export type AnswerCounts = Record<"ok" | "refused" | "unavailable" | "failed", n
 /** Tries of one effect: with a result or a Rejection, failed and followed by another, failed for good. */
 export type TryCounts = Record<"ok" | "retried" | "failed", number>;
 
-/** Of live questions. */
+/** The figures of live queries. */
 export type LiveFigures = Readonly<
   Record<"listeners" | "questions" | "runs" | "slowRuns" | "turnedAway" | "spentMs" | "bytes", number>
 >;
 
 /** Figures that the driver has and the kernel does not. */
 export interface DriverFigures {
-  /** On a standby: how old the state is that it knows. It has no other figures, because they are the node's. */
+  /** On a standby: the age of its state (replication lag). A standby reports no other figures of the node. */
   readonly standbyAgeMs?: number | undefined;
   readonly unanswered: number;
   readonly hasBackpressure: boolean;
@@ -44,11 +44,11 @@ export interface DriverFigures {
   readonly effectTimes?: { readonly ok: Histograms; readonly failed: Histograms };
   readonly effectTries?: ReadonlyMap<string, TryCounts>;
   readonly answers?: AnswerCounts;
-  /** Undefined until somebody has listened. */
+  /** Undefined until the first client subscribes to a live query. */
   readonly live?: LiveFigures | undefined;
   /** Undefined in a node in one piece. */
   readonly parts?: PartView | undefined;
-  /** Those that the program adds. */
+  /** The metrics that the app declares. */
   readonly program?: readonly ProgramMetric[];
 }
 
@@ -184,7 +184,7 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
   return text + processText(program) + program.map(programText).join("");
 }
 
-/** Under the names that all of Prometheus' libraries use. A program may have a metric of such a name, and none may appear twice. */
+/** The standard process metrics of Prometheus. One is left out if the app declares its name, because no name may appear twice. */
 function processText(program: readonly ProgramMetric[]): string {
   const { user, system } = process.cpuUsage();
   const all = [
@@ -259,7 +259,8 @@ function histogramText(
     let count = 0;
     const buckets = counts.map((each, i) => {
       const bound = histogramBounds[i] ?? "+Inf";
-      return `${full}_bucket{${labels}${labels === "" ? "" : ","}le="${bound}"} ${(count += each)}\n`;
+      count += each;
+      return `${full}_bucket{${labels}${labels === "" ? "" : ","}le="${bound}"} ${count}\n`;
     });
     const inBraces = labels === "" ? "" : `{${labels}}`;
     return [...buckets, `${full}_sum${inBraces} ${sum}\n`, `${full}_count${inBraces} ${count}\n`];
@@ -306,7 +307,7 @@ function logMetrics(counter: Metric, gauge: Metric, log: TurnLog): void {
   );
 }
 
-/** Where any node may connect, strangers do not take the places of the peers that the operator has listed. */
+/** Listed peers come first, so that unknown nodes that connect cannot use up the limited number of labels. */
 function* listedFirst({ channels, options }: KernelView): Iterable<ChannelView> {
   const { listed } = options.peering;
   for (const channel of channels.all()) if (listed.has(channel.peer)) yield channel;
@@ -318,7 +319,7 @@ function perPeer(kernel: KernelView, valueOf: (channel: ChannelView) => number):
   const isSummedUp = kernel.channels.size > peersShown;
   let others = 0;
   for (const channel of isSummedUp ? listedFirst(kernel) : kernel.channels.all()) {
-    // A peer may itself be called `others`. It is then added to the sum, because no line may appear twice.
+    // A peer that is itself called `others` is added to the sum, because no line may appear twice.
     const isShown = samples.length < peersShown && !(isSummedUp && channel.peer === othersLabel);
     if (isShown) samples.push([`{peer=${quoted(channel.peer)}}`, valueOf(channel)]);
     else others += valueOf(channel);
@@ -375,8 +376,8 @@ function isNumber(value: unknown): boolean {
 }
 
 /**
- * A node may have a million of them, so an object with all is only made if somebody lists them. Named services are found,
- * but not listed.
+ * A proxy over the keyed services. A node may have a million, so they are only enumerated if a metric does that. Named
+ * services can be read, but are not enumerated.
  */
 function byKey(keyed: ReadonlyMap<string, object>, findByText: (key: string) => object | undefined): object {
   const find = (key: string | symbol): object | undefined => (typeof key === "string" ? findByText(key) : undefined);

@@ -32,12 +32,12 @@ export interface PartView {
   readonly missingParts: readonly MissingPart[];
   /** Whether it has been connected for some seconds with a part that runs another version of the app. */
   readonly seesOtherVersion: boolean;
-  /** Its messages that are held back until an older part runs its version. */
+  /** The number of its messages that are held back until an older part runs its version. */
   readonly heldMessages: number;
 }
 
 export interface MissedPart extends MissingPart {
-  /** The parts that miss it. The texts are those of the first. */
+  /** The parts to which it is missing. `why` and `remedy` come from the first of them. */
   readonly seenFrom: readonly number[];
 }
 

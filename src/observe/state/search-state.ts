@@ -1,5 +1,5 @@
 /**
- * Finds a text in a node's state: in names, keys and values. Looks at every object once, those near the services first. It
+ * Finds a text in a node's state: in names, keys and values. Visits every object once, breadth first from the services. That
  * takes a second or two for a million objects, so it is for a copy of the state and not for a running node.
  */
 import { allServices } from "../../turn/state/service-table.ts";
@@ -10,7 +10,7 @@ import { keyText, containerContents, viewOf, type ContainerContents } from "../f
 import type { Matches } from "../format/word-match.ts";
 
 export interface FoundValue {
-  /** As `inspect` takes it, such as `bank.accounts["anna"]`. */
+  /** The path as `inspect` takes it, such as `bank.accounts["anna"]`. */
   readonly path: string;
   /** The value there, in brief. */
   readonly text: string;
@@ -18,14 +18,14 @@ export interface FoundValue {
   readonly within?: string;
 }
 
-/** A place in the state, by the place that holds it: paths are only written for what is found. */
+/** An object with a link to its container. Paths are only built for the values that match. */
 interface Visit {
   readonly value: object;
   readonly container: Visit | undefined;
   readonly step: string;
 }
 
-/** The first `max` places whose key or value matches; and whether there are more. */
+/** Returns the first `max` paths whose key or value matches, and whether there are more. */
 export function searchState(
   state: NodeState,
   matches: Matches,
@@ -48,7 +48,7 @@ export function searchState(
     for (const [key, value] of containerContents(visit.value).each()) {
       if (found.length > max) break;
       const name = typeof key === "object" ? key.key : key;
-      // A position in a list is no name.
+      // The index of an array item is not searched.
       const isNamed = typeof key !== "number" && matches(name);
       if (isNamed || matches(value)) {
         const within = !isNamed && typeof key === "string" ? { within: shortly(visit.value) } : {};
@@ -62,7 +62,7 @@ export function searchState(
 
 type Key = ContainerContents extends { each(): Iterable<readonly [infer K, unknown]> } ? K : never;
 
-/** Whole keys, where `keyText` cuts long ones: `inspect` has to find them. */
+/** Unlike `keyText`, this does not shorten long keys, because `inspect` must be able to follow the path. */
 function stepOf(key: Key): string {
   if (typeof key === "string") return fieldText(key);
   if (typeof key === "number") return `[${key}]`;

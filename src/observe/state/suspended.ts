@@ -70,14 +70,14 @@ export function suspendedCallReport({ promise, call }: WaitingCall, state: NodeS
   };
 }
 
-/** Whether it waits for something else than a time that was set: an answer, or an event. */
+/** Whether the call waits for an answer or an event, and not only for a timer. */
 export function waitsForOthers({ promise }: Pick<WaitingCall, "promise">, state: NodeState): boolean {
   return sourcesOfCall(promise, some(framesBelow(promise)), state).some(
     (source) => source !== failed && !source.startsWith("until "),
   );
 }
 
-/** A call may have ended with the promise of what it waits for: then no function of it is left. */
+/** The call's own promise is included, because a handler that has returned a promise has no frames left. */
 function sourcesOfCall(promise: DurablePromise, frames: readonly CallFrame[], state: NodeState): string[] {
   return [...new Set([promise, ...frames.map(({ $awaits }) => $awaits)].flatMap((each) => sourcesOf(each, state)))];
 }
@@ -94,7 +94,7 @@ function some<T>(items: Iterable<T>): T[] {
 /** What a held call waits for: the code behind its `await` has failed. */
 const failed = "an operator, because it has failed (see maceken dead ls)";
 
-/** Whether the answer or the time has come, and the call waits for it all the same. */
+/** Whether the reply or timer has already been consumed, which means that the call is held after a failure. */
 function hasCome(source: object | null | undefined, { calls, timers }: NodeState): boolean {
   if (source instanceof TimerState) return !timers.has(source.id);
   return source instanceof ReplyState && source.claimed && !calls.has(source.call);

@@ -11,7 +11,7 @@ export interface TimerReport {
   /** `bank.onTick("x")` */
   readonly what: string;
   readonly dueAt: string;
-  /** 0 for one that fires once. */
+  /** 0 for a timer that fires once. */
   readonly periodMs: number;
   readonly name?: string;
   readonly cron?: string;
