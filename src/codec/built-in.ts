@@ -98,7 +98,9 @@ export function viewLength(view: ArrayBufferView): number {
   return view instanceof DataView ? view.byteLength : (lengthOf.call(view) as number);
 }
 
-/** 1 for a DataView. `number`: the kind of view, as messages and the log name it. */
+/**
+ * Returns the size of an element, which is 1 for a DataView. `number` is the kind of view in messages and in the log.
+ */
 export function elementBytes(number: number): number {
   return (typedArrays[number] as { BYTES_PER_ELEMENT?: number }).BYTES_PER_ELEMENT ?? 1;
 }
@@ -113,7 +115,7 @@ export function makeView(number: number, buffer: ArrayBuffer, byteOffset: number
 
 /** True when the array has exactly its indexes as own keys: no holes, no extra properties. */
 export function isDense(array: readonly unknown[], names: readonly string[]): boolean {
-  // names ends with "length"; integer keys come first and in order, so count and last one decide.
+  // `names` ends with "length". Integer keys come first and in order, so their count and the last one decide.
   const count = names.length - 1;
   return count === array.length && (count === 0 || names[count - 1] === String(count - 1));
 }

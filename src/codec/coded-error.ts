@@ -32,15 +32,15 @@ export const releasedCodes: ReadonlySet<string> = new Set(
 );
 
 /**
- * Replaces a newer code by one of which the first release says the same: whether to try again, and whether the call ran.
- * Programs of that release decide by this.
+ * Returns the released code with the same meaning for retries: whether to try again, and whether the call ran. Programs
+ * of the first release decide by these two facts.
  */
 function standInFor({ retriable, didNotRun }: { readonly retriable: boolean; readonly didNotRun: boolean }): ErrorCode {
   if (didNotRun) return retriable ? "MK_HELD_BACK" : "MK_HANDLER_FAILED";
   return retriable ? "MK_TIMED_OUT" : "MK_OUTSIDE_FAILED";
 }
 
-/** The code that a message names. */
+/** Returns the code that is written into the message. */
 export function writtenCode({ code, retriable, certainlyDidNotRun: didNotRun }: MaceKenError): string {
   if (releasedCodes.has(code)) return code;
   return standInFor(isKnown(code) ? errorCodes[code] : { retriable, didNotRun });

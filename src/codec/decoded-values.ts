@@ -7,12 +7,12 @@
 type Replace = (value: unknown) => unknown;
 /** Calls `replace` with each value that an object holds, and puts the result in its place. */
 export type ReplaceIn = (object: object, replace: Replace) => void;
-/** What to put in place of an object. */
+/** Maps each object that must be replaced to its replacement. */
 export type ReplacedBy = Pick<ReadonlyMap<object, object>, "get" | "has">;
 
 /**
  * Decodes the objects of `encoded` that can be reached from `starts`, and replaces every reference to them that can be
- * reached. `values` has those that are decoded already, by what they were decoded from, and gets the others.
+ * reached. `values` maps the contents that are already decoded to their values, and receives the new ones.
  */
 export function decodeReachable(
   starts: Iterable<object>,
@@ -36,7 +36,7 @@ export function decodeReachable(
         seen.add(object);
         replaceIn(object, visit);
       }
-      // First all that it refers to, then the object itself.
+      // Post-order: an object is decoded after everything that it refers to.
       if (stack.length > length) continue;
       stack.pop();
       if (values.has(object)) continue;
@@ -44,18 +44,18 @@ export function decodeReachable(
       if (encoded.has(object)) values.set(object, decode(object));
     }
   }
-  // A content that refers to itself, by way of others, was decoded before its value could be put there.
+  // A content that is part of a cycle was decoded before its own value existed, so replace the references again.
   for (const object of seen) replaceIn(object, replace);
 }
 
-/** Replaces what was decoded by its value, and leaves everything else. */
+/** Returns a function that maps a decoded content to its value, and returns anything else unchanged. */
 export function replaceBy(values: ReplacedBy): Replace {
   return (value) => (typeof value === "object" && value !== null ? (values.get(value) ?? value) : value);
 }
 
 const { defineProperty } = Object;
 
-/** For properties with these names, elements of arrays included, and for the entries of a Map or Set. */
+/** Replaces the values of the named properties (array elements included), and the entries of a Map or Set. */
 export function replaceInside(object: object, names: readonly string[], replace: Replace): void {
   if (object instanceof Map) replaceEntries(object, replace);
   else if (object instanceof Set) replaceMembers(object, replace);
@@ -74,7 +74,7 @@ function replaceEntries(map: Map<unknown, unknown>, replace: Replace): void {
     if (!Object.is(newValue, value)) Map.prototype.set.call(map, key, newValue);
   }
   if (!hasNewKey) return;
-  // All are set again, so that they keep their order.
+  // All entries are inserted again, so that they keep their order.
   const entries = [...Map.prototype.entries.call(map)];
   Map.prototype.clear.call(map);
   for (const [key, value] of entries) Map.prototype.set.call(map, replace(key), value);

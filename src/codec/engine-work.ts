@@ -1,17 +1,17 @@
 /**
  * Estimates work that takes the engine far longer than the length of a message suggests: compiling the patterns of
- * RegExps, and filling a Map or Set whose keys all fall into one place of its hash table. The estimates are the same
- * where a message is written and where it is read. Nothing here runs a pattern.
+ * RegExps, and filling a Map or Set whose keys all collide in one bucket of its hash table (hash flooding). The
+ * estimates are the same where a message is written and where it is read. Nothing here runs a pattern.
  */
 
-/** How error messages call them. */
+/** The descriptions of the two cases in error messages. */
 export const slowPatterns = "regular expressions that take very long to be made";
 export const crowded = "a Map or Set whose numbers would all fall into one place of its hash table";
 
-/** The limit for the time that all patterns of a message take to be made, roughly, in microseconds. */
+/** The approximate limit for the time that compiling all patterns of one message takes, in microseconds. */
 export const maxPatternMicroseconds = 1_000_000;
 
-/** Sets of whole strings. The engine writes them out as alternatives each time they are named. */
+/** Matches Unicode properties of strings. The engine expands each occurrence into a list of alternatives. */
 const sequences = /\\p\{(?:RGI_|Basic_Emoji|Emoji_Keycap)/g;
 const properties = /\\p/gi;
 
@@ -26,21 +26,19 @@ function count(text: string, pattern: RegExp): number {
   return text.match(pattern)?.length ?? 0;
 }
 
-/**
- * Collections with up to this many keys are not checked: even if every key is compared with every other one, that is
- * soon done.
- */
+/** Collections with up to this many keys are not checked: even comparing every key with every other one is fast. */
 const uncheckedKeys = 1000;
 /** How many comparisons with earlier keys are allowed while a collection is filled: they take less than a second. */
 const maxComparisons = 100_000_000;
 
 /**
- * Whether the engine would take very long to put these keys into one Map or Set. It hashes strings and objects with a secret, but
- * numbers and bigints in a way that anybody can compute, and keys that have the same hash are compared one by one.
+ * Whether the engine would take very long to put these keys into one Map or Set. The engine hashes strings and objects
+ * with a secret, but numbers and bigints in a way that anybody can compute, and keys that have the same hash are
+ * compared one by one.
  */
 export function areCrowded(keys: Iterable<unknown>, size: number): boolean {
   if (size <= uncheckedKeys) return false;
-  // The engine's table has a place for every two keys.
+  // The engine's table has one bucket for every two keys.
   const slots = new Int32Array(2 ** (Math.ceil(Math.log2(size)) - 1));
   const mask = slots.length - 1;
   let comparisons = 0;

@@ -1,8 +1,8 @@
 /**
- * Keeps copies of bytes that are released in about the order in which they came. The copies are cut out of shared
- * pieces: from 65 bytes on, separate memory costs the engine more than a microsecond, and a view of a piece a twentieth
- * of that. A piece stays in memory as long as any copy in it. So each queue has its own pieces: what one peer does not
- * take cannot hold memory that was meant for others.
+ * A slab allocator for copies of bytes that are released in roughly the order of their arrival. The copies are views of
+ * shared slabs (`piece`): from 65 bytes on, a separate allocation costs the engine more than a microsecond, and a view
+ * a twentieth of that. A slab stays in memory as long as any copy in it. So each queue has its own slabs, and the
+ * backlog for one peer cannot pin memory that was used for others.
  */
 
 /** Up to this length, the engine stores the bytes inside the object, which is cheapest. */
@@ -35,12 +35,12 @@ export class KeptBytes {
     return bytes.length <= inObjectBytes ? bytes : this.copy(bytes);
   }
 
-  /** All copies have been released. A long piece is not kept, because there may be no more bytes to come. */
+  /** Call it when all copies have been released. A large slab is dropped, because no more bytes may come. */
   allReleased(): void {
     if (this.#size > firstPieceBytes) this.#piece = undefined;
   }
 
-  /** No bytes will come for a long time. Existing copies stay valid. */
+  /** Drops the current slab, for a queue that will be idle for long. Existing copies stay valid. */
   forget(): void {
     this.#piece = undefined;
   }

@@ -1,7 +1,7 @@
 /**
  * Measures how much a message makes its reader store and visit beyond its own bytes: holes of arrays, and values that
- * are shared by several places. It is measured where a message is written, and again where it is read. Cycles do not
- * count: code that follows them without checking runs out of stack at once.
+ * are shared by several places. This expansion is measured where a message is written, and again where it is read.
+ * Cycles do not count: code that follows them without checking runs out of stack at once.
  */
 import { patternMicroseconds, maxPatternMicroseconds } from "./engine-work.ts";
 
@@ -22,9 +22,9 @@ const freeBytes = 10_000;
 const uncountedReferences = Math.floor(Math.log2(maxExpansionPerByte));
 
 export interface Excess {
-  /** The number of the container that causes it. */
+  /** The ordinal of the container that causes the excess. */
   readonly ordinal: number;
-  /** For people: "an array with …". */
+  /** The description for an error message, such as "an array with …". */
   readonly what: string;
 }
 
@@ -49,8 +49,8 @@ export class MessageExtent {
   readonly #allowance: number;
 
   /**
-   * `allowance`: the message counts as this many bytes longer. Used where a message is read: it may have been measured with
-   * other bytes around it, and the reader must accept what the writer accepted.
+   * `allowance`: the message counts as this many bytes longer. The reader needs it because the writer may have measured
+   * the message with other bytes around it, and the reader must accept what the writer accepted.
    */
   constructor(allowance: number) {
     this.#allowance = allowance;
@@ -95,7 +95,9 @@ export class MessageExtent {
     return this.#patternMicroseconds <= maxPatternMicroseconds;
   }
 
-  /** Returns what is too much in a message of `count` containers between these bytes; undefined if nothing is. */
+  /**
+   * Returns the limit that a message of `count` containers between these offsets exceeds; undefined if there is none.
+   */
   excess(count: number, start: number, end: number): Excess | undefined {
     if (!this.#hasCounted) return undefined;
     const bytes = end - start + this.#allowance;
@@ -115,8 +117,8 @@ export class MessageExtent {
   }
 
   /**
-   * Finds a container that is longer than this when shared values are written out. One that leads to a cycle has no
-   * such length, and is skipped.
+   * Finds a container that is longer than this when shared values are written out. A container that leads to a cycle
+   * has no such length, and is skipped.
    */
   #longerThan(maxLength: number, count: number, end: number): number | undefined {
     const starts = this.#starts;
@@ -136,7 +138,10 @@ export class MessageExtent {
       // each other.
       parents.fill(i, announced[i], next);
     }
-    /** For each container the last reference to it, and for each reference the one before it to the same. */
+    /**
+     * Linked lists of references: for each container its last reference, and for each reference the previous one to the
+     * same container.
+     */
     const last = new Int32Array(count).fill(-1);
     const before = new Int32Array(sources.length);
     for (let i = 0; i < sources.length; i++) {

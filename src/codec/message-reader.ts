@@ -2,7 +2,7 @@
  * Reads message values that message-writer.ts wrote. The bytes come from outside: any other input throws a DecodeError,
  * and no memory is reserved just because the input gives a length. Input that is well-formed but would cost its reader
  * far more than its length throws an ExcessError (message-extent.ts, engine-work.ts). Containers are made when they are
- * announced, and filled in that order. Those that can only be made with their content (RegExp, errors, views of
+ * announced, and filled in that order. Values that can only be made with their content (RegExp, errors, views of
  * buffers) are made later, and then put into their places.
  */
 import { giveCode, Rejection } from "../base/rejection.ts";
@@ -22,13 +22,15 @@ import { CodecFailure, decodeNamed, isContentName } from "./value-codec.ts";
 type Fill = (container: never, reader: Reader) => void;
 
 /**
- * The containers of the message being read, in the order of their announcement, and the functions that fill them. They
- * can be shared by all messages: no code of a program runs while they are in use, so no other message is read in between.
+ * The containers of the message being read, in the order of their announcement, and the functions that fill them. All
+ * messages can share these arrays: no code of a program runs while they are in use, so no other message is read in
+ * between.
  */
 const made: unknown[] = [];
 const fills: Fill[] = [];
 /**
- * Whether one of them is made late. Checking each value would be slow: for a ref, `instanceof` goes through its proxy.
+ * Whether any container of the message is a LateValue. Checking each value would be slow: for a ref, `instanceof` goes
+ * through its proxy.
  */
 let anyLate = false;
 const extent = new MessageExtent(1000);
@@ -36,7 +38,7 @@ const extent = new MessageExtent(1000);
 let errorCount = 0;
 /** The containers that hold the content of an encoded value (value-codec.ts). */
 let encoded: object[] | undefined;
-/** They get their codes last, when their details are complete. */
+/** The rejections in the message. Their codes are set last, when their details are complete. */
 let rejections: Rejection[] | undefined;
 
 /**
@@ -199,7 +201,10 @@ function readElements(array: unknown[], reader: Reader): void {
   const length = reader.count();
   for (let i = 0; i < length; i++) {
     const value = readSlot(reader);
-    if (isLate(value)) putValue(value, (settled) => void (array[i] = settled));
+    if (isLate(value))
+      putValue(value, (settled) => {
+        array[i] = settled;
+      });
     else array.push(value);
   }
 }

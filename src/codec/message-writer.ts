@@ -40,8 +40,8 @@ let contents: Map<object, unknown> | undefined;
 
 /**
  * Appends `value`. If it is refused, nothing of it remains in the writer, and MK_VALUE_NOT_SENDABLE names the path,
- * which starts with `name`. `wasMeasured`: the value was in a message before, or has passed the check for one. It must
- * not be refused now because a few bytes around it are missing.
+ * which starts with `name`. `wasMeasured`: the value was in a message before, or has passed the check for one. Such a
+ * value must not be refused now because a few bytes around it are missing.
  */
 export function writeMessageValue(writer: Writer, value: unknown, name: string, wasMeasured = false): void {
   if (!writePrimitive(writer, value)) writeContainers(writer, value, name, false, wasMeasured);
@@ -110,7 +110,7 @@ export function refuseWhileWriting(): void {
 
 const accepted: unique symbol = Symbol("accepted");
 
-/** Says that the container itself is refused, and why. */
+/** The reason for refusing a container itself, as opposed to one of its children. */
 class Reason {
   readonly what: string;
   readonly remedy: string;
@@ -121,10 +121,10 @@ class Reason {
   }
 }
 
-/** For the work that a value would cause (engine-work.ts, message-extent.ts). */
+/** The remedy for a value that would cost its reader too much (engine-work.ts, message-extent.ts). */
 const sendLess = "Send less at once, or what matters of it in another form.";
 
-/** `reason`: what is wrong with the value if its kind is right. */
+/** Throws MK_VALUE_NOT_SENDABLE. `reason` says what is wrong with a value whose type could be sent. */
 function refuse(root: unknown, refused: unknown, name: string, reason?: Reason): never {
   const { path, what } = describePath(root, refused, name, childrenSent);
   const known = reason ?? refOfAnotherCopy(refused);
@@ -181,7 +181,7 @@ function writeSlot(writer: Writer, value: unknown): boolean {
   return true;
 }
 
-/** The first look is for speed: the classes of these errors also look for those of other copies of maceken. */
+/** The test for Error is a fast path: `instanceof` with these classes also searches other copies of maceken. */
 function isOwnError(object: object): object is Rejection | MaceKenError {
   return object instanceof Error && (object instanceof Rejection || object instanceof MaceKenError);
 }

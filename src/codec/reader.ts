@@ -147,7 +147,7 @@ export class Reader {
       const { bytes, at } = this;
       const codes = codeLists[units]!;
       let i = 0;
-      // Four in a round, for the reason given in writer.ts.
+      // The loop is unrolled four times, for the reason given in writer.ts.
       for (; i + 4 <= units; i += 4) {
         codes[i] = bytes[at + i]!;
         codes[i + 1] = bytes[at + i + 1]!;

@@ -29,7 +29,7 @@ export function refAddress(value: object): Address | undefined {
   return addressOfRef.get(value);
 }
 
-/** Why a value is refused that a copy of maceken has made which does not share its refs; undefined for any other. */
+/** Explains the refusal of a ref from a copy of maceken that does not share its refs; undefined for any other value. */
 export function refOfAnotherCopy(value: unknown): { readonly what: string; readonly remedy: string } | undefined {
   if (typeof value !== "object" || value === null || !isOfAnotherCopy(value, { name: "RefTarget" })) return undefined;
   return { what: "a ref that another copy of maceken has made", remedy: oneCopyRemedy() };

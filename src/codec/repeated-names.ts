@@ -1,5 +1,5 @@
 /**
- * Remembers names that occur often in messages: of services, methods and properties. The same bytes then give the same
+ * Interns names that occur often in messages: of services, methods and properties. The same bytes then give the same
  * string each time, which the engine has already hashed and made a property key. A new name replaces an old one, so the
  * table does not grow.
  */

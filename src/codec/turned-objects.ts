@@ -1,22 +1,23 @@
 /**
- * Remembers objects that got another prototype because a property of data was called `__proto__`: `Object.assign(target,
- * data)` and `target[name] = value` change the prototype then. Data may come from a caller, who must not decide what an
- * object inherits, so such an object is neither stored nor sent. What the program writes as `target.__proto__ = …`, or
- * sets with Object.setPrototypeOf, is meant. The heap notices the writes.
+ * A defence against prototype injection. Remembers objects that got another prototype because a property of data was
+ * called `__proto__`: `Object.assign(target, data)` and `target[name] = value` change the prototype then. Data may come
+ * from a caller, who must not decide what an object inherits, so such an object is neither stored nor sent. A prototype
+ * that the program sets itself, with `target.__proto__ = …` or Object.setPrototypeOf, is accepted. The heap notices the
+ * writes.
  */
 
 /** The prototype that an object had before a write with a computed name that may have been `__proto__`. */
 const before = new WeakMap<object, object | null>();
 let isUsed = false;
 
-/** Call it before such a write, not with a proxy. */
+/** Call it before a write with a computed name that may be `__proto__`. The object must not be a proxy. */
 export function noteComputedName(object: object): void {
   if (before.has(object)) return;
   before.set(object, Object.getPrototypeOf(object) as object | null);
   isUsed = true;
 }
 
-/** The program itself sets the object's prototype, whatever it was. */
+/** Notes that the program itself sets the object's prototype, so any earlier change no longer matters. */
 export function noteIntendedPrototype(object: object): void {
   if (isUsed) before.delete(object);
 }

@@ -59,7 +59,7 @@ export const knownClasses: readonly KnownClass[] = [
 const anyCall = "persistent($, { encode: (value) => …, decode: (stored) => … })";
 
 const weak: ReadonlySet<string> = new Set(["WeakMap", "WeakSet", "WeakRef", "FinalizationRegistry"]);
-/** Their instances, and those of their subclasses, end with the process. */
+/** Classes whose instances, and those of their subclasses, cannot outlive the process. */
 const ofProcess: ReadonlySet<string> = new Set(["EventEmitter", "EventTarget", "Timeout", "Immediate"]);
 const remake =
   "If each start can create it again, use a field marked with volatile(() => …): its content is neither stored nor undone.";
@@ -84,12 +84,12 @@ export function adviceForSent(value: unknown): string | undefined {
   return `Send a plain object with its content, such as { ...value }. Or call this in both programs: ${callFor(value)}.${otherCopies()}`;
 }
 
-/** The program may have made the call, and through a copy that keeps it for itself. */
+/** A hint for a program that has called `persistent` through another copy of maceken, which does not share the call. */
 function otherCopies(): string {
   return hasOtherCopies() ? ` If another copy of maceken was called, that does not count. ${oneCopyRemedy()}` : "";
 }
 
-/** The call of `persistent` that the program lacks, or has to correct. */
+/** The call of `persistent` that the program has to add or correct. */
 function callFor(value: object): string {
   const name = nameOfClass(value);
   const isKnown = (each: KnownClass): boolean => (each.name ?? name) === name && each.mark in value;

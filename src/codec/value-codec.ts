@@ -56,7 +56,7 @@ export function shortTypeName(contentName: string): string {
   return contentName.slice(Math.max(prefix.length, contentName.lastIndexOf("#") + 1), -1);
 }
 
-/** By prototype. Constructors that share one, as the clones of decimal.js do, have a codec each. */
+/** The codecs by prototype. Constructors that share a prototype, as the clones of decimal.js do, have a codec each. */
 const codecs = new WeakMap<object, ValueCodec[]>();
 let hasCodecs = false;
 let findCodec: (contentName: string) => ValueCodec | undefined = () => undefined;
@@ -96,19 +96,20 @@ function codecBelow(prototype: object | null, value: object | undefined): ValueC
 }
 
 /**
- * The content of a value. It is decoded once, because a value that cannot be decoded now could not be at the next start
- * either. Throws CodecFailure.
+ * Returns the content of a value. The content is decoded once as a test, because a value that cannot be decoded now
+ * could not be decoded at the next start either. Throws CodecFailure.
  */
 export function encodeValue(codec: ValueCodec, value: object): unknown {
   const content = call("encode", codec, value);
   const decoded = decodeContent(codec, content);
   if (Object.getPrototypeOf(decoded) !== Object.getPrototypeOf(value) || decoded.constructor !== value.constructor) {
-    const [given, back] = [nameOfClass(value), nameOfClass(decoded)];
+    const given = nameOfClass(value);
+    const back = nameOfClass(decoded);
     throw new CodecFailure(
       `an instance of ${given === back ? "another class " : ""}${given}, which ${called("decode", codec)} would bring back as ${back}`,
     );
   }
-  // It may be that of another instance of the class's module.
+  // The codec that is found may belong to another instance of the class's module.
   if (findCodec(codec.contentName) === undefined)
     throw new CodecFailure(
       `an instance of one of several classes with the name ${shortTypeName(codec.contentName)} for which persistent(…) was called: give each its own \`persistentName\``,

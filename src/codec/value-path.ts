@@ -54,8 +54,8 @@ export function* findPaths(
 }
 
 /**
- * A class can define this method if people know its objects better by a name than by their place. It gets the steps from
- * the object to the value, and names the whole path.
+ * A class can define this method if people know its objects better by a name than by their path. The method gets the
+ * steps from the object to the value, and names the whole path.
  */
 export const namePath: unique symbol = Symbol("maceken.namePath");
 

@@ -15,7 +15,7 @@ const scratchBytes = new Uint8Array(scratch.buffer);
 export class Writer {
   bytes: Uint8Array;
   length = 0;
-  /** The length of `bytes`, which takes longer to look up there. */
+  /** Caches `bytes.length`, which is slower to read. */
   #capacity: number;
 
   constructor(capacityBytes = 1024) {
@@ -43,7 +43,7 @@ export class Writer {
     this.length = length;
   }
 
-  /** A method of its own, so that the engine compiles those that call it into their callers. */
+  /** The slow path is a separate method, so that its callers stay small enough for the engine to inline. */
   #grow(needed: number): void {
     let capacity = this.#capacity * 2;
     while (capacity < needed) capacity *= 2;

@@ -28,13 +28,13 @@ import type { Constant, Shape } from "./objects/shapes.ts";
 type Type = abstract new (...args: never[]) => object;
 
 interface FinishOptions {
-  /** What the state says about the code that ran last. With it, `risks` are looked for. */
+  /** Returns what the state says about the code that ran last. If it is given, `risks` are collected. */
   readonly lastCode?: (root: object) => LastCode;
-  /** Nobody will update objects whose class has changed, so they are not looked for. */
+  /** Skips the search for objects whose class has changed, because the caller will not update them. */
   readonly asItIs?: boolean;
   /** False leaves volatile fields out. */
   readonly volatiles?: boolean;
-  /** The first turn will say which new fields many objects have got here (growth.ts). */
+  /** Gives uniform new fields to many objects at once. The first turn must record that (growth.ts). */
   readonly grows?: boolean;
   /** Only objects of this class are passed to `each`. */
   readonly type?: Type;
@@ -44,7 +44,7 @@ interface FinishOptions {
   readonly onComplete?: () => void;
 }
 
-/** Objects that need something when their content is complete, each with its shape. */
+/** Objects that need a further step when their content is complete, each with its shape. */
 interface Unfinished {
   readonly volatile: [object, Shape][];
   readonly frozen: [object, Shape][];
@@ -101,7 +101,7 @@ export class HeapLoader {
   grow(stored: readonly StoredGrowth[]): void {
     const { loaded } = this.#images;
     this.#growths.repeat(stored, loaded, (index, growth) => this.#images.setClass(index, growth));
-    // Their marks must change too, and their classes may have changed again since.
+    // The marks of the grown objects must change too, and their classes may have changed again since.
     loaded.prepared = loaded.changed.length = 0;
   }
 
@@ -137,7 +137,10 @@ export class HeapLoader {
    * has values that cannot be decoded.
    */
   show(): boolean {
-    if (this.#images.shown === undefined) this.#putValues((this.#images.shown = new WeakMap()), "all");
+    if (this.#images.shown === undefined) {
+      this.#images.shown = new WeakMap();
+      this.#putValues(this.#images.shown, "all");
+    }
     if (this.#hasUndecoded) return false;
     this.#heap.show(this.root!);
     return true;
@@ -152,7 +155,7 @@ export class HeapLoader {
     return failures;
   }
 
-  /** Makes the volatile fields of a state that is shown again, inside a turn that will be undone. */
+  /** Makes the volatile fields again while the state is shown. Call it inside a turn that will be undone. */
   renewVolatiles(): void {
     if (!this.#images.hasVolatiles) return;
     this.#images.loaded.each("all", (object, shape) => {
@@ -216,8 +219,8 @@ export class HeapLoader {
   }
 
   /**
-   * Errors: MK_CODEC_INVALID if the state has a value that cannot be decoded. The log may also have some that the state no longer refers to: they do
-   * not matter.
+   * Errors: MK_CODEC_INVALID if the state has a value that cannot be decoded. Unreachable values in the log are
+   * ignored.
    */
   #decodeAll(root: object): void {
     const { shown } = this.#images;
@@ -235,7 +238,7 @@ export class HeapLoader {
     const { volatiles = true, asItIs = false, type = Object } = options;
     const { ids, objects, shapes, prepared } = this.#images.loaded;
     const { volatile, frozen }: Unfinished = { volatile: [], frozen: [] };
-    /** Of the prepared objects, there is nothing left to do for those. */
+    /** The shapes whose prepared objects need no further work. */
     const ready = new Set<Shape>();
     let last: Shape | undefined;
     for (let i = 0; i < objects.length; i++) {

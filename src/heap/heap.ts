@@ -35,8 +35,8 @@ import { requireNothingShared, markPrototypes, restoreShared } from "./objects/s
 export type RootLabels = (root: object) => Iterable<[label: string, value: unknown]>;
 
 /**
- * Heaps made in this process. With one, every marked object is ours. The rehearsal of a new version makes a second, and
- * so do tests: then `owns` has to look.
+ * How many heaps this process has made. With one heap, every marked object belongs to it. The rehearsal of a new
+ * version and tests make more, and `owns` must then check the object's shape.
  */
 let heaps = 0;
 
@@ -124,7 +124,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     this.#patch.mayAppend = true;
   }
 
-  /** Whether the last patch has used that. */
+  /** Whether the last patch contains an appended string. */
   get hasAppended(): boolean {
     return this.#patch.texts.wasUsed;
   }
@@ -224,7 +224,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     }
   }
 
-  /** Words a finding of the audit as an error. */
+  /** Turns a finding of the audit into an error. */
   untrackedWriteError({ object, field, canPersist }: UntrackedWrite): MaceKenError {
     const { path } = describePath(this.#root, object, "", this.#childrenOf);
     const shape = shapeIn(object);
@@ -313,7 +313,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     this.constants.undo();
   }
 
-  /** Runs what may write to objects between turns, without counting this as a change. */
+  /** Runs a function that may write to objects between turns, without counting its writes as changes. */
   uncounted(run: () => void): void {
     this.begin(true);
     run();
@@ -328,7 +328,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     closeTurn();
   }
 
-  /** Finds a value in a state that need not be this heap's yet. The path is as people know it. */
+  /** Finds a value in a state that need not be this heap's yet. The path is formatted for people. */
   pathTo(root: object, isWanted: (value: unknown) => boolean): { path: string; value: unknown } | undefined {
     for (const found of findPaths(this.#labels(root), isWanted, childrenOfObject)) return found;
     return undefined;

@@ -19,7 +19,8 @@ import { noteModuleWrite, noteStaticWrite } from "./module-writes.ts";
 const name = "__macekenBarrier";
 
 /**
- * `asyncRuntime` is the member for durable async functions. It is passed in because `heap/` may not import `async/`.
+ * `asyncRuntime` is the member for durable async functions. The caller passes it because `heap/` may not import
+ * `async/`.
  */
 export function installBarrier(asyncRuntime: object): void {
   const globals = globalThis as unknown as Record<string, unknown>;
@@ -48,7 +49,7 @@ export function installBarrier(asyncRuntime: object): void {
   installBorrowedApply();
 }
 
-/** An object literal with accessors, or anything else that needs a closer look when it persists. */
+/** An object literal with accessors, or anything else that needs a full check when it persists. */
 function unusualLiteral<T>(object: T): T {
   noteUnusual(object);
   return object;

@@ -16,12 +16,12 @@ const reported = new Set<string>();
 /** The variables that turns of this process have changed, each with the stack of the first change. */
 export const moduleWrites = new Map<string, Error>();
 
-/** `object` is given if the object changes that the variable holds, and not the variable. */
+/** `object` is given if the write changes the object that the variable holds, and not the variable itself. */
 export function noteModuleWrite(name: string, object?: unknown): boolean {
   const heap = runningHeap();
   if (heap === undefined) return false;
   if (object === undefined) return report(name);
-  // Of other objects, such as a client for a database, the program does not expect that they are kept.
+  // The program does not expect other objects, such as a database client, to be stored.
   if (typeof object !== "object" || object === null || shapeIn(object) !== undefined) return false;
   return builtInOf(object) !== undefined || classOfInstance(object) !== undefined ? report(name) : false;
 }
@@ -45,7 +45,7 @@ function report(name: string): true {
   runningHeap()!.note({
     message: `${name} is changed by a turn, but is not part of the state: a restart sets it back, and a Rejection does not undo the change. Keep it in a field of a service. If it is only a cache or a connection, this is fine`,
     fields: {
-      // The engine looks for the place in source maps, which would make the turn slow.
+      // Lazy, because the engine resolves the location through source maps, which would make the turn slow.
       get at() {
         return callerOf(location.stack ?? "");
       },
@@ -60,7 +60,7 @@ function callerOf(stack: string): string | undefined {
   return /(?:file:\/\/)?([^()\s]+:\d+:\d+)\)?$/.exec(line)?.[1];
 }
 
-/** Reports objects that are part of the state and that the program also holds by name. Constants are no such objects. */
+/** Reports objects that are part of the state and that the program also holds by name. Constants are not reported. */
 export function noteSharedObjects(heap: Heap): void {
   for (const [name, object] of namedObjects()) {
     if (!isPersistent(object) || !heap.owns(object) || reported.has(name)) continue;

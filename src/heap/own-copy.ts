@@ -1,8 +1,8 @@
 /**
- * Copies values for code that runs outside of turns: what it gets it may keep and change, and what it gave it may go on
- * changing. Shares only what nobody can change: primitives and refs. Shared parts and cycles keep their identity, and
- * instances of compiled classes their class and private fields. Containers are copied breadth first, so nesting is
- * limited by memory, never by the call stack.
+ * Makes deep copies for code that runs outside of turns, so that this code may keep and change the values that it
+ * receives or passes in. Shares only what nobody can change: primitives and refs. Shared parts and cycles keep their
+ * identity, and instances of compiled classes their class and private fields. Containers are copied breadth first, so
+ * nesting is limited by memory, never by the call stack.
  */
 import {
   builtInOf,
@@ -74,7 +74,7 @@ function begin(object: object, copy: Copy): object {
       return makeView(typedArrayNumber(view), buffer as ArrayBuffer, view.byteOffset, viewLength(view));
     }
     case "error":
-      // With a list for AggregateError. The properties are replaced.
+      // The empty list is the argument that AggregateError needs. The properties are replaced later.
       return Reflect.construct(errors[errorNumber(object)!]!, [[]]) as object;
     default:
       return refAddress(object) === undefined ? beginInstance(object) : object;
@@ -118,7 +118,7 @@ function replaceChildren(object: Record<string, unknown>, names: readonly string
 }
 
 function completeArray(from: readonly unknown[], to: unknown[], copy: Copy): void {
-  // The names of a long list take most of the time, and the heap has looked at them.
+  // Listing the names of a long array takes most of the time, and the heap already knows that this one is dense.
   const isKnown = shapeIn(from)?.kind === "denseArray" && stateOf(from) >= 0;
   const names = isKnown ? [] : Object.getOwnPropertyNames(from);
   if (isKnown || isDense(from, names)) {

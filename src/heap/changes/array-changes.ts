@@ -58,13 +58,13 @@ export class ArrayChanges {
 
   beforeShift(): void {
     if (this.whole !== undefined || this.array.length === 0) return;
-    // An element that was announced but is not written yet would be looked for in the wrong place after the shift.
+    // The shift moves the elements, so an index that was announced but is not written yet would no longer be right.
     if (this.oldIndexes.length > 0 || this.front.length >= this.length) this.keepAll();
     else if (this.front.length === 0) this.front = [this.array[0]];
     else this.front.push(this.array[0]);
   }
 
-  /** Before all elements from `start` on move or are removed. A negative `start` counts from the end. */
+  /** Call it before all elements from `start` on move or are removed. A negative `start` counts from the end. */
   beforeTail(start: number): void {
     const { length } = this.array;
     const whole = Math.trunc(start);
@@ -90,7 +90,7 @@ export class ArrayChanges {
     this.#positions = undefined;
   }
 
-  /** If more elements change, all are kept. */
+  /** The max number of elements that are kept one by one. If more elements change, all are kept. */
   get #maxKept(): number {
     return this.length <= maxSmallArrayLength ? maxSearched : 64 + (this.length >>> 4);
   }

@@ -38,7 +38,8 @@ let current: RunningHeap | undefined;
  */
 let last: unknown;
 /**
- * Stands for "none" in `lastArray`. Undefined would not do: the barrier gets it when a property in a chain is missing.
+ * Stands for "none" in `lastArray`. Undefined cannot be used: the barrier receives it when a property in a chain is
+ * missing.
  */
 const noArray = {};
 
@@ -46,7 +47,7 @@ const noArray = {};
 let lastArray: unknown = noArray;
 let lastChanges: ArrayChanges | undefined;
 
-/** The view written last, and where the page-sized range of it begins that was announced last. */
+/** The view written last, and the start of its page-sized range that was announced last. */
 let lastView: unknown;
 let lastFrom = 0;
 
@@ -57,7 +58,8 @@ let reader: string | undefined;
 export function whileReading<T>(message: string, run: () => T): T {
   const outer = reader;
   reader = message;
-  // Objects that the system has written in this turn could otherwise be changed without a look at `reader`.
+  // Without this, the fast path would let the handler change objects that the system has written in this turn, because
+  // it does not check `reader`.
   forgetLast();
   try {
     return run();
@@ -71,7 +73,7 @@ export function requireWritingTurn(what: string): void {
   if (reader !== undefined) throw new MaceKenError("MK_READ_ONLY", `${reader} is declared readOnly, and ${what}`);
 }
 
-/** How many turns have begun in this process, whatever heap they are of. */
+/** How many turns have begun in this process, in all heaps. */
 let turns = 0;
 
 export function turnCount(): number {
@@ -117,8 +119,8 @@ function forgetLast(): void {
 }
 
 /**
- * Called before a write to a property of `object`. That may be any value: if it is not an object, the write itself then
- * does what the language says.
+ * Called before a write to a property of `object`. `object` may be any value: if it is not an object, the write itself
+ * then does what the language says.
  */
 export function touch<T>(object: T): T {
   if (object === last) return object;
@@ -145,8 +147,8 @@ function firstTouch(object: object, known: Shape): object {
 }
 
 /**
- * Before a write to a static or single instance. Undefined if this does not matter to the running turn's heap. Outside of turns,
- * the program may do with its constants what it likes.
+ * Called before a write to a static or single instance. Returns undefined if the write does not concern the running
+ * turn's heap. Outside of turns, the program may change its constants freely.
  */
 function changeConstant(object: object): Shape | undefined {
   const shape = current?.constants.release(object);
@@ -154,7 +156,10 @@ function changeConstant(object: object): Shape | undefined {
   return shape;
 }
 
-/** After a restart, the program's own objects would not hold the changed one. */
+/**
+ * Makes the constants that hold a changed object ordinary objects: after a restart, the program's constants would hold
+ * the original.
+ */
 function releaseContainers(constants: ReferencedConstants, object: object): void {
   for (const container of constants.containersOf(object)) {
     if (constants.release(container) === undefined) continue;
@@ -163,7 +168,7 @@ function releaseContainers(constants: ReferencedConstants, object: object): void
   }
 }
 
-/** The record that undoes this turn's changes of the object. It begins now if this is the first touch. */
+/** Returns the record that undoes this turn's changes of the object, and creates it at the first touch. */
 function beforeIn(object: object, shape: Shape): object {
   const state = stateOf(object);
   if (state >= 0) return firstTouch(object, shape);
@@ -171,7 +176,7 @@ function beforeIn(object: object, shape: Shape): object {
   return shape.heap.dirty.befores[~state]!;
 }
 
-/** Before a change that no single key describes. */
+/** Called before a change that no single key describes. */
 function touchWhole(object: object, shape: Shape, before: object): void {
   if (before instanceof ArrayChanges || before instanceof DictionaryChanges) before.beforeAnything();
   else if (shape.kind === "map" || shape.kind === "set") (before as KeyedChanges).own ??= ownBefore(object, shape);
@@ -201,20 +206,23 @@ export function touchKey<T>(object: T, key: unknown, deletes?: unknown): T {
 }
 
 /**
- * The key is a symbol, an object that may convert to one, or `__proto__`. An object that does not persist yet must be
- * noted, or it would not be checked for this later.
+ * Handles a key that is a symbol, an object that may convert to one, or `__proto__`. An object that does not persist
+ * yet must be noted, or it would not be checked for such keys later.
  */
 function oddKey(object: unknown, key: unknown): void {
   if (typeof object === "object" && object !== null) {
     if (key === null) noteIntendedPrototype(object);
-    // Asking a proxy would run code of the program.
+    // Inspecting a proxy would run code of the program.
     else if (typeof key !== "symbol" && !unusualness(object)) noteComputedName(object);
   }
   if (isPersistent(object)) noteOddKey();
   else notePrototype(object);
 }
 
-/** While a node starts, the program may set up what it likes. */
+/**
+ * Notes a write to a shared prototype or function. The first turn after a start is exempt, because programs set up
+ * libraries in it.
+ */
 function announceShared(object: object): void {
   if (runningHeap() !== undefined) noteSharedWrite(object);
 }
@@ -245,7 +253,9 @@ function announceElement(view: ArrayBufferView, key: unknown): void {
   lastFrom = from;
 }
 
-/** Before bytes of a view change, which belong to its buffer. `start` and `end` count from the start of the view. */
+/**
+ * Called before bytes of a view change, which belong to its buffer. `start` and `end` count from the start of the view.
+ */
 export function touchBytes(view: ArrayBufferView, start: number, end: number): void {
   // The engine's methods take an offset of NaN for 0.
   if (Number.isNaN(start)) return touchBytes(view, 0, Infinity);
@@ -262,8 +272,8 @@ const elementsOf = Object.getOwnPropertyDescriptor(Object.getPrototypeOf(Uint8Ar
 const bufferOf = Object.getOwnPropertyDescriptor(Object.getPrototypeOf(Uint8Array.prototype), "buffer")!.get!;
 
 /**
- * The turn has taken the view's prototype away, and will be refused. Until then, the elements of a typed array can still be
- * written; a DataView has none.
+ * Handles a view whose prototype the turn has removed. The turn will be refused. Until then, the elements of a typed
+ * array can still be written; a DataView has none.
  */
 function touchDisguised(view: ArrayBufferView): void {
   if (elementsOf.call(view) === undefined) return;
@@ -311,7 +321,8 @@ export const arrayMutators: ReadonlySet<string> = new Set([
 
 /**
  * Called before a method that has the name of an array's mutator. `name` is given if the call is written
- * `object.name(…)`, and arguments are given if evaluating them twice does no harm. They show which part will change.
+ * `object.name(…)`, and arguments are given if evaluating them twice does no harm. The arguments show which part will
+ * change.
  */
 export function touchArray<T>(object: T, name?: string, first?: unknown, second?: unknown): T {
   if (object === last || typeof object !== "object" || object === null) return object;
@@ -345,7 +356,7 @@ function announceCall(array: unknown[], name: string | undefined, first: unknown
   else changes.beforeAnything();
 }
 
-/** Before a call `object[key](…)`. */
+/** Called before a call `object[key](…)`. */
 export function touchComputed<T>(object: T, key: unknown): T {
   // Converting an object to a name would run its own code, so an object as key is treated like the name of a mutator.
   if (typeof key === "object" || arrayMutators.has(key as string)) {

@@ -18,7 +18,7 @@ export class ByteChanges {
     this.own = own;
   }
 
-  /** Before bytes from `start` to below `end` are written. */
+  /** Call it before bytes from `start` to below `end` are written. */
   beforeBytes(start: number, end: number): void {
     const { bytes, pages } = this;
     const last = Math.min(end, bytes.length) - 1;
@@ -51,7 +51,7 @@ export class ByteChanges {
   }
 }
 
-/** The most bytes that one `set…` of a DataView writes. */
+/** The max number of bytes that one `set…` of a DataView writes. */
 const widest = 8;
 
 /**

@@ -1,7 +1,7 @@
 /**
- * The objects that the open turn has touched, in the order of their first touch. Each comes with the record that undoes
- * its changes, and with its old shape. The arrays are emptied and used again for the next turn. barrier.ts decides
- * which objects are dirty. K1.
+ * The write set: the objects that the open turn has touched, in the order of their first touch. Each comes with the
+ * record that undoes its changes, and with its old shape. The arrays are emptied and used again for the next turn.
+ * barrier.ts decides which objects are dirty. K1.
  */
 import { knownIdOf, loggedState, setShape, setState, unloggedLengthState, unmark } from "../objects/mark.ts";
 import type { Shape } from "../objects/shapes.ts";

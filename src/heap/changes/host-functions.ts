@@ -8,7 +8,7 @@ import { isPersistent } from "../objects/mark.ts";
 import { touch, touchBytes } from "./barrier.ts";
 import { precedeMethod } from "./native-disguise.ts";
 
-/** The globals of Node that are used here. Other runtimes may lack any of them. */
+/** The globals of Node that are used here. Other runtimes may not have them. */
 interface Host {
   readonly Buffer?: {
     readonly prototype: object;
@@ -81,7 +81,7 @@ function beforeFill(target: unknown): void {
 
 /**
  * Node cuts small Buffers out of a pool. A program that stores a view of one stores the whole pool, which Node goes on
- * using for its own work. Those writes must be neither refused nor undone.
+ * using for its own work. Node's writes to the pool must be neither refused nor undone.
  */
 function isPooled(target: unknown): boolean {
   const { Buffer } = host;

@@ -1,9 +1,9 @@
 /**
  * The order of the keys of one large Map, Set or dictionary, kept beside it after a key was deleted from it. Undoing a
- * delete must put the key back in its old place (K1), and the engine does not say where that is. The order is a list of
- * keys as they were inserted. If a key occurs twice, its last place counts. Deleted keys stay in the list until it is
- * rebuilt. So an insert or a delete costs the same at any size; only an undone delete walks the list. Values are not
- * kept here.
+ * delete must put the key back in its old position (K1), and the engine does not say where that is. The order is a list
+ * of keys as they were inserted. If a key occurs twice, its last position counts. Deleted keys stay in the list until
+ * it is rebuilt. So an insert or a delete costs the same at any size; only an undone delete walks the list. Values are
+ * not kept here.
  */
 
 /** For collections up to this size, the order is listed when a turn deletes from them, and forgotten after the turn. */
@@ -11,14 +11,14 @@ export const maxSmallCollectionSize = 32;
 
 export class KeyOrder {
   keys: unknown[];
-  /** How many entries of `keys` are no longer the place of their key. */
+  /** How many entries of `keys` are stale, because their key was deleted or inserted again. */
   stale = 0;
 
   constructor(keys: unknown[]) {
     this.keys = keys;
   }
 
-  /** Those of the first `length` keys for which `has` returns true, in their order. */
+  /** Returns the keys among the first `length` for which `has` returns true, in their order. */
   sequence(length: number, has: (key: unknown) => boolean): unknown[] {
     const seen = new Set<unknown>();
     const found: unknown[] = [];
@@ -44,7 +44,10 @@ export function retainOrder(collection: object, order: KeyOrder): void {
   retained.set(collection, order);
 }
 
-/** Call it when the collection changed unwatched or is small again. Its order is listed again when it is needed. */
+/**
+ * Call it when the collection changed without being tracked or is small again. Its order is listed again when it is
+ * needed.
+ */
 export function forgetOrder(collection: object): void {
   if (anyRetained) retained.delete(collection);
 }

@@ -1,7 +1,7 @@
 /**
  * Records the changes of one Map, Set or dictionary in one turn, key by key: the operations in order, for the log, and
  * the old value of each changed key, for undo. One `set` or `delete` costs the same at any size. Only `clear` and an
- * undone delete cost more for larger collections, the latter because the key must return to its old place
+ * undone delete cost more for larger collections, the latter because the key must return to its old position
  * (key-order.ts). System tables, whose order nobody sees, are marked `unordered`. There is a subclass for each kind of
  * collection. K1.
  */
@@ -17,7 +17,7 @@ export function puts(kind: KeyedOperation | undefined): boolean {
   return kind === operation.set || kind === operation.insert;
 }
 
-/** As a Map compares keys: NaN is itself, and so is 0 whatever its sign. */
+/** Compares keys as a Map does (SameValueZero): NaN equals NaN, and 0 equals -0. */
 export function isSameKey(a: unknown, b: unknown): boolean {
   return a === b || (Number.isNaN(a) && Number.isNaN(b));
 }
@@ -46,7 +46,7 @@ export abstract class KeyedChanges {
   #orderLength = 0;
   /** Keys the turn inserted while there was no `order` to note them in. */
   #inserted = 0;
-  /** Places in `order` that the turn made stale. */
+  /** How many entries of `order` the turn has made stale. */
   #deleted = 0;
   #lastOfKey: Map<unknown, KeyedOperation> | undefined = undefined;
   /** The operations before this index were followed by a `clear`. */
@@ -66,7 +66,7 @@ export abstract class KeyedChanges {
   protected abstract put(key: unknown, value: unknown): void;
   protected abstract remove(key: unknown): void;
   protected abstract removeAll(): void;
-  /** Whether the key has its place by the order of insertion. Indexes of an object do not. */
+  /** Whether the key is ordered by insertion. The integer keys of an object are not. */
   protected abstract isOrdered(key: unknown): boolean;
   /** The keys for which `isOrdered` is true, in order. */
   protected abstract orderedKeys(): unknown[];
@@ -81,8 +81,10 @@ export abstract class KeyedChanges {
   }
 
   #record(kind: KeyedOperation, key: unknown): void {
-    const operations = (this.operations = appended(this.operations, kind));
-    const keys = (this.keys = appended(this.keys, key));
+    const operations = appended(this.operations, kind);
+    const keys = appended(this.keys, key);
+    this.operations = operations;
+    this.keys = keys;
     if (this.#lastOfKey !== undefined) this.#lastOfKey.set(key, kind);
     else if (operations.length - this.#from > maxSearched) {
       this.#lastOfKey = new Map();
@@ -157,7 +159,7 @@ export abstract class KeyedChanges {
     if (this.#deleted > 0) this.#putInOrder(order.sequence(this.#orderLength, (key) => this.has(key)));
   }
 
-  /** Removes and inserts again all keys from the first one that is out of place. */
+  /** Removes and inserts again all keys from the first one that is out of order. */
   #putInOrder(sequence: readonly unknown[]): void {
     const now = this.orderedKeys();
     let at = 0;
@@ -169,7 +171,9 @@ export abstract class KeyedChanges {
     }
   }
 
-  /** Call it after the commit. It keeps the order that is stored for later turns in proportion to the collection. */
+  /**
+   * Call it after the commit. Compacts the stored order, so that it stays proportional to the size of the collection.
+   */
   settle(): void {
     const { order } = this;
     if (order === undefined) return;

@@ -11,7 +11,7 @@ const { bind } = Function.prototype;
 const { apply } = Reflect;
 const EngineProxy = Proxy;
 
-/** Puts `wrapper` in the place of a function of the engine. It gets no `this`. */
+/** Replaces a function of the engine by `wrapper`, which is called without `this`. */
 export function replaceNative(owner: object, name: string, wrapper: AnyFunction): void {
   // The engine gives the text of native functions to bound ones.
   const bound = apply(bind, wrapper, [undefined]) as AnyFunction;

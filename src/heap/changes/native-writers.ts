@@ -1,8 +1,9 @@
 /**
  * Wraps the engine functions that write into an object passed to them, such as Object.assign and Reflect.set. This is
  * done once, at the start. The wrapped functions call the barrier for their target first. To programs they look like
- * the engine's own (native-disguise.ts). Changes that cannot be undone (freezing, properties that cannot be configured) are
- * refused on a persistent object. Objects that will need a closer look are noted (unusual-objects.ts).
+ * the engine's own (native-disguise.ts). Changes that cannot be undone (freezing, properties that cannot be configured)
+ * are refused on a persistent object. Objects that will need a full check of their properties are noted
+ * (unusual-objects.ts).
  */
 import { MaceKenError } from "../../base/error.ts";
 import { hadPrototype } from "../../codec/turned-objects.ts";
@@ -95,7 +96,7 @@ function beforeAssign(target: unknown, sources: readonly unknown[]): void {
     if (typeof source !== "object" || source === null) continue;
     const [symbol] = Object.getOwnPropertySymbols(source);
     if (symbol !== undefined) touchKey(target, symbol);
-    // Assigning it changes the target's prototype.
+    // Assigning `__proto__` changes the target's prototype.
     if (Object.hasOwn(source, "__proto__")) touchKey(target, "__proto__");
   }
 }
@@ -116,7 +117,7 @@ function beforeSetPrototype(target: unknown, [, prototype]: readonly unknown[]):
     notePretender(target, "an object whose prototype was changed");
 }
 
-/** A frozen object cannot be opened again, so a turn that freezes one could not be undone. */
+/** Freezing cannot be reverted, so a turn that freezes a persistent object could not be undone. */
 function refuseClosing(target: unknown, name: string): void {
   if (!isPersistent(target)) return;
   const isClosed =
@@ -135,8 +136,8 @@ function refuse(what: string): never {
 }
 
 /**
- * It adds a hidden property to the object: the stack. Programs look for their caller in the first lines of that stack
- * (`bindings` finds native addons in this way), so it must not begin with the wrapper.
+ * Error.captureStackTrace adds a hidden property to the object: the stack. Programs look for their caller in the first
+ * lines of that stack (`bindings` finds native addons in this way), so it must not begin with the wrapper.
  */
 function wrapCaptureStackTrace(): void {
   const native = Reflect.get(Error, "captureStackTrace") as (target: unknown, from: unknown) => unknown;
@@ -172,7 +173,7 @@ function wrapProxy(): void {
 
 type Before = (target: unknown, list: readonly unknown[]) => unknown;
 
-/** For functions that do not look at `this`. */
+/** Wraps a function that does not use `this`. */
 function wrap(
   owner: object,
   name: string,

@@ -164,7 +164,7 @@ export function withSideTables(info: ClassMembers): ClassMembers {
   const { tables, privates, fields } = info;
   if (tables === undefined) return info;
   let made: SideMembers | undefined;
-  // Not before an object is stored or loaded: until then, the module may not have made the tables.
+  // Computed lazily, when an object is first stored or loaded: until then, the module may not have made the tables.
   const members = (): SideMembers => (made ??= sideMembers(tables(), privates));
   return {
     ...info,

@@ -17,7 +17,7 @@ import { changesOf, touch } from "./barrier.ts";
 type Methods = Record<string | symbol, (this: never, ...args: never[]) => unknown>;
 
 /**
- * Called before a Map or Set loses one key, or all, so that a loop over it keeps its place
+ * Called before a Map or Set loses one key, or all, so that a loop over it keeps its position
  * (async/collection-cursor.ts).
  */
 type DeleteListener = (collection: Map<unknown, unknown> | Set<unknown>, isOne: boolean, key: unknown) => void;
@@ -46,7 +46,7 @@ const mapMethods: Methods = {
   },
 };
 
-// Node 26 has these two. They only write if the key is missing.
+// Node 26 has these two methods, which only write if the key is missing.
 const { getOrInsert, getOrInsertComputed } = Map.prototype as unknown as Record<
   string,
   ((this: unknown, key: unknown, given: unknown) => unknown) | undefined
@@ -99,7 +99,7 @@ for (const name of Object.getOwnPropertyNames(Date.prototype)) {
   } as Methods[string];
 }
 
-/** Not only `exec`: Symbol.replace and the like set lastIndex themselves before they call it. */
+/** Wrapping `exec` is not enough: Symbol.replace and similar methods set lastIndex themselves before they call it. */
 const regexpMethods: Methods = {};
 for (const name of ["exec", "test", "compile", Symbol.match, Symbol.replace, Symbol.search]) {
   const native = (RegExp.prototype as unknown as Record<string | symbol, (...args: unknown[]) => unknown>)[name]!;
@@ -138,12 +138,15 @@ export function isTracked(kind: string): kind is TrackedKind {
   return Object.hasOwn(collectionMethods, kind);
 }
 
-/** One method of each kind. An object whose method of this name is ours has all of ours. */
+/** One method of each kind. An object that has the tracking version of this method has all tracking methods. */
 const witness: Readonly<Record<TrackedKind, string>> = { map: "clear", set: "clear", date: "setTime", regexp: "exec" };
 
 let isTracking = true;
 
-/** For a process that only looks at data: it loads them in less than half the time, and does not notice changes. */
+/**
+ * Turns tracking off, for a process that only reads data. Loading then takes less than half the time, and changes go
+ * unnoticed.
+ */
 export function stopTracking(): void {
   isTracking = false;
 }

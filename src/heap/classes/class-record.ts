@@ -37,7 +37,7 @@ export interface ClassMembers {
     | undefined;
   readonly methods?: Readonly<Record<string, (object: object) => (...args: never[]) => unknown>>;
   readonly volatiles?: Readonly<Record<string, Initialiser>>;
-  /** Reads and writes the private ones, for the model checker. */
+  /** Accessors for the private volatile fields, for the model checker. */
   readonly volatilePrivates?: Readonly<
     Record<string, { get(object: object): unknown; set(object: object, value: unknown): void }>
   >;
@@ -57,7 +57,7 @@ export interface ClassMembers {
   readonly uniform?: readonly string[];
   /** What the initialisers of fields make, as far as their text shows it. */
   readonly kinds?: Readonly<Record<string, ValueKind>>;
-  /** A function makes the class. */
+  /** Whether the class is defined inside a function. */
   readonly local?: true;
   /** The instances hold the contents of values that this codec has encoded (encoded-values.ts). */
   readonly codec?: ValueCodec;
@@ -88,7 +88,7 @@ export class ClassRecord {
   readonly number: number;
   /** Whether a heap of this process has had instances of the class. */
   isStored = false;
-  /** The instance of its module, if that has announced itself. */
+  /** The instance of the class's module, if the module has registered itself. */
   instance: ModuleInstance | undefined;
   #base: Base | undefined;
   #isPlain: boolean | undefined;
@@ -185,7 +185,7 @@ export class ClassRecord {
   }
 }
 
-/** `Order` of `shop/app#Order`. */
+/** Returns the class's own name: `Order` for `shop/app#Order`. */
 export function shortName(className: string): string {
   return className.slice(className.lastIndexOf("#") + 1);
 }
@@ -208,11 +208,11 @@ const extensible: ReadonlySet<string | undefined> = new Set(["error", "array", "
 function baseOf(prototype: object): Base {
   for (let at: object | null = prototype; at !== null; at = Object.getPrototypeOf(at) as object | null) {
     if (recordOfPrototype.has(at) || trackingPrototypes.has(at)) continue;
-    // Of another copy of maceken, which the loader has not compiled.
+    // Skip the error classes of another copy of maceken, which the loader has not compiled.
     if (at instanceof Rejection || at instanceof MaceKenError) continue;
     const kind = builtInOfPrototype(at);
     if (kind === "object") break;
-    // An object from which a library makes others, and no class.
+    // Skip a prototype without a constructor: a library creates objects from it, but it is not a class.
     if (kind === undefined && !Object.hasOwn(at, "constructor")) continue;
     const type = (at as { constructor?: unknown }).constructor;
     if (extensible.has(kind)) return { kind: kind as "map", type: type as MapConstructor, foreign: undefined };

@@ -14,15 +14,15 @@ import { candidatesFor, candidatesWithoutEnding, moved, packageOf } from "./rena
 let classes = 0;
 /** Classes that `takeNewClasses` has not returned yet. */
 let newClasses: ClassRecord[] = [];
-/** Classes that are not in `index` yet. So read it through `indexed`. */
+/** Classes that are not in `index` yet. Always read the index through `indexed`, which adds them. */
 let unindexed: ClassRecord[] = [];
 const index = {
   /** Several classes have one name if a function returns classes. */
   byName: new Map<string, ClassRecord[]>(),
-  /** By the names under which earlier versions of MaceKen stored them. */
+  /** The classes by the names under which earlier versions of MaceKen stored them. */
   byFormerName: new Map<string, ClassRecord>(),
 };
-/** Constructor functions have no names among the classes, so that they make no name of a class ambiguous. */
+/** Constructor functions are indexed separately, so that they cannot make the name of a class ambiguous. */
 const functionsByName = new Map<string, ClassRecord[]>();
 /** Classes of module instances that are not in use (module-instances.ts). */
 let unused: ClassRecord[] = [];
@@ -86,7 +86,7 @@ export function withdrawClasses(isMeant: (compiledName: string) => boolean): rea
   return withdrawn;
 }
 
-/** Takes back what `withdrawClasses` did for one class. */
+/** Reverts what `withdrawClasses` did for one class. */
 export function restoreClass(record: ClassRecord): void {
   unindexed.push(record);
 }
@@ -124,7 +124,7 @@ function indexed(): typeof index {
       unused.push(record);
       continue;
     }
-    // The content class of another copy of maceken, which the loader has compiled. This copy has its own.
+    // Skip the content class of another copy of maceken, which the loader has compiled. This copy has its own.
     if (record.info?.codec === undefined && isContentName(record.name)) continue;
     const namesakes = index.byName.get(record.name);
     if (namesakes === undefined) index.byName.set(record.name, [record]);
@@ -212,17 +212,17 @@ const standInBases: Readonly<Record<string, new () => object>> = {
 };
 
 /**
- * Stands for a class in the log that the program does not have, so that its objects can be read, shown, and left
- * behind. It has no methods, and keeps private fields outside of the objects. Their names come from the log, shape by
- * shape.
+ * A placeholder for a class in the log that the program does not have, so that its objects can be read, shown, and left
+ * behind. The placeholder has no methods, and keeps private fields outside of the objects. Their names come from the
+ * log, shape by shape.
  */
 export class StandInRecord extends ClassRecord {
   readonly candidates: readonly string[];
   /** Whether the name is that of a static constant: an instance that its class holds in a static field. */
   readonly isConstant: boolean;
-  /** What the log kept of the class for this case. */
+  /** The notes that the log has kept about the class, for programs that no longer have it. */
   notes: readonly string[] = [];
-  /** Nobody has loaded the program, which probably has the class. */
+  /** Whether the program was not loaded at all, so that it probably still has the class. */
   isUnloaded = false;
   readonly #privates = new Map<string, ClassRecord>();
   readonly #kept = new Map<string, WeakMap<object, readonly unknown[]>>();
@@ -241,7 +241,7 @@ export class StandInRecord extends ClassRecord {
     const known = this.#privates.get(className)?.info?.privates?.names ?? [];
     if (names.every((name) => known.includes(name))) return;
     const all = [...new Set([...known, ...names])];
-    // New names come last, so the values that objects have keep their places.
+    // New names come last, so the values that objects already have keep their positions.
     const kept = this.#kept.get(className) ?? new WeakMap<object, readonly unknown[]>();
     this.#kept.set(className, kept);
     this.#privates.set(
@@ -257,7 +257,7 @@ export class StandInRecord extends ClassRecord {
     );
   }
 
-  /** The values of these private fields. The log may have had the class with others too. */
+  /** The values of these private fields. Other shapes of the class in the log may have other private fields. */
   privateValues(object: object, className: string, names: readonly string[]): unknown[] {
     const known = this.#privates.get(className)?.info?.privates;
     const values = this.#kept.get(className)?.get(object);
@@ -273,7 +273,7 @@ export class StandInRecord extends ClassRecord {
   }
 }
 
-/** Whether the object's class has methods that are only not loaded. */
+/** Whether the object's class is a stand-in only because the program was not loaded. */
 export function isOfUnloadedClass(object: object): boolean {
   const record = classOfInstance(object);
   return record instanceof StandInRecord && record.isUnloaded;

@@ -2,14 +2,15 @@
  * Names the constants of the program, so that the heap can store them by name and find the same object after a restart
  * (referenced-constants.ts). There are three kinds:
  * - *static*: an instance that its own class, or an ancestor of that, holds in a static field, such as `Status.Open`.
- *   It is the program's: a later version may give it other content.
+ *   The program owns it: a later version may give it other content.
  * - *single*: an instance that a variable of a module holds which is never assigned again, such as the `none` behind
- *   effect's `Option.none()`. It is only the same object as long as it has the same content (`fingerprint`).
- * - *frozen*: data that cannot change, in such a variable, in a static field, or in other frozen data. For its
- *   content, the same holds.
+ *   effect's `Option.none()`. A start only takes it for the same object as long as it has the same content
+ *   (`fingerprint`).
+ * - *frozen*: data that cannot change, in such a variable, in a static field, or in other frozen data. Its content is
+ *   compared in the same way.
  *
- * Compiled modules register their variables; the statics of classes are read when a heap is made. Both mean what there
- * is when a node starts, because only that is there again when its data are loaded.
+ * Compiled modules register their variables; the statics of classes are read when a heap is made. Only objects that
+ * exist when a node starts count, because only these exist again when its data are loaded.
  */
 import { hash53 } from "../../base/hash.ts";
 import { builtInOf, isDense } from "../../codec/built-in.ts";
@@ -73,7 +74,7 @@ export function* noteInstances(classes: readonly ClassRecord[]): Iterable<object
       if (typeof value !== "object" || value === null) continue;
       frozen = undefined;
       statics.set(`${record.compiledName}.${key}`, { record, key, value });
-      // Asking a proxy would run code of the program.
+      // Inspecting a proxy would run code of the program.
       if (unusualness(value) === undefined && value instanceof type && noteInstance(value, { record, key }))
         yield value;
     }
@@ -109,21 +110,23 @@ export function hasConstantInstances(record: ClassRecord): boolean {
   return classesWithInstances.has(record);
 }
 
-/** Called when a turn has changed the object: it is not what the program makes any more. */
+/** Called when a turn has changed the object, so that it differs from the one that the program creates. */
 export function forgetInstance(object: object): void {
   instances.delete(object);
 }
 
-/** Returns a function that takes back `forgetInstance`, for the model checker, which takes back turns. */
+/** Returns a function that reverts `forgetInstance`, for the model checker, which rolls back committed turns. */
 export function keepInstance(object: object): () => void {
   const known = instances.get(object);
-  return () => void (known !== undefined && instances.set(object, known));
+  return () => {
+    if (known !== undefined) instances.set(object, known);
+  };
 }
 
 export interface NamedInstance {
   readonly name: string;
   readonly isStatic: boolean;
-  /** Identifies its content when the node started. */
+  /** A hash of the instance's content when the node started. */
   readonly fingerprint: string;
 }
 
@@ -151,7 +154,7 @@ export function isShallow(object: object): boolean {
   );
 }
 
-/** Of all fields, also private ones. */
+/** Returns the values of all fields, private ones included. */
 export function fieldValues(object: object): unknown[] {
   const privates = classOfInstance(object)?.withPrivates ?? [];
   return [...Object.values(object), ...privates.flatMap(({ info }) => info!.privates!.get(object))];
@@ -204,7 +207,8 @@ export function frozenNameOf(object: object): string | undefined {
  * the name must be unique.
  */
 export function constantNamed(name: string, fingerprint: string): object | undefined {
-  const { objects } = (frozen ??= findFrozen());
+  frozen ??= findFrozen();
+  const { objects } = frozen;
   const last = name.slice(name.lastIndexOf("#"));
   const found = objects.get(name);
   const candidates =

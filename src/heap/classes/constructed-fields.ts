@@ -1,8 +1,8 @@
 /**
- * Fields that only constructors make. No constructor runs for stored objects, so when a new version of a program sets a
- * field in one, they would lack it. They get the value if it is the same in every object; otherwise the operator hears
- * which class and field it is. The node's state keeps what constructors made at the last start: nothing else shows that a
- * field is new, and not one that the program has deleted.
+ * Fields that only constructors make. No constructor runs for stored objects, so a field that a new version sets in a
+ * constructor would be missing from them. Stored objects get the value if it is the same in every object; otherwise a
+ * note names the class and the field. The node's state keeps what constructors made at the last start: nothing else
+ * shows that a field is new, and not one that the program has deleted.
  */
 import type { ClassRecord } from "./class-record.ts";
 import { allClasses } from "./class-registry.ts";
@@ -13,7 +13,7 @@ export type ConstructedFields = ReadonlyMap<string, readonly string[]>;
 export interface Constructed {
   /** The class whose constructor makes the field. */
   readonly record: ClassRecord;
-  /** Whether its initialiser says what it is in every object. */
+  /** Whether the initialiser gives the field the same value in every object. */
   readonly isSure: boolean;
 }
 
@@ -22,14 +22,17 @@ const known = new WeakMap<ClassRecord, ReadonlyMap<string, Constructed>>();
 /** The fields that the constructors of a class and its ancestors make, without those that have an initialiser in the class. */
 export function constructedBy(type: ClassRecord): ReadonlyMap<string, Constructed> {
   let found = known.get(type);
-  if (found === undefined) known.set(type, (found = findConstructed(type)));
+  if (found === undefined) {
+    found = findConstructed(type);
+    known.set(type, found);
+  }
   return found;
 }
 
 function findConstructed({ chain }: ClassRecord): ReadonlyMap<string, Constructed> {
   const found = new Map<string, Constructed>();
   const add = (name: string, record: ClassRecord, isSure: boolean): void => {
-    // An accessor is no field.
+    // An accessor is not a field.
     if (name.startsWith("#") || !chain.some(({ type }) => name in type.prototype)) found.set(name, { record, isSure });
   };
   // The last constructor that sets a field decides.
@@ -44,30 +47,36 @@ function findConstructed({ chain }: ClassRecord): ReadonlyMap<string, Constructe
   return found;
 }
 
-/** Those that no class of the chain declares. For declared fields, shapes say whether they are new. */
+/**
+ * Returns the constructed fields that no class of the chain declares. For declared fields, shapes say whether they are
+ * new.
+ */
 function undeclaredBy(type: ClassRecord): string[] {
   const declared = new Set(type.chain.flatMap(({ info }) => info?.fields ?? []));
   return [...constructedBy(type).keys()].filter((name) => !declared.has(name));
 }
 
-/** The same, without those that a compiler may have made of declarations (outdated-objects.ts). */
+/**
+ * Like `undeclaredBy`, without the fields that a compiler may have generated from declarations (outdated-objects.ts).
+ */
 export function undeclaredOf(type: ClassRecord): string[] {
   const assigned = new Set(type.chain.flatMap(({ info }) => info?.assigned ?? []));
   return undeclaredBy(type).filter((name) => !assigned.has(name));
 }
 
-/** Stands behind the name of a field that was new, and that stored objects did not get. */
+/** The suffix for the name of a field that was new, and that stored objects did not get. */
 const missingMark = "?";
 
 /**
- * Stands behind the name of a field that its class has lost, and that hid no other member at the last start. Older
+ * The suffix for the name of a field that its class has lost, and that hid no other member at the last start. Older
  * versions of MaceKen remove these entries when they start, so they always describe the code that ran last.
  */
 const leftOver = "~";
 
 /**
- * For the node's state: what constructors make today. `unset`: the fields that stored objects lack since this start, by class. `left`: those
- * that they keep although their class has lost them. Returns `before` if nothing has changed.
+ * Returns, for the node's state, the fields that constructors make today. `unset`: the fields that are missing from
+ * stored objects since this start, by class. `left`: the fields that stored objects keep although their class has lost
+ * them. Returns `before` if nothing has changed.
  */
 export function constructedFields(
   before: ConstructedFields | undefined,
@@ -79,7 +88,8 @@ export function constructedFields(
     if (constructedBy(record).size === 0) continue;
     const { name } = record;
     const names = undeclaredBy(record).map((field) =>
-      !constructedBy(record).get(field)!.isSure && (unset.get(name)?.includes(field) || lacksSince(before, name, field))
+      !constructedBy(record).get(field)!.isSure &&
+      (unset.get(name)?.includes(field) || isMissingSince(before, name, field))
         ? field + missingMark
         : field,
     );
@@ -94,7 +104,7 @@ export function constructedFields(
 
 /** Whether a constructor of the code that ran last made the field without declaring it. */
 export function wasConstructed(before: ConstructedFields | undefined, className: string, field: string): boolean {
-  return before?.get(className)?.includes(field) === true || lacksSince(before, className, field);
+  return before?.get(className)?.includes(field) === true || isMissingSince(before, className, field);
 }
 
 /** Whether the class had already lost the field at the last start, and had no other member of that name. */
@@ -102,7 +112,7 @@ export function isLeftSince(before: ConstructedFields | undefined, className: st
   return before?.get(className)?.includes(field + leftOver) === true;
 }
 
-/** Whether objects that were stored before the field was new still lack it. */
-export function lacksSince(before: ConstructedFields | undefined, className: string, field: string): boolean {
+/** Whether the field is still missing from objects that were stored before it was added. */
+export function isMissingSince(before: ConstructedFields | undefined, className: string, field: string): boolean {
   return before?.get(className)?.includes(field + missingMark) === true;
 }

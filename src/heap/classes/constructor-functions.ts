@@ -1,7 +1,7 @@
 /**
  * Registers classes that are written without `class`, as older libraries do. Compiled modules tell which functions and
- * prototypes may be such classes (compile/classes/constructor-functions.ts). They are registered when a heap is made or meets an
- * unknown object: by then their modules have loaded, and prototypes are not replaced any more.
+ * prototypes may be such classes (compile/classes/constructor-functions.ts). The classes are registered when a heap is
+ * made or meets an unknown object: by then their modules have loaded, and prototypes are not replaced any more.
  */
 import { builtInOfPrototype } from "../../codec/built-in.ts";
 import { recordOfPrototype } from "./class-record.ts";
@@ -18,8 +18,7 @@ export function noteConstructors(classPath: string, declared: Declared): void {
 }
 
 /**
- * Libraries whose objects find their content by numbers that each process gives to objects. After a restart they would
- * find nothing.
+ * Libraries whose collections hash objects by numbers that each process assigns. After a restart, look-ups would fail.
  */
 const numbered = /^immutable\//;
 

@@ -2,7 +2,7 @@
  * Stores values through the functions that the program gave to `persistent`. In place of such a value, the log has an
  * object of a class of its own, named `persistent(NAME)`, whose one field holds the content that `encode` returned.
  * This object is persistent like any other; the value itself stays as it is, and the barrier ignores it. A program that
- * no longer calls `persistent` lacks the class of the content, and does not start.
+ * no longer calls `persistent` does not have the class of the content, and does not start.
  */
 import { codecOf, encodeValue, installCodecNames, type ValueCodec } from "../../codec/value-codec.ts";
 import { ClassRecord } from "./class-record.ts";
@@ -16,7 +16,9 @@ export interface Content {
 
 const contentClasses = new WeakMap<ValueCodec, new (encoded: unknown) => Content>();
 
-/** `compiledName`: that of the class, so that what happens to its name happens to this one. */
+/**
+ * `compiledName` is that of the value's class, so that the content class follows when that class is renamed or moved.
+ */
 export function registerContent(codec: ValueCodec, compiledName: string): void {
   const type = class {
     readonly encoded: unknown;
@@ -55,13 +57,13 @@ export function asRecovered(object: object): object {
   return errorCopies.get(object) ?? object;
 }
 
-/** The values in one heap. */
+/** The encoded values of one heap, with their contents. */
 export class EncodedValues {
   readonly #contents = new WeakMap<object, object>();
 
   /**
-   * What the log has in place of the value, if it persists. Otherwise it was made for a turn that failed, and no longer
-   * counts.
+   * Returns the content that the log has in place of the value. A content that is not persistent was made by a turn
+   * that failed, and is ignored.
    */
   contentOf(value: object): object | undefined {
     return this.#contents.get(value);
@@ -69,7 +71,7 @@ export class EncodedValues {
 
   /** Encodes a value that is about to persist. Undefined if it is not of a class for that. Throws CodecFailure. */
   encode(value: object): Content | undefined {
-    // Asking a proxy for its class would run code of the program.
+    // Inspecting a proxy would run code of the program.
     const codec = (unusualness(value) ?? "") === "" ? codecOf(value) : undefined;
     if (codec === undefined) return undefined;
     const content = new (contentClasses.get(codec)!)(encodeValue(codec, value));

@@ -1,7 +1,7 @@
 /**
  * Finds names under which nothing should be stored, because another version of the program may give them to other
- * classes and fields, which would then get these objects' content. Those that a minifier has chosen are refused. Classes
- * of a module that share a name are distinguished by their order, and the operator gets a note.
+ * classes and fields, which would then get these objects' content. Names that a minifier has chosen are refused.
+ * Classes of a module that share a name are distinguished by their order, and the operator gets a note.
  */
 import { isInNext, nextRemedy } from "../../base/compile-remedy.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -38,7 +38,10 @@ export function requireLastingNames(record: ClassRecord): void {
   }
 }
 
-/** What to say when the first object of a class is stored. Undefined if its module has no other class of this name. */
+/**
+ * Returns the note that is printed when the first object of a class is stored. Undefined if its module has no other
+ * class of this name.
+ */
 export function noteOfTwin({ name, compiledName }: ClassRecord): string | undefined {
   const [first = "", number] = compiledName.split("~");
   if (name !== compiledName || (number === undefined && !isClassName(`${first}~2`))) return undefined;

@@ -9,11 +9,11 @@ export type ModuleVariables = () => Readonly<Record<string, () => unknown>>;
 
 /** What the compiler says about one load of a module. */
 export interface ModuleLoad {
-  /** Of the module's text. */
+  /** A hash of the module's text. */
   readonly hash: string;
-  /** A development server runs the module. */
+  /** Whether a development server runs the module. */
   readonly isServed?: true;
-  /** With its query. Only given if the module can read it. */
+  /** The module's URL with its query. Only given if the module can read it. */
   readonly url?: string;
   /** Set by the module when its last statement has run. */
   readonly hasEnded?: true;
@@ -36,16 +36,16 @@ export interface ModuleInstance {
   /** Stands for a set of modules that import only each other. Undefined if the process has only one. */
   readonly layer: object | undefined;
   readonly variables: ModuleVariables;
-  /** No node can start with it any more. */
+  /** Whether the instance was dropped, so that no node can start with it any more. */
   isForgotten: boolean;
 }
 
 /** Which instances there were when `app()` was called. */
 export interface CodeMoment {
   readonly count: number;
-  /** The instance that began last: usually the one that has called. */
+  /** The instance that began last, which is usually the one that called `app()`. */
   readonly last: ModuleInstance | undefined;
-  /** How many apps were made since it began. */
+  /** How many apps were made since `last` began. */
   readonly appsBefore: number;
   /** The modules that were loaded for this app, since the app before it, by file. */
   readonly files: ReadonlyMap<string, ModuleInstance>;
@@ -61,11 +61,11 @@ let appsSinceLast = 0;
 let files = new Map<string, ModuleInstance>();
 const latestByFile = new Map<string, ModuleInstance>();
 let hasRepeated = false;
-/** Of the nodes that run. The last one counts. */
+/** The moments of the running nodes. The last one decides what names mean. */
 const moments: CodeMoment[] = [];
 let changes = 0;
 
-/** `path`: that of the module's classes. */
+/** Registers a new instance of a module. `path` is the path under which its classes are registered. */
 export function beginInstance(
   path: string,
   variables: ModuleVariables,
@@ -89,7 +89,7 @@ export function beginInstance(
   hasRepeated ||= known !== undefined || layer !== undefined;
 }
 
-/** The instance to which a class of this path belongs that is being defined. */
+/** Returns the instance to which a class belongs that is now being defined under this path. */
 export function latestInstance(path: string): ModuleInstance | undefined {
   return byPath.get(path)?.at(-1);
 }
@@ -105,7 +105,9 @@ export function takeMoment(before?: CodeMoment): CodeMoment {
 
 /** Lets names mean the instances of this moment, until the returned function is called. */
 export function useInstancesOf(moment: CodeMoment): () => void {
-  const change = (): void => void (changes += hasRepeated ? 1 : 0);
+  const change = (): void => {
+    if (hasRepeated) changes++;
+  };
   moments.push(moment);
   if (hasRepeated) forget((each, all) => !isInUse(each, all) && laterOfFile(each, all).length >= keptOfFile);
   change();
@@ -135,7 +137,7 @@ function laterOfFile({ file, number }: ModuleInstance, all: readonly ModuleInsta
   return all.filter((each) => each.file === file && each.number > number);
 }
 
-/** Grows whenever `isUsed` may give other answers than before. */
+/** A counter that increases whenever the results of `isUsed` may change. */
 export function changesOfUse(): number {
   return changes;
 }
@@ -145,7 +147,7 @@ export function isUsed(path: string, instance: ModuleInstance): boolean {
   return hasRepeated ? isInUse(instance, byPath.get(path)!) : !instance.isForgotten;
 }
 
-/** Those of the instance that is in use, if any is. Undefined if the module has not announced itself. */
+/** Returns the variables of the module instance that is in use. Undefined if the module has not registered itself. */
 export function usedVariables(path: string): ModuleVariables | undefined {
   const all = byPath.get(path);
   return all && (all.findLast((each) => isUsed(path, each))?.variables ?? (() => ({})));
@@ -158,6 +160,6 @@ function isInUse(instance: ModuleInstance, all: readonly ModuleInstance[]): bool
   if (layer !== undefined && instance.layer !== undefined && instance.layer !== layer) return false;
   if (instance.file === "") return true;
   const same = all.filter((each) => each.file === instance.file && each.layer === instance.layer);
-  // A module that was loaded only after the app is used as it was first.
+  // For a module that was only loaded after the app was made, its first instance is used.
   return instance === (same.findLast(({ number }) => number < moment.count) ?? same[0]);
 }

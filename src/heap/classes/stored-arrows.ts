@@ -1,6 +1,7 @@
 /**
- * Arrows that do nothing but call one method, such as `(outcome) => this.onReply(outcome, id)`. The compiler says of each
- * which method that is and what it adds, so that it can be stored as a continuation. To everybody else it is an arrow.
+ * Arrows that do nothing but call one method, such as `(outcome) => this.onReply(outcome, id)`. The compiler says of
+ * each which method that is and what it adds, so that it can be stored as a continuation. Otherwise it behaves like any
+ * arrow function.
  */
 export interface StoredArrow {
   readonly method: unknown;

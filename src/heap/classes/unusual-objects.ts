@@ -11,16 +11,16 @@ const unusual = new WeakMap<object, string>();
 let notes = 0;
 
 /**
- * Grows whenever an object is noted, for the first time or again. Until it grows, all objects that were usual still
- * are.
+ * A counter that increases whenever an object is noted, for the first time or again. While it is unchanged, no usual
+ * object has become unusual.
  */
 export function noteCount(): number {
   return notes;
 }
 
-/** Notes that the object's properties need a closer look. */
+/** Notes that the object's properties need a full check when it persists. */
 export function noteUnusual(object: unknown): void {
-  // Also when the object was noted before: it may have changed since.
+  // Count the object even if it was noted before: it may have changed since.
   notes++;
   if (typeof object === "object" && object !== null && !unusual.has(object)) unusual.set(object, "");
 }
@@ -45,7 +45,7 @@ const firstPrototypes = new WeakMap<object, object | null>();
 /** Notes the prototype of an object that does not persist yet, before a write that may change it. */
 export function notePrototype(object: unknown): void {
   noteUnusual(object);
-  // Asking a proxy would run code of the program.
+  // Inspecting a proxy would run code of the program.
   if (typeof object !== "object" || object === null || unusual.get(object) !== "" || firstPrototypes.has(object))
     return;
   firstPrototypes.set(object, Object.getPrototypeOf(object) as object | null);
@@ -63,14 +63,14 @@ export function noteGenuine(object: object): void {
 }
 
 /**
- * Undefined for a usual object, "" for one that needs a closer look. Otherwise the object cannot persist, and the
- * result says what it is, such as "a Proxy".
+ * Undefined for a usual object, "" for one that needs a full check. Otherwise the object cannot persist, and the result
+ * says what it is, such as "a Proxy".
  */
 export function unusualness(object: object): string | undefined {
   return unusual.get(object);
 }
 
-/** Whether Object.defineProperty and its kin were ever used on the object. */
+/** Whether Object.defineProperty or a similar function was ever used on the object. */
 export function isRedefined(object: object): boolean {
   return unusual.has(object);
 }

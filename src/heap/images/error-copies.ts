@@ -13,7 +13,7 @@ import { nativeDefineProperty, nativeSetPrototypeOf } from "../objects/own-prope
 import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
 import { shapeOf } from "./storable-shape.ts";
 
-/** These are copied even if the error inherits them, as a DOMException does. */
+/** These properties are copied even if the error inherits them, as a DOMException does. */
 const standardNames: readonly string[] = ["stack", "name", "message", "code", "cause"];
 
 /** Deep enough for the `issues` of a schema's error, or for `response.data`. */
@@ -21,7 +21,7 @@ const maxDepth = 3;
 
 /** Also true for errors of another realm, such as those of Node's modules under Jest. */
 export function isError(object: object): boolean {
-  // Asking a proxy would run code of the program.
+  // Inspecting a proxy would run code of the program.
   if ((unusualness(object) ?? "") !== "") return false;
   return object instanceof Error || /^\[object (?:Error|DOMException)\]$/.test(Object.prototype.toString.call(object));
 }
@@ -52,7 +52,9 @@ export function storableCopy(heap: ImagedHeap, error: object): Error | undefined
   return copy;
 }
 
-/** Of a plain object or an array that holds something which cannot be stored, a copy without that. */
+/**
+ * Returns the value, or for a plain object or array with something that cannot be stored, a copy that leaves that out.
+ */
 function storableValue(heap: ImagedHeap, value: unknown, depth: number): unknown {
   if (new TrialWriter(heap).canStore(value, false)) return value;
   if (depth === 0 || typeof value !== "object" || (unusualness(value!) ?? "") !== "") return undefined;

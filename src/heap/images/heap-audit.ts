@@ -1,15 +1,16 @@
 /**
- * The audit: checks that the log still has the true content of every object. An object that no turn has touched since
- * the last check must have the same content. Otherwise something changed it without the barrier: code that was not
- * compiled, or the engine itself. K1 depends on the barrier, and the audit watches the barrier. It keeps a checksum of
- * up to 31 bits for each object, and no image. Between turns, it walks the graph from the root in slices of any size, again
- * and again. The next commit logs what it finds; the kernel decides when it runs and how findings are reported.
+ * The audit is a background scrubber: it checks that the log still has the true content of every object. An object that
+ * no turn has touched since the last check must have the same content. Otherwise something changed it without the
+ * barrier: code that was not compiled, or the engine itself. K1 depends on the barrier, and the audit watches the
+ * barrier. The audit keeps a checksum of up to 31 bits for each object, and no image. Between turns, it walks the graph
+ * from the root in slices of any size, again and again. The next commit logs what it finds; the kernel decides when it
+ * runs and how findings are reported.
  *
  * Values for which the program called `persistent` should never change. The audit checks this only in tests, because it
  * has to encode them.
  *
- * It does not find an untracked write to an object that the same turn also changed through the barrier. The whole
- * object is then logged again or, for a large collection, only the changes that the barrier saw.
+ * The audit does not find an untracked write to an object that the same turn also changed through the barrier. The
+ * whole object is then logged again or, for a large collection, only the changes that the barrier saw.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { Queue } from "../../base/queue.ts";
@@ -46,7 +47,7 @@ export interface AuditedHeap extends ImagedHeap {
  * and snapshots check them.
  */
 const skippedFrom = 100_000;
-/** Looking at this many of their elements takes as long as checking an object. */
+/** Visiting this many elements of a skipped object takes as long as checking one object. */
 const elementsAtOnce = 20;
 /** At most this many fields of each object are remembered. */
 const maxFields = 2_000;
@@ -142,7 +143,10 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
   #seeElements(elements: Iterator<unknown>): void {
     for (let i = 0; i < elementsAtOnce; i++) {
       const { done, value } = elements.next();
-      if (done === true) return void (this.#elements = undefined);
+      if (done === true) {
+        this.#elements = undefined;
+        return;
+      }
       if (isPersistent(value)) this.#see(value as object);
     }
   }
@@ -198,7 +202,9 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
         }
         absorb();
       },
-      bytes: (bytes) => void (parts.hash = hashOn(parts.hash, bytes)),
+      bytes: (bytes) => {
+        parts.hash = hashOn(parts.hash, bytes);
+      },
     };
   }
 

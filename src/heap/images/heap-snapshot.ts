@@ -77,7 +77,7 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
   }
 
   get done(): boolean {
-    // The next slice reports it.
+    // The next slice throws the error for the unstorable object.
     if (this.#unstorable !== undefined) return false;
     return this.#queue.length === 0 && this.#large === undefined && this.#shapesWritten === this.#shapeCount;
   }

@@ -60,9 +60,9 @@ export interface ImagedHeap {
   owns(object: object): boolean;
 }
 
-/** The ref that was written last. It takes the engine long to find out that a proxy has no ID. */
+/** The ref that was written last. Caching it pays because the engine is slow to find out that a proxy has no ID. */
 let lastRef: object | undefined;
-/** Its bytes, once it has been written twice in a row. */
+/** The encoding of `lastRef`, once that ref has been written twice in a row. */
 let lastSlot: Uint8Array | undefined;
 
 const maxNamesKept = 256;
@@ -71,7 +71,7 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
   writer: Writer;
   /** How much memory a loader needs for what was written (load-size.ts). */
   loadBytes = 0;
-  /** The part of that which is gaps in the engine's pages. */
+  /** The part of `loadBytes` that is gaps in the engine's pages. */
   gapBytes = 0;
   protected readonly heap: Heap;
   protected readonly shapes: ShapeTable;
@@ -107,7 +107,7 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
     else this.writeNew(value as object);
   }
 
-  /** Writes the value of a field, key or element. `place` tells it from the other ones of its object. */
+  /** Writes the value of a field, key or element. `_slot` identifies it within its object. */
   writeSlotAt(_slot: unknown, value: unknown): void {
     this.writeSlot(value);
   }

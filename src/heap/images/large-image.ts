@@ -62,7 +62,7 @@ export class LargeImage {
    * content to compare.
    */
   hasChanged = false;
-  /** Keys that turns after T inserted: they stand behind all others. */
+  /** Keys that turns after T have inserted, which come after all others. */
   readonly #inserted = new Set<unknown>();
   /** The changes that turns made since the last part, without those of undone turns. */
   readonly #untaken = new Set<KeyedChanges>();
@@ -76,7 +76,7 @@ export class LargeImage {
     else if (shape.kind === "denseArray") this.#elements = object as unknown[];
   }
 
-  /** A turn that changed the object is being written; `before` would undo the change. */
+  /** Call it while the patch of a turn that changed the object is written. `before` would undo the change. */
   beforeChange(before: object): void {
     this.hasChanged = true;
     if (before instanceof KeyedChanges) return void this.#untaken.add(before);
@@ -87,8 +87,8 @@ export class LargeImage {
 
   /**
    * Call it when a turn that changed the object was undone. If undo removed keys and inserted them again, the iterator
-   * would meet them again, even those already written. So it continues behind the key written last. Otherwise, a node
-   * that undoes again and again would never finish the snapshot.
+   * would meet them again, even those already written. So the iteration continues behind the key written last.
+   * Otherwise, a node that undoes again and again would never finish the snapshot.
    */
   afterUndo(before: object): void {
     this.hasChanged = true;

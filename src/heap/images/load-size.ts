@@ -11,12 +11,12 @@ import type { Kind, Shape } from "../objects/shapes.ts";
 const wordBytes = 8;
 /** A fraction, or an integer beyond 32 bits, is an object of its own. */
 export const boxedNumberBytes = 16;
-/** An element or entry that is added to a collection, with its share of the spare room. */
+/** An element or entry that is added to a collection, with its share of the unused capacity. */
 export const addedElementBytes = 12;
 export const addedEntryBytes = 56;
 /** A ref with the entries that find it by its address. */
 export const refBytes = 900;
-/** The engine keeps the properties of an object that has more in a hash table. */
+/** The engine keeps the properties of an object with more fields than this in a hash table. */
 const maxFastFields = 45;
 /** An entry in the loader's list of objects that it finishes at the end. */
 const listedBytes = 80;
@@ -25,7 +25,7 @@ export const listedKeyBytes = 112;
 /** A guess at the value that the program's `decode` makes. */
 const decodedBytes = 400;
 
-/** Empty objects, with their marks and their place in the loader's table. */
+/** The sizes of empty objects, with their marks and their entries in the loader's table. */
 const emptyBytes: Readonly<Record<Kind, number>> = {
   object: 72,
   instance: 64,

@@ -1,7 +1,7 @@
 /**
  * Which objects of a heap a reader of the log knows, so that a patch can refer to them by their IDs. The log may begin
- * with a snapshot, which lacks the objects that were unreachable then; and it lacks the collections that a growth has
- * given to objects (unwritten-collections.ts). Also connects the patches with the snapshot that is being taken.
+ * with a snapshot, which omits the objects that were unreachable then. The log also omits the collections that a growth
+ * has given to objects (unwritten-collections.ts). Also connects the patches with the snapshot that is being taken.
  */
 import { assert } from "../../base/assert.ts";
 import type { KnownIds, UnwrittenCollections } from "./unwritten-collections.ts";
@@ -38,14 +38,14 @@ export class LoggedObjects {
   }
 
   /**
-   * Whether a reader of the log knows the object. One that was out of reach when the last snapshot was taken is in neither the
-   * snapshot nor a later patch: if the program kept it and attaches it again, it must be written as new.
+   * Whether a reader of the log knows the object. An object that was unreachable when the last snapshot was taken is in
+   * neither the snapshot nor a later patch: if the program kept it and attaches it again, it must be written as new.
    */
   isKnown(id: number): boolean {
     return this.#idsInSnapshot === undefined || id >= this.#firstIdSince || this.#idsInSnapshot.has(id);
   }
 
-  /** The patch of a turn is in the log. */
+  /** Call it when the patch of a turn is in the log. */
   settle(): void {
     this.parts?.settle();
     if (this.stale.size > 0) this.stale.clear();

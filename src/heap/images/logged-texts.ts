@@ -1,7 +1,7 @@
 /**
- * Remembers which long strings the log has in the fields, keys and elements that turns have changed, so that a patch only
- * needs what was appended to them. It mirrors what was written, and not what the objects held before a turn: an untracked
- * write would make the two differ.
+ * Remembers which long strings the log has in the fields, keys and elements that turns have changed, so that a patch
+ * only needs what was appended to them. This table mirrors what was written, and not what the objects held before a
+ * turn: an untracked write would make the two differ.
  */
 import { tag } from "../../codec/tags.ts";
 import type { Writer } from "../../codec/writer.ts";
@@ -9,7 +9,7 @@ import type { Shape } from "../objects/shapes.ts";
 
 /** Shorter strings are written whole. */
 const minLength = 256;
-/** So are longer ones, so that no string grows beyond what one record can hold. */
+/** Longer strings are also written whole, so that no string grows beyond what one record can hold. */
 const maxLength = 16 * 1024 * 1024;
 
 /** The long strings of one object, by the number of the field, by key or by index. */
@@ -48,19 +48,19 @@ export class LoggedTexts {
     this.#ofObjects?.delete(object);
   }
 
-  /** The places of the current object have moved or are gone. */
+  /** Call it when the slots of the current object have moved or are gone. */
   forgetSlots(): void {
     this.#texts?.clear();
   }
 
-  /** The place no longer exists, or gets a value that is written whole. */
+  /** Call it when the slot no longer exists, or gets a value that is written whole. */
   forgetSlot(slot: unknown): void {
     this.#texts?.delete(slot);
   }
 
   /**
-   * Notes the new value of a place. If the value begins with the string that the log has there, writes the rest as a slot
-   * and returns its length. Otherwise the caller must write the slot.
+   * Notes the new value of a field, key or element. If the value begins with the string that the log has there, writes
+   * the rest as a slot and returns its length. Otherwise the caller must write the slot.
    */
   append(writer: Writer, slot: unknown, value: unknown): number | undefined {
     if (typeof value !== "string" || value.length < minLength || value.length > maxLength) {

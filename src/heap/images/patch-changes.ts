@@ -55,7 +55,7 @@ export function writeKeyedChanges(patch: ChangeWriter, changes: KeyedChanges): n
   return inserted - deleted;
 }
 
-/** The two forms of an array's changes: elements in their place, or a piece replaced by another one of any length. */
+/** The two forms of an array's changes: elements changed in place, or a splice of any length. */
 export const arrayForm = { elements: 0, piece: 1 } as const;
 
 export function writeArrayChanges(patch: ChangeWriter, changes: ArrayChanges): void {
@@ -73,10 +73,7 @@ export function writeArrayChanges(patch: ChangeWriter, changes: ArrayChanges): v
   writeElements(patch, array, shift, changed, changes.length - shift);
 }
 
-/**
- * False if an element was deleted, or written beyond the
- * end, which leaves a hole.
- */
+/** False if an element was deleted, or written beyond the end, which leaves a hole. */
 export function isStillDense({ array, whole, length, front, oldIndexes }: ArrayChanges): boolean {
   if (whole !== undefined) {
     for (let i = 0; i < array.length; i++) if (array[i] === undefined && !Object.hasOwn(array, i)) return false;

@@ -76,8 +76,9 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
   }
 
   /**
-   * Appends one patch to `writer`. The caller then calls `end` or `takeBack`: the latter if this throws Refused, or if it returns false because the
-   * patch lacks objects that are now dirty, and must be written again. `redefined`: the turn may have changed attributes of properties, or a prototype.
+   * Appends one patch to `writer`. The caller then calls `end` or `takeBack`: the latter if this throws Refused, or if
+   * it returns false because the patch omits objects that are now dirty, and must be written again. `redefined`: the
+   * turn may have changed attributes of properties, or a prototype.
    */
   write(writer: Writer, nextId: number, root: object | undefined, redefined: boolean): boolean {
     const { dirty, logged } = this.heap;
@@ -121,7 +122,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
 
   #writeDirty(object: object, before: object, shape: Shape, redefined: boolean): void {
     const id = knownIdOf(object);
-    // It was unreachable, and this patch has written it as new: with its whole content, which follows.
+    // The object was unreachable, and this patch has announced it as new, so its whole content follows.
     if (id >= this.#firstId) return;
     if (this.#mayBeForgotten && !this.heap.logged.isKnown(id)) {
       // Unreachable since before the last snapshot: write no image, unless something in this patch refers to it again.
@@ -221,7 +222,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
     this.writeShapeNumber(this.shapes.fixed[kind]!, false);
   }
 
-  /** An object may get the prototype of another class, but not stop being the built-in it is. */
+  /** An object may get the prototype of another class, but may not become another kind of built-in. */
   #refuseTurned(object: object, before: Shape, now: Shape): void {
     const free = (shape: Shape): boolean =>
       shape.kind === "dictionary" ||
@@ -270,7 +271,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
     this.writeNew(object);
   }
 
-  /** Whether the object is an unwritten part (unwritten-collections.ts). Its owner is written then. */
+  /** Whether the object is an unwritten collection (unwritten-collections.ts). If so, its owner is written too. */
   #writesOwner(id: number): boolean {
     const owner = this.heap.logged.parts?.ownerOf(id);
     if (owner !== undefined) touch(owner);

@@ -1,6 +1,6 @@
 /**
- * Decides whether an object can be stored, and with which shape. Throws Refused, with the reason in words, for one that
- * recovery could not make again as it is, or that undo could not restore.
+ * Decides whether an object can be stored, and with which shape. Throws Refused, with the reason, for one that recovery
+ * could not make again as it is, or that undo could not restore.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { Rejection } from "../../base/rejection.ts";
@@ -36,7 +36,7 @@ const { isRawJSON } = JSON as { isRawJSON?: (value: unknown) => boolean };
 const rawJson = "a result of JSON.rawJSON";
 const rawJsonRemedy = "Store the text, and call JSON.rawJSON where you write the JSON.";
 
-/** Makes an error of another copy of maceken one of this copy, which has its class. Returns whether it was one. */
+/** Gives an error from another copy of maceken the class of this copy. Returns whether it was such an error. */
 function adoptError(object: object): boolean {
   const type = [Rejection, MaceKenError].find((each) => object instanceof each);
   return type !== undefined && nativeTrySetPrototypeOf(object, type.prototype as object);
@@ -49,7 +49,7 @@ export function usualShapeOf(shapes: ShapeTable, object: object): Shape | undefi
   if (Array.isArray(object)) return isUsualArray(object) ? shapes.fixed["denseArray"] : undefined;
   const shape = shapes.findUsual(object);
   if (shape === undefined || !Object.isExtensible(object)) return undefined;
-  if (shape.needsLook && isOdd(object, shape)) return undefined;
+  if (shape.mayBeOdd && isOdd(object, shape)) return undefined;
   return !shape.hasPrivates || isGenuine(object, shape.kind, shape.record) ? shape : undefined;
 }
 

@@ -65,8 +65,8 @@ export function isAppended(reader: Reader): boolean {
 }
 
 /**
- * Reads such a slot. `before` is the value in its place. That may be anything if the snapshot has a later state of a large
- * collection; a later patch then sets the right value.
+ * Reads an appended string. `before` is the value that the slot had, which may be anything if the snapshot has a later
+ * state of a large collection; a later patch then sets the right value.
  */
 export function readAppended(reader: Reader, before: unknown): string {
   reader.u8();

@@ -102,7 +102,10 @@ export function storedPrivates(
   };
 }
 
-/** The private fields in images of the shape that their class no longer has, with their places among an image's private values. */
+/**
+ * The private fields in images of the shape that their class no longer has, with their positions among an image's
+ * private values.
+ */
 export function droppedPrivates(shape: Shape): { readonly name: string; readonly position: number }[] {
   const kept = new Set(
     shape.record!.withPrivates.flatMap((each) => {
@@ -142,7 +145,10 @@ class PrivatesPlan {
     });
   }
 
-  /** What the object has for the value at this place of an image; undefined if its class has dropped the field and renames none. */
+  /**
+   * Returns the object's value for this position of an image; undefined if its class has dropped the field and renames
+   * none.
+   */
   valueAt(object: object, position: number): unknown {
     const target = this.#targets.find(({ from }) => from.includes(position));
     if (target === undefined) {

@@ -14,8 +14,9 @@ import { replaceInObject, replaceReferences } from "./replace-references.ts";
 export type DecodedValues = Pick<WeakMap<object, object>, "get" | "has" | "set" | "delete">;
 
 /**
- * Puts the values where all loaded objects, or the new ones, refer to their contents. `values` has those that are decoded already, and gets
- * the others. Returns the contents that cannot be decoded: they are left where they are.
+ * Replaces the references to contents by decoded values, in all loaded objects or in the new ones. `values` has the
+ * values that are already decoded, and receives the others. Returns the contents that cannot be decoded: they are left
+ * where they are.
  */
 export function decodeLoaded(
   encodedValues: EncodedValues,
@@ -35,7 +36,7 @@ export function decodeLoaded(
       return content;
     }
   };
-  /** Those that may contain others, and come after them. */
+  /** Contents that may hold other contents, and must be decoded after them. */
   const composed = new Set<object>();
   loaded.each(which, (object, { record }) => {
     if (record?.info?.codec === undefined || values.has(object)) return;
@@ -43,7 +44,7 @@ export function decodeLoaded(
     if (typeof encoded === "object" && encoded !== null) composed.add(object);
     else values.set(object, decode(object));
   });
-  // All others have their values already.
+  // Only the new objects need to be visited: all others already have their values.
   const news = new Set<object>();
   if (composed.size > 0 && which === "new") loaded.each(which, (object) => news.add(object));
   const replaceIn: ReplaceIn = (object, replace) => {

@@ -1,5 +1,5 @@
 /**
- * Makes the objects whose content is read later. Of a constant, the program has the object already. Instances of plain
+ * Makes the objects whose content is read later. For a constant, the program already has the object. Instances of plain
  * classes get room for the properties and marks that they will have. An object from `Object.create` has room for only
  * four; the others go into separate memory, which is allocated twice before all fit. At 10^6 objects, that is 64 MB
  * used for nothing. Therefore the instances are made by a function: the engine gives them as much room as its first few
@@ -14,7 +14,7 @@ type Instances = new (isFull: boolean) => object;
 
 /** After this many objects of one shape, it is worth making a function for them. */
 const worthwhile = 256;
-/** How many filled instances are made for the engine to see. It looks at the first eight. */
+/** How many filled instances are made to train the engine's slack tracking, which examines the first eight. */
 const shownToEngine = 16;
 /**
  * A `{}` that gets more properties becomes a hash table, so such plain objects are made like instances. With 40 properties

@@ -13,8 +13,8 @@ import { droppedPrivates, droppedValues, storedPrivates } from "./class-resolver
 export interface FieldSlot {
   readonly name: string;
   readonly record: ClassRecord;
-  /** The place among the private fields of its class, -1 for a public field. */
-  readonly place: number;
+  /** The position among the private fields of its class; -1 for a public field. */
+  readonly position: number;
 }
 
 interface FieldMove {
@@ -28,7 +28,7 @@ export interface FieldMoves {
   readonly deleted: readonly string[];
   /** Public fields that stay, because the objects have the new field too. */
   readonly blocked: readonly { readonly from: string; readonly to: string }[];
-  /** Why an entry cannot be applied. It is thrown in the first turn. */
+  /** Why an entry cannot be applied. The first turn throws this error. */
   readonly error?: MaceKenError | undefined;
 }
 
@@ -38,7 +38,10 @@ const known = new WeakMap<Shape, FieldMoves>();
 export function movesOf(shape: Shape): FieldMoves {
   if (shape.record === undefined || shape.record.renamedFields.length === 0) return noMoves;
   let moves = known.get(shape);
-  if (moves === undefined) known.set(shape, (moves = findMoves(shape, shape.record)));
+  if (moves === undefined) {
+    moves = findMoves(shape, shape.record);
+    known.set(shape, moves);
+  }
   return moves;
 }
 
@@ -100,11 +103,11 @@ export function findField(type: ClassRecord, name: string): FieldSlot | undefine
   for (const record of type.chain.toReversed()) {
     const { privates, fields, assigned } = record.info ?? {};
     const position = privates?.names.findIndex((each) => each === name || isSameField(each, name)) ?? -1;
-    if (position >= 0) return { name: privates!.names[position]!, record, place: position };
-    if (fields?.includes(name) === true || assigned?.includes(name) === true) return { name, record, place: position };
+    if (position >= 0) return { name: privates!.names[position]!, record, position };
+    if (fields?.includes(name) === true || assigned?.includes(name) === true) return { name, record, position };
   }
   const record = constructedBy(type).get(name)?.record;
-  return record && { name, record, place: -1 };
+  return record && { name, record, position: -1 };
 }
 
 /** Whether the class declared the public field when the shape was defined. */
@@ -112,24 +115,24 @@ export function isDeclaredIn({ classes }: Shape, name: string): boolean {
   return classes.some(({ fields }) => fields.includes(name));
 }
 
-/** Shapes of arrays do not name properties, so the declaration has to do for them. */
+/** Shapes of arrays do not name properties, so for arrays the class's declaration decides. */
 export function hasProperty(shape: Shape, name: string): boolean {
   return shape.kind === "array" ? isDeclaredIn(shape, name) : shape.keys.includes(name);
 }
 
 /** Whether images of the shape hold the field. */
-export function hasField(shape: Shape, { name, record, place: position }: FieldSlot): boolean {
+export function hasField(shape: Shape, { name, record, position }: FieldSlot): boolean {
   return position < 0 ? hasProperty(shape, name) : storedPrivates(shape, record).names.has(name);
 }
 
 /** Reads the field without running a getter. */
-export function readField(object: object, { name, record, place: position }: FieldSlot): unknown {
+export function readField(object: object, { name, record, position }: FieldSlot): unknown {
   if (position >= 0) return record.info!.privates!.get(object)[position];
   return Object.hasOwn(object, name) ? (object as Properties)[name] : undefined;
 }
 
-/** The barrier does not notice it. */
-export function writeField(object: object, { name, record, place: position }: FieldSlot, value: unknown): void {
+/** Writes the field without the barrier. */
+export function writeField(object: object, { name, record, position }: FieldSlot, value: unknown): void {
   if (position < 0) setOwn(object, name, value);
   else record.setPrivate(object, position, value);
 }

@@ -17,7 +17,7 @@ export type FieldRisk = { readonly className: string } & (
       readonly kind: "hiding";
       readonly field: string;
       readonly member: "method" | "getter" | "setter";
-      /** The field hid nothing in the code that ran last. */
+      /** Whether the field hid nothing in the code that ran last. */
       readonly isNew: boolean;
     }
   | { readonly kind: "replaced"; readonly gone: readonly string[]; readonly added: readonly string[] }
@@ -38,7 +38,7 @@ export interface LastCode {
   kindOf(className: string, field: string): ValueKind | undefined;
 }
 
-/** One question about the objects of one shape. */
+/** One check of the objects of one shape. */
 interface FieldCheck {
   readonly objects: object[];
   /** False for a loaded object that need not be examined later. */
@@ -87,7 +87,7 @@ export class FieldRisks {
     for (const check of [...this.#checks.values()].flat()) check.watch?.();
   }
 
-  /** The risks that are still there. Call it once: it lets go of the objects. */
+  /** Returns the risks that remain. Call it once, because it releases the objects. */
   find(): FoundRisk[] {
     const found = [...this.#checks.values()].flat().flatMap((check) => check.find());
     this.#checks.clear();
@@ -163,7 +163,7 @@ function hiddenMember(record: ClassRecord, name: string): "method" | "getter" | 
   return typeof value === "function" && !isAssigned ? "method" : undefined;
 }
 
-/** The risk lasts as long as an object has the property. */
+/** Makes a check whose risk lasts as long as an object has the property. */
 function whileStored(risk: FieldRisk & { readonly field: string }): FieldCheck {
   const objects: object[] = [];
   return { objects, find: () => [{ risk, objects: objects.filter((object) => Object.hasOwn(object, risk.field)) }] };
@@ -188,7 +188,10 @@ function replacedChecks(type: ClassRecord, left: readonly string[], change: Clas
   return gone.length > 0 && added.length > 0 ? [new ReplacedCheck(type.name, gone, added)] : [];
 }
 
-/** Fields are gone and others are new. That is settled if the first turn deletes the former or sets the latter. */
+/**
+ * Detects an undeclared rename: some fields are gone and others are new. The risk is resolved if the first turn deletes
+ * the old fields or sets the new ones.
+ */
 class ReplacedCheck implements FieldCheck {
   readonly objects: object[] = [];
   readonly #className: string;

@@ -1,10 +1,12 @@
 /**
- * New fields for many objects at once. If every stored object of a class gets the same value, or (in a public field) an empty collection of
- * its own, the first turn of the new code does not write these objects. Its patch has one example for each shape, and a
- * reader of the log gives the fields to all objects that had this shape then (K1). So the turn is as short as with
- * unchanged classes. What the objects look like afterwards is as if each had been written.
+ * A growth is a bulk migration: it adds new fields to many objects at once. If every stored object of a class gets the
+ * same value, or (in a public field) an empty collection of its own, the first turn of the new code does not write
+ * these objects. Its patch has one example for each shape, and a reader of the log gives the fields to all objects that
+ * had this shape then (K1). So the turn is as short as with unchanged classes. The result is the same as if each object
+ * had been written.
  *
- * Which objects are meant is decided by loaded-growths.ts; unwritten-collections.ts holds the collections, which the log does not have.
+ * Which objects are meant is decided by loaded-growths.ts; unwritten-collections.ts holds the collections, which the
+ * log does not have.
  */
 import { track } from "../changes/tracked-collections.ts";
 import { makeBare } from "../classes/bare-instances.ts";
@@ -22,7 +24,7 @@ import { newFields } from "./outdated-objects.ts";
 export interface StoredGrowth {
   /** The number of the shape that the objects had. */
   readonly from: number;
-  /** An object with the shape and the new fields that they have since. */
+  /** An example object, with the shape and the new fields that the objects have had since. */
   readonly like: object;
 }
 
@@ -101,7 +103,7 @@ function setPrivates(
   info!.privates!.set(object, all);
 }
 
-/** Of the private fields that the class has now: those that are in images of `to`, but not of `from`. */
+/** Returns the private fields of today's class that are in images of `to`, but not of `from`. */
 function newPrivates(from: Shape, to: Shape, source: object): NewPrivates[] {
   return to.record!.withPrivates.flatMap((record) => {
     const [before, after] = [from, to].map((shape) => storedPrivates(shape, record).names) as [Names, Names];
@@ -138,7 +140,7 @@ export function growthOf(from: Shape, shapes: ShapeTable): Growth | undefined {
   if (hasMoves(from)) return undefined;
   const source = makeBare(record) as Properties;
   const added: string[] = [];
-  for (const { name, record: owner, place: position } of newFields(from, new Set())) {
+  for (const { name, record: owner, position } of newFields(from, new Set())) {
     if (name in record.type.prototype) return undefined;
     const make = owner.initialisers[name];
     if (make !== undefined && owner.info?.uniform?.includes(name) !== true) return undefined;
@@ -152,7 +154,7 @@ export function growthOf(from: Shape, shapes: ShapeTable): Growth | undefined {
       }
       source[name] = value;
     } catch {
-      // The first turn will run into this as well, and say where.
+      // The first turn will hit the same error, and report it with the field's name.
       return undefined;
     }
     added.push(name);

@@ -34,7 +34,10 @@ import { announced, empty, LoadedObjects, noImage, notLoaded } from "./loaded-ob
 import { type LoaderWatch, watched } from "./loader-watch.ts";
 import { replaceReferences } from "./replace-references.ts";
 
-/** Patches may overwrite strings, which the table of repeated strings then keeps in memory. It is emptied at this size. */
+/**
+ * Patches may overwrite strings, which the table of repeated strings then keeps in memory. The table is emptied at this
+ * size.
+ */
 const maxKeptStringsLength = 4 * 1024 * 1024;
 
 export class ImageReader {
@@ -55,18 +58,18 @@ export class ImageReader {
   #rootId = 0;
   #begun = false;
   #readsPatches = false;
-  /** Of the patch that is read. */
+  /** The turn of the patch that is being read. */
   #turn = 0;
   /** Objects announced in the patch being read, whose contents follow. */
   readonly #made: number[] = [];
   /**
-   * The shapes they were announced with, which their contents in the patch have. An object that a snapshot already made
-   * may have a later shape.
+   * The shapes that the objects in `#made` were announced with, which their contents in the patch have. An object that
+   * a snapshot already made may have a later shape.
    */
   readonly #madeShapes: Shape[] = [];
   /**
-   * Objects in whose place the heap has others: constants that turns have changed, and objects that lack private members. Other objects may still refer to
-   * them.
+   * Objects that were replaced by others: constants that turns have changed, and objects without the private members
+   * that they need. Other objects may still refer to them.
    */
   readonly #released = new Map<object, object>();
 
@@ -78,12 +81,12 @@ export class ImageReader {
     return this.#root ?? this.loaded.object(this.#rootId);
   }
 
-  /** Call it before `loaded` lets go of its objects. */
+  /** Call it before `loaded` releases its objects. */
   keepRoot(): void {
     this.#root = this.root;
   }
 
-  /** Lets go of all objects and strings, when the heap has taken them over. */
+  /** Releases all objects and strings, when the heap has taken them over. */
   release(): void {
     this.loaded = new LoadedObjects();
     this.#strings.clear();
@@ -137,11 +140,14 @@ export class ImageReader {
     this.#madeShapes.length = 0;
   }
 
-  /** For an object whose former class name means another class today. Of its own class, it has the properties. */
+  /**
+   * Gives an object its class after a growth, if its former class name means another class today. The object keeps its
+   * properties.
+   */
   setClass(index: number, { from, to }: Growth): void {
     const { objects, imageTurns } = this.loaded;
     const before = objects.at(index) as Properties;
-    if (!lacksPrivates(from, to)) return void nativeSetPrototypeOf(before, to.prototype);
+    if (!missesPrivates(from, to)) return void nativeSetPrototypeOf(before, to.prototype);
     const turn = imageTurns.at(index);
     this.#release(index, to);
     imageTurns.set(index, turn);
@@ -240,12 +246,12 @@ export class ImageReader {
     return false;
   }
 
-  /** Reads one object's content. It is dropped unless it `isNewer` than what the object has. */
+  /** Reads one object's content. The content is dropped unless it is newer than the object's (`isNewer`). */
   #readContent(reader: Reader, index: number, shape: Shape, isNewer: boolean): void {
     // The program has the content of its constants.
     const applies = isNewer && !isProgramConstant(shape);
     const current = this.loaded.shapes.at(index);
-    if (applies && (isProgramConstant(current) || lacksPrivates(current, shape))) this.#release(index, shape);
+    if (applies && (isProgramConstant(current) || missesPrivates(current, shape))) this.#release(index, shape);
     const object = this.loaded.objects.at(index);
     if (this.#readChangesOnly(reader, object, shape, applies)) return;
     if (applies) {
@@ -269,7 +275,7 @@ export class ImageReader {
     if (!isFixed(shape)) this.#readOwn(reader, object, shape, applies);
   }
 
-  /** From now on, another object is in this one's place. */
+  /** Replaces the object at this index by a new one. */
   #release(index: number, shape: Shape): void {
     const before = this.loaded.objects.at(index);
     const object = this.#empty.make(shape);
@@ -329,7 +335,8 @@ export class ImageReader {
         const values = this.#readValues(reader, reader.count());
         if (!applies) return;
         const array = object as unknown[];
-        // Node 20 gives an array room for at least 16 elements, unless it is cut from a longer one. A pair takes half as much so.
+        // Node 20 gives an array room for at least 16 elements, unless it is cut from a longer one. With this trick, a
+        // pair takes half the memory.
         if (array.length === 0 && values.length > 0 && values.length < 12) array.length = 40;
         array.length = values.length;
         for (let i = 0; i < values.length; i++) array[i] = values[i];
@@ -425,7 +432,7 @@ export class ImageReader {
  * Whether an object of the shape `before` cannot get the other shape: its class name has meant another class since, and no object gets the private members
  * of a class later.
  */
-function lacksPrivates(before: Shape, { kind, record }: Shape): boolean {
+function missesPrivates(before: Shape, { kind, record }: Shape): boolean {
   if (before.record === record || before.kind !== "instance" || kind !== "instance") return false;
   return !record!.isPlain && !(record instanceof StandInRecord);
 }
@@ -435,7 +442,7 @@ export function isProgramConstant({ constant }: Shape): boolean {
   return constant?.object !== undefined;
 }
 
-/** The object may have a method of ours in its place. */
+/** The engine's own method, because a Date may have a tracking method under this name. */
 const { setTime } = Date.prototype;
 
 const propertiesAreContent: ReadonlySet<Kind> = new Set(["array", "denseArray", "dictionary", "nullDictionary"]);

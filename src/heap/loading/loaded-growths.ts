@@ -1,6 +1,6 @@
 /**
- * The objects of a heap that is being loaded that get new fields all at once (growth.ts): in turns of the log, and in the first turn of this start.
- * heap-loader.ts says when.
+ * Applies growths (growth.ts) to the objects of a heap that is being loaded: those that turns of the log have recorded,
+ * and those for the first turn of this start. heap-loader.ts says when.
  */
 import { UnwrittenCollections } from "../images/unwritten-collections.ts";
 import { idOf, setId, unnumbered } from "../objects/mark.ts";
@@ -37,7 +37,7 @@ export class LoadedGrowths {
     return (this.#next ??= this.#plan(loaded));
   }
 
-  /** A few objects are simply written. */
+  /** Plans a growth for each outdated shape with many objects. The first turn writes the others one by one. */
   #plan(loaded: LoadedObjects): Map<Shape, Growth> {
     const growths = new Map<Shape, Growth>();
     for (const shape of this.#shapes.outdated) {
@@ -45,7 +45,9 @@ export class LoadedGrowths {
       if (growth !== undefined) growths.set(shape, growth);
     }
     if (growths.size === 0) return growths;
-    loaded.eachOf(growths, (_, growth) => void growth.objects++);
+    loaded.eachOf(growths, (_, growth) => {
+      growth.objects++;
+    });
     for (const [shape, growth] of growths) {
       if (growth.objects < growsFrom && !this.#planned.has(shape)) growths.delete(shape);
       else this.#planned.add(shape);
@@ -55,8 +57,9 @@ export class LoadedGrowths {
   }
 
   /**
-   * Gives objects what a turn of the log gave them. The prepared ones may have got other fields from a plan: these are taken away, and there
-   * is no plan any more. `setClass`: for an object whose former class name means another class today.
+   * Replays a growth that a turn of the log has recorded. Prepared objects may have got other fields from a plan: these
+   * fields are removed, and the plan is dropped. `setClass` is called for an object whose former class name means
+   * another class today.
    */
   repeat(
     stored: readonly StoredGrowth[],
@@ -72,7 +75,7 @@ export class LoadedGrowths {
       growths.set(shape, new Growth(shape, shapes.at(index), like, this.#shapes));
     }
     loaded.eachOf(growths, (index, growth) => {
-      // Its content will come with a patch.
+      // The object's content will come with a patch.
       if (imageTurns.at(index) <= empty) return;
       if (index < prepared) this.#next?.get(growth.from)?.take(objects.at(index));
       if (growth.from.record !== growth.to.record) setClass(index, growth);
@@ -83,7 +86,7 @@ export class LoadedGrowths {
     this.#next = undefined;
   }
 
-  /** For the first turn. Prepared objects have their new fields already. */
+  /** Applies the planned growths for the first turn. Prepared objects already have their new fields. */
   giveNow(loaded: LoadedObjects): readonly Growth[] {
     const growths = this.plan(loaded);
     if (growths.size === 0) return [];

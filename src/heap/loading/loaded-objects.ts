@@ -1,7 +1,7 @@
 /**
  * The objects of a heap that is being loaded, by ID: a hash table of numbers (open addressing, double hashing) over
- * arrays in the order of arrival. Three Maps for the same purpose took a third of a recovery's time at 10^6 objects. It
- * only holds the loader's data about each object; image-reader.ts makes and fills the objects.
+ * arrays in the order of arrival. Three Maps for the same purpose took a third of a recovery's time at 10^6 objects.
+ * This class only holds the loader's data about each object; image-reader.ts makes and fills the objects.
  */
 import { assert } from "../../base/assert.ts";
 import { LongList, NumberList } from "../objects/long-list.ts";
@@ -12,7 +12,7 @@ export const noImage = -1;
 export const empty = -2;
 export const announced = -3;
 
-/** Until the next pause, the engine keeps a list of them. */
+/** How many WeakRefs are handled between two pauses. The engine keeps their targets in a list until the next pause. */
 const yieldEvery = 50_000;
 
 /**
@@ -51,7 +51,8 @@ class ShapeList {
       this.#known.set(shape, number);
     }
     this.#last = shape;
-    return (this.#lastNumber = number);
+    this.#lastNumber = number;
+    return number;
   }
 }
 
@@ -124,14 +125,18 @@ export class LoadedObjects {
     for (let i = 0; i < size; i++) {
       const shape = shapes.at(i);
       // Usually several objects of a shape follow each other.
-      if (shape !== last) what = found.get((last = shape));
+      if (shape !== last) {
+        last = shape;
+        what = found.get(shape);
+      }
       if (what !== undefined) see(i, what);
     }
   }
 
   /**
-   * Those that something else still refers to, as if they had come with patches. `collect` collects garbage, after `pause` has let the engine do
-   * other things: it keeps what was just looked at.
+   * Returns the objects that something else still refers to, as if they had come with patches. `collect` collects
+   * garbage. It is called after `pause`, because the engine keeps the target of a new WeakRef alive until the current
+   * job ends.
    */
   async living(pause: () => Promise<void>, collect: () => void): Promise<LoadedObjects> {
     const references: (WeakRef<object> | undefined)[] = [];

@@ -13,7 +13,7 @@ import {
   type Constructed,
   constructedBy,
   type ConstructedFields,
-  lacksSince,
+  isMissingSince,
   undeclaredOf,
 } from "../classes/constructed-fields.ts";
 import type { Shape, ShapeTable, StoredClass } from "../objects/shapes.ts";
@@ -29,19 +29,19 @@ export interface ClassChange {
   objects: number;
   /** Fields the objects get, private ones with "#". */
   readonly added: readonly string[];
-  /** Those of `added` that have no initialiser, so are undefined. */
+  /** The fields in `added` that have no initialiser, and so are undefined. */
   readonly uninitialised: readonly string[];
   /** Private fields that are gone from the class, and with them from the objects. */
   readonly dropped: readonly string[];
   /** Public fields that the class no longer declares; the objects still have them as properties. */
   readonly left: readonly string[];
-  /** Fields that the objects lack, or that are undefined: only a constructor sets them, and perhaps not always to the same value. */
+  /** Fields that are missing or undefined: only a constructor sets them, and perhaps not always to the same value. */
   readonly unset: readonly string[];
   /** What `renamedFields` does: the new name for each former one, null if the field is deleted. Absent if it does nothing. */
   readonly renamed?: Readonly<Record<string, string | null>>;
 }
 
-/** What the objects of one shape lack. `added` and `unset` are as in `ClassChange`. */
+/** The fields that are missing from the objects of one shape. `added` and `unset` are as in `ClassChange`. */
 interface MissingFields {
   readonly added: readonly FieldSlot[];
   readonly unset: readonly string[];
@@ -60,7 +60,7 @@ export class OutdatedObjects {
   grown: readonly Growth[] = [];
 
   readonly #constructed: ConstructedFields | undefined;
-  /** How many objects lack fields that only a constructor sets, and need no change otherwise. */
+  /** For each shape, how many objects only miss fields that a constructor sets, and need no other change. */
   readonly #missingFields = new Map<Shape, number>();
 
   /** `table`: all shapes that the log has defined. `constructed`: what constructors made at the last start, if the state says it. */
@@ -73,7 +73,7 @@ export class OutdatedObjects {
     return this.#objects.length + this.#uncoded.length;
   }
 
-  /** Takes the object if its class has changed since it was stored. */
+  /** Collects the object if its class has changed since it was stored. */
   see(object: object, shape: Shape): void {
     if (isOfError(shape) && object instanceof Rejection && lacksCode(object)) this.#uncoded.push(object);
     if (shape.isCurrent && this.#missingIn(shape).added.length === 0 && !hasMoves(shape)) {
@@ -117,8 +117,8 @@ export class OutdatedObjects {
 
   #initialise(object: object, shape: Shape): void {
     for (const field of this.#missingIn(shape).added) {
-      const { name, record, place } = field;
-      if (place < 0 && Object.hasOwn(object, name)) continue;
+      const { name, record, position } = field;
+      if (position < 0 && Object.hasOwn(object, name)) continue;
       const make = record.initialisers[name];
       let value: unknown;
       try {
@@ -145,8 +145,10 @@ export class OutdatedObjects {
 
   #missingIn(shape: Shape): MissingFields {
     let missing = this.#missing.get(shape);
-    if (missing === undefined)
-      this.#missing.set(shape, (missing = missingFields(shape, this.#keysOf(shape.record!), this.#constructed)));
+    if (missing === undefined) {
+      missing = missingFields(shape, this.#keysOf(shape.record!), this.#constructed);
+      this.#missing.set(shape, missing);
+    }
     return missing;
   }
 
@@ -188,9 +190,9 @@ function missingFields(
   const made = newlyConstructed(shape, constructed, seen).filter(isNew);
   const added = [
     ...newFields(shape, seen, constructed).filter(isNew),
-    ...made.flatMap(({ name, record, isSure }) => (isSure ? [{ name, record, place: -1 }] : [])),
+    ...made.flatMap(({ name, record, isSure }) => (isSure ? [{ name, record, position: -1 }] : [])),
   ];
-  // They are declared, but only the constructor gives them a value.
+  // These fields are declared, but only the constructor gives them a value.
   const empty = added.filter(
     ({ name, record }) => record.initialisers[name] === undefined && record.info?.constructed?.includes(name),
   );
@@ -213,16 +215,16 @@ export function newFields(shape: Shape, seen: ReadonlySet<string>, constructed?:
     for (const name of record.info?.fields ?? []) {
       const isPrivate = name.startsWith("#");
       if (isPrivate ? names.has(name) : before?.fields.includes(name) === true || shape.keys.includes(name)) continue;
-      found.push({ name, record, place: isPrivate ? record.info!.privates!.names.indexOf(name) : -1 });
+      found.push({ name, record, position: isPrivate ? record.info!.privates!.names.indexOf(name) : -1 });
     }
     // Shapes of arrays do not name properties, so nothing shows which were there.
     const { assigned = [] } = (shape.kind !== "array" && shape.kind !== "denseArray" && record.info) || {};
     for (const name of assigned)
       if (
         before?.fields.includes(name) !== true &&
-        ((!seen.has(name) && made?.includes(name) !== true) || lacksSince(constructed, shape.storedName!, name))
+        ((!seen.has(name) && made?.includes(name) !== true) || isMissingSince(constructed, shape.storedName!, name))
       )
-        found.push({ name, record, place: -1 });
+        found.push({ name, record, position: -1 });
     if (assigned.length > 0) {
       const order = Object.keys(record.initialisers);
       found.sort((a, b) => order.indexOf(a.name) - order.indexOf(b.name));
@@ -266,8 +268,9 @@ function describeChange(shape: Shape, { added, unset }: MissingFields, objects: 
 }
 
 /**
- * The fields that objects of the shape lack since their class has got them. `before`: what constructors made at the last start; undefined if
- * the state does not say. `seen`: all fields that stored objects of the class ever had.
+ * Returns the fields that constructors have gained since the objects of the shape were stored. `before`: what
+ * constructors made at the last start; undefined if the state does not say. `seen`: all fields that stored objects of
+ * the class ever had.
  */
 function newlyConstructed(
   { record, storedName, keys, kind, classes }: Shape,
@@ -282,9 +285,9 @@ function newlyConstructed(
     if (keys.includes(name) || made.includes(name)) continue;
     const { record: owner, isSure } = constructedBy(record!).get(name)!;
     if (classes.some(({ fields }) => fields.includes(name)) || (before === undefined && seen.has(name))) continue;
-    const lacks = lacksSince(before, storedName!, name);
-    if (lacks && !isSure) continue;
-    found.push({ name, record: owner, isSure: isSure && before !== undefined && (lacks || !seen.has(name)) });
+    const isMissing = isMissingSince(before, storedName!, name);
+    if (isMissing && !isSure) continue;
+    found.push({ name, record: owner, isSure: isSure && before !== undefined && (isMissing || !seen.has(name)) });
   }
   return found;
 }

@@ -8,7 +8,7 @@ import { classOfInstance } from "../classes/class-registry.ts";
 import { ownNames } from "../objects/own-properties.ts";
 import type { LoadedObjects } from "./loaded-objects.ts";
 
-/** For objects that are not frozen yet. */
+/** The objects must not be frozen yet. */
 export function replaceReferences(loaded: LoadedObjects, others: ReplacedBy, which: "all" | "new"): void {
   const replace = replaceBy(others);
   loaded.each(which, (object, shape) => {

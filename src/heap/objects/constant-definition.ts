@@ -1,24 +1,24 @@
 /**
  * How the log names a constant of the program (constants.ts). The object is stored with its content, like any other,
- * and the definition of its shape has the name in a place that nothing else reads. So versions of MaceKen that do not
+ * and the definition of its shape has the name in a slot that nothing else reads. So versions of MaceKen that do not
  * know constants load an ordinary object.
- * - An instance has an entry more in the list of its classes.
+ * - An instance has an extra entry in the list of its classes.
  * - Frozen data are stored as an array or dictionary, whose keys are part of the content. The keys in the shape have no
  *   effect, and their values are undefined.
  */
 import { constantNamed, instanceOf, staticNamed } from "../classes/constants.ts";
 import type { Constant, StoredClass } from "./shapes.ts";
 
-/** No class is called so, and dictionaries and arrays have no keys in their shapes. */
+/** No class has this name, and dictionaries and arrays otherwise have no keys in their shapes. */
 const marker = "=";
 const staticMarker = "=static";
 
-/** For the list of an instance's classes. */
+/** Returns the extra entry for the list of an instance's classes. */
 export function classEntryOf({ name, fingerprint, isStatic }: Constant): StoredClass {
   return { className: isStatic ? staticMarker : marker, privates: [], fields: [name, fingerprint] };
 }
 
-/** For the keys in the shape of frozen data. */
+/** Returns the keys for the shape of frozen data. */
 export function keysOf({ name, fingerprint }: Constant): readonly string[] {
   return [marker, name, fingerprint];
 }

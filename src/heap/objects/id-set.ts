@@ -1,7 +1,7 @@
 /**
  * A set of object IDs that never copies more than one page when it grows. A Set of 10^6 numbers stops for tens of
- * milliseconds then, and takes twenty times the memory. Each page covers 32,768 consecutive IDs. It is a sorted list
- * while it holds few of them, then a bitmap, like the containers of Roaring bitmaps (D. Lemire, G. Ssi-Yan-Kai, O.
+ * milliseconds then, and takes twenty times the memory. Each page covers 32,768 consecutive IDs. A page is a sorted
+ * list while it holds few of them, then a bitmap, like the containers of Roaring bitmaps (D. Lemire, G. Ssi-Yan-Kai, O.
  * Kaser, "Consistently faster and smaller compressed bitmaps with Roaring", Software: Practice and Experience 46,
  * 2016). IDs are never removed.
  */
@@ -10,7 +10,7 @@ const pageIds = 32_768;
 const maxListLength = pageIds / 16;
 
 interface Page {
-  /** A sorted list of `count` places, or a bitmap if `count` is above `maxListLength`. */
+  /** A sorted list of `count` positions, or a bitmap if `count` is above `maxListLength`. */
   positions: Uint16Array;
   count: number;
 }
@@ -58,31 +58,31 @@ export class IdSet {
   }
 }
 
-/** Where the place is in the list, or would be. */
-function findPosition({ positions: places, count }: Page, position: number): number {
+/** Returns the index at which the position is in the page's list, or would be inserted (binary search). */
+function findPosition({ positions, count }: Page, position: number): number {
   // Ids mostly come in order.
-  if (count === 0 || places[count - 1]! < position) return count;
+  if (count === 0 || positions[count - 1]! < position) return count;
   let from = 0;
   let to = count - 1;
   while (from < to) {
     const middle = (from + to) >>> 1;
-    if (places[middle]! < position) from = middle + 1;
+    if (positions[middle]! < position) from = middle + 1;
     else to = middle;
   }
   return from;
 }
 
 function insert(page: Page, position: number): boolean {
-  const { positions: places, count } = page;
+  const { positions, count } = page;
   const at = findPosition(page, position);
-  if (at < count && places[at] === position) return false;
+  if (at < count && positions[at] === position) return false;
   if (count === maxListLength) {
     toBitmap(page);
     return setBit(page, position);
   }
-  if (count === places.length) {
+  if (count === positions.length) {
     page.positions = new Uint16Array(count * 2);
-    page.positions.set(places);
+    page.positions.set(positions);
   }
   page.positions.copyWithin(at + 1, at, count);
   page.positions[at] = position;

@@ -1,4 +1,4 @@
-/** Lists for something of each object in a heap, which grow without a pause. */
+/** Chunked lists with an entry for each object of a heap, which grow without a pause for copying. */
 
 const segmentBits = 10;
 const segmentItems = 1 << segmentBits;
@@ -28,8 +28,8 @@ export class LongList<T> {
 }
 
 /**
- * The same for numbers, outside of the engine's heap. There, this temporary data of a recovery would have to fit beside
- * the state itself.
+ * A LongList for numbers, stored outside of the engine's heap. Inside it, this temporary data of a recovery would have
+ * to fit beside the state itself.
  */
 export class NumberList {
   readonly #segments: Float64Array[] = [];
@@ -43,7 +43,8 @@ export class NumberList {
   }
 
   /**
-   * Returns small integers as such. If a number directly from this array is kept, the engine makes an object for it.
+   * Returns small integers in the engine's unboxed form. A number taken directly from the typed array would be boxed
+   * when it is stored.
    */
   at(index: number): number {
     const item = this.#segments[index >> segmentBits]![index & (segmentItems - 1)]!;

@@ -1,11 +1,11 @@
 /**
  * The heap's own data about each persistent object: its ID, its last shape, and its state. If the open turn has touched
- * the object, the state is its place in the turn's list of dirty objects, otherwise a checksum for the audit and, for an array,
- * a digest of the length that the log has. The data
- * is in three private fields, which are installed by returning the object from a base constructor, and which no program
- * can see. They take 40 bytes, because the engine makes room for three at once. A WeakMap took 3 to 5 times the memory
- * and time at 10^6 objects, and a separate object in one field took 128 bytes (docs/internals/heap.md). barrier.ts
- * decides when an object is touched; image-writer.ts writes it.
+ * the object, the state is its index in the turn's list of dirty objects, otherwise a checksum for the audit and, for
+ * an array, a digest of the length that the log has. The data is in three private fields, which are installed by
+ * returning the object from a base constructor, and which no program can see. The fields take 40 bytes, because the
+ * engine makes room for three at once. A WeakMap took 3 to 5 times the memory and time at 10^6 objects, and a separate
+ * object in one field took 128 bytes (docs/internals/heap.md). barrier.ts decides when an object is touched;
+ * image-writer.ts writes it.
  */
 import type { Shape } from "./shapes.ts";
 
@@ -16,8 +16,8 @@ const Returned = class {
 };
 
 /**
- * The values for the next mark. They are not arguments of the constructor, because those would be set after the fields
- * are made, at twice the cost.
+ * The values for the next mark. These are not passed to the constructor, because its arguments would be set after the
+ * fields are made, at twice the cost.
  */
 let nextId = 0;
 let nextShape: Shape | undefined;
@@ -85,7 +85,7 @@ export const setId: (object: object, id: number) => void = Mark.setId;
 export const setShape: (object: object, shape: Shape | undefined) => void = Mark.setShape;
 
 /**
- * Below 0 if the open turn has touched the object: `~state` is its place in the turn's list. Otherwise a checksum, see
+ * Below 0 if the open turn has touched the object: `~state` is its index in the turn's list. Otherwise a checksum, see
  * `checksumOf`. Always a small integer, so that a turn never makes an old object refer to a new one.
  */
 export const stateOf: (object: object) => number = Mark.state;

@@ -1,6 +1,6 @@
 /**
- * The words for an object that two nodes of one process want to have: it would change whenever the other node changes it.
- * Verdicts and dead letters show only the message of an error, so that has the remedy in short.
+ * The error text for an object that two nodes of one process both store: it would change whenever the other node
+ * changes it. Verdicts and dead letters show only the message of an error, so the text includes a short remedy.
  */
 export const ofOtherHeap =
   "an object that another node in this process has stored, or an earlier run of this node: give each node a copy of its own";

@@ -33,8 +33,8 @@ export function isIndex(key: string): boolean {
 }
 
 /**
- * Methods that the heap puts on each Map, Set, Date or RegExp to track it (tracked-collections.ts). They do not count
- * as properties of the program.
+ * Methods that the heap puts on each Map, Set, Date or RegExp to track it (tracked-collections.ts). These methods do
+ * not count as properties of the program.
  */
 export const trackingMethods = new WeakSet<object>();
 export const trackingDescriptors = new Map<object | null, PropertyDescriptorMap>();
@@ -96,7 +96,7 @@ export function restoreKeys(
       delete (object as Record<symbol, unknown>)[symbol];
   // Delete the last one first: the engine then keeps the object in its fast form.
   if (!sameKeys(names, keys)) for (let i = names.length - 1; i >= 0; i--) delete (object as Properties)[names[i]!];
-  // The program may have replaced our methods by its own.
+  // The program may have replaced the tracking methods by its own.
   const tracking =
     kind === "map" || kind === "set" || kind === "date" || kind === "regexp"
       ? trackingDescriptors.get(Object.getPrototypeOf(object) as object)

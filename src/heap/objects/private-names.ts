@@ -1,8 +1,8 @@
 /**
- * Finds a class's private fields among those that were stored. The names are the same, unless a compiler keeps the fields
- * in variables: `_value2` may stand for `#value2`, or for a `#value` of the module's second class that has one. Such a
- * name is stored as `#value~2` (compile/classes/side-tables.ts). It means any field whose name differs only in digits at the end.
- * `#~2` stands for a minified variable: then only the order of the fields is known.
+ * Finds a class's private fields among those that were stored. The names are the same, unless a compiler keeps the
+ * fields in variables: `_value2` may stand for `#value2`, or for a `#value` of the module's second class that has one.
+ * Such a name is stored as `#value~2` (compile/classes/side-tables.ts). That name matches any field whose name differs
+ * only in digits at the end. `#~2` stands for a minified variable: then only the order of the fields is known.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { sameKeys } from "./shapes.ts";

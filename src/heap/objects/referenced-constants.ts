@@ -31,7 +31,10 @@ interface Reference {
 /** Further constants are stored like other objects: each needs a shape of its own. */
 const maxConstants = 2_000;
 
-/** Marks static and single instances, so that the barrier notices when a turn changes one. It is no heap's shape. */
+/**
+ * Marks static and single instances, so that the barrier notices when a turn changes one. This shape belongs to no
+ * heap.
+ */
 export const constantShape = new Shape(undefined as never, 0, { kind: "object" });
 
 /**
@@ -45,7 +48,7 @@ export function markConstants(classes: readonly ClassRecord[]): void {
 export class ReferencedConstants {
   readonly #shapes: ShapeTable;
   readonly #references = new Map<object, Reference>();
-  /** Those that the open turn has made ordinary objects. */
+  /** The constants that the open turn has made ordinary objects. */
   readonly #released = new Map<object, Reference>();
 
   constructor(shapes: ShapeTable) {
@@ -60,7 +63,7 @@ export class ReferencedConstants {
   getOrCreate(object: object): Reference | undefined {
     const known = this.#references.size === 0 ? undefined : this.#references.get(object);
     if (known !== undefined) return known;
-    // Asking a proxy would run code of the program.
+    // Inspecting a proxy would run code of the program.
     if (unusualness(object) !== undefined) return undefined;
     const isInstance = isConstantInstance(object);
     if ((!isInstance && Object.isExtensible(object)) || this.#references.size >= maxConstants) return undefined;
@@ -100,7 +103,7 @@ export class ReferencedConstants {
     this.#references.set(object, { id, shape });
   }
 
-  /** The patch that announced the constant is thrown away. Returns false for any other object. */
+  /** Call it when the patch that announced the constant is thrown away. Returns false for any other object. */
   takeBack(object: object): boolean {
     return this.#references.delete(object);
   }
@@ -111,8 +114,8 @@ export class ReferencedConstants {
   }
 
   /**
-   * A turn is about to change an instance, or something that a constant holds. Returns the constant's shape if
-   * this heap refers to it: then it is an ordinary object of the heap from now on.
+   * Call it before a turn changes an instance, or something that a constant holds. Returns the constant's shape if this
+   * heap refers to it: then it is an ordinary object of the heap from now on.
    */
   release(object: object): Shape | undefined {
     const reference = this.#references.get(object);

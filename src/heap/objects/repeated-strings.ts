@@ -1,7 +1,7 @@
 /**
- * Finds long strings that have occurred before. Many objects may share one string in memory, but the log has it once for
- * each of them. The loader uses this table so that they share it again, and a snapshot uses it to know which strings the
- * loader will share. Both see the same strings in the same order, so both find the same ones.
+ * Interns long strings: finds those that have occurred before. Many objects may share one string in memory, but the log
+ * has it once for each of them. The loader uses this table so that they share it again, and a snapshot uses it to know
+ * which strings the loader will share. Both see the same strings in the same order, so both find the same ones.
  */
 
 /** A copy of a shorter string takes little memory, and looking it up would slow every start down. */
@@ -30,13 +30,16 @@ export class RepeatedStrings {
     return found;
   }
 
-  /** Lets go of all strings. */
+  /** Releases all strings. */
   clear(): void {
     this.#strings?.fill(undefined);
     this.#totalLength = minTotalLength;
   }
 
-  /** Strings that differ only where the quick hash does not look, such as the texts of one template, get the full hash. */
+  /**
+   * Strings that differ only in characters that the quick hash skips, such as the texts of one template, get the full
+   * hash.
+   */
   #findOrAdd(text: string): string | undefined {
     this.#strings ??= new Array<string | undefined>(slotCount).fill(undefined);
     this.#hashes ??= new Int32Array(slotCount);

@@ -122,7 +122,7 @@ export class Shape {
   readonly hasPrivates: boolean;
   /** The name of the class when the shape was defined. */
   readonly storedName: string | undefined;
-  /** The prototype of objects of this shape. Not meant for built-ins without a class. */
+  /** The prototype of objects of this shape. Not meaningful for built-ins without a class. */
   readonly prototype: object | null;
   /**
    * Whether the class still has this name and these fields, and they still persist. False for a shape of earlier code:
@@ -132,8 +132,8 @@ export class Shape {
   /**
    * Whether objects of this shape have only private fields and properties as assignments make them. A for-in loop then
    * lists all properties in order, many times faster than the engine's functions that return lists of names
-   * (`hasKeys`). It would also list methods that were assigned to the prototype. False for a planned shape, until the
-   * log defines it.
+   * (`hasKeys`). Such a loop would also list methods that were assigned to the prototype. False for a planned shape,
+   * until the log defines it.
    */
   isUsual: boolean;
   /**
@@ -141,7 +141,7 @@ export class Shape {
    * (unusual-objects.ts). Any code can make plain objects, but only compiled constructors make instances, which have
    * symbols only if a field has a computed name. Looking for symbols costs half as much as writing a new object.
    */
-  readonly needsLook: boolean;
+  readonly mayBeOdd: boolean;
   /** Set if the one object of this shape is a constant of the program (referenced-constants.ts). */
   readonly constant: Constant | undefined;
   /** How much memory a loader needs for an object of this shape. Computed when it is first needed (images/load-size.ts). */
@@ -200,7 +200,7 @@ export class Shape {
       !keys.some((key) => this.prototype !== null && key in this.prototype) &&
       !isEncoded(this.prototype);
     if (record !== undefined) record.isStored = true;
-    this.needsLook =
+    this.mayBeOdd =
       record === undefined || hasConstantInstances(record) || record.chain.some(({ info }) => info?.computed === true);
   }
 }
@@ -255,7 +255,9 @@ export class ShapeTable {
    * can read it, so a snapshot is due.
    */
   hasFormerNames = false;
-  /** Whether the log holds minified names already, from before they were refused. Such a program goes on. */
+  /**
+   * Whether the log already holds minified names, from before they were refused. Such a program may go on using them.
+   */
   #hasMinifiedNames = false;
   /** The shapes of the fixed kinds, which need no definition. */
   readonly fixed: Readonly<Record<string, Shape>>;
@@ -437,7 +439,7 @@ export class ShapeTable {
   }
 }
 
-/** The log does not define the shape: its objects are written in full, which defines it. */
+/** Marks a shape that the log does not define yet. Its objects are written in full, which defines it. */
 function markPlanned(shape: Shape): void {
   shape.number = Infinity;
   shape.isUsual = false;

@@ -1,9 +1,9 @@
 /**
- * Keeps data out of what all objects of a process share: the prototypes of the engine and of the program's classes, and
- * the engine's functions. A name like `__proto__` or `constructor` in data from a caller leads there, when a program
- * merges the data into an object or follows a path of names. Neither undo nor the log knows these objects, so a turn that
- * puts data into one is refused, and the data are taken out again. Only writes with computed names count, and functions
- * may be added: libraries do both when they are loaded late.
+ * A defence against prototype pollution. Keeps data out of what all objects of a process share: the prototypes of the
+ * engine and of the program's classes, and the engine's functions. A name like `__proto__` or `constructor` in data
+ * from a caller leads there, when a program merges the data into an object or follows a path of names. Neither undo nor
+ * the log knows these objects, so a turn that puts data into one is refused, and the data are taken out again. Only
+ * writes with computed names count, and functions may be added: libraries do both when they are loaded late.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { builtInPrototypes } from "../../codec/built-in.ts";
@@ -13,7 +13,7 @@ import { mark, shapeIn } from "./mark.ts";
 import { nativeDefineProperty, nativeSetPrototypeOf } from "./own-properties.ts";
 import { Shape } from "./shapes.ts";
 
-/** Marks prototypes, which all objects of the process share. It is no heap's shape. */
+/** Marks prototypes, which all objects of the process share. This shape belongs to no heap. */
 export const sharedShape = new Shape(undefined as never, 0, { kind: "dictionary" });
 
 /** Call it for each new heap, with the classes that are new. */
@@ -41,7 +41,7 @@ export function noteSharedWrite(object: object): void {
 
 let engineFunctions: ReadonlySet<unknown> | undefined;
 
-/** Whether names lead from any value to the function. */
+/** Whether the function belongs to the engine, so that property names lead to it from any value. */
 function isOfEngine(method: object): boolean {
   if (engineFunctions === undefined) {
     const owners = [...builtInPrototypes, Function.prototype].flatMap((each) => [each, each.constructor]);
@@ -53,7 +53,10 @@ function isOfEngine(method: object): boolean {
   return engineFunctions.has(method);
 }
 
-/** Inherits nothing: what the turn has put into Object.prototype would count as a part of each descriptor. */
+/**
+ * The result has no prototype: a property that the turn has put into Object.prototype would count as part of each
+ * descriptor.
+ */
 function descriptorsOf(object: object): Descriptors {
   return new Map(
     Object.getOwnPropertyNames(object).map((key) => [
@@ -68,7 +71,10 @@ interface SharedProperty {
   readonly key: string;
 }
 
-/** Takes out what the turn has put into shared objects. To be called before it ends. Returns one of the properties. */
+/**
+ * Removes the data that the turn has put into shared objects. Call it before the turn ends. Returns one of the
+ * properties.
+ */
 export function restoreShared(): SharedProperty | undefined {
   if (written.size === 0) return undefined;
   let found: SharedProperty | undefined;
