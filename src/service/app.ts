@@ -54,12 +54,7 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
    * A key is not stored if its first message only reads. `restarted()` runs when a key is next used, and `upgraded()` at the start of the new
    * version. Throws MK_SERVICE_INVALID if the path is invalid, or its name is taken.
    * @example
-   * class Shelf extends Service {
-   *   constructor(readonly shop: string) {
-   *     super();
-   *   }
-   * }
-   * app({ version: 1 }).keyed("shelves/:shop", Shelf);
+   * app({ version: 1 }).keyed("carts/:customer", Cart);
    */
   keyed<const P extends string, K extends KindParams, T extends Service<any, any>>(
     path: CheckedPath<P, S, K>,

@@ -83,27 +83,31 @@ export function definitionOfList(value: unknown): ListDefinition | undefined {
  * Each owner has its own list, which the owner and the keys below it read. With `global`, and for a kind without an owner, there is one list for the
  * whole node, which named services read. Other readers get MK_LIST_REFUSED.
  * @example
- * class Issue extends Service {
+ * class Task extends Service {
  *   static readonly lists = {
- *     byStatus: list((issue: Issue) => ({
- *       group: [issue.status],
- *       order: issue.openedAt,
- *       row: { id: issue.id, title: issue.title },
+ *     byStatus: list((task: Task) => ({
+ *       group: [task.status],
+ *       order: task.dueAt,
+ *       row: { id: task.id },
  *     })),
  *   };
+ *   readonly id: string;
  *   status = "open";
- *   title = "";
- *   openedAt = 0;
- *   constructor(
- *     readonly project: string,
- *     readonly id: string,
- *   ) {
+ *   dueAt = 0;
+ *   constructor(id: string) {
  *     super();
- *   }
- *   others() {
- *     return Issue.lists.byStatus("open").page({ reverse: true, limit: 25 });
+ *     this.id = id;
  *   }
  * }
+ * class Board extends Service {
+ *   static readonly messages: Messages<Board> = { open: { readOnly: true } };
+ *   open(after?: string) {
+ *     return Task.lists.byStatus("open").page({ limit: 25, after });
+ *   }
+ * }
+ * app({ version: 1 })
+ *   .keyed("tasks/:id", Task)
+ *   .service("board", () => new Board());
  */
 export function list<T, R, const G extends readonly Sortable[] = [], O extends Sortable = never>(
   entry: (service: T) => Listed<G, O, R> | readonly Listed<G, O, R>[] | undefined,

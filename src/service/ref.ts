@@ -63,13 +63,20 @@ export function ref<T = never>(
  * this class, or if a parameter is empty or has more than 512 characters. Throws MK_NO_TURN outside of handlers.
  * @example
  * class Shelf extends Service {
- *   constructor(readonly shop: string) {
+ *   static readonly messages: Messages<Shelf> = { add: true, move: true };
+ *   count = 0;
+ *   constructor(_shop: string) {
  *     super();
  *   }
- *   other() {
- *     return ref(Shelf, "north");
+ *   add(count: number) {
+ *     this.count += count;
+ *   }
+ *   move(toShop: string) {
+ *     ref(Shelf, toShop).add(this.count);
+ *     this.count = 0;
  *   }
  * }
+ * app({ version: 1 }).keyed("shelves/:shop", Shelf);
  */
 export function ref<K extends KindParams, T extends Service<any, any>>(
   type: new (...key: K) => T,
@@ -129,13 +136,8 @@ export function peer<N extends object>(node: string): Refs<ServicesOf<N>> {
  * Such a reference leads to the same service as the one that the other node makes with `ref`, but it may be another object, with another
  * address. To compare keys, compare their parameters.
  * @example
- * class Shelf extends Service {
- *   constructor(readonly shop: string) {
- *     super();
- *   }
- * }
- * const stock = app({ version: 1 }).keyed("shelves/:shop", Shelf);
- * const north = peerKeys<typeof stock>("stock").shelves("north");
+ * const shopApp = app({ version: 1 }).keyed("carts/:customer", Cart);
+ * const cart = peerKeys<typeof shopApp>("shop").carts("ann@example.org");
  */
 export function peerKeys<N extends object>(node: string): KeyRefs<ServicesOf<N>> {
   const refsOf =
