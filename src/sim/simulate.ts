@@ -137,7 +137,7 @@ export interface SimulationViolation extends Violation {
   readonly seed: number;
   /** The faults that are needed for the violation, as far as the search could tell. */
   readonly faults: readonly string[];
-  /** The calls that it needs, by client. */
+  /** The calls that the violation needs, by client. */
   readonly calls: Readonly<Record<string, readonly ClientCall[]>>;
   /** The same faults as data, and the calls that were made, in order. */
   readonly schedule: readonly PlannedFault[];
@@ -156,7 +156,7 @@ export interface Answered {
   readonly askedAtMs: number;
   /** When it got the answer. */
   readonly answeredAtMs: number;
-  /** What it got. */
+  /** The answer. */
   readonly outcome: Outcome<unknown>;
 }
 
@@ -169,7 +169,7 @@ export interface Answered {
 export interface SimulationResult {
   /** What happened in all runs together. */
   readonly figures: SimulationFigures;
-  /** Of the last run. */
+  /** A hash of everything that happened in the last run. */
   readonly traceHash: string;
   /** Of the last run: the answered calls of each client, in order. */
   readonly answers: ReadonlyMap<string, readonly Answered[]>;
@@ -395,7 +395,7 @@ async function shrink(plan: RunPlan, fails: (smaller: RunPlan) => Promise<boolea
   return best;
 }
 
-/** Also those that have no answer yet. */
+/** The calls that the clients have made, including unanswered ones. */
 function madeCalls({ clients }: World): MadeCall[] {
   return clients
     .flatMap(({ name: client, made, times, waitsSinceMs }) => {

@@ -2,7 +2,7 @@
  * One run of a declared world: real kernels with their drivers, logs and frames, on virtual time. The run ends at the
  * first violation.
  *
- * It has three phases. In the first, the faults of the plan happen. In the second there are no faults, and all pending
+ * A run has three phases. In the first, the faults of the plan happen. In the second there are no faults, and all pending
  * work must finish. In the third, the turns that survived are run again without faults, and must have the same results
  * (reference-run.ts).
  */
@@ -54,7 +54,7 @@ export interface WorldOptions {
   readonly plan: readonly PlannedFault[];
   /** The phase with faults lasts at least until then, for faults that were planned by hand. */
   readonly faultyUntilMs?: number;
-  /** By client. Default: the calls of the definition. */
+  /** The calls of each client. Default: the calls of the definition. */
   readonly calls?: ReadonlyMap<string, readonly ClientCall[]>;
   /** The longest duration of the phase without faults. */
   readonly settleMs: number;
@@ -70,11 +70,11 @@ export interface WorldOptions {
   readonly tampering?: Tampering;
   /** Undefined if the log of each node is on the disk of its machine. */
   readonly logs?: ReplicatedLogs;
-  /** Given to several runs: what has happened in any of them. */
+  /** Shared by several runs, to collect what has happened in any of them. */
   readonly seen?: Seen;
 }
 
-/** What has happened, for the verdict to name what has not. */
+/** Coverage of the runs, from which the verdict names the properties and handlers that were never reached. */
 export interface Seen {
   /** `sometimes` properties that have held. */
   readonly reached: Set<string>;
@@ -112,11 +112,11 @@ export class World {
   readonly #definition: WorldDefinition;
   readonly #members: ReadonlyMap<string, Member>;
   readonly #options: WorldOptions;
-  /** Processes may wait for promises. */
+  /** Whether processes wait for promises, so that the event loop must run between events. */
   readonly #hasPromises: boolean;
   readonly #view: LiveView;
   readonly #properties: PropertyWatch;
-  /** Only then may nodes wait with connecting until one has a message: whichever it is, it can dial the other. */
+  /** Nodes may connect lazily only if all dial each other, because whichever has a message first must be able to dial. */
   readonly #allDialAll: boolean;
   readonly #effectOutcomes = new Map<string, Outcome<unknown>>();
   readonly #circling: CirclingMessages;
@@ -139,7 +139,8 @@ export class World {
     this.#allDialAll = [...definition.nodes.values()].every(
       ({ dials }) => dials === undefined || dials.length === definition.nodes.size - 1,
     );
-    const timeline = (this.timeline = new Timeline(choices, trace));
+    const timeline = new Timeline(choices, trace);
+    this.timeline = timeline;
     this.history = new TurnHistory(names, options.checksReference);
     this.network = new SimulatedNetwork(
       timeline,
@@ -158,7 +159,9 @@ export class World {
         network: this.network,
         machines: this.machines,
         partsWith: (name) => this.#partsOf(this.#members.get(name)!.node),
-        timeGoesBack: () => void (this.#isBackInTime = true),
+        timeGoesBack: () => {
+          this.#isBackInTime = true;
+        },
       },
       plan,
     );
@@ -167,8 +170,12 @@ export class World {
     for (const [name, list] of calls) this.clients.push(this.#makeClient(name, `c${++at}`, list));
     this.#view = new LiveView(definition, this.machines, this.clients);
     this.#properties = new PropertyWatch(definition.properties, this.#view, {
-      violated: (property, what) => void (this.#isLookingAhead || this.violated(property, what)),
-      threw: (error) => (this.#thrown ??= { error }),
+      violated: (property, what) => {
+        if (!this.#isLookingAhead) this.violated(property, what);
+      },
+      threw: (error) => {
+        this.#thrown ??= { error };
+      },
       calls: (service) => this.clients.flatMap((client) => client.history(service)),
       reached: (property) => void options.seen?.reached.add(property),
     });
@@ -287,18 +294,19 @@ export class World {
       try {
         outcomes = this.#definition.outcomesOf(name, args);
       } catch (error) {
-        // The node that is at work has not failed.
+        // The error is the world's, and must not count as a failure of the running node.
         this.#thrown ??= { error };
         return;
       }
-      this.#effectOutcomes.set(key, (outcome = outcomes[this.timeline.choices.choose(outcomes.length, "effect")]!));
+      outcome = outcomes[this.timeline.choices.choose(outcomes.length, "effect")]!;
+      this.#effectOutcomes.set(key, outcome);
     }
     const copy = copyOfOutcome(outcome);
     const ms = this.#slownessMs(machine) + between(this.timeline.choices, 0, effectMs, "effect time");
     this.timeline.after(ms, process, () => process.driver!.step({ kind: "effectDone", key, outcome: copy }, true));
   }
 
-  /** Without this, no time limit on an effect would ever be reached. */
+  /** An extra delay for some effects. Without it, no timeout on an effect would ever expire. */
   #slownessMs(machine: SimulatedMachine): number {
     const { settings, choices } = this.#options;
     if (settings.slowsEffects !== true || this.timeline.nowMs >= settings.horizonMs) return 0;
@@ -347,7 +355,7 @@ export class World {
         // The process died while an event called into it. Its machine knows already.
         if (!(error instanceof SimulatedCrash)) throw error;
       }
-      // Promises go as far as they can before time does.
+      // Pending promises settle before simulated time advances.
       if (this.#hasPromises) await new Promise<void>((resolve) => process.nextTick(resolve));
     }
   }
@@ -464,7 +472,7 @@ export class World {
   }
 
   #compare(): void {
-    // Of the last version that ran.
+    // The reference run uses the last version of the app that ran.
     const members = Array.from(this.#members.values(), (member) => ({
       ...member,
       app: this.machines.get(member.name)!.kernel?.view.options.app ?? member.app,

@@ -9,7 +9,7 @@ class Answer<T> extends Promise<T> {
     return Promise;
   }
 
-  // biome-ignore lint/suspicious/noThenProperty: it is one of Promise, and says that somebody looks.
+  // biome-ignore lint/suspicious/noThenProperty: this overrides the method of Promise, to record that the test uses the result.
   override then<R, S>(
     done?: ((value: T) => R | PromiseLike<R>) | null,
     failed?: ((reason: unknown) => S | PromiseLike<S>) | null,
@@ -20,13 +20,13 @@ class Answer<T> extends Promise<T> {
 }
 
 /**
- * What a client in a test returns. A test may await an answer long after it has come, so a call that fails before is no
- * unhandled rejection. If the test never looks at it, the system reports it in the end.
+ * What a client in a test returns. A test may await an answer long after it has come, so an early failure must not be an
+ * unhandled rejection. If the test never awaits a failed call, `stop` reports it.
  */
 export class AskedCalls {
   readonly #failed: { readonly answer: Answer<unknown>; readonly error: unknown }[] = [];
 
-  /** The same answer, for the test. */
+  /** Returns a promise for the same answer that records whether the test awaits it. */
   pass<T>(answer: Promise<T>): Promise<T> {
     const passed = new Answer<T>((resolve, reject) => void answer.then(resolve, reject));
     Promise.prototype.then.call(passed, undefined, (error: unknown) => {
@@ -35,7 +35,7 @@ export class AskedCalls {
     return passed;
   }
 
-  /** The first failure that the test has not looked at. */
+  /** The first failure that the test has not awaited. */
   get unseen(): { readonly error: unknown } | undefined {
     return this.#failed.find(({ answer }) => !answer.isObserved);
   }

@@ -1,5 +1,5 @@
 /**
- * The effects of one node of a system under test: the test's fakes, with the tries, pauses and limits of the real
+ * The effects of one node of a system under test: the test's fakes, with the retries, backoff and limits of the real
  * effects, and with the system's time. The real ones never run.
  */
 import { MaceKenError } from "../base/error.ts";
@@ -22,7 +22,7 @@ export interface FakePorts {
   readonly node: string;
   readonly timeline: Timeline;
   nowMs(): number;
-  /** Something happened beside the timeline. */
+  /** Call it when something has happened outside of the timeline, such as a promise settling. */
   wake(): void;
   yield(): void;
   fail(error: unknown): void;
@@ -34,7 +34,7 @@ export class FakedEffects {
   readonly #ports: FakePorts;
   readonly #fakes: NodeFakes;
   readonly #runners = new WeakMap<SimulatedProcess, OutsideEffects>();
-  /** The fakes that are at work, and since so short a time that the system waits for them. */
+  /** The running fakes that the system still waits for. After a second, a fake moves to `hanging`. */
   readonly #busy = new Set<object>();
   /** The effects whose fakes have not answered for long. */
   readonly hanging = new Map<object, string>();
@@ -76,7 +76,7 @@ export class FakedEffects {
   async #watch(name: string, run: () => unknown): Promise<unknown> {
     const work = {};
     this.#busy.add(work);
-    // Then time goes on without it.
+    // If the fake hangs, simulated time goes on without it.
     const timer = startStallTimer(() => {
       this.#busy.delete(work);
       this.hanging.set(work, name);
@@ -102,7 +102,10 @@ export class FakedEffects {
       }
     }
     let runner = this.#runners.get(process);
-    if (runner === undefined) this.#runners.set(process, (runner = this.#runnerOf(process)));
+    if (runner === undefined) {
+      runner = this.#runnerOf(process);
+      this.#runners.set(process, runner);
+    }
     runner.run(key, name, args, givenKey);
     this.#ports.yield();
   }

@@ -1,5 +1,5 @@
 /**
- * Notices that a system under test does not come to rest. After some seconds it says which handlers keep it busy. Whether it ends the
+ * Detects a livelock: a system under test that never becomes idle. After some seconds it says which handlers keep it busy. Whether it ends the
  * test depends only on the turns (sim/judges/turn-limit.ts), so that the result does not depend on the speed of the machine.
  */
 import { MaceKenError } from "../base/error.ts";
@@ -20,13 +20,13 @@ export class LivelockWatch {
   readonly #limit: TurnLimit;
   readonly #handlers = new BusyHandlers();
   #maySpeak: boolean;
-  /** Since the test last went on. */
+  /** The turns and the time since the test last continued. */
   #wait: { turns: number; readonly sinceNs: bigint; readonly sinceMs: number } | undefined;
   /** Turns at the time `#atMs`, since the last call from outside. */
   #inARow = 0;
   #atMs = 0;
 
-  /** A test that gives a limit expects long work, and gets no notice. `states`: returns those of all running nodes. Errors: MK_USAGE. */
+  /** A test that gives a limit expects long work, and gets no notice. `states`: returns the states of all running nodes. Errors: MK_USAGE. */
   constructor(maxTurnsInARow: number | undefined, states: () => readonly NodeState[]) {
     this.#limit = new TurnLimit(maxTurnsInARow, states);
     this.#maySpeak = maxTurnsInARow === undefined;
@@ -58,8 +58,10 @@ export class LivelockWatch {
   }
 
   #noticeLongWait(nowMs: number): void {
-    const wait = (this.#wait ??= { turns: 0, sinceNs: sharedClockNs(), sinceMs: nowMs });
-    if (++wait.turns < minTurns || sharedClockNs() - wait.sinceNs < noticeAfterNs) return;
+    this.#wait ??= { turns: 0, sinceNs: sharedClockNs(), sinceMs: nowMs };
+    const wait = this.#wait;
+    wait.turns++;
+    if (wait.turns < minTurns || sharedClockNs() - wait.sinceNs < noticeAfterNs) return;
     this.#maySpeak = false;
     const time = nowMs === wait.sinceMs ? "no time has" : `${span(nowMs - wait.sinceMs)} of its time have`;
     // Test runners keep what `console` prints until the test has ended.

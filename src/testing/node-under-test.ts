@@ -15,7 +15,7 @@ import type { FailedWork } from "./system-types.ts";
 
 export class NodeUnderTest {
   readonly name: string;
-  /** Only one for a node in one piece. */
+  /** A node in one piece has a single part. */
   readonly parts: readonly PartUnderTest[];
   readonly #system: SystemPorts;
   /** Resolves when the last move or upgrade is over. */
@@ -28,7 +28,7 @@ export class NodeUnderTest {
     this.parts = parts.map((settings) => new PartUnderTest({ ...settings, submit }, system));
   }
 
-  /** The one that runs now. */
+  /** The app that runs now. */
   get app(): AppDefinition {
     return this.parts[0]!.app;
   }
@@ -72,7 +72,7 @@ export class NodeUnderTest {
     return kernel && findService(kernel.view.state, name);
   }
 
-  /** The same for a service that must exist. */
+  /** Like `findService`, for a service that must exist. */
   service(asked: string): object {
     const service = this.findService(asked);
     if (service === undefined)
@@ -94,7 +94,7 @@ export class NodeUnderTest {
     return outcome;
   }
 
-  /** The first part that is up takes it. Errors: MK_CLIENT_UNREACHABLE while the node is down. */
+  /** The first part that is up handles the request. Errors: MK_CLIENT_UNREACHABLE while the node is down. */
   async fetch(request: Request): Promise<Response> {
     const part = this.parts.find(({ machine }) => machine.process !== undefined);
     if (part === undefined) throw new MaceKenError("MK_CLIENT_UNREACHABLE", `${this.name} is down`);
@@ -107,7 +107,7 @@ export class NodeUnderTest {
     return letters.map(({ what, error, attempts }) => ({ what, error, attempts }));
   }
 
-  /** It stops at the turn at which it is. Only the requests that it has taken still run. */
+  /** Stops the part cleanly and starts it again. Before it stops, it only runs the requests that it has already accepted. */
   move(part: PartUnderTest): Promise<void> {
     const { progress } = this.#system;
     const { calls, machine } = part;
@@ -134,7 +134,7 @@ export class NodeUnderTest {
       await progress.reach({ kind: "idle" });
       for (const { kernel } of parts.map(({ machine }) => machine))
         if (kernel !== undefined) withTraps(() => requireNewClasses(kernel.view.state, app, name));
-      // If the first cannot start, nothing has changed yet.
+      // The first part needs no dry run, because nothing has changed yet if it cannot start.
       for (const part of parts.slice(1)) part.rehearse(app);
       for (const part of parts) {
         await this.#restart(part, app);
@@ -149,7 +149,7 @@ export class NodeUnderTest {
     part.replaceApp(app);
   }
 
-  /** A test need not wait for one change before it begins the next. */
+  /** Queues moves and upgrades, so that a test need not wait for one before it begins the next. */
   #inTurn(change: () => Promise<void>): Promise<void> {
     const changed = this.#changed.then(change);
     this.#changed = changed.catch(() => {});

@@ -16,9 +16,9 @@ interface OutsideCall {
   readonly request: SubmittedRequest;
   /** The arguments and the user: each process gets objects of its own. */
   readonly values: Uint8Array;
-  /** The call's number in the session; undefined if the caller has given a key, or is on its own. */
+  /** The call's number in the session; undefined if the caller has given a key, or does not retry. */
   readonly number: number | undefined;
-  /** It may be the call of a fake, which is at work until it has the answer. */
+  /** Whether a fake effect may have made the call. Such a fake stays busy until it has the answer. */
   readonly isOfFake: boolean;
   /** The process that has the call. */
   process: SimulatedProcess | undefined;
@@ -40,7 +40,7 @@ export class OutsideCalls {
     this.#numbers = new CallNumbers(`test-${machine.name}`);
   }
 
-  /** `isRepeated`: as a client does it. A single HTTP request without a key is sent only once. */
+  /** `isRepeated`: the call is retried after a crash, as a client does. A single HTTP request without a key is sent only once. */
   add(request: SubmittedRequest, isRepeated: boolean, isOfFake: boolean): Promise<Outcome<unknown>> {
     const number = isRepeated && request.key === undefined ? this.#numbers.begin() : undefined;
     const { args, caller, service, method } = request;
@@ -61,7 +61,7 @@ export class OutsideCalls {
       .map(({ request: { service, method } }) => `${service}.${method}`);
   }
 
-  /** Gives the node what it does not have yet, if it takes requests. Returns whether there was anything. */
+  /** Submits the calls that the current process does not have yet, if it accepts requests. Returns whether there were any. */
   send(): boolean {
     if (this.#calls.size === 0 || this.isPaused) return false;
     const { process, isReady } = this.#machine;
@@ -76,9 +76,12 @@ export class OutsideCalls {
       const [args, user] = valuesOf(call.values) as [unknown[], unknown];
       const caller = request.caller && { ...request.caller, user };
       this.#timeline.after(0, process, () => {
-        if (this.isPaused) return void (call.process = undefined);
+        if (this.isPaused) {
+          call.process = undefined;
+          return;
+        }
         process.driver!.submit({ ...request, args, caller, session }, (outcome) => {
-          // The node keeps its own for when the call comes again.
+          // The outcome is copied, because the node keeps the original for a retry of the call.
           if (call.process === process && !process.isDead) call.outcome = copyOfOutcome(outcome);
         });
       });
@@ -86,7 +89,7 @@ export class OutsideCalls {
     return isAny;
   }
 
-  /** The process has ended. */
+  /** Call it when a process has ended. Its unanswered calls are retried, or fail if they have no idempotency key. */
   lost(process: SimulatedProcess): void {
     for (const call of this.#calls) {
       if (call.process !== process || call.outcome !== undefined) continue;
@@ -108,7 +111,7 @@ export class OutsideCalls {
     return isAny;
   }
 
-  /** No answer is going to come. */
+  /** Fails all calls, because no answer is going to come. */
   giveUp(why: (what: string) => Error): void {
     for (const call of this.#calls) {
       const error = why(`${call.request.service}.${call.request.method}`) as MaceKenError;

@@ -37,7 +37,7 @@ export interface PartSettings {
   readonly fakes: NodeFakes;
   readonly peering: Peering;
   readonly startedAt: number;
-  /** For requests over HTTP, which may be for any part. */
+  /** Routes an HTTP request to the part that has its service. */
   submit(request: SubmittedRequest): Promise<Outcome<unknown>>;
 }
 
@@ -51,13 +51,13 @@ export interface SystemPorts {
   readonly livelocks: LivelockWatch;
   /** The world, if the test runs one. */
   readonly world: WorldDefinition | undefined;
-  /** A turn has ended. */
+  /** Called after each turn. */
   settled(): void;
 }
 
 /**
- * How long work takes, in ms. It is so little that a system can do a great deal within one millisecond, and still
- * enough for an order: a disk is faster than the network.
+ * How long work takes, in ms. The times are so short that a system can do a great deal within one millisecond, and they still
+ * give an order: a disk is faster than the network.
  */
 export const moment = { sync: 2e-7, round: 1e-7, way: 2e-6 } as const;
 const log = { segmentBytes: 64 * 1024, firstSegmentBytes: 16 * 1024, sliceBytes: 64 * 1024 };
@@ -72,7 +72,7 @@ export class PartUnderTest {
   /** `part 3 of carts`, or the name of a node in one piece. */
   readonly label: string;
   readonly #settings: PartSettings;
-  /** As the test gave it, with its real effects. */
+  /** The app as the test gave it, with its real effects. */
   #given: AppDefinition;
   #app: AppDefinition;
   /** Why the last start failed. */
@@ -109,7 +109,7 @@ export class PartUnderTest {
     this.machine = new SimulatedMachine({
       name,
       part,
-      // Read at each start.
+      // The machine reads this at each start, so an upgrade takes effect.
       get app() {
         return self.#app;
       },
@@ -120,7 +120,7 @@ export class PartUnderTest {
       syncLeastMs: moment.sync,
       syncMostMs: 2 * moment.sync,
       peering,
-      // One turn in each step, so that a test can stop between any two. What fails is tried again at once.
+      // One turn in each step, so that a test can stop between any two. Failed turns are retried without backoff.
       limits: { turnsPerStep: 1, retryDelaysMs: [0], redialDelayMs: 0 },
       audit: "full",
       hasDisk: true,
@@ -131,7 +131,9 @@ export class PartUnderTest {
       // The clocks of this machine are right, and it is never suspended.
       longestAlarmMs: Infinity,
       listener: (machine) => ({
-        started: (kernel) => void (machine.kernel = kernel),
+        started: (kernel) => {
+          machine.kernel = kernel;
+        },
         recovered: (lastTurn) => sent.cut(name, lastTurn),
         begins: (input, { kind }, { turnNumber }) => {
           sent.begins(member, turnNumber, input);
@@ -243,11 +245,14 @@ export class PartUnderTest {
     this.#app = this.effects.appWithFakes(app);
   }
 
-  /** Only while it has a process. */
+  /** The part must be running. */
   async fetch(request: Request): Promise<Response> {
     const process = this.machine.process!;
     let edge = this.#edges.get(process);
-    if (edge === undefined) this.#edges.set(process, (edge = this.#edgeOf(process)));
+    if (edge === undefined) {
+      edge = this.#edgeOf(process);
+      this.#edges.set(process, edge);
+    }
     return (await edge.load()).fetch(request);
   }
 
@@ -273,7 +278,7 @@ export class PartUnderTest {
     return [...state.dead.keys()].sort((a, b) => a - b).map((id) => deadLetterReport(id, state));
   }
 
-  /** From now on the test knows of them. */
+  /** Returns the dead letters, and marks them as known to the test. */
   deadLetters(): readonly DeadLetterReport[] {
     const letters = this.#letters;
     for (const { id } of letters) this.#known.add(id);

@@ -22,7 +22,8 @@ export interface ProductionData {
 }
 
 /**
- * By the names of the node's parts. `parts`: how many the test wants, if it says so. Errors: MK_PARTS_DIFFER, MK_FILE_NOT_FOUND,
+ * Returns the data of each part of the node, by the part's name. `parts`: how many the test wants, if it says so. Errors:
+ * MK_PARTS_DIFFER, MK_FILE_NOT_FOUND,
  * MK_DIRECTORY_FOREIGN, MK_DIRECTORY_LOCKED, and those of the log.
  */
 export async function productionData(

@@ -1,5 +1,5 @@
 /**
- * The time of a system under test. It is counted in whole milliseconds, and everything that can happen within one of
+ * The time of a system under test. Time is counted in whole milliseconds, and everything that can happen within one of
  * them happens before the next begins, so the system is idle in between. Time passes only when the test asks for it.
  *
  * The test, its fakes of effects and the system take turns on the event loop: what the test does between two awaits
@@ -15,7 +15,7 @@ import type { Next } from "./what-is-next.ts";
 
 /** The parts of the system that are not events on its timeline. */
 export interface Surroundings {
-  /** Sends what had to wait for a node. Returns whether there was anything. */
+  /** Submits the calls that had to wait for a node. Returns whether there were any. */
   send(): boolean;
   /** Whether a fake of an effect is at work: time does not pass then. */
   isBusy(): boolean;
@@ -42,7 +42,10 @@ interface Task {
   reject(error: unknown): void;
 }
 
-/** Then the test and its runner get a chance, for example to report that a test takes too long. */
+/**
+ * After this many events the system yields to the event loop, so that the test runner gets a chance, for example to report that
+ * a test takes too long.
+ */
 const eventsPerRound = 5_000;
 
 export class Progress {
@@ -78,7 +81,7 @@ export class Progress {
     });
   }
 
-  /** There is something to do. It begins when the test waits. */
+  /** Schedules a round of events. The round begins when the test next awaits something. */
   wake(): void {
     clearTimeout(this.#stallTimer);
     if (this.#isAwake || this.#isOver) return;
@@ -94,7 +97,7 @@ export class Progress {
     });
   }
 
-  /** Promises that were settled just now may cause more at this moment. */
+  /** Makes the round yield to the event loop, because promises that have just settled may cause more events at this time. */
   yield(): void {
     this.#isYielding = true;
   }
@@ -168,7 +171,7 @@ export class Progress {
     return new MaceKenError("MK_TIMED_OUT", what, { remedy });
   }
 
-  /** The first task has ended. */
+  /** Settles the first task. */
   #done(failed?: { readonly error: unknown }): void {
     const task = this.#tasks.shift()!;
     this.#around.testGoesOn();

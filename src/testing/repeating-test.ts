@@ -1,6 +1,6 @@
 /**
  * Writes the test that repeats a failed simulation, for people to keep. First it looks for a test with `startSystem`: the
- * same calls and faults, which a reader can follow step by step. It runs each before it prints it. What a system in a
+ * same calls and faults, which a reader can follow step by step. Each candidate is run before it is printed. What a system in a
  * test cannot repeat, such as a slow disk or a message that took long, needs `simulate` with the same seed.
  */
 import { basename } from "node:path";
@@ -134,7 +134,7 @@ function stepsOfFault(fault: PlannedFault, member: Member, number: number): Step
   }
 }
 
-/** Any key that this part has. */
+/** Returns some key that belongs to this part. */
 function keyIn({ app, part }: Member): string {
   for (let number = 0; ; number++)
     if (part === undefined || app.partOf(`key${number}`, part.count) === part.index) return `key${number}`;
@@ -147,7 +147,9 @@ function stepsOfRestore({ node, atMs, ageMs }: { node: string; atMs: number; age
       atMs,
       kind: "fault",
       code: `const backup${number} = system.backup("${node}");`,
-      run: (system) => void (backup = system.backup(node)),
+      run: (system) => {
+        backup = system.backup(node);
+      },
     },
     {
       atMs: atMs + ageMs,
@@ -168,12 +170,12 @@ interface Found {
 function stepsIn({ hasFaults, hasPauses }: Found, steps: readonly Step[]): readonly Step[] {
   const taken = hasFaults ? steps : steps.filter(({ kind }) => kind !== "fault");
   if (hasPauses) return taken;
-  // Then the last calls of all clients are under way at once.
+  // Without pauses, the awaited calls come first, so that the last calls of all clients overlap.
   const awaited = taken.filter(({ kind }) => kind === "call");
   return [...awaited, ...taken.filter((step) => !awaited.includes(step))];
 }
 
-/** The simplest way that fails, and its seed. */
+/** Finds the simplest variant of the test that fails, and its seed. */
 async function findSeed(
   definition: WorldDefinition,
   violation: SimulationViolation,
@@ -222,7 +224,7 @@ function pauseBefore(steps: readonly Step[], at: number): string[] {
   return ms === 0 ? [] : [`await system.advance("${ms} ms");`];
 }
 
-/** From the last step to some time after the violation. */
+/** The time from the last step to some time after the violation. */
 function lastPauseOf({ atMs }: SimulationViolation, steps: readonly Step[]): `${number} s` {
   return `${Math.ceil(Math.max(0, atMs - (steps.at(-1)?.atMs ?? 0)) / 1_000) + 1} s`;
 }

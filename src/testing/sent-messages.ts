@@ -1,6 +1,6 @@
 /**
- * The messages that services of a system under test have been sent, from nodes and from outside. What a crash has undone
- * was not sent.
+ * The messages that services of a system under test have been sent, from nodes and from outside. Messages of turns that a crash
+ * has undone do not count.
  */
 import type { Address } from "../base/address.ts";
 import { indexOfPart } from "../base/part.ts";
@@ -33,14 +33,14 @@ export class SentMessages {
   begins({ name: node, node: whole }: Member, turn: number, input: TurnInput): void {
     if (input.kind !== "request") return;
     const { service, method, args, sender, origin } = input.request;
-    // What nodes send is noted when they send it.
+    // Messages from nodes are recorded by the turn that sends them.
     if (origin.kind !== "external" || this.#begun.get(node) === origin.request) return;
     this.#begun.set(node, origin.request);
     const bytes = bytesOf(args, `${service}.${method}`);
     this.#messages.push({ node, turn, from: sender.kind, to: `${whole}/${service}`, method, args: bytes });
   }
 
-  /** A turn has ended that has not only passed a request on. */
+  /** Records the messages of a turn. Do not call it for a turn that has only forwarded a request. */
   ran(member: Member, turn: number, { messages, localIds }: TurnOutputs, state: NodeState): void {
     for (const { node: peer, payload } of messages) {
       const read = readPayload(payload);
@@ -54,7 +54,7 @@ export class SentMessages {
       if (message === undefined || !("request" in message)) continue;
       const { service, method, args } = message.request;
       const found = findService(state, service);
-      // A service also sends itself what nobody else may call.
+      // A service may also send itself methods that are not in `messages`. These are left out.
       if (found === undefined || entryOf(classOfService(found), method) !== undefined)
         this.#add(member, turn, `${member.node}/${service}`, method, args);
     }
@@ -69,7 +69,7 @@ export class SentMessages {
     this.#messages = this.#messages.filter((message) => message.node !== node || message.turn <= lastTurn);
   }
 
-  /** The node goes on from older data: what it has sent since was sent nevertheless. */
+  /** The node goes on from older data: the messages that it has sent since the backup still count. */
   keep(node: string): void {
     for (const message of this.#messages) if (message.node === node) message.turn = 0;
   }

@@ -1,13 +1,13 @@
 /**
- * Calls back after a second. It counts how often this process was at work, and not the time: a machine that is busy or suspended for a moment
- * has not let the test go on either.
+ * A timeout of one second. It counts ticks of the event loop instead of time, because the test cannot make progress either
+ * while the machine is overloaded or suspended.
  */
 import { clearInterval, setInterval } from "../base/timers-node.ts";
 
 const tickMs = 50;
 const maxTicks = 20;
 
-/** `clearInterval` or `clearTimeout` ends it before. */
+/** `clearInterval` or `clearTimeout` cancels the timer. */
 export function startStallTimer(then: () => void): NodeJS.Timeout {
   let ticks = 0;
   const timer = setInterval(() => {

@@ -47,14 +47,14 @@ export interface SystemSettings {
 
 interface GivenNodes {
   readonly nodes: WorldDefinition["nodes"];
-  /** The world, if the test runs one: its rules hold in the test as well. */
+  /** The world, if the test runs one: its properties are checked in the test as well. */
   readonly definition?: WorldDefinition;
 }
 
 /** A node's data, as `backup` returns them. */
 interface NodeBackup {
   readonly node: string;
-  /** One for each part. */
+  /** The disk of each part. */
   readonly disks: readonly MemoryDisk[];
 }
 
@@ -63,7 +63,7 @@ const inspected = { ...defaultBounds, depth: 20, items: 1_000 };
 
 export class SystemUnderTest {
   readonly #nodes = new Map<string, NodeUnderTest>();
-  /** Those of all nodes, by name. */
+  /** The parts of all nodes, by name. */
   readonly #parts = new Map<string, PartUnderTest>();
   readonly #network: SimulatedNetwork;
   readonly #progress: Progress;
@@ -71,7 +71,7 @@ export class SystemUnderTest {
   readonly #asked = new AskedCalls();
   readonly #startedAt: number;
   readonly #startLine: TestLine;
-  /** A node was restored. */
+  /** Whether the test has restored a node, so that messages may be lost. */
   #hasLost = false;
   #stopped: Promise<void> | undefined;
 
@@ -92,7 +92,7 @@ export class SystemUnderTest {
     const each = <T>(ask: (part: PartUnderTest) => T): T[] => Array.from(parts.values(), ask);
     const isAwaited = (): boolean => each(({ calls }) => !calls.isEmpty).includes(true);
     const isFakeBusy = (): boolean => each(({ effects: { isBusy } }) => isBusy).includes(true);
-    const progress = (this.#progress = new Progress(timeline, {
+    const progress = new Progress(timeline, {
       send: () => each(({ calls }) => calls.send()).includes(true),
       isBusy: isFakeBusy,
       answer: (onlyAwaited) => each(({ calls }) => calls.answer(onlyAwaited)).includes(true),
@@ -100,8 +100,9 @@ export class SystemUnderTest {
       giveUp: (failure) => this.#giveUp(failure),
       testGoesOn: () => livelocks.testGoesOn(),
       next: () => this.#next(),
-    }));
-    const network = (this.#network = new SimulatedNetwork(
+    });
+    this.#progress = progress;
+    const network = new SimulatedNetwork(
       timeline,
       [...members.keys()],
       {
@@ -109,7 +110,8 @@ export class SystemUnderTest {
         jitterMs: moment.way,
       },
       innerParts(members),
-    ));
+    );
+    this.#network = network;
     network.resendMs = 0;
     network.doDialsWait = true;
     const keys = new Map(Array.from(data, ([name, { key }]) => [name, key]));
@@ -149,7 +151,7 @@ export class SystemUnderTest {
       }
     }
     try {
-      // Those that know the keys of others come first.
+      // Nodes with stored data start first, because the others take their TLS keys from what these nodes have pinned.
       for (const [name, { disk }] of data) {
         parts.get(name)!.machine.disk = disk;
         parts.get(name)!.start();
@@ -328,7 +330,8 @@ export class SystemUnderTest {
   }
 
   stop(): Promise<void> {
-    return (this.#stopped ??= this.#stop());
+    this.#stopped ??= this.#stop();
+    return this.#stopped;
   }
 
   async #stop(): Promise<void> {
@@ -370,7 +373,7 @@ function noNode(name: string, names: readonly string[]): MaceKenError {
   );
 }
 
-/** As production knows the node, if there are data of production. */
+/** The fingerprint of a node's TLS key. Stored data have pinned the keys of production, so those are used if they are known. */
 function keyOf(name: string, given: ReadonlyMap<string, string>, parts: ReadonlyMap<string, PartUnderTest>): string {
   const own = given.get(name);
   if (own !== undefined && own !== "") return own;

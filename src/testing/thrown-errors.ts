@@ -8,7 +8,7 @@ const maxKept = 1_000;
 
 export class ThrownErrors {
   readonly #thrown: { readonly message: string; readonly error: unknown }[] = [];
-  /** Those with which calls of the test have failed. */
+  /** The errors with which calls of the test have failed. */
   readonly #reported = new Set<unknown>();
 
   add(error: unknown): void {
@@ -16,7 +16,7 @@ export class ThrownErrors {
     this.#thrown.push({ message: messageOf(error), error });
   }
 
-  /** The latest whose message is in the text; undefined if there is none. */
+  /** The latest error whose message is in the text; undefined if there is none. */
   in(text: string): unknown {
     return this.#thrown.findLast(({ message }) => message !== "" && text.includes(message))?.error;
   }

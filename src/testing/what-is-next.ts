@@ -6,7 +6,7 @@ import type { PartUnderTest } from "./part-under-test.ts";
 export interface Next {
   /** `; next is a timer of orders, orders.expire, in 30 min`. */
   readonly words: string;
-  /** Given if no time that passes can help. */
+  /** Given if advancing the time cannot help. */
   readonly remedy?: string;
 }
 

@@ -119,7 +119,7 @@ function formatGrowth({ grows = [], repeats = [] }: CheckResult): string {
   return list("what goes on for ever", repeats) + list("what grows from state to state, and may have no end", grows);
 }
 
-/** What the search should have seen, or might have. */
+/** Lists the `sometimes` properties that never held, and the handlers that never ran. */
 export function formatUnreached(unreached: readonly string[], neverRan: readonly string[]): string {
   return [
     ...(unreached.length === 0 ? [] : [`not reached: ${unreached.join(", ")}\n`]),

@@ -200,7 +200,7 @@ async function run(input: CommandInput): Promise<number> {
   return exitOf(result, input.flags["strict"] === true);
 }
 
-/** The directory itself, unless it is that of a node with parts. */
+/** The data directories of all parts, or the directory itself for a node in one piece. */
 function directoriesOfParts(directory: string): string[] {
   const found = readParts(directory);
   return found === undefined
@@ -237,13 +237,11 @@ function countOf(input: CommandInput, name: string): number | undefined {
 
 function optionsOf(input: CommandInput): CheckOptions {
   const count = (name: string): number | undefined => countOf(input, name);
-  const [maxStates, maxSeconds, maxDepth, steps, crashes] = [
-    count("max-states"),
-    input.numbers["max-seconds"],
-    count("max-depth"),
-    count("walk"),
-    count("crashes"),
-  ];
+  const maxStates = count("max-states");
+  const maxSeconds = input.numbers["max-seconds"];
+  const maxDepth = count("max-depth");
+  const steps = count("walk");
+  const crashes = count("crashes");
   const seed = count("seed");
   if (seed !== undefined && steps === undefined) throw usage(command, "--seed needs --walk STEPS");
   if (steps !== undefined && (maxStates ?? maxDepth) !== undefined)

@@ -30,7 +30,7 @@ export class ReplayScreen {
   #trace: ShownSteps;
   /** The whole state of a node after a step, as text. */
   readonly #stateText: (step: number, node: string) => string;
-  /** To leave the trace for other turns that could have come. */
+  /** Lets the user leave the trace and take other turns that were possible. */
   readonly #explorer: Pick<Explorer, "next" | "take"> | undefined;
   /** Digits after `g` or `t`. */
   #typed: string | undefined;
@@ -119,7 +119,7 @@ export class ReplayScreen {
     return true;
   }
 
-  /** Takes another turn than the trace, whose later steps are gone then. */
+  /** Takes another turn than the trace did, and discards the later steps of the trace. */
   #take(turn: number): void {
     if (this.#explorer === undefined || turn < 1 || turn > this.#explorer.next(this.at).length) return;
     const { nodes } = this.#trace;

@@ -19,7 +19,7 @@ export const exportOptions = {
 export interface TraceOrigin extends Pick<TraceFile, "persistence" | "faults" | "crashes" | "scenario"> {
   readonly world: string;
   readonly directories: ReadonlyMap<string, string>;
-  /** By node, the modules of the apps of which the world was made. */
+  /** By node, the modules of the apps from which the model was generated. */
   readonly apps?: ReadonlyMap<string, string>;
 }
 

@@ -13,7 +13,7 @@ export interface InjectionPorts {
   readonly timeline: Timeline;
   readonly network: SimulatedNetwork;
   readonly machines: ReadonlyMap<string, SimulatedMachine>;
-  /** The machines of all parts of the node that has this one. */
+  /** The machines of all parts of the node to which this part belongs. */
   partsWith?(name: string): readonly SimulatedMachine[];
   /**
    * Called when a node loses data or goes back to older data. From then on message numbers may repeat, and checks that
@@ -199,6 +199,8 @@ export class FaultInjection {
     machine.diskFaults.met = true;
     machine.disk.capacityBytes = machine.disk.usedBytes + freeBytes;
     // `#change` does not work here: a process that restarts has another disk object.
-    this.#for(ms, () => void (machine.disk.capacityBytes = Infinity));
+    this.#for(ms, () => {
+      machine.disk.capacityBytes = Infinity;
+    });
   }
 }

@@ -134,7 +134,7 @@ const maxOperations = 120;
 
 export interface PlanOptions {
   readonly nodes: readonly string[];
-  /** Those of them that are parts of a node. */
+  /** The members of `nodes` that are parts of a node. */
   readonly parts?: readonly string[];
   readonly kinds: readonly FaultKind[];
   readonly horizonMs: number;
@@ -238,7 +238,7 @@ function drawFault(choices: ChoiceSource, kind: FaultKind, nodes: readonly strin
   }
 }
 
-/** A process that performs no operation dies only after a moment. */
+/** A process that performs no more operations dies after this timeout. */
 const momentMs = 200;
 
 /** When the fault is over, in simulated ms. */

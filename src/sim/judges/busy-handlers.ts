@@ -16,7 +16,7 @@ export class BusyHandlers {
     this.#latest[this.#count++ % maxKept] = `${node}/${handler}`;
   }
 
-  /** The most frequent first. */
+  /** The names of the handlers, the most frequent first. */
   get words(): string {
     const counts = new Map<string, number>();
     for (const name of this.#latest) counts.set(name, (counts.get(name) ?? 0) + 1);

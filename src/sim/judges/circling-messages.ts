@@ -7,7 +7,7 @@ import type { NodeState } from "../../turn/state/node-state.ts";
 import type { Consumed } from "../machines/kernel-tap.ts";
 import { BusyHandlers } from "./busy-handlers.ts";
 
-/** Either of them without a call or a timer is suspicious. */
+/** Messages are suspected of circling after this many turns, or this much time, without a call or a timer. */
 const turnsPerNode = 10_000;
 const longMs = 100_000;
 const turnsNamed = 100;

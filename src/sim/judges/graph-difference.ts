@@ -53,7 +53,8 @@ function differenceOf(
   if (Object.getPrototypeOf(a) !== Object.getPrototypeOf(b)) return `${shown(a)} and ${shown(b)}`;
   const compare = (label: string, left: unknown, right: unknown): undefined =>
     void pairs.push({ path: `${path}${label}`, a: left, b: right });
-  const [left, right] = [shownAs(a), shownAs(b)];
+  const left = shownAs(a);
+  const right = shownAs(b);
   if (left !== undefined && right !== undefined) return compare(".encoded", left.encoded, right.encoded);
   if (unordered.has(a)) return tableOf(a as Map<unknown, unknown>, b as Map<unknown, unknown>, compare);
   return insidesOf(a, b, compare) ?? privatesOf(a, b, compare) ?? propertiesOf(a, b, compare);
@@ -85,13 +86,15 @@ function insidesOf(a: object, b: object, compare: Compare): string | undefined {
     let at = 0;
     for (const value of Set.prototype.values.call(a)) compare(`[${at++}]`, value, others.next().value);
   } else if (a instanceof Date && b instanceof Date) {
-    const [left, right] = [Date.prototype.getTime.call(a), Date.prototype.getTime.call(b)];
+    const left = Date.prototype.getTime.call(a);
+    const right = Date.prototype.getTime.call(b);
     if (!Object.is(left, right)) return `${left} and ${right}`;
   } else if (a instanceof RegExp && b instanceof RegExp) {
     if (a.source !== b.source || a.flags !== b.flags || a.lastIndex !== b.lastIndex)
       return `${String(a)} and ${String(b)}`;
   } else if (a instanceof ArrayBuffer && b instanceof ArrayBuffer) {
-    const [left, right] = [new Uint8Array(a), new Uint8Array(b)];
+    const left = new Uint8Array(a);
+    const right = new Uint8Array(b);
     if (left.length !== right.length || left.some((byte, at) => byte !== right[at])) return "other bytes";
   } else if (ArrayBuffer.isView(a) && ArrayBuffer.isView(b)) {
     if (a.byteOffset !== b.byteOffset || a.byteLength !== b.byteLength) return "another part of its buffer";
@@ -117,12 +120,14 @@ function propertiesOf(a: object, b: object, compare: Compare): string | undefine
       (key) =>
         volatiles?.has(String(key)) !== true && !isTrackingMethod((object as Record<string | symbol, object>)[key]!),
     );
-  const [keys, others] = [keysOf(a), keysOf(b)];
+  const keys = keysOf(a);
+  const others = keysOf(b);
   if (keys.length !== others.length || keys.some((key, at) => key !== others[at]))
     return `keys ${keys.map(String).join(", ")} and ${others.map(String).join(", ")}`;
   for (const key of keys) {
     if (key === "stack" && a instanceof Error) continue;
-    const [left, right] = [Object.getOwnPropertyDescriptor(a, key)!, Object.getOwnPropertyDescriptor(b, key)!];
+    const left = Object.getOwnPropertyDescriptor(a, key)!;
+    const right = Object.getOwnPropertyDescriptor(b, key)!;
     if (
       left.enumerable !== right.enumerable ||
       left.writable !== right.writable ||

@@ -26,7 +26,7 @@ export class LiveView implements WorldView {
   readonly #isAwaited: () => boolean;
   readonly #names: WorldNames;
   readonly #declared: WorldDefinition["nodes"];
-  /** Something was read that a node may still add to by its birth. */
+  /** Whether the property has read a node that is not born yet. */
   #isEarly = false;
   #isBetweenEvents = false;
   #isRestless = false;
@@ -50,7 +50,7 @@ export class LiveView implements WorldView {
     this.#isAwaited = isAwaited;
   }
 
-  /** What `read` returns or throws; undefined if it has looked at a node that is not born yet. */
+  /** What `read` returns or throws; undefined if it has read a node that is not born yet. */
   ask<T>(read: (view: WorldView) => T): T | undefined {
     this.#isEarly = false;
     try {
@@ -110,7 +110,7 @@ export class LiveView implements WorldView {
   }
 
   /**
-   * For a look between two events of the world. No answer is about to leave then, so a client that waits does not keep the world from
+   * Reads the world between two events. No answer is about to leave then, so a client that waits does not keep the world from
    * being quiet.
    */
   betweenEvents<T>(visit: () => T): T {

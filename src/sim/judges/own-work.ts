@@ -21,13 +21,13 @@ export class OwnWork {
   #latest: TurnClock | undefined;
   #before: TurnClock | undefined;
 
-  /** `state`: returns the node's present one. Errors: MK_USAGE. */
+  /** `state`: returns the node's current state. Errors: MK_USAGE. */
   constructor(node: string, maxTurnsInARow: number | undefined, state: () => NodeState) {
     this.#node = node;
     this.#limit = new TurnLimit(maxTurnsInARow, () => [state()]);
   }
 
-  /** Call it before each turn. Returns the words for a livelock, if this is one. */
+  /** Call it before each turn. Returns the description of a livelock, if this is one. */
   begins(input: TurnInput, consumed: Consumed, clock: TurnClock, state: NodeState): string | undefined {
     if (clock.now !== this.#latest?.now) {
       this.#before = this.#latest;

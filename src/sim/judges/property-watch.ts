@@ -25,7 +25,7 @@ interface Watched {
 
 interface WatchedStep {
   readonly property: StepProperty;
-  /** What it read last, as a copy. */
+  /** A copy of the value that the property read last. */
   before: readonly unknown[] | undefined;
 }
 
@@ -160,12 +160,12 @@ export class PropertyWatch {
     if (what !== undefined) this.#listener.violated(name, what);
   }
 
-  /** Undefined if it throws, or if it is too early to say. */
+  /** Returns undefined if the predicate throws, or reads a node that is not born yet. */
   #ask(predicate: Predicate): boolean | string | undefined {
     return this.#try(() => this.#view.ask((view) => predicate(view) ?? true));
   }
 
-  /** Undefined if it throws. */
+  /** Reports an error of `work` to the listener, and returns undefined in that case. */
   #try<T>(work: () => T): T | undefined {
     try {
       return work();

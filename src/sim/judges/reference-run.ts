@@ -44,7 +44,10 @@ export function referenceDifference(
   const channel = (from: string, to: string): { readonly payloads: Uint8Array[]; next: number } => {
     const key = `${from} ${to}`;
     let known = sent.get(key);
-    if (known === undefined) sent.set(key, (known = { payloads: [], next: 0 }));
+    if (known === undefined) {
+      known = { payloads: [], next: 0 };
+      sent.set(key, known);
+    }
     return known;
   };
   for (const turn of turns) {
@@ -231,11 +234,10 @@ class ReferenceNode {
         return {
           kind: "system",
           what: consumed.what,
-          run: () =>
-            void (
-              consumed.what === "keys expire" &&
-              expireKeys(this.state, now, defaultLimits.idempotencyKeepMs, keysPerTurn)
-            ),
+          run: () => {
+            if (consumed.what === "keys expire")
+              expireKeys(this.state, now, defaultLimits.idempotencyKeepMs, keysPerTurn);
+          },
         };
     }
   }

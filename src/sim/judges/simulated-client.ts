@@ -1,5 +1,5 @@
 /**
- * A client of the world. It makes its calls one after the other, in one session. Like a real client, it repeats a call
+ * A client of the world. The client makes its calls one after the other, in one session. Like a real client, it repeats a call
  * with the same number if the node died or was not ready, or if the answer was lost. Now and then it asks again for an
  * answer that it has, which must be the same (K10). Each try reaches any part of the node.
  */
@@ -23,7 +23,7 @@ export interface ClientPorts {
   readonly name: string;
   /** The machines of a node: one for each part. */
   parts(node: string): readonly SimulatedMachine[];
-  /** The one that has the service. */
+  /** The machine that has the service of the call. */
   owner(call: EncodedCall): SimulatedMachine;
   /** The longest time between an answer and the next call. */
   thinkMs(): number;
@@ -49,7 +49,7 @@ export interface EncodedCall {
 
 const retryMs = 50;
 const latencyMs = 0.1;
-/** Errors that mean that the node could not take the request yet. They say nothing about its outcome. */
+/** Errors that mean that the node could not take the request yet. Such an error says nothing about the outcome of the call. */
 const passing: ReadonlySet<string> = new Set(["MK_HELD_BACK", "MK_CLIENT_STOPPED", "MK_KEYS_FULL", "MK_OUTBOX_FULL"]);
 
 export class SimulatedClient {
@@ -85,7 +85,7 @@ export class SimulatedClient {
     return this.calls.map(({ args, ...call }) => ({ ...call, args: valuesOf(args) }));
   }
 
-  /** Its calls to services of this name, or to all, with what it knows of each. */
+  /** The client's calls to services of this name, or to all services, with their times and outcomes. */
   history(service: string | undefined): TimedCall[] {
     const asked = this.waitsSinceMs;
     return this.calls.flatMap((call, at) => {
@@ -108,7 +108,7 @@ export class SimulatedClient {
       : undefined;
   }
 
-  /** Neither its call nor the answer is on the way: it can only wait. */
+  /** Whether the node has run the call and owes the answer, so that the client can only wait. */
   get isWaiting(): boolean {
     const handling = this.#handling;
     if (handling?.isDead !== false || handling.kernel.view.waitingRequests > 0) return false;
@@ -118,7 +118,7 @@ export class SimulatedClient {
     return known?.outcome === null && known.answer === undefined;
   }
 
-  /** Its next call is for a service that has left for ever. */
+  /** Whether the client's next call is for a node that has departed. */
   get callsDeparted(): boolean {
     const call = this.calls[this.answers.length];
     return call !== undefined && this.#ports.owner(call).hasDeparted;

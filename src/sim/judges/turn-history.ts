@@ -62,7 +62,10 @@ export class TurnHistory {
     const channels = this.#nodes.get(from)?.channels;
     if (channels === undefined || from === to || !this.#nodes.has(to)) return undefined;
     let channel = channels.get(to);
-    if (channel === undefined) channels.set(to, (channel = { sent: [], consumed: [] }));
+    if (channel === undefined) {
+      channel = { sent: [], consumed: [] };
+      channels.set(to, channel);
+    }
     return channel;
   }
 

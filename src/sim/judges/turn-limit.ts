@@ -29,7 +29,7 @@ export class TurnLimit {
   #nextTestTurns = firstTestTurns;
   #test: CircleTest | undefined;
 
-  /** `states`: returns those of the nodes that do the work. Errors: MK_USAGE. */
+  /** `states`: returns the states of the nodes that do the work. Errors: MK_USAGE. */
   constructor(maxTurnsInARow: number | undefined, states: () => readonly NodeState[]) {
     if (maxTurnsInARow !== undefined && !(typeof maxTurnsInARow === "number" && maxTurnsInARow >= 1))
       throw new MaceKenError("MK_USAGE", `\`maxTurnsInARow\` takes a number of turns, not ${String(maxTurnsInARow)}`, {

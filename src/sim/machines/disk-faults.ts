@@ -30,7 +30,7 @@ export class DiskFaults {
   slowness = 1;
   /** How many of the next operations of each kind fail. */
   failing = { sync: 0, write: 0, read: 0 };
-  /** A fault of the disk has occurred, so a node that stops because of its disk is right. */
+  /** A fault of the disk has occurred, so the node may stop with a disk error. */
   met = false;
 
   constructor(choices: ChoiceSource, minSyncMs: number, maxSyncMs: number) {
@@ -92,7 +92,10 @@ export function keepAfterPowerLoss(
         return {
           sectors: (sector) => {
             let isKept = kept.get(sector);
-            if (isKept === undefined) kept.set(sector, (isKept = choices.choose(2, "power loss") === 1));
+            if (isKept === undefined) {
+              isKept = choices.choose(2, "power loss") === 1;
+              kept.set(sector, isKept);
+            }
             return isKept;
           },
         };

@@ -4,7 +4,7 @@
  */
 export class FileImage {
   size = 0;
-  /** The first `#written` bytes are the contents; the rest is spare room, all zero. */
+  /** The first `#written` bytes are the contents; the rest is unused capacity, all zero. */
   #bytes = none;
   #written = 0;
 

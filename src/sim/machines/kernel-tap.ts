@@ -1,6 +1,6 @@
 /**
  * Observes a kernel from outside: which turn consumed which input, with which clock and random numbers, and with which
- * result. It wraps the kernel's own methods, so the kernel need not know about it. It changes nothing, but also tells
+ * result. The tap wraps the kernel's own methods, so the kernel need not know about it. The tap changes nothing. It also tells
  * the traps (turn-traps.ts) when a turn runs.
  */
 import { assert } from "../../base/assert.ts";
@@ -72,7 +72,7 @@ export interface TapPorts {
   readonly listener: TapListener;
 }
 
-/** Virtual time hardly passes in such ticks, so the run would never end. */
+/** The limit for consecutive ticks without a turn. Virtual time hardly passes in them, so the run would never end. */
 const maxIdleTicks = 1_000;
 
 export class KernelTap {
@@ -152,12 +152,15 @@ export class KernelTap {
   #tapQueue(): void {
     const { queue } = this.#kernel;
     const next = queue.next.bind(queue);
-    queue.next = () => (this.#next = this.#ask(next));
+    queue.next = () => {
+      this.#next = this.#ask(next);
+      return this.#next;
+    };
   }
 
   #ask(queue: () => NextTurn | undefined): NextTurn | undefined {
     this.#settle();
-    // Guards of deferred messages are evaluated here. They are code of the program, so they get the same protection as
+    // Guards of deferred messages are evaluated here. Guards are code of the program, so they get the same protection as
     // turns.
     this.#turnWallMs = this.#wallMs();
     return runTrapped(this.#trapped, queue);

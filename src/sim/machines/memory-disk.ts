@@ -393,7 +393,10 @@ export class MemoryDisk implements Disk {
     const inodes = new Map<Inode, Inode>();
     const inodeOf = (inode: Inode): Inode => {
       let copied = inodes.get(inode);
-      if (copied === undefined) inodes.set(inode, (copied = copyInode(inode)));
+      if (copied === undefined) {
+        copied = copyInode(inode);
+        inodes.set(inode, copied);
+      }
       return copied;
     };
     for (const [path, directory] of this.#directories) {

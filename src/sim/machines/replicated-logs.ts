@@ -49,7 +49,7 @@ export interface FollowedNode {
 
 export interface ReplicatedLog extends Ownership {
   readonly disk: Disk;
-  /** Nobody has taken over. The process itself may not know it yet. */
+  /** False once another process has taken over, even if this process does not know that yet. */
   readonly isOwned: boolean;
   /** Calls back when the process must end because it does not own the log any more. */
   whenLost(callback: (error: unknown) => void): void;
@@ -89,11 +89,23 @@ export function listenToLatest(
       takesOver(lastTurn);
       if (isLatest()) listener.recovered(lastTurn);
     },
-    started: (kernel) => void (isLatest() && listener.started(kernel)),
-    begins: (input, consumed, clock) => void (isLatest() && listener.begins(input, consumed, clock)),
-    ran: (turn) => void (isLatest() && listener.ran(turn)),
-    acknowledged: (peer, number) => void (isLatest() && listener.acknowledged(peer, number)),
-    failed: (input, error) => void (isLatest() && listener.failed(input, error)),
-    settled: () => void (isLatest() && listener.settled()),
+    started(kernel) {
+      if (isLatest()) listener.started(kernel);
+    },
+    begins(input, consumed, clock) {
+      if (isLatest()) listener.begins(input, consumed, clock);
+    },
+    ran(turn) {
+      if (isLatest()) listener.ran(turn);
+    },
+    acknowledged(peer, number) {
+      if (isLatest()) listener.acknowledged(peer, number);
+    },
+    failed(input, error) {
+      if (isLatest()) listener.failed(input, error);
+    },
+    settled() {
+      if (isLatest()) listener.settled();
+    },
   };
 }

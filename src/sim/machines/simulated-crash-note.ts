@@ -5,7 +5,7 @@ export class SimulatedCrashNote {
   #running: Ending | undefined;
   #latest: CrashNote | undefined;
 
-  /** For a process. It finds what was written when it first looks, and is the latest from then on. */
+  /** Opens the note for one process. Its first access finds what earlier processes wrote, and makes it the latest process. */
   open(): CrashNote {
     let found: { readonly death: Ending | undefined } | undefined;
     const take = (): Ending | undefined => {

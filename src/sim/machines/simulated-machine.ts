@@ -35,7 +35,7 @@ export interface MachinePorts extends SimulatedNode {
   listener(machine: SimulatedMachine): TapListener;
   /** A process has died, or has stopped because of a disk fault. */
   ended(process: SimulatedProcess): void;
-  /** `error`: for which the node has stopped. */
+  /** `error`: the error with which the node has stopped. */
   violated(property: string, what: string, error?: unknown): void;
 }
 
@@ -134,7 +134,7 @@ export class SimulatedMachine {
     process.own(logs).then(
       () =>
         timeline.after(0, process, () => {
-          // Another may have taken over while this one read the log.
+          // Another process may have taken over while this one read the log.
           if (process.isOwner) {
             this.process = process;
             this.clock = process.clock;
@@ -174,7 +174,10 @@ export class SimulatedMachine {
       listener: logs === undefined ? this.#listener : listenToLatest(takesOver, isLatest, this.#listener),
       newIncarnation: () => this.#newIncarnation(),
       becameDurable: (turn) => {
-        if (logs !== undefined && !isLatest()) return void (wasLatest && this.#formerBecameDurable(turn));
+        if (logs !== undefined && !isLatest()) {
+          if (wasLatest) this.#formerBecameDurable(turn);
+          return;
+        }
         if (turn < this.#durable)
           this.#ports.violated(
             "K7 watermarks are monotone",
@@ -195,7 +198,7 @@ export class SimulatedMachine {
     return process;
   }
 
-  /** A former owner may hear late of a commit, but then its successor has found it. */
+  /** A former owner may learn of a commit after the failover. Its successor must have recovered that commit. */
   #formerBecameDurable(turn: number): void {
     const found = this.#latest?.turn ?? 0;
     if (turn > found)
@@ -361,7 +364,7 @@ export class SimulatedMachine {
 }
 
 /**
- * What `maceken restore` does, on simulated disks. The node goes on from the backup as a new incarnation, so its peers
+ * Does what `maceken restore` does, on simulated disks. The node goes on from the backup as a new incarnation, so its peers
  * learn that it has lost what came after. The backup does not change.
  */
 export function restoredDisk(backup: MemoryDisk, incarnation: string): MemoryDisk {

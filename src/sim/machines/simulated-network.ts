@@ -103,7 +103,7 @@ export class SimulatedNetwork {
   readonly #links = new Map<string, Map<string, Link>>();
   /** The nodes that other nodes know. */
   readonly #known: ReadonlySet<string>;
-  /** What all links begin with. */
+  /** The initial settings of every link. */
   readonly #usual: Partial<Link>;
   readonly #listening = new Map<string, Listener>();
   /** The ends of connections, by node. */
@@ -169,7 +169,10 @@ export class SimulatedNetwork {
     const links = this.#links.get(from);
     assert(links !== undefined && from !== to && this.#links.has(to), "a link joins two nodes of the world");
     let link = links.get(to);
-    if (link === undefined) links.set(to, (link = { ...perfectLink(from, to), ...this.#usual }));
+    if (link === undefined) {
+      link = { ...perfectLink(from, to), ...this.#usual };
+      links.set(to, link);
+    }
     return link;
   }
 
@@ -228,7 +231,9 @@ export class SimulatedNetwork {
       this.#ends.get(peer)!.add(far);
       this.connections++;
       near.outgoing.arrivesAtMs = far.outgoing.arrivesAtMs = this.#timeline.nowMs + backMs;
-      this.#timeline.after(0, target, () => void (far.isClosed || target.accepted(far)));
+      this.#timeline.after(0, target, () => {
+        if (!far.isClosed) target.accepted(far);
+      });
       this.#timeline.after(
         backMs,
         from,
@@ -237,7 +242,7 @@ export class SimulatedNetwork {
     });
   }
 
-  /** A connection from something that is not a node. It has only one end, and can only send bytes to it. */
+  /** A connection from something that is not a node. The caller can only send bytes on it, and close it. */
   stranger(node: string): { say(bytes: Uint8Array): void; leave(): void } | undefined {
     const target = this.#listening.get(node);
     if (target === undefined || target.isDead) return undefined;
@@ -245,7 +250,11 @@ export class SimulatedNetwork {
     far.other = far;
     this.#timeline.after(0, target, () => target.accepted(far));
     return {
-      say: (bytes) => void this.#timeline.after(1, target, () => void (far.isClosed || target.read(far, bytes))),
+      say: (bytes) => {
+        this.#timeline.after(1, target, () => {
+          if (!far.isClosed) target.read(far, bytes);
+        });
+      },
       leave: () => void this.#timeline.after(2, target, () => this.#notifyClosed(far)),
     };
   }
@@ -266,7 +275,7 @@ export class SimulatedNetwork {
     const stream = end.outgoing;
     const { other } = end;
     if (other === end) return;
-    // The other side does not know this connection any more. It says so when something reaches it.
+    // The other side does not know this connection any more. That side resets the connection when bytes reach it.
     if (other.isClosed || other.listener.isDead) {
       if (this.#listening.has(other.listener.node) && stream.link.blocked === 0)
         this.#timeline.after(this.#latency(stream.link) * 2, end.listener, () => this.#notifyClosed(end));
@@ -303,7 +312,9 @@ export class SimulatedNetwork {
     stream.bytes -= bytes.length;
     if (stream.bytes === 0 && stream.owesDrained) {
       stream.owesDrained = false;
-      this.#timeline.after(0, end.listener, () => void (end.isClosed || end.listener.drained(end)));
+      this.#timeline.after(0, end.listener, () => {
+        if (!end.isClosed) end.listener.drained(end);
+      });
     }
     this.#deliver(other, bytes, stream.link.maxReadBytes);
   }

@@ -37,7 +37,7 @@ export interface LogSizes {
   readonly sliceBytes: number;
 }
 
-/** What is the same for all processes of a node. */
+/** The settings that all processes of a node share. */
 export interface SimulatedNode {
   readonly name: string;
   readonly app: AppDefinition;
@@ -96,7 +96,7 @@ export interface Tampering {
 
 /** The longest time for which a process that stops waits for its last turns. */
 const stopMs = 2_000;
-/** Before that, a part waits so long for the requests that it has taken or passed on. */
+/** Before it stops, a part drains the requests that it has accepted or forwarded for at most this long. */
 const leaveMs = 1_000;
 /** The time until the next round of the event loop. The network and the disk may act in between. */
 const roundMs = 0.005;
@@ -116,7 +116,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
   readonly scheduler: Scheduler;
   readonly #ports: ProcessPorts;
   #log: ReplicatedLog | undefined;
-  /** Loaded while another process had the node. */
+  /** The node as this process has loaded it while it was a standby. */
   #loaded: FollowedNode | undefined;
   readonly #stepClock: MachineClock;
   readonly #space: SpaceWatch;
@@ -180,7 +180,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     return this.#ports.disk;
   }
 
-  /** Only for a replicated log. */
+  /** Whether the process owns its replicated log. False if the log is on its own disk. */
   get isOwner(): boolean {
     return this.#log?.isOwned === true;
   }
@@ -188,18 +188,21 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
   /** Comes before `start` if the log of the node is not on this machine. Rejects with what ends the process. */
   async own(logs: ReplicatedLogs): Promise<void> {
     this.#takeDisk();
-    const log = (this.#log = logs.open(this));
+    const log = logs.open(this);
+    this.#log = log;
     this.#loaded = await log.own(() => this.#loading());
     const { disk } = log;
-    // These callbacks come from promises, which would keep the crash of a process for themselves.
-    const [sync, syncDirectory] = [disk.sync.bind(disk), disk.syncDirectory.bind(disk)];
+    // These callbacks come from promises, which would swallow the crash of a process.
+    const sync = disk.sync.bind(disk);
+    const syncDirectory = disk.syncDirectory.bind(disk);
     disk.sync = (file, callback) => sync(file, (error) => this.orFail(() => callback(error)));
     disk.syncDirectory = (path, callback) => syncDirectory(path, (error) => this.orFail(() => callback(error)));
   }
 
   #loading(): LoadingProcess {
+    this.kernel = this.#makeKernel(undefined);
     return {
-      kernel: (this.kernel = this.#makeKernel(undefined)),
+      kernel: this.kernel,
       makeCopy: () => this.#makeKernel(undefined),
       atStart: () => this.#stepClock.now(),
       openLog: (known) => this.#findLog(known),
@@ -277,7 +280,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     };
     driver.begin(node, effects, (failure) => {
       if (failure !== undefined) return this.#fatal(failure.error);
-      // Not in the same step that made the birth durable.
+      // This must not happen in the same step that made the birth durable.
       scheduler.nextRound(() => {
         found?.directory.markBorn();
         this.isReady = true;

@@ -100,7 +100,8 @@ export function withoutSuperseded(older: UnsyncedOperation, durable: UnsyncedOpe
   if (older.inode !== durable.inode) return [older];
   if (!isData(older) || !isData(durable)) return !isData(older) && !isData(durable) ? [] : [older];
   if (older.kind !== "write") return durable.kind === "truncate" ? [] : [older];
-  const [start, end] = [older.position, older.position + older.bytes.length];
+  const start = older.position;
+  const end = older.position + older.bytes.length;
   const from = durable.kind === "write" ? durable.position : durable.size;
   const to = durable.kind === "write" ? durable.position + durable.bytes.length : Infinity;
   const part = (first: number, last: number): UnsyncedOperation[] =>

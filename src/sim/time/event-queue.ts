@@ -2,7 +2,7 @@
  * The events that are going to happen in a world, ordered by time. Events at the same time stay in the order in which
  * they were added.
  *
- * A heap with four branches, whose times are in an array of their own. In a world of ten thousand nodes most events are
+ * The queue is a 4-ary heap, whose times are in an array of their own. In a world of ten thousand nodes most events are
  * not in the processor's cache, and reading the time from each would take longer than running them.
  */
 export interface WorldEvent {

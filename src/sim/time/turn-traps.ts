@@ -28,7 +28,7 @@ export function runTrapped<T>(turn: TrappedTurn, run: () => T): T {
   }
 }
 
-/** For a turn that was ended from outside, so that no `finally` has run. */
+/** Resets the traps after a turn that was interrupted from outside, in which no `finally` block has run. */
 export function leaveTrapped(): void {
   running = undefined;
 }
@@ -48,7 +48,7 @@ export function installTraps(): () => void {
 }
 
 /**
- * Runs code that may run turns, with the traps in front until it returns. They may be missing, or a test runner may
+ * Runs code that may run turns, with the traps in front until it returns. The traps may be missing, or a test runner may
  * have put its own clock in front of them.
  */
 export function withTraps<T>(run: () => T): T {
@@ -96,7 +96,7 @@ function replaceAll(): () => void {
     }
     traps.push({ target, name, value });
     undo.push(() => {
-      // What a test runner has put there since is not ours to remove.
+      // A replacement that a test runner has installed since then stays in place.
       if ((target as Replaceable)[name] !== value) return;
       if (descriptor === undefined) delete (target as Replaceable)[name];
       else Object.defineProperty(target, name, descriptor);

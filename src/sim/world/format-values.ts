@@ -23,7 +23,7 @@ export function formatReceived(handler: string, message: Uint8Array, from: strin
   return `${handler} gets ${formatOutcome(payload.outcome)} from ${from}`;
 }
 
-/** What a property of steps says where it has no words of its own. */
+/** The message for a violated `everyStep` property that has returned no text. */
 export function wrongStep(before: unknown, after: unknown): string {
   return `it does not hold: ${formatValues([before])} -> ${formatValues([after])}`;
 }

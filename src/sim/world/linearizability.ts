@@ -3,8 +3,8 @@
  * after the other, each at some time between its question and its answer. The simulator, the model checker and
  * `CallHistory`, for real nodes, all use these rules.
  *
- * The search is that of Wing and Gong: a call takes effect only when an answer needs it. As Lowe has proposed, a
- * situation that was tried is not tried again.
+ * The search is that of Wing and Gong: a call takes effect only when an answer needs it. As Lowe has proposed, configurations
+ * that were tried are memoized.
  */
 import { isDeepStrictEqual } from "node:util";
 import { MaceKenError } from "../../base/error.ts";
@@ -50,7 +50,7 @@ export interface Explanation {
   readonly early: ReadonlyMap<number, number>;
 }
 
-/** More situations than this are not looked at for one history. */
+/** The limit for the configurations that are explored for one history. */
 const maxConfigurations = 2_000_000;
 
 /** Runs calls on the model, and remembers what each does in each state. */
@@ -72,13 +72,20 @@ export class ModelRun {
     const bytes = bytesOf([state], "the state of a sequential model");
     const key = Buffer.from(bytes).toString("latin1");
     let number = this.#numbers.get(key);
-    if (number === undefined) this.#numbers.set(key, (number = this.#states.push(bytes) - 1));
+    if (number === undefined) {
+      number = this.#states.length;
+      this.#states.push(bytes);
+      this.#numbers.set(key, number);
+    }
     return number;
   }
 
   #run(state: number, call: ModelCall): { readonly to: number; readonly outcome: Outcome<unknown> } {
     let known = this.#known.get(call);
-    if (known === undefined) this.#known.set(call, (known = new Map()));
+    if (known === undefined) {
+      known = new Map();
+      this.#known.set(call, known);
+    }
     let result = known.get(state);
     if (result === undefined) {
       const [copy] = valuesOf(this.#states[state]!);
@@ -111,7 +118,7 @@ export class ModelRun {
     return { explained: { state, early: rest } };
   }
 
-  /** What else can come before the answer to the call `id`: one of the others that wait takes effect. */
+  /** The explanations in which one of the other waiting calls takes effect before the answer to the call `id`. */
   *others({ state, early }: Explanation, id: number, waiting: ReadonlyMap<number, ModelCall>): Iterable<Explanation> {
     if (early.has(id)) return;
     for (const [other, call] of waiting)
@@ -144,7 +151,7 @@ export function hasDoneNothing({ error }: Outcome<unknown>): boolean {
  * @group Supporting types
  */
 export interface TimedCall extends ModelCall {
-  /** For people. */
+  /** The name of the client, for messages. */
   readonly client: string;
   /** When the client made it. */
   readonly askedAtMs: number;
@@ -186,8 +193,9 @@ export class CallHistory {
   async #noted(client: string, method: string, args: readonly unknown[], call: () => unknown): Promise<unknown> {
     const asked: TimedCall = { client, method, args, askedAtMs: performance.now() };
     const at = this.calls.push(asked) - 1;
-    const answered = (outcome: Outcome<unknown>): void =>
-      void (this.calls[at] = { ...asked, answeredAtMs: performance.now(), outcome });
+    const answered = (outcome: Outcome<unknown>): void => {
+      this.calls[at] = { ...asked, answeredAtMs: performance.now(), outcome };
+    };
     try {
       const value = await call();
       answered({ ok: true, value });

@@ -19,7 +19,7 @@ export interface DeclaredNode {
 export interface Member {
   /** `carts` or `carts.3`. */
   readonly name: string;
-  /** The node that it is, or is a part of. */
+  /** The name of the whole node. */
   readonly node: string;
   readonly app: AppDefinition;
   readonly part: NodePart | undefined;
@@ -27,7 +27,7 @@ export interface Member {
 
 type Nodes = ReadonlyMap<string, DeclaredNode>;
 
-/** By name, in the order of the nodes. */
+/** Returns the members by name, in the order of the nodes. */
 export function membersOf(nodes: Nodes): ReadonlyMap<string, Member> {
   const members = new Map<string, Member>();
   for (const [node, { app, parts: count = 1 }] of nodes)

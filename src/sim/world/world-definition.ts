@@ -85,13 +85,13 @@ export interface MessageView {
   readonly to: string;
   /** A request, its outcome, or the news that it failed. */
   readonly kind: "request" | "outcome" | "failure";
-  /** Of a request, like `method` and `args`. */
+  /** The service that a request is for. */
   readonly service?: string;
-  /** Of a request. */
+  /** The method of a request. */
   readonly method?: string;
-  /** Of a request. */
+  /** The arguments of a request. */
   readonly args?: readonly unknown[];
-  /** Of an outcome. */
+  /** The result or the error, if `kind` is "outcome". */
   readonly outcome?: Outcome<unknown>;
 }
 
@@ -172,7 +172,7 @@ export type Property = StateProperty | LivenessProperty;
  */
 export type AnyProperty = Property | StepProperty | LinearizableProperty;
 
-/** Whether it can be judged from single states, however they are reached. */
+/** Whether the property can be judged from single states, however they are reached. */
 export function isOfStates(property: AnyProperty): property is StateProperty {
   return property.kind === "always" || property.kind === "sometimes";
 }
@@ -450,7 +450,7 @@ export class WorldDefinition {
   }
 }
 
-/** A request that a part passes on is shown as it was sent at first. */
+/** A request that a part forwards is shown as its original sender has sent it. */
 export function messageView({ node: from, part }: Member, peer: string, payload: Uint8Array): MessageView {
   const read = readPayload(payload);
   const to = indexOfPart(part, peer) === undefined ? peer : from;
@@ -544,7 +544,8 @@ export function world(options: WorldOptions): WorldDefinition {
  * });
  */
 export function call<T>(address: Address): Calls<T> {
-  const [node, service] = [nodeOfAddress(address), serviceOfAddress(address)];
+  const node = nodeOfAddress(address);
+  const service = serviceOfAddress(address);
   const make =
     (method: string) =>
     (...args: readonly unknown[]): ClientCall => ({ node, service, method, args });

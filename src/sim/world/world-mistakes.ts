@@ -38,7 +38,7 @@ interface Reason {
   readonly remedy: string;
 }
 
-/** The same function of a view, which says who it is when it throws. */
+/** Wraps a function of a view, so that its errors name it as `what`. */
 export function namedReader<T>(what: string, read: (view: WorldView) => T): (view: WorldView) => T {
   return (view) =>
     runDeclared(
@@ -56,7 +56,7 @@ function requireSynchronous<T>(what: string, result: T): T {
   });
 }
 
-/** Reads again, to see whether the service that it asked for last is there. */
+/** Runs the function again, to find out whether the last service that it asked for is missing. */
 function absentIn(view: WorldView, read: (view: WorldView) => unknown): Reason | undefined {
   let absent: Reason | undefined;
   const watched: WorldView = {
@@ -95,12 +95,12 @@ function absentIn(view: WorldView, read: (view: WorldView) => unknown): Reason |
   try {
     read(watched);
   } catch {
-    // As before.
+    // The function throws again, as expected.
   }
   return absent;
 }
 
-/** The same property, whose functions say who they are when they throw. */
+/** Wraps the functions of a property, so that their errors name the property. */
 export function namedProperty(property: AnyProperty): AnyProperty {
   const what = `the property ${JSON.stringify(property.name)}`;
   switch (property.kind) {
@@ -119,7 +119,7 @@ export function namedProperty(property: AnyProperty): AnyProperty {
   }
 }
 
-/** What its calls throw is compared with what the services throw. */
+/** The model's `calls` are not wrapped, because their errors are compared with those of the services. */
 function namedModel(what: string, model: SequentialModel): SequentialModel {
   const { calls, part, service } = model;
   return {
