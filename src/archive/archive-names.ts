@@ -1,10 +1,11 @@
 /**
- * The names in an archive. A folder is one *line*: a stretch of a node's turns without a gap. All that has to be decided before an object is read
- * is in its name, in numbers of a fixed width, so that names sort by the place in the log.
+ * The names of an archive's folders and objects. A folder is one *line*: a sequence of a node's turns without a gap. An
+ * object's name has everything that must be known before the object is read. Its numbers have a fixed width, so that
+ * names sort by position in the log.
  */
 import type { StoredObject } from "./object-store.ts";
 
-/** A place in the log: a turn, and node time then. */
+/** A position in the log: a turn, and the node time of that turn. */
 export interface Moment {
   readonly turn: number;
   readonly ms: number;
@@ -13,9 +14,9 @@ export interface Moment {
 export interface ArchiveLine {
   readonly folder: string;
   readonly node: string;
-  /** When it was begun, in ms since 1970. */
+  /** When the line began, in ms since 1970. */
   readonly beganMs: number;
-  /** The beginning of the node's incarnation. */
+  /** The first digits of the node's incarnation. */
   readonly incarnation: string;
 }
 
@@ -40,13 +41,18 @@ export function linesIn(folders: readonly string[]): ArchiveLine[] {
     .sort((a, b) => a.beganMs - b.beganMs);
 }
 
-/** A piece of the log: whole groups, as they are in the segments. `turn` and `ms`: of its last turn. */
+/**
+ * A piece of the log: whole groups, exactly as they are in the segments. `turn` and `ms` are those of its last turn.
+ */
 export interface LogPiece extends Moment, StoredObject {
   readonly last: number;
   readonly first: number;
 }
 
-/** A snapshot with what it needs. With the log from group `first` on, it gives every state from `turn` on. */
+/**
+ * A snapshot with the files that it needs. Together with the log from group `first` on, it can restore every state from
+ * `turn` on.
+ */
 export interface SnapshotObject extends Moment, StoredObject {
   readonly first: number;
 }
@@ -64,7 +70,7 @@ export function logPieceName({ last, first, turn, ms }: Omit<LogPiece, "name" | 
   return `log-${digits(last)}-${digits(first)}-${digits(turn)}-${digits(ms)}`;
 }
 
-/** Pieces with this group or a later one come after this name. */
+/** Returns a name that sorts before all pieces that end with this group or a later one. */
 export function beforeGroup(group: number): string {
   return `log-${digits(group)}`;
 }
@@ -73,7 +79,10 @@ export function snapshotObjectName({ first, turn, ms }: Omit<SnapshotObject, "na
   return `snapshot-${digits(turn)}-${digits(ms)}-${digits(first)}`;
 }
 
-/** A part of what a snapshot object names. */
+/**
+ * The name of one chunk of a snapshot's files. Their stored prefix is `part`, which has nothing to do with the parts of
+ * a node.
+ */
 export function partName(turn: number, number: number): string {
   return `part-${digits(turn)}-${digits(number)}`;
 }
@@ -82,7 +91,10 @@ export function answersObjectName(last: number, number: number): string {
   return `answers-${digits(last)}-${digits(number)}`;
 }
 
-/** An empty object in the first line after a node has grown. `turn`: the last one of the log that it had before. */
+/**
+ * The name of an empty marker object in the first line after a node has grown to more parts. `turn` is the last turn of
+ * the log that the node had before.
+ */
 export function grownName(turn: number): string {
   return `grown-${digits(turn)}`;
 }
@@ -105,7 +117,7 @@ export function snapshotObjectOf(object: StoredObject): SnapshotObject {
   return { ...object, turn, ms, first };
 }
 
-/** The turn of the snapshot to which a part belongs. */
+/** The turn of the snapshot to which a chunk belongs. */
 export function turnOfPart({ name }: StoredObject): number {
   return numbersIn(name)[0] ?? 0;
 }

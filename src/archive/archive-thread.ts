@@ -1,5 +1,7 @@
 /**
- * The thread that archives a node's log, so that no turn waits for it. Goes on for as long as the log is open; then it archives what is left, and ends.
+ * The worker thread that archives a node's log, so that no turn waits for the archive. It polls the log for as long as
+ * that is open, and retries failures with exponential backoff. When the log closes, it archives the remainder and
+ * exits.
  */
 import { parentPort, workerData } from "node:worker_threads";
 import { MaceKenError, messageOf } from "../base/error.ts";
@@ -21,17 +23,17 @@ export interface ThreadData {
 
 export type FromThread =
   | { readonly say: "progress"; readonly progress: ArchiveProgress }
-  /** To be answered with `snapshot taken`. */
+  /** The main thread replies with `snapshot taken`. */
   | { readonly say: "take snapshot" }
   | { readonly say: "only hidden" }
   | { readonly say: "line"; readonly hasGap: boolean };
 export type ToThread = "snapshot taken" | "finish";
 
-/** How often to look at the log: when turns wait for others that go with them, and when there are none. */
+/** The poll intervals: while turns wait for their batch to fill, and while no turns wait. */
 const pollMs = 1_000;
 const idleMs = 3_000;
 const maxBackoffMs = 30_000;
-/** A snapshot may have been replaced while it was read, which is no trouble. */
+/** This many failures in a row are not reported, because the node may replace a snapshot while it is being read. */
 const harmlessFailures = 3;
 
 const data = workerData as ThreadData;
@@ -48,7 +50,7 @@ let snapshotTaken = (): void => {};
 port.on("message", (message: ToThread) => {
   if (message === "finish") {
     isLast = true;
-    // The node takes no more snapshots.
+    // The node takes no more snapshots, so stop waiting for one.
     snapshotTaken();
     wake();
   } else snapshotTaken();
@@ -101,5 +103,5 @@ for (let failures = 0; ; ) {
     await pause(Math.min(maxBackoffMs, pollMs * 2 ** (failures - 1)));
   }
 }
-// Connections to S3 may still be open.
+// Open connections to S3 would keep the thread alive.
 process.exit();

@@ -1,7 +1,8 @@
 /**
- * Archives the log of a running node, step by step. All that it has to know is in the archive and in the log, so it may end at any moment, and another
- * process goes on (K8). It continues a line only if the log still has the last group that is in the archive, with the same content; otherwise it
- * begins a new one, and the archive has a gap. Waits for nothing: archive-thread.ts does.
+ * Archives the log of a running node, step by step. All its state is in the archive and in the log, so the process may
+ * die at any moment and the next one resumes (K8). It continues a line only if the log still has the last archived
+ * group, with the same content. Otherwise it begins a new line, and the archive has a gap. Polling and backoff are in
+ * archive-thread.ts.
  */
 import { MaceKenError } from "../base/error.ts";
 import { readManifest } from "../log/disk/data-directory.ts";
@@ -26,9 +27,9 @@ import { costOf, type LinePorts, OpenLine } from "./open-line.ts";
 
 export interface ArchiveWriterPorts extends LinePorts, CleanerPorts {
   readonly incarnation: string;
-  /** If the node has grown within this incarnation: the last turn of the log that it had before. */
+  /** Set if the node has grown to more parts within this incarnation: the last turn of the log that it had before. */
   readonly grownAfterTurn?: number | undefined;
-  /** A new line begins. `hasGap`: there is one of this incarnation, which could not be continued. */
+  /** Called when a new line begins. `hasGap` is true if an earlier line of this incarnation could not be continued. */
   onLine(hasGap: boolean): void;
 }
 
@@ -43,11 +44,11 @@ export class ArchiveWriter {
   }
 
   /**
-   * Does some of the work. True if there is more to do at once. `isLast`: the log is closed, so only what is left of it matters. Errors:
-   * MK_ARCHIVE_UNAVAILABLE, and those of reading the log. Call it again after an error.
+   * Does some of the work. Returns true if more work is ready. `isLast` means that the log is closed, so only its
+   * remainder is archived. Errors: MK_ARCHIVE_UNAVAILABLE, and those of reading the log. Call it again after an error.
    */
   async step(isLast = false): Promise<boolean> {
-    // What is left is for the next process.
+    // No line is open yet, and opening one at shutdown would take too long. The next process archives the remainder.
     if (isLast && this.#line === undefined) return false;
     const line = (this.#line ??= await this.#open());
     try {
@@ -60,7 +61,7 @@ export class ArchiveWriter {
       if (isLast) return !line.hasSnapshot && (await line.copySnapshot());
       return (await line.copySnapshot()) || (await this.#cleaner.step());
     } catch (error) {
-      // If the node has removed something that was not read, the next step finds the gap.
+      // Reopen the line in the next step, which detects the gap if the node has removed files that were not read yet.
       if (!(error instanceof MaceKenError && error.code === "MK_ARCHIVE_UNAVAILABLE")) this.#line = undefined;
       throw error;
     }
@@ -83,7 +84,10 @@ export class ArchiveWriter {
     return line;
   }
 
-  /** If the earlier line is from before the node grew, notes that in the new one. Returns whether turns are missing between the two. */
+  /**
+   * If the earlier line dates from before the node grew, records that in the new line. Returns whether turns are
+   * missing between the two.
+   */
   async #linkTo(earlier: string, folder: string): Promise<boolean> {
     const { store, grownAfterTurn } = this.#ports;
     if (grownAfterTurn === undefined) return true;
@@ -112,7 +116,8 @@ export class ArchiveWriter {
         ms: end.ms,
         snapshot,
         sinceSnapshotBytes: since.reduce((sum, { bytes }) => sum + costOf(bytes), 0),
-        // The last file may have been written for a record that a crash has prevented, and its number is then used again.
+        // The last file counts as not archived: if a crash lost the record that would have named it, its number is used
+        // again.
         answers: answers.filter((number) => number < highest),
       });
     }

@@ -1,6 +1,7 @@
 /**
- * The archive of a node that runs in this process: checks where it is to be, starts the thread that writes it when the node is ready, and tells the
- * operator when it is in trouble. The log keeps what the thread has not read yet (log/disk/kept-for-archive.ts).
+ * The main thread's side of archiving: validates the options, starts the archive's thread when the node is ready, and
+ * warns the operator when archiving fails. The log keeps the files that the thread has not read yet
+ * (log/disk/kept-for-archive.ts).
  */
 import { Worker } from "node:worker_threads";
 import { type Duration, durationRemedy, millisecondsOf } from "../base/duration.ts";
@@ -20,16 +21,16 @@ export interface ArchiveOptions {
    */
   readonly archive?: string | undefined;
   /**
-   * How long every turn can be restored from the archive. What is only needed for older ones is removed, but never the newest state.
-   * Default: for ever.
+   * How long every turn can be restored from the archive. Objects that only older turns need are removed, but the
+   * newest state never is. Default: for ever.
    * @example await startNode({ app, name: "shop", data: "./data", archive: "s3://backups/nodes", keepArchive: "30 d" });
    */
   readonly keepArchive?: Duration | undefined;
 }
 
-/** Each eighth of it takes a snapshot. */
+/** The shortest retention period. A snapshot is taken eight times per period, so a shorter one would be too costly. */
 const minKeepMs = 3_600_000;
-/** How long a node that stops waits for its archive. The rest is archived after the next start. */
+/** The timeout for the archive to catch up when the node stops. The remainder is archived after the next start. */
 const lastMs = 2_000;
 
 export class Archiving {
@@ -53,7 +54,7 @@ export class Archiving {
       throw new MaceKenError("MK_USAGE", "keepArchive says how long to keep an archive, and there is none", {
         remedy: "Say where it is to be: --archive DIR, or `archive` for startNode.",
       });
-    // As a whole path, because the program may change its directory.
+    // Keep the absolute path, because the program may change its working directory.
     this.#location = openStore(archive).shown;
     this.#also = also;
     this.#keepMs = keep === undefined ? undefined : millisecondsOf(keep);
@@ -68,7 +69,7 @@ export class Archiving {
     this.kept.onClose = () => this.#thread?.postMessage("finish" satisfies ToThread);
   }
 
-  /** The node is ready, and its log is open. */
+  /** Call this when the node is ready and its log is open. */
   begin({ options, incarnation, state }: KernelView, directory: string, takeSnapshot: () => Promise<void>): void {
     const grownAfterTurn = state.restoredWith?.grownAfterTurn;
     this.#node = { name: options.name, incarnation, grownAfterTurn, directory, also: this.#also };
@@ -80,13 +81,13 @@ export class Archiving {
     if (this.#node === undefined) return;
     const thread = new Worker(new URL("./archive-thread.js", import.meta.url), {
       workerData: { ...this.#node, location: this.#location, keepMs: this.#keepMs } satisfies ThreadData,
-      // The program's own modules are of no use there.
+      // The thread needs none of the modules that the program preloads.
       execArgv: [],
     });
     this.#thread = thread;
     thread.unref();
     thread.on("message", (message: FromThread) => {
-      // The last one may still finish when the log has been opened again.
+      // Ignore an earlier thread, which may still be finishing after the log was reopened.
       if (thread !== this.#thread) return;
       if (message.say === "progress") this.#reached(message.progress);
       else if (message.say === "take snapshot")
@@ -140,7 +141,7 @@ export class Archiving {
     );
   }
 
-  /** Call it when the log is closed: waits for what is left of it. */
+  /** Call this when the log is closed. Waits until its remainder is archived, or until the timeout. */
   async stop(): Promise<void> {
     if (this.#isInTrouble) return void (await this.#thread?.terminate());
     this.#thread?.ref();

@@ -6,7 +6,7 @@ import type { Stretch } from "./stretches.ts";
 
 const readAtOnce = 16;
 
-/** Errors: MK_ARCHIVE_UNAVAILABLE. Those of objects are returned. */
+/** Returns the errors of single objects. Throws MK_ARCHIVE_UNAVAILABLE. */
 export async function checkArchive(store: ObjectStore, stretches: readonly Stretch[]): Promise<MaceKenError[]> {
   const problems: MaceKenError[] = [];
   const check = async (action: () => Promise<unknown>): Promise<void> => {

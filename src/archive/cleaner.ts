@@ -1,6 +1,6 @@
 /**
- * Removes what retention.ts finds superfluous, now and then. It works beside the writer: neither a long list nor a store that refuses to delete
- * keeps turns from being archived.
+ * Periodically removes the objects that retention.ts finds superfluous. The cleaner runs concurrently with the writer,
+ * so neither a long listing nor a store that refuses to delete keeps turns from being archived.
  */
 import { messageOf } from "../base/error.ts";
 import { delay } from "../base/timers-node.ts";
@@ -8,7 +8,7 @@ import type { ObjectStore } from "./object-store.ts";
 import { type Superfluous, superfluousObjects } from "./retention.ts";
 
 export interface Cleaned {
-  /** Why something that is too old is still there; null if nothing is. */
+  /** Why expired objects could not be removed; null if all were. */
   readonly trouble: string | null;
   /** The store keeps old versions of what was removed. */
   readonly isOnlyHidden: boolean;
@@ -23,7 +23,7 @@ export interface CleanerPorts {
 }
 
 const removedAtOnce = 16;
-/** So often within `keepMs` the archive is looked through for what is too old. */
+/** How many times per `keepMs` the archive is scanned for expired objects. */
 const cleanedInKeep = 8;
 const afterTroubleMs = 3_600_000;
 const stepMs = 1_000;
@@ -38,7 +38,7 @@ export class Cleaner {
     this.#ports = ports;
   }
 
-  /** Begins if it is time, and waits for a second at most. True if it is still at work. */
+  /** Starts a cleanup if one is due, and waits for it for at most a second. Returns true if it is still running. */
   async step(): Promise<boolean> {
     const { keepMs, nowMs, onCleaned } = this.#ports;
     if (keepMs === undefined || (this.#running === undefined && nowMs() < this.#atMs)) return false;
@@ -53,7 +53,10 @@ export class Cleaner {
     return this.#running !== undefined;
   }
 
-  /** Returns the first refusal. A store may lock objects for longer than `keepMs`, so those of twice the age are tried next. */
+  /**
+   * Returns the store's first refusal, or null. A store may lock objects for longer than `keepMs`, so after a refusal
+   * only objects of twice the age are tried.
+   */
   async #clean(keepMs: number): Promise<string | null> {
     const { name, store, nowMs } = this.#ports;
     let refusal: string | null = null;
@@ -73,7 +76,7 @@ export class Cleaner {
     const { store } = this.#ports;
     const kindOf = ({ name }: Superfluous): string => name.slice(0, name.indexOf("-"));
     for (let at = 0; at < all.length; ) {
-      // One kind at a time: a snapshot that cannot be removed keeps its parts and its log.
+      // Remove one kind at a time, so that a snapshot that cannot be removed keeps its chunks and its log.
       const next = all.slice(at, at + removedAtOnce);
       const other = next.findIndex((each) => kindOf(each) !== kindOf(next[0]!));
       const some = other < 0 ? next : next.slice(0, other);

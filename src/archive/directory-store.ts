@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { wallMs } from "../base/timers-node.ts";
 import { type ObjectStore, type StoredObject, archiveUnavailable } from "./object-store.ts";
 
-/** An object that is being written for so long belongs to a process that was killed. */
+/** A partly written object of this age belongs to a process that was killed. */
 const abandonedMs = 3_600_000;
-/** Objects that are being written. */
+/** The name of an object begins with a dot while it is being written. */
 const isPartial = (name: string): boolean => name.startsWith(".");
 
 export class DirectoryStore implements ObjectStore {
@@ -42,7 +42,7 @@ export class DirectoryStore implements ObjectStore {
     });
   }
 
-  /** Never makes the folder: if the volume is not mounted, the objects would be below its mount point. */
+  /** Never creates the folder: if the volume is not mounted, the objects would end up hidden below its mount point. */
   put(folder: string, name: string, bytes: Uint8Array): Promise<void> {
     return this.#use(async () => {
       const directory = join(this.shown, folder);
@@ -77,7 +77,7 @@ export class DirectoryStore implements ObjectStore {
         const { mtimeMs = Infinity } = (await stat(path).catch(unlessMissing)) ?? {};
         if (wallMs() - mtimeMs > abandonedMs) await unlink(path).catch(unlessMissing);
       }
-      // Fails if anything is in it.
+      // This fails, as intended, if the folder is not empty.
       await rmdir(directory).catch(() => {});
     });
   }

@@ -1,7 +1,7 @@
 /**
- * Makes a backup out of an archive: a directory with the state after one turn, as `maceken backup` would have made it then. The bytes are those that the
- * node wrote; only its last group is written anew, if it has later turns as well. Files of answers are fetched later, when it is known which the
- * state needs.
+ * Makes a backup from an archive: a directory with the state after one turn, as `maceken backup` would have made it at
+ * that time. The bytes are those that the node wrote; only the last group is rewritten, if it also contains later
+ * turns. Files of answers are fetched afterwards, once it is known which of them the state needs.
  */
 import { turnsIn } from "../kernel/kernel-loader.ts";
 import { readManifest, writeManifest } from "../log/disk/data-directory.ts";
@@ -21,7 +21,7 @@ export interface FetchedMoment extends Moment {
   readonly group: number;
 }
 
-/** Small pieces take as long as large ones. */
+/** Objects are fetched concurrently, because latency dominates the time for small ones. */
 const fetchedAtOnce = 16;
 
 /** Fills the directory, which is empty. Errors: MK_ARCHIVE_UNAVAILABLE, MK_ARCHIVE_DAMAGED, MK_DIRECTORY_FORMAT. */
@@ -66,7 +66,9 @@ export async function fetchMoment(
   return { turn: at.turn, ms: at.ms, group: log.group };
 }
 
-/** The last turn that `isIn`. The times of turns follow from that of the last one, which is `end`. */
+/**
+ * Returns the last turn for which `isIn` is true. The time of each turn is computed backwards from the last one, `end`.
+ */
 function lastTurnIn(frames: readonly PieceFrame[], end: Moment, isIn: (moment: Moment) => boolean): Moment {
   const turns = frames.flatMap(({ frame, walk }) =>
     [...walk.entries("", frame)].flatMap(({ bytes }) => [...turnsIn(bytes)]),
@@ -93,7 +95,8 @@ export async function fetchAnswers(
   if (wanted.length === 0) return;
   const there = (await store.list(folder, "answers-")).map(answersObjectOf);
   const objects = wanted.map((number) => {
-    // A number is used again if a crash has prevented the record that would have named the file.
+    // Prefer the latest file with this number: a number is used again if a crash lost the record that would have named
+    // the file.
     const object = there.findLast((each) => each.number === number && each.last <= group);
     const later = object ?? there.find((each) => each.number === number);
     if (later === undefined) throw archiveDamaged(`${folder}/answers-…-${number} is missing in the archive`);
@@ -104,7 +107,7 @@ export async function fetchAnswers(
     writeWhole(disk, pathIn(directory, answersName(objects[at++]!.number)), bytes);
 }
 
-/** Gets several at once, and gives them in order. */
+/** Fetches several items concurrently, and yields them in order. */
 async function* inOrder<T>(
   items: readonly T[],
   get: (item: T) => Promise<Uint8Array>,
@@ -112,7 +115,7 @@ async function* inOrder<T>(
   const coming: Promise<Uint8Array>[] = [];
   for (const item of items) {
     const one = get(item);
-    // Whoever awaits it gets the error.
+    // Avoid an unhandled rejection; the error is thrown when the promise is awaited below.
     one.catch(() => {});
     coming.push(one);
     if (coming.length === fetchedAtOnce) yield await coming.shift()!;
@@ -152,9 +155,12 @@ function writeWhole(disk: Disk, path: string, bytes: Uint8Array): void {
   closeFile(disk, file);
 }
 
-/** The segments of the directory. Each frame goes into the one that it was written to, because its checksum says which. */
+/**
+ * Writes the segments of the fetched directory. Each frame goes into the segment that it came from, because its
+ * checksum covers the segment's number.
+ */
 class FetchedLog {
-  /** The last group. */
+  /** The last group written. */
   group: number;
   readonly #disk: Disk;
   readonly #directory: string;
@@ -172,11 +178,11 @@ class FetchedLog {
     this.#firstGroup = before + 1;
   }
 
-  /** Adds what the frame has of the turns up to `lastTurn`. Errors: MK_ARCHIVE_DAMAGED. */
+  /** Adds the frame's turns up to `lastTurn`. Errors: MK_ARCHIVE_DAMAGED. */
   add({ frame, walk }: PieceFrame, lastTurn: number): void {
     const { group, use, baseTurn, payloadCrc } = frame;
     if (group <= this.group) {
-      // Stored twice, by a process that has ended and the one that went on.
+      // A group is archived twice if one process died and the next one resumed. The copies must be equal.
       if (group < this.#firstGroup || this.#checksums[group - this.#firstGroup] === payloadCrc) return;
       throw archiveDamaged(
         `two processes ran this node at once: the archive has group ${group} twice, with different turns`,

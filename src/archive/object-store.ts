@@ -1,6 +1,6 @@
 /**
- * The port to what keeps an archive: folders with objects that are written once and read as a whole. Objects bear a checksum of their content in
- * their names, so that whoever reads one notices every change.
+ * The interface of the storage behind an archive: folders with objects that are written once and read as a whole. The
+ * name of each object ends in a checksum of its content, so that a reader detects any change.
  */
 import { MaceKenError, messageOf } from "../base/error.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
@@ -12,7 +12,7 @@ export interface StoredObject {
 
 /** All errors are MK_ARCHIVE_UNAVAILABLE. */
 export interface ObjectStore {
-  /** Where it is, for people. */
+  /** The store's location, as shown in messages. */
   readonly shown: string;
   folders(): Promise<string[]>;
   makeFolder(folder: string): Promise<void>;
@@ -22,7 +22,7 @@ export interface ObjectStore {
   put(folder: string, name: string, bytes: Uint8Array): Promise<void>;
   /** Undefined if there is no such object. */
   get(folder: string, name: string): Promise<Uint8Array | undefined>;
-  /** "hidden": the store keeps it as an old version, which still takes space. */
+  /** Returns "hidden" if a versioned store keeps the object as an old version, which still takes space. */
   remove(folder: string, name: string): Promise<"hidden" | void>;
   /** Removes what killed processes have left half written, and the folder if nothing else is in it. */
   tidy(folder: string): Promise<void>;
@@ -42,7 +42,7 @@ function checksum(bytes: Uint8Array): string {
   return disk.crc32(bytes, 0, 0, bytes.length).toString(16).padStart(8, "0");
 }
 
-/** Stores the bytes under this name with their checksum behind it. Returns the whole name. */
+/** Stores the bytes under this name with their checksum appended. Returns the full name. */
 export async function putChecked(store: ObjectStore, folder: string, name: string, bytes: Uint8Array): Promise<string> {
   const whole = `${name}-${checksum(bytes)}`;
   await store.put(folder, whole, bytes);

@@ -1,6 +1,7 @@
 /**
- * The line of an archive to which a running node's log is being added. Reads the log beside the node, and stores whatever is durable in pieces, each
- * after the files of answers that it names, and now and then a snapshot.
+ * The line of an archive to which a running node's log is being added. Tails the log and stores its durable groups in
+ * batches, called pieces. Each piece is stored after the files of answers that it names. From time to time a snapshot
+ * is copied too.
  */
 import { statSync } from "node:fs";
 import { MaceKenError } from "../base/error.ts";
@@ -19,30 +20,30 @@ import { SnapshotCopy } from "./snapshot-copy.ts";
 
 export interface LinePorts {
   readonly directory: string;
-  /** Files of other rooms in it that a restored node needs. */
+  /** Files of other rooms in the directory that a restored node needs. */
   readonly also: readonly string[];
   readonly disk: Disk;
   readonly store: ObjectStore;
-  /** How long every moment can be restored; undefined: for ever. */
+  /** The retention period; undefined means for ever. */
   readonly keepMs: number | undefined;
-  /** How long turns wait for others that go into the same piece. */
+  /** How long turns wait for their batch to fill. */
   readonly batchMs: number;
   readonly batchBytes: number;
   /** Milliseconds since 1970. */
   nowMs(): number;
-  /** Resolves when the node has taken a snapshot, or does not take one. */
+  /** Resolves when the node has taken a snapshot, or has declined to. */
   takeSnapshot(): Promise<void>;
   onProgress(progress: Omit<ArchiveProgress, "trouble" | "uncleaned">): void;
 }
 
-/** How far a line is. */
+/** The position up to which a line is archived. */
 export interface LineEnd extends Moment {
   readonly group: number;
-  /** The last snapshot in it; undefined if there is none. */
+  /** The line's last snapshot; undefined if there is none. */
   readonly snapshot: Moment | undefined;
-  /** How much log it has behind that, by `costOf`. */
+  /** The size of the log after that snapshot, as measured by `costOf`. */
   readonly sinceSnapshotBytes: number;
-  /** Numbers of the files of answers that it has, as they are now. */
+  /** The numbers of the files of answers whose current content is archived. */
   readonly answers: readonly number[];
 }
 
@@ -51,7 +52,10 @@ interface ReadGroup extends Moment {
   readonly bytes: Uint8Array;
 }
 
-/** So much log may follow a snapshot in the archive, and so many times the size of the snapshot. */
+/**
+ * The next snapshot is due when the log since the last one exceeds both this size and this multiple of the snapshot's
+ * size.
+ */
 const minBytesBetweenSnapshots = 64 * 1024 * 1024;
 const betweenSnapshotsFactor = 4;
 /** A restore takes as long for a small piece as for one of this size. */
@@ -62,11 +66,11 @@ export function costOf(pieceBytes: number): number {
   return Math.max(minPieceBytes, pieceBytes);
 }
 
-/** With a limit of age, there are so many snapshots within it, because the log between two is removed as a whole. */
+/** The number of snapshots per retention period. The log between two snapshots can only be removed as a whole. */
 const snapshotsInKeep = 8;
 const storedAtOnce = 8;
 const settledMs = 100;
-/** For a file that an earlier process has archived. */
+/** The recorded state of a file that an earlier process has archived. Such a file counts as unchanged. */
 const asItIs = "";
 
 export class OpenLine {
@@ -78,29 +82,29 @@ export class OpenLine {
   #group: number;
   #stored: Moment;
   #read: Moment;
-  /** Groups that are not in the archive yet, and since when the first of them waits. */
+  /** Groups that are not in the archive yet, their size, and the time since which the first one has waited. */
   readonly #waiting: ReadGroup[] = [];
   #waitingBytes = 0;
   #waitingSinceMs = 0;
-  /** Since when no reading has come to the end of the log; null if the last one has. */
+  /** The time since which reading has lagged behind the end of the log; null if it has caught up. */
   #unreadSinceMs: number | null = null;
-  /** The times of the segments when they were read last; empty if they may have changed in the same moment. */
+  /** The modification times of the segments at the last read; empty if the next read must not be skipped. */
   #seen = "";
   readonly #answers: Map<number, string>;
-  /** Whether there is a whole snapshot in it. */
+  /** Whether the line has a complete snapshot. */
   hasSnapshot: boolean;
   #copy: SnapshotCopy | undefined;
   #lastSnapshot: Moment | undefined;
-  /** By the clock of this machine, which need not be node time. */
+  /** Measured by this machine's clock, which may differ from node time. */
   #lastSnapshotMs: number;
   #sinceSnapshotBytes: number;
   #betweenSnapshotsBytes = minBytesBetweenSnapshots;
-  /** A snapshot is to be copied as soon as the archive has the turns that it shows. */
+  /** True while a snapshot waits to be copied until the archive has all turns that it reflects. */
   #isAwaited = false;
 
   /**
-   * Begins with the newest snapshot of the node, and with the last group before it: so there is always one by which the next process can tell
-   * whether it may go on. Errors: MK_LOG_READ_FAILED, MK_LOG_DAMAGED.
+   * Begins a line with the node's newest snapshot and the last group before it. That group lets the next process check
+   * whether it can continue the line. Errors: MK_LOG_READ_FAILED, MK_LOG_DAMAGED.
    */
   static begin(ports: LinePorts, folder: string, salt: number): OpenLine {
     const { disk, directory } = ports;
@@ -114,7 +118,7 @@ export class OpenLine {
     return new OpenLine(ports, folder, salt, log, end);
   }
 
-  /** `log` continues behind the end of the line. */
+  /** `log` must be positioned just after the end of the line. */
   constructor(ports: LinePorts, folder: string, salt: number, log: LogFollower, end: LineEnd) {
     this.#ports = ports;
     this.#folder = folder;
@@ -156,7 +160,7 @@ export class OpenLine {
       this.#seen = "";
       break;
     }
-    // Otherwise a gap would look like a node that does nothing.
+    // Throws if a snapshot has removed unread turns. Without this check, a gap would look like an idle node.
     if (!this.#isFull) this.#log.seesSnapshot();
     const wasBehind = this.#unreadSinceMs !== null;
     this.#unreadSinceMs = this.#isFull ? (this.#unreadSinceMs ?? this.#ports.nowMs()) : null;
@@ -165,13 +169,19 @@ export class OpenLine {
     this.#reportProgress();
   }
 
-  /** There is enough for a piece. Only the last group may not be known to be durable, and what is read next tells. */
+  /**
+   * Whether enough groups wait to fill a piece. The last group may not be known to be durable until the next one is
+   * read.
+   */
   get #isFull(): boolean {
     const [first] = this.#waiting;
     return this.#waitingBytes >= this.#ports.batchBytes && first!.group <= this.#log.durableGroup;
   }
 
-  /** False if no segment has changed since the last call: to ask for that costs an idle node less than to read them. */
+  /**
+   * Returns false if no segment has changed since the last call. For an idle node, this is cheaper than reading the
+   * segments.
+   */
   #hasNews(): boolean {
     const { disk, directory } = this.#ports;
     const current = this.#log.segment ?? 0;
@@ -180,12 +190,12 @@ export class OpenLine {
       .map(({ name }) => statSync(pathIn(directory, name)).mtimeMs);
     const state = times.join(" ");
     if (state === this.#seen) return false;
-    // Two writes within some milliseconds may leave the same time.
+    // Two writes within a few milliseconds may leave the same modification time, so a recent time proves nothing.
     this.#seen = wallMs() - Math.max(...times) > settledMs ? state : "";
     return true;
   }
 
-  /** `isLast`: no others will come. */
+  /** `isLast` means that no more groups will come. */
   isPieceDue(isLast: boolean): boolean {
     const [first] = this.#waiting;
     if (first === undefined || first.group > this.#log.durableGroup) return false;
@@ -211,7 +221,10 @@ export class OpenLine {
     this.#reportProgress();
   }
 
-  /** Each was durable before the records that name it, and is kept until the log with these is in the archive. */
+  /**
+   * Stores new files of answers. Each file was durable before the records that name it, and the log keeps it until
+   * those records are archived.
+   */
   async #storeAnswers(group: number): Promise<void> {
     const { disk, directory, store } = this.#ports;
     const there = new Map(listLogFiles(disk, directory).answers.map(({ name, number }) => [number, name]));
@@ -226,14 +239,15 @@ export class OpenLine {
         await putChecked(store, this.#folder, answersObjectName(group, number), readWholeFile(disk, path));
       this.#answers.set(number, state);
     };
-    // A node may have gigabytes of them when its archive begins, and the log has to wait.
+    // Store several files concurrently: a node may have gigabytes of them when its archive begins, and the log has to
+    // wait.
     const files = [...there];
     while (files.length > 0) await Promise.all(files.splice(0, storedAtOnce).map(storeOne));
   }
 
   /**
-   * Copies a part of a snapshot, if one is due. True if there is more to do at once. Errors: MK_ARCHIVE_UNAVAILABLE; MK_LOG_READ_FAILED and
-   * DiskErrors if the node has removed a file.
+   * Copies one chunk of a snapshot, if a snapshot is due. Returns true if more work is ready. Errors:
+   * MK_ARCHIVE_UNAVAILABLE; MK_LOG_READ_FAILED and DiskErrors if the node has removed a file.
    */
   async copySnapshot(): Promise<boolean> {
     this.#copy ??= await this.#beginCopy();

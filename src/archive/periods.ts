@@ -1,19 +1,20 @@
 /**
- * Finds out which stretches of a node's parts belong together. A restore gives each part a new incarnation. Growing does that too, except
- * for part 0, whose next stretch says that the node has grown. Reads no object.
+ * Finds out which stretches of a node's parts belong together. A restore gives each part a new incarnation. Growing to
+ * more parts does that too, except for part 0, whose next stretch says that the node has grown. Only names are read, no
+ * objects.
  */
 import { maxParts, nameOfPart } from "../base/part.ts";
 import { isSameIncarnation, type Stretch } from "./stretches.ts";
 
 /** The time from one birth, restore or growth of a node to the next. */
 export interface Period {
-  /** By part: its stretches, the oldest first. A node in one piece has one part. */
+  /** The stretches of each part, the oldest first. A node without `--parts` has one part. */
   readonly parts: readonly (readonly Stretch[])[];
   /** False if the archive has nothing of some part. */
   readonly isComplete: boolean;
 }
 
-/** The oldest first. `stretches`: those of the whole archive. */
+/** Returns the node's periods, the oldest first. `stretches` are those of the whole archive. */
 export function periodsOf(stretches: readonly Stretch[], node: string): Period[] {
   const [own = [], ...others] = Array.from({ length: maxParts }, (_, index) =>
     splitIntoPeriods(stretches.filter((each) => each.node === nameOfPart(node, index))),
@@ -52,7 +53,7 @@ function splitIntoPeriods(stretches: readonly Stretch[]): Run[] {
   return runs;
 }
 
-/** Removes the last run that is wanted from the list, and returns it. */
+/** Removes the last matching run from the list, and returns it. */
 function takeLast(runs: Run[], isWanted: (run: Run) => boolean): Run | undefined {
   const at = runs.findLastIndex(isWanted);
   return at < 0 ? undefined : runs.splice(at, 1)[0];

@@ -1,6 +1,7 @@
 /**
- * Says what an archive does not need any more when every moment since a certain time can be restored: whole lines that have ended before, and in the
- * others, what lies before the last snapshot that is old enough. The newest line keeps its newest snapshot and the log behind it, however old they are.
+ * The retention policy: finds the objects that are not needed to restore any moment since a given time. These are whole
+ * lines that ended before that time, and in the other lines everything before the last snapshot that is old enough. The
+ * newest line keeps its newest snapshot and the log after it, however old they are.
  */
 import { answersName } from "../log/disk/file-names.ts";
 import { answersObjectOf, linesIn, logPieceOf, snapshotObjectOf, turnOfPart } from "./archive-names.ts";
@@ -12,7 +13,10 @@ export interface Superfluous {
   readonly name: string;
 }
 
-/** In the order in which they are to be removed, so that what is left is whole at any time. `sinceMs`: in ms since 1970. */
+/**
+ * Returns the objects in the order in which to remove them, so that the remainder is consistent at any time. `sinceMs`
+ * is in ms since 1970.
+ */
 export async function superfluousObjects(store: ObjectStore, node: string, sinceMs: number): Promise<Superfluous[]> {
   const lines = linesIn(await store.folders()).filter((line) => line.node === node);
   const found: Superfluous[] = [];
@@ -35,9 +39,9 @@ async function beforeSnapshot(store: ObjectStore, folder: string, sinceMs: numbe
   return [
     ...snapshots.filter(({ turn }) => turn < oldest.turn),
     ...(await store.list(folder, "part-")).filter((part) => turnOfPart(part) < oldest.turn),
-    // By the group before the snapshot, the next process can tell whether it may go on.
+    // Keep the group before the snapshot: the next process needs it to check whether it can continue the line.
     ...(await store.list(folder, "log-")).map(logPieceOf).filter(({ last }) => last < oldest.first - 1),
-    // Later ones belong to the log behind the snapshot.
+    // Files that were archived later belong to the log after the snapshot.
     ...(await store.list(folder, "answers-"))
       .map(answersObjectOf)
       .filter(({ last, number }) => last <= group && !answers.includes(answersName(number))),

@@ -1,6 +1,6 @@
 /**
- * Amazon's client for S3: loads it, with the address, region and credentials that Amazon's other tools would use, and bounds each of its answers in
- * time and in bytes. By itself it would wait for ever, and read whatever comes.
+ * Loads Amazon's S3 client, with the endpoint, region and credentials that Amazon's other tools would use. Gives each
+ * request a timeout and each response a size limit: by itself the client would wait for ever and read any amount.
  */
 import { createRequire } from "node:module";
 import { pipeline, type Readable, Transform } from "node:stream";
@@ -42,7 +42,7 @@ export async function loadS3(path: string, isDirectoryBucket: boolean): Promise<
   const options: S3ClientConfig = {
     region,
     followRegionRedirects: true,
-    // Other stores than Amazon's rarely have a host name for each bucket, nor the latest checksums.
+    // Stores other than Amazon's rarely have a host name for each bucket, or support the latest checksums.
     forcePathStyle: hasAddress && !isDirectoryBucket,
     requestChecksumCalculation: "WHEN_REQUIRED",
     responseChecksumValidation: "WHEN_REQUIRED",
@@ -50,13 +50,13 @@ export async function loadS3(path: string, isDirectoryBucket: boolean): Promise<
   return { s3, client: new s3.S3Client(options) };
 }
 
-/** How long each try of a request may go without progress. */
+/** The idle timeout of each try of a request. */
 export const defaultTimeoutsMs: readonly number[] = [20_000, 40_000, 60_000];
-/** So much of an answer is progress, and so much of a request is expected to leave in a second. */
+/** Receiving this many bytes resets the timeout. An upload gets one more second for each such amount. */
 const stepBytes = 64 * 1024;
-/** A page of a list has 1,000 names of at most 1,024 bytes. */
+/** The size limit of an XML response. A page of a listing has 1,000 names of at most 1,024 bytes. */
 const maxTextBytes = 16 * 2 ** 20;
-/** For an object whose length is announced, and for another. */
+/** The size limits of an object with and without a Content-Length. */
 const maxObjectBytes = 2 ** 31;
 const maxUnannouncedBytes = 256 * 2 ** 20;
 
@@ -72,10 +72,13 @@ export class BoundedRequest {
   readonly #timer: NodeJS.Timeout;
   readonly #failed: Promise<never>;
   #fail: (error: Error) => void = () => {};
-  /** It has hung or was cut off, which the client does not try again by itself. */
+  /** True if the request timed out or was cut off. The client does not retry these failures itself. */
   #mayRepeat = false;
 
-  /** Calls `action` once for each of `timeoutsMs`, at most. `sentBytes`: the size of what it uploads. */
+  /**
+   * Calls `action`, and retries it with the next of `timeoutsMs` if it times out or is cut off. `sentBytes` is the size
+   * of the upload.
+   */
   static async run<T>(
     timeoutsMs: readonly number[],
     sentBytes: number,
@@ -103,7 +106,10 @@ export class BoundedRequest {
     return { abortSignal: this.#controller.signal };
   }
 
-  /** Returns the command, whose answer is then bounded. `isObject`: it is an object, and no XML. */
+  /**
+   * Applies the timeout and the size limit to the command's response, and returns the command. `isObject` means that
+   * the response is an object's content rather than XML.
+   */
   bound<C extends { readonly middlewareStack: object }>(command: C, isObject = false): C {
     type Handler = (args: unknown) => Promise<{ readonly response: Response }>;
     const middleware =
@@ -113,7 +119,7 @@ export class BoundedRequest {
         this.#count(result.response, isObject);
         return result;
       };
-    // The last before the network.
+    // This step and priority make the middleware the last one before the network.
     const stack = command.middlewareStack as { add(middleware: unknown, options: object): void };
     stack.add(middleware, { step: "deserialize", priority: "low" });
     return command;

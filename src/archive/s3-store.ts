@@ -7,7 +7,7 @@ import { nameAndMessageOf } from "../base/error.ts";
 import { type ObjectStore, type StoredObject, archiveUnavailable } from "./object-store.ts";
 import { BoundedRequest, type LoadedS3, loadS3, pathOfS3Client, defaultTimeoutsMs } from "./s3-client.ts";
 
-/** With 1,000 objects each, thirty years of a busy node. */
+/** With 1,000 objects per page, this is enough for thirty years of a busy node. */
 const maxPages = 100_000;
 
 export class S3Store implements ObjectStore {
@@ -15,7 +15,7 @@ export class S3Store implements ObjectStore {
   readonly #bucket: string;
   /** Ends in a slash, unless it is empty. */
   readonly #prefix: string;
-  /** Such a bucket lists only whole folders, in no order, and knows no MD5. */
+  /** A directory bucket (S3 Express) lists only whole folders, in no particular order, and does not support MD5. */
   readonly #isDirectoryBucket: boolean;
   readonly #timeoutsMs: readonly number[];
   readonly #path = pathOfS3Client();
@@ -36,7 +36,7 @@ export class S3Store implements ObjectStore {
     return found;
   }
 
-  /** A folder is there as soon as an object is in it. */
+  /** In S3, a folder exists as soon as an object is in it. */
   async makeFolder(): Promise<void> {}
 
   async list(folder: string, prefix: string, after = ""): Promise<StoredObject[]> {
@@ -62,7 +62,7 @@ export class S3Store implements ObjectStore {
     );
   }
 
-  /** A bucket with Object Lock takes nothing without one. MD5 is the one that all other stores know. */
+  /** A bucket with Object Lock refuses uploads without a checksum. MD5 is the one that all other stores support. */
   #checksum(bytes: Uint8Array): { readonly ContentMD5: string } | { readonly ChecksumSHA256: string } {
     const digest = (algorithm: string): string => createHash(algorithm).update(bytes).digest("base64");
     return this.#isDirectoryBucket || getFips() === 1
@@ -90,7 +90,7 @@ export class S3Store implements ObjectStore {
     if (DeleteMarker === true) return "hidden";
   }
 
-  /** An object is there as a whole or not at all, and folders are only names. */
+  /** Nothing to tidy: uploads are atomic, and folders are only prefixes of names. */
   async tidy(): Promise<void> {}
 
   #key(folder: string, name: string): string {
@@ -101,7 +101,7 @@ export class S3Store implements ObjectStore {
     return { Bucket: this.#bucket, Key: this.#key(folder, name) };
   }
 
-  /** A page may be empty though others follow: markers of deleted objects count. */
+  /** A page may be empty although others follow, because delete markers count towards its size. */
   async *#pages(first: Omit<ListObjectsV2CommandInput, "Bucket">): AsyncGenerator<ListObjectsV2CommandOutput> {
     const tokens = new Set<string>();
     for (let input: ListObjectsV2CommandInput = { Bucket: this.#bucket, ...first }; ; ) {
@@ -127,7 +127,7 @@ export class S3Store implements ObjectStore {
       const loaded = await this.#loaded;
       return await BoundedRequest.run(this.#timeoutsMs, sentBytes, (request) => action(loaded, request));
     } catch (error) {
-      // Its messages rarely say what the name says, such as NoSuchBucket.
+      // The SDK's messages rarely repeat the error's name, such as NoSuchBucket, so include both.
       throw archiveUnavailable(this.shown, error, nameAndMessageOf(error));
     }
   }

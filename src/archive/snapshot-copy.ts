@@ -1,7 +1,8 @@
 /**
- * Copies a snapshot into an archive, with all that a state needs beside the log and long answers: manifest, key, and blocks of messages. These files
- * become one sequence of bytes, in parts, so that each is uploaded in a moment and the log can be archived in between. An object written last names
- * the parts; without it, they mean nothing.
+ * Copies a snapshot into an archive, with the other files that a state needs besides the log and long answers:
+ * manifest, key, and blocks of messages. The files are concatenated and cut into chunks (stored as `parts`), so that
+ * each upload is short and the log can be archived in between. A final object lists the chunks and thereby commits the
+ * copy.
  */
 import { MaceKenError } from "../base/error.ts";
 import { pathIn, type Disk, withFile, sizeOfFile } from "../log/disk/disk.ts";
@@ -11,14 +12,14 @@ import type { SnapshotReader } from "../log/reading/snapshot-reader.ts";
 import { type Moment, partName, type SnapshotObject, snapshotObjectName } from "./archive-names.ts";
 import { getChecked, type ObjectStore, putChecked } from "./object-store.ts";
 
-/** Of everything in an archive but the log and the files of the node, which have their own. */
+/** The format version of an archive's own objects. The log and the node's files have their own versions. */
 export const archiveFormat = 1;
 
 /** The content of a snapshot object, as JSON. */
 export interface SnapshotContent {
   readonly format: number;
   readonly files: readonly { readonly name: string; readonly bytes: number }[];
-  /** Names of objects, in order. */
+  /** The names of the chunks, in order. */
   readonly parts: readonly string[];
   /** Files of answers that existed when the copy was begun, and the last group that was in the archive then. */
   readonly answers: readonly string[];
@@ -55,11 +56,11 @@ export class SnapshotCopy {
   readonly #answers: readonly string[];
   readonly #parts: string[] = [];
   #part: Uint8Array | undefined;
-  /** The file that is being read, and how far. */
+  /** The index of the file that is being read, and the offset in it. */
   #file = 0;
   #at = 0;
 
-  /** Errors: MK_LOG_READ_FAILED and DiskErrors, also later: the node may have removed a file. */
+  /** This and later calls throw MK_LOG_READ_FAILED or a DiskError if the node has removed a file. */
   constructor(from: SnapshotToCopy) {
     this.#from = from;
     const { disk, directory, also, snapshot } = from;
@@ -72,15 +73,18 @@ export class SnapshotCopy {
     return this.#files.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  /** The last group that was in the archive when this was begun. */
+  /** The last group that was in the archive when the copy began. */
   get group(): number {
     return this.#from.group;
   }
 
-  /** Copies the next part. True when the snapshot is in the archive. After MK_ARCHIVE_UNAVAILABLE, call it again. */
+  /**
+   * Copies the next chunk. Returns true when the snapshot is in the archive. After MK_ARCHIVE_UNAVAILABLE, call it
+   * again.
+   */
   async copy(store: ObjectStore, folder: string): Promise<boolean> {
     const { moment, snapshot, group } = this.#from;
-    // Kept until it is stored, because the store may fail.
+    // Keep the chunk until it is stored, so that a failed upload can be retried.
     this.#part ??= this.#read();
     if (this.#part.length > 0) {
       this.#parts.push(await putChecked(store, folder, partName(moment.turn, this.#parts.length), this.#part));

@@ -1,6 +1,6 @@
 /**
- * What an archive offers, as its names say: stretches of turns, each of which can be restored to any of its turns. Where one ends before the next
- * begins, there is a gap. Reads no object.
+ * Works out what an archive can restore, from the names of its objects alone. A *stretch* is a range of consecutive
+ * turns, any of which can be restored. If one stretch ends before the next begins, the archive has a gap.
  */
 import { MaceKenError } from "../base/error.ts";
 import {
@@ -20,16 +20,19 @@ export interface Stretch extends ArchiveLine {
   readonly to: Moment;
   /** The oldest first. */
   readonly snapshots: readonly SnapshotObject[];
-  /** Without a gap, and maybe with overlaps. */
+  /** The pieces of the log. They have no gap, but may overlap. */
   readonly pieces: readonly LogPiece[];
-  /** If it is the first since the node has grown and kept its incarnation: the last turn before that. */
+  /**
+   * Set on the first stretch after the node has grown to more parts and kept its incarnation: the last turn before the
+   * growth.
+   */
   readonly grownAfterTurn?: number;
 }
 
 /** The archives of parts that stop together end within this time. A part that ends earlier was idle, or its last turns are missing. */
 export const minLagMs = 1_000;
 
-/** In the order in which the turns ran. Errors: MK_ARCHIVE_UNAVAILABLE. */
+/** Returns all stretches, in the order in which their turns ran. Errors: MK_ARCHIVE_UNAVAILABLE. */
 export async function stretchesIn(store: ObjectStore): Promise<Stretch[]> {
   const found: Stretch[] = [];
   for (const line of linesIn(await store.folders())) {
@@ -58,7 +61,7 @@ export async function stretchesIn(store: ObjectStore): Promise<Stretch[]> {
   return found;
 }
 
-/** Divides the pieces where one is missing. */
+/** Splits the pieces into runs of consecutive ones. */
 function runsOf(pieces: readonly LogPiece[]): LogPiece[][] {
   const runs: LogPiece[][] = [];
   for (const piece of pieces) {
@@ -88,7 +91,10 @@ export function isSameIncarnation(a: ArchiveLine, b: ArchiveLine): boolean {
   return a.node === b.node && a.incarnation === b.incarnation;
 }
 
-/** `carts` for `carts.3`, if the archive has `carts` and `carts.1`. Names alone cannot tell parts from nodes that are only called so. */
+/**
+ * Returns `carts` for `carts.3`, if the archive has `carts` and `carts.1`. This is a heuristic: a name alone does not
+ * show whether it belongs to a part.
+ */
 export function wholeNodeOf(name: string, names: readonly string[]): string {
   const node = /^(.+)\.[1-9]\d?$/.exec(name)?.[1];
   return node !== undefined && names.includes(node) && names.includes(`${node}.1`) ? node : name;
@@ -97,7 +103,10 @@ export function wholeNodeOf(name: string, names: readonly string[]): string {
 /** A turn, a time, or the last turn. */
 export type Wanted = { readonly turn: number } | { readonly ms: number } | undefined;
 
-/** The stretch with the state that is wanted. Of several with this turn, the last: the others were given up by a restore. Errors: MK_USAGE. */
+/**
+ * Returns the stretch that has the wanted state. If several have that turn, the last one counts, because a restore
+ * abandoned the others. Errors: MK_USAGE.
+ */
 export function stretchWith(stretches: readonly Stretch[], wanted: Wanted, location: string): Stretch {
   const last = stretches.at(-1);
   if (last === undefined)
@@ -110,7 +119,7 @@ export function stretchWith(stretches: readonly Stretch[], wanted: Wanted, locat
       ? stretches.findLast(({ from, to }) => from.turn <= wanted.turn && wanted.turn <= to.turn)
       : stretches.findLast(({ from }) => from.ms <= wanted.ms);
   const next = found && stretches[stretches.indexOf(found) + 1];
-  // A node that did nothing has no turns then, but in a gap it may have had some.
+  // A time after the end of a stretch is fine if the node was idle then, but not if turns are missing.
   const isInGap =
     found !== undefined &&
     "ms" in wanted &&

@@ -34,7 +34,7 @@ export interface FunctionFacts {
   readonly lines: readonly number[];
   /** The awaits inside `catch` or `finally` blocks. */
   readonly inBlocks: readonly number[];
-  /** Undefined for functions that were compiled by a release that did not describe them. */
+  /** Describes the function's awaits. Undefined if the release that compiled the function did not describe them. */
   readonly places: (() => readonly AwaitSite[]) | undefined;
   readonly details: (() => AwaitDetails) | undefined;
   /**
@@ -69,9 +69,9 @@ export abstract class CallFrame implements Waiter {
   }
 
   settled(ok: boolean, value: unknown, promise: DurablePromise | null): void {
-    // If it is another promise, the frame was cancelled and has continued since.
+    // Ignore any other promise: the frame was cancelled while it waited for that one, and has continued since.
     if (promise !== this.$awaits) return;
-    // It may still belong to the handler that has just been called.
+    // The current context may still be that of the handler that has just been called, so switch to the caller's.
     runIn(contextAbove(this.$result, currentContext()), () => run(this, value, !ok));
   }
 }

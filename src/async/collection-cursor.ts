@@ -1,8 +1,8 @@
 /**
- * The position of a loop over a Map or Set: behind the key that it visited last. When that key is deleted, the one
- * before it takes its place. Keys that are deleted before the loop reaches them are not visited; added keys come last,
- * also one that was deleted and added again. Between turns of one process the engine's own iterator continues. After a
- * restart or an undone turn, the position is found by walking up to it.
+ * The position of a loop over a Map or Set: behind the key that it visited last. When that key is deleted, the cursor
+ * moves back to the key before it. Keys that are deleted before the loop reaches them are not visited; added keys come
+ * last, also one that was deleted and added again. Between turns of one process the engine's own iterator continues.
+ * After a restart or an undone turn, the position is found by walking up to it.
  */
 import { touch, undoCount } from "../heap/changes/barrier.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";
@@ -17,10 +17,10 @@ const cursors = new WeakMap<Collection, Set<WeakRef<CollectionCursor>>>();
 export class CollectionCursor {
   collection: Collection | null;
   readonly method: "entries" | "keys" | "values";
-  /** False before the first key, and when all visited keys are deleted. */
+  /** Whether `last` is valid. False before the first key, and when all visited keys are deleted. */
   isBehind = false;
   last: unknown = undefined;
-  /** Volatile: found again when it is missing. */
+  /** The engine's iterator at this position. The field is volatile, and is recreated when it is missing. */
   place: { readonly keys: Iterator<unknown>; readonly undone: number } | null = null;
 
   constructor(collection: Collection, method: "entries" | "keys" | "values") {

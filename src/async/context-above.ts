@@ -1,10 +1,13 @@
-/** Finds the caller for whom suspended functions go on, and so their asynchronous context (base/async-context.ts). */
+/**
+ * Finds the caller on whose behalf suspended functions resume, and thereby their asynchronous context
+ * (base/async-context.ts).
+ */
 import { areContextsKept, type AsyncContext, contextOf } from "../base/async-context.ts";
 import { type DurablePromise, waitersOf } from "./durable-promise.ts";
 
 /**
- * The context of the call for which functions go on that wait for this promise: `otherwise` if there is no such call, and
- * the empty one if there are several with different ones.
+ * Returns the context of the call that ultimately waits for this promise. Returns `otherwise` if there is no such call,
+ * and the empty context if several calls with different contexts wait.
  */
 export function contextAbove(promise: DurablePromise, otherwise: AsyncContext | undefined): AsyncContext | undefined {
   if (!areContextsKept()) return otherwise;

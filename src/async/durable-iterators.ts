@@ -26,7 +26,7 @@ class ListCursor {
   next(): IteratorResult<unknown, undefined> {
     const { list, at } = this;
     if (list === null || at >= list.length) {
-      // Once at its end it stays there, even if elements are added.
+      // A finished iterator stays finished, even if elements are added.
       if (list !== null) (touch(this) as { list: null }).list = null;
       return { done: true, value: undefined };
     }

@@ -20,7 +20,10 @@ export class DurablePromise {
   waiters: Waiter | Waiter[] | null = null;
   /** What will settle it: a call frame, a combination of promises, another promise that it follows, or what came from outside. Null once it has settled. */
   source: object | null;
-  /** A call that waits for it has left nothing so far (turn/running/clean-calls.ts). Absent in most promises. */
+  /**
+   * Set while a suspended call that waits for this promise has had no lasting effect yet (turn/running/clean-calls.ts).
+   * Absent in most promises.
+   */
   declare isWatched?: true;
   /** In an app with keys, for the promise of a reply or timer: the keyed service that waits, or null for a named one (turn/keys/promise-owners.ts). */
   declare owner?: object | null;
@@ -113,10 +116,15 @@ export function unsubscribe(promise: DurablePromise, waiter: Waiter): void {
   }
 }
 
-/** In a longer list of waiters, one that leaves is replaced by a vacancy, so that the log needs only that element. */
+/**
+ * In a longer list, a removed waiter is replaced by a vacancy (a tombstone), so that the log records only that element.
+ */
 const maxSearchedWaiters = 64;
 
-/** Where the waiters of a long list were found last. An undone turn may have changed the list since. */
+/**
+ * A cache of the positions in a long list of waiters. It may be stale, because an undone turn may have changed the
+ * list.
+ */
 interface WaiterIndex {
   readonly places: Map<Waiter, number>;
   length: number;
@@ -139,7 +147,9 @@ function indexOfWaiter(waiters: readonly Waiter[], waiter: Waiter): number {
   return waiters[position] === waiter ? position : waiters.indexOf(waiter);
 }
 
-/** A vacancy passes the outcome to a promise that has settled, so every release can read it. */
+/**
+ * Replaces the waiter by a vacancy. A vacancy is a `Forward` to a settled promise, a class that every release can load.
+ */
 function vacate(promise: DurablePromise, waiters: Waiter[], waiter: Waiter): void {
   const position = indexOfWaiter(waiters, waiter);
   if (position < 0) return;
@@ -155,7 +165,7 @@ function isVacancy(waiter: Waiter): boolean {
   return waiter instanceof Forward && waiter.to.state !== pending;
 }
 
-/** `after` is called in the place of `before`. */
+/** Replaces the waiter `before` by `after`, in the same position. */
 export function replaceWaiter(promise: DurablePromise, before: Waiter, after: Waiter): void {
   const { waiters } = promise;
   if (waiters === before) touch(promise).waiters = after;
@@ -165,7 +175,7 @@ export function replaceWaiter(promise: DurablePromise, before: Waiter, after: Wa
   }
 }
 
-/** The one that has waited longest. */
+/** Returns the waiter that has waited longest. */
 export function firstWaiterOf(promise: DurablePromise): Waiter | undefined {
   const waiters = waitersOf(promise);
   return waiters.find((each) => !isVacancy(each)) ?? waiters[0];

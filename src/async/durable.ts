@@ -1,6 +1,6 @@
 /**
- * `durable`: marks a function of a module as one that may wait in a turn. The compiler does the work;
- * this is the part that is left at run time.
+ * `durable`: marks a function of a module as one that may wait in a turn. The compiler does the work; at run time only
+ * a check remains.
  */
 import { compileRemedy } from "../base/compile-remedy.ts";
 import { MaceKenError } from "../base/error.ts";

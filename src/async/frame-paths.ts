@@ -9,8 +9,8 @@ const runtimeFields: Readonly<Record<string, string>> = {
 };
 
 /**
- * `start` names the function. `steps` lead from its frame to the value. `temporaries` says what the fields hold that
- * belong to unfinished expressions and statements.
+ * `start` names the function. `steps` lead from its frame to the value. `temporaries` describes the fields that hold
+ * values of unfinished expressions and statements.
  */
 export function pathInFrame(
   start: string,

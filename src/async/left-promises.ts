@@ -1,6 +1,6 @@
 /**
- * Promises that a function stopped waiting for in this turn, before they were settled: it was cancelled, or its time limit
- * is over. turn/failures/obsolete-effects.ts looks whether anybody still needs them.
+ * Promises that a function stopped waiting for in this turn, before they were settled: it was cancelled, or it timed
+ * out. turn/failures/obsolete-effects.ts checks whether anybody still needs them.
  */
 import { turnCount } from "../heap/changes/barrier.ts";
 import type { DurablePromise } from "./durable-promise.ts";

@@ -1,8 +1,8 @@
 /**
- * Lets a suspended function go on in a later text of its function. Its frame was loaded with a stand-in for its class,
- * together with what the log has kept of the old text's awaits (base/frame-class.ts). If the new text has the same
- * await (same-awaits.ts), and the frame holds all that is needed after it, a frame of the new text takes its place. Whatever
- * is not certain is refused, with the reason. Does not decide which frames to move.
+ * Migrates a suspended function to a later version of its source. Its frame was loaded with a stand-in for its class,
+ * together with the stored description of the old version's awaits (base/frame-class.ts). If the new version has the
+ * same await (same-awaits.ts), and the frame holds every value that is needed after it, a frame of the new version
+ * replaces the old one. Any uncertain case is refused with a reason. The caller decides which frames to move.
  */
 import { type AwaitSite, unusedValuesField } from "../base/frame-class.ts";
 import { touch } from "../heap/changes/barrier.ts";
@@ -15,28 +15,30 @@ import { findSameSite, type SameSite } from "./same-awaits.ts";
 type Fields = Record<string, unknown>;
 type FrameClass = new (result: DurablePromise, self: unknown, captured: readonly object[]) => CallFrame & Fields;
 
-/** Where a suspended function goes on. */
+/** Where a suspended function resumes in the new code. */
 export interface FrameMove {
   readonly type: FrameClass;
   readonly at: number;
-  /** For each field of the new frame, the function that returns its value. Only in a turn. */
+  /** For each field of the new frame, the function that returns its value. Call these only in a turn. */
   readonly fields: ReadonlyMap<string, (frame: object) => unknown>;
   readonly file: string;
   readonly line: number;
-  /** The new text makes the call with other arguments. The function goes on with the call that it has made. */
+  /**
+   * The new code makes the call with other arguments. The function keeps waiting for the call that it has already made.
+   */
   readonly hasOtherArguments: boolean;
 }
 
-/** A value of the old frame. `home`: the object that it shares with inner functions. */
+/** A value of the old frame. `home` is the object that holds it, if it is shared with inner functions. */
 interface Kept {
   readonly value: unknown;
   readonly home: Fields | undefined;
 }
 
-/** By stand-in and await: thousands of calls may wait at the same place. */
+/** A cache by stand-in and await, because thousands of calls may wait at the same await. */
 const found = new WeakMap<StandInRecord, Map<number, SameSite | string>>();
 
-/** Returns where the function can go on; otherwise, for people, why it cannot. */
+/** Returns where the function can resume, or else a message that says why it cannot. */
 export function findMove(stored: object): FrameMove | string {
   const frame = stored as CallFrame & Fields;
   const record = classOfInstance(frame) as StandInRecord;
@@ -57,7 +59,7 @@ export function findMove(stored: object): FrameMove | string {
 interface Field {
   readonly name: string;
   readonly content: string;
-  /** It is not needed, and may be missing. */
+  /** The function does not use the field after this await, so it may be missing. */
   readonly isSpare: boolean;
 }
 
@@ -78,7 +80,7 @@ function propertyOf(variable: string): string {
   return variable.replace(/[?^].*/, "");
 }
 
-/** What the frame holds, by what it is. */
+/** Returns the frame's values, keyed by the description of their content. */
 function keptBy(frame: Fields, [, , , ...fields]: AwaitSite): Map<string, Kept> {
   const kept = new Map<string, Kept>();
   const hasUnusedValues = frame[unusedValuesField] !== undefined;
@@ -125,8 +127,9 @@ function takeOver(
 }
 
 /**
- * The object for variables that inner functions use. Frames that share one go on sharing it, so it is only made anew if
- * the old function shared none of them. `isCaptured`: it belongs to a function around this one.
+ * Finds the object for variables that inner functions use. Frames that share such an object must keep sharing it, so a
+ * new one is created only if the old function shared none of the variables. `isCaptured` means that the object belongs
+ * to an enclosing function.
  */
 function sharedObject(
   kept: ReadonlyMap<string, Kept>,
@@ -148,7 +151,7 @@ function sharedObject(
   };
 }
 
-/** `a`, `b` and a value of an unfinished expression. */
+/** Returns text such as "`a`, `b` and a value of an unfinished expression". */
 function formatContents(contents: readonly string[]): string {
   const words = contents.map((content) =>
     content.includes(" ") ? "a value of an unfinished expression" : `\`${propertyOf(content)}\``,
@@ -156,7 +159,7 @@ function formatContents(contents: readonly string[]): string {
   return [...new Set(words)].join(", ").replace(/, ([^,]*)$/, " and $1");
 }
 
-/** In a turn: a frame of the new text waits in the place of the old one. */
+/** Replaces the old frame by a frame of the new code, which waits for the same promise. Call this only in a turn. */
 export function moveFrame(stored: object, { type, at, fields }: FrameMove): void {
   const before = stored as CallFrame;
   const { $result, $awaits, $this } = before;

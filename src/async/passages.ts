@@ -8,7 +8,7 @@ import type { CallFrame, FunctionFacts } from "./call-frame.ts";
 
 const passages = new WeakMap<Error, { readonly facts: FunctionFacts; readonly at: number }[]>();
 
-/** The error was thrown at the await of the frame, and not caught there. */
+/** Records that the error was thrown at the frame's await, and not caught in that function. */
 export function notePassage(error: unknown, frame: CallFrame): void {
   if (!(error instanceof Error)) return;
   const known = passages.get(error);

@@ -1,6 +1,6 @@
 /**
  * `Promise` in durable code: `all`, `allSettled`, `race`, `any`, `resolve` and `reject` over durable promises and plain
- * values. A join that waits is an object of the heap, and so is each of its parts; they settle job for job as native
+ * values. A join that waits is an object of the heap, and so is each of its operands; they settle job for job as native
  * ones do.
  */
 import { touch, touchKey } from "../heap/changes/barrier.ts";
@@ -17,7 +17,7 @@ class Join {
   readonly values: unknown[] = [];
   /** The promises that are joined, by index; null for plain values. */
   readonly parts: (DurablePromise | null)[] = [];
-  /** The number of parts that are still waited for, plus one until all values have been looked at. */
+  /** The number of operands that have not settled, plus one until all operands have been registered. */
   left = 1;
 
   constructor(kind: JoinKind) {
@@ -25,7 +25,7 @@ class Join {
     this.result = new DurablePromise(this);
   }
 
-  /** One part has settled. */
+  /** Called when one operand has settled. */
   finishPart(): void {
     if (--touch(this).left > 0) return;
     if (this.kind === "any") settle(this.result, false, new AggregateError(this.values, "All promises were rejected"));

@@ -44,15 +44,15 @@ function enterTurn(): void {
 }
 
 /**
- * A function ended with the error. An error that is older than the turn does not count: a block that waited, or that
- * had stored it, only passes it on.
+ * Records that a function threw the error. An error that is older than the turn does not count: a block that waited, or
+ * that had stored it, only rethrows it.
  */
 export function noteThrown(error: unknown): void {
   if (turn !== turnCount()) enterTurn();
   if (!arrived.has(error) && !(typeof error === "object" && error !== null && isPersistent(error))) thrown.add(error);
 }
 
-/** A promise ended with the error. */
+/** Records that a promise was rejected with the error. */
 export function noteRejected(error: unknown): void {
   if (turn !== turnCount()) enterTurn();
   if (!thrown.has(error)) arrived.add(error);
@@ -76,7 +76,7 @@ export function hasAsyncWork(): boolean {
   return turn === turnCount();
 }
 
-/** Something is ready to go on. */
+/** Whether any job is ready to run. */
 export function hasReadyJobs(): boolean {
   return turn === turnCount() && next < queue.length;
 }

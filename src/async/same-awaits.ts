@@ -15,7 +15,7 @@ export interface SameSite {
   readonly hasOtherArguments: boolean;
 }
 
-/** An await of the stored or the new text. `call` is undefined if a release before 0.4.0 has described it. */
+/** An await of the stored or the new code. `call` is undefined if a release before 0.4.0 has described it. */
 interface Await {
   readonly place: AwaitSite;
   readonly call: AwaitCall | undefined;
@@ -41,7 +41,7 @@ export function findSameSite(record: StandInRecord, at: number): SameSite | stri
     awaitsOf(facts.places?.() ?? [], facts.details?.().calls ?? [], type),
   );
   const former = functions.flatMap(({ type, facts }) => awaitsOf(facts.details?.().former ?? [], [], type));
-  // An earlier release has stored its own spelling, which the first fitting description has too.
+  // An earlier release hashed awaits differently, so compare with the descriptions in its format first.
   const candidates = before.call === undefined ? [...former, ...current] : current;
   const equal = candidates.filter(({ place: site }) => site[1] === before.place[1]);
   const matches = equal.length > 0 ? equal : withOtherArguments(before, stored, current);
@@ -62,7 +62,10 @@ function isSameCall({ call: a }: Await, { call: b }: Await): boolean {
   return a !== undefined && b !== undefined && a[2] === b[2] && a[3] === b[3];
 }
 
-/** Of several such calls, the one in the same position counts, if there are as many as before and none has moved there. */
+/**
+ * Finds the same call with other arguments. Among several such calls, the one in the same position matches, provided
+ * that their number is unchanged and no other call has moved there.
+ */
 function withOtherArguments(before: Await, stored: readonly Await[], current: readonly Await[]): Await[] {
   const inPlaceOf = (old: Await): Await[] =>
     current.filter((each) => isSameCall(each, old) && each.call![4] === old.call![4] && each.call![5] === old.call![5]);
@@ -100,7 +103,9 @@ function whyNone(before: Await, stored: readonly Await[], current: readonly Awai
   return `${subject} is gone or has changed, and such a call is there ${times(count)} now instead of ${times(countBefore)}, so it is not certain which it was`;
 }
 
-/** Which await of its function a frame waits at, as a reader counts. Undefined if the log does not say. */
+/**
+ * Returns the number of the await at which a frame waits, counted in source order. Undefined if the log does not say.
+ */
 export function awaitNumberOf(frame: object): number | undefined {
   const { $at, $facts } = frame as Partial<CallFrame>;
   const record = classOfInstance(frame);

@@ -81,8 +81,9 @@ export function unwindCall(promise: DurablePromise, error: unknown, caught: Caug
 }
 
 /**
- * Ends everything below the promise without running code of the program: what waits only for the sake of this promise
- * stops waiting. For calls whose blocks cannot run, or have failed with an error that cannot be traced to one call.
+ * Ends everything below the promise without running the program's code: functions that wait only on behalf of this
+ * promise stop waiting. Used for calls whose `catch` and `finally` blocks cannot run, or have failed with an error that
+ * cannot be traced to one call.
  */
 export function abandonCall(promise: DurablePromise): void {
   const { source } = promise;
@@ -118,7 +119,8 @@ export function outermost(promise: DurablePromise): ReadonlySet<DurablePromise> 
 }
 
 /**
- * Searches outwards from the frame for the first waiter that `isMeant`: it will learn how the frame's function ends.
+ * Searches outwards from the frame for the first waiter for which `isMeant` is true. That waiter will learn how the
+ * frame's function ends.
  */
 export function waiterAbove<T extends Waiter>(
   frame: CallFrame,

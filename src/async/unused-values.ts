@@ -1,7 +1,7 @@
 /**
- * What a suspended function keeps of variables that it does not need any more. A later text of the function may need
- * them, for a log line perhaps (moved-frames.ts). Only small values are kept, and only such as surely persist, so no
- * call takes much more room, or fails for a value that it has no use for.
+ * Decides which values a suspended function keeps although it no longer uses them. A later version of the function may
+ * need them, for a log line perhaps (moved-frames.ts). Only small values that are certain to persist are kept, so that
+ * no call grows much, or fails because of a value that it does not use.
  */
 import { refAddress } from "../codec/ref-value.ts";
 import { runningHeap } from "../heap/changes/barrier.ts";
@@ -11,15 +11,21 @@ const maxTextLength = 100;
 /** How many values an object may consist of, with itself and those inside it. */
 const maxValues = 20;
 
-/** What came with the message that is being handled: nothing but its handler refers to it. */
+/** The arguments of the message that is being handled. Only its handler refers to them. */
 let arrived: readonly unknown[] | undefined = [];
 
-/** `args`: those of the message that is being handled, if there is one. Undefined: functions keep no spare values. */
+/**
+ * `args` are the arguments of the message that is being handled, if there is one. With undefined, functions keep no
+ * unused values.
+ */
 export function keepUnusedValues(args: readonly unknown[] | undefined): void {
   arrived = args;
 }
 
-/** The frame itself stands for a value that is not kept: a program never has it. */
+/**
+ * Returns the value if it is to be kept, and otherwise the frame. The frame is a safe marker, because a program never
+ * gets hold of it.
+ */
 export function unusedValue(frame: object, value: unknown): unknown {
   if (arrived === undefined || value === frame) return frame;
   if (typeof value === "object" && value !== null && refAddress(value) === undefined) {
@@ -31,8 +37,8 @@ export function unusedValue(frame: object, value: unknown): unknown {
 }
 
 /**
- * How many more values there is room for after this one; negative if it does not fit. Instances of classes never do: a
- * later version of the program may not have the class.
+ * How many more values there is room for after this one; negative if it does not fit. Instances of classes never fit,
+ * because a later version of the program may not have the class.
  */
 function roomAfter(value: unknown, room: number): number {
   if (room <= 0) return -1;

@@ -35,7 +35,7 @@ export function caughtErrors(): CaughtErrors {
   return new Map(turn === turnCount() ? caught : []);
 }
 
-/** From now on in this turn the functions do nothing but end. */
+/** For the remainder of this turn, these functions run only their `catch` and `finally` blocks. */
 export function beginUnwinding(frames: Iterable<CallFrame>, error: unknown, before: CaughtErrors): void {
   enterTurn();
   for (const frame of frames) unwinding.set(frame, { caught: before.get(frame), error });

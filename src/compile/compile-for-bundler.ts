@@ -36,7 +36,7 @@ export function compileForBundler(
   options: BundlerOptions = {},
 ): CompiledModule | undefined {
   if (!isCompilable(filename) || isRuntimeFile(filename)) return undefined;
-  // Bundlers look at the syntax where Node looks at the file's name: TypeScript sources for CommonJS are full of
+  // Bundlers decide by the syntax, whereas Node decides by the file's name: TypeScript sources for CommonJS are full of
   // imports.
   const format = declaredFormat(filename) === "module" ? "module" : detectFormat(filename, source);
   return compileModule({

@@ -19,7 +19,7 @@ interface LoadResult {
   errors?: BuildError[];
 }
 
-/** The part of esbuild's PluginBuild that we use. */
+/** The subset of esbuild's PluginBuild that we use. */
 interface Build {
   readonly initialOptions: {
     format?: string | undefined;

@@ -128,7 +128,7 @@ const commonJs = "maceken/commonjs";
 
 let text: string | undefined;
 
-/** A new version of this file compiles everything again. */
+/** A hash of this file for the cache key, so that a new version compiles everything again. */
 function ownText(): string {
   return (text ??= createHash("sha1")
     .update(readFileSync(new URL(import.meta.url)))

@@ -14,7 +14,7 @@ interface WebpackConfig {
   readonly module: { readonly rules: object[] };
 }
 
-/** The part of NextConfig that we change. */
+/** The subset of NextConfig that we change. */
 interface Settings {
   readonly serverExternalPackages?: readonly string[];
   readonly outputFileTracingIncludes?: Readonly<Record<string, readonly string[]>>;
@@ -55,7 +55,7 @@ export function withMaceKen<T extends object>(config: T = {} as T): T {
   const files = { any: [{ path: scripts }, { path: components, content: /["']maceken["'/]/ }] };
   const rule = { condition: { all: ["node", { not: { path: leftOut } }, files] }, loaders: use };
   const rules = { ...turbopack?.rules, "*": [turbopack?.rules?.["*"] ?? [], rule].flat() };
-  // A node loads parts of itself by their paths, which tracing does not follow.
+  // A node loads some of its own files by their paths, which tracing does not follow.
   const own = `${relative(process.cwd(), build).replaceAll("\\", "/")}/bundle/**`;
   const settings: Settings = {
     serverExternalPackages: [...new Set([...serverExternalPackages, "maceken"])],
@@ -86,7 +86,7 @@ function takesRules(): boolean {
   return false;
 }
 
-/** Its version; undefined if it is not found from the working directory. */
+/** The installed version of Next.js; undefined if it cannot be resolved from the working directory. */
 function installedNext(): string | undefined {
   try {
     const file = createRequire(join(process.cwd(), "_")).resolve("next/package.json");

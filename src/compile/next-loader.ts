@@ -29,7 +29,7 @@ const declaresState =
 const isLinked =
   "maceken is linked from a folder outside of node_modules, so Next.js would bundle several copies of it. Install the tarball that `npm pack` makes there, or use `npm install --install-links`.";
 
-/** The bundlers print the stack, which would show only our lines. */
+/** An error without a stack. The bundlers print the stack, which would show only MaceKen's own lines. */
 function shown(message: string): Error {
   return Object.assign(new Error(message), { stack: "" });
 }
@@ -41,7 +41,7 @@ export default function load(this: LoaderContext, source: string, map?: unknown)
   const layerModule = `./${relative(dirname(filename), layerFile).replaceAll("\\", "/")}`;
   const isForMaceken = declaresState.test(source);
   try {
-    // Next.js does more with JSX than our compiler would leave it to do.
+    // Files with JSX are left to Next.js, whose transforms would no longer see it after this compiler.
     const isLeftOut = !isForMaceken && (filename.endsWith("x") || isForReact(filename));
     const isServed = process.env["NODE_ENV"] !== "production";
     const compiled = isLeftOut ? undefined : compileForBundler(filename, source, { layerModule, isServed });
@@ -61,7 +61,10 @@ export default function load(this: LoaderContext, source: string, map?: unknown)
   this.callback(null, withAnsweredErrors(filename, code), map);
 }
 
-/** The layer loads maceken with `require`, which Node refuses while an `import` of it is under way. */
+/**
+ * Imports the layer before all other imports. The layer loads maceken with `require`, which Node refuses while an
+ * `import` of it is under way.
+ */
 function withFirstImport(filename: string, source: string, module: string): string {
   const { body } = parseSync(filename, source, /\.[cm]?ts$/.test(filename) ? {} : { lang: "tsx" }).program;
   const at = afterDirectives(body as unknown as Node[], 0);

@@ -1,7 +1,7 @@
 /**
- * Next.js answers every error of a route handler with 500, and has no hook to change that. So the loader wraps the handlers
- * that a route exports, and an error of a call becomes its status (node/clients/call-errors.ts). Each part of the text keeps its
- * line and column, so its source map stays right.
+ * Next.js answers every error of a route handler with 500, and has no hook to change that. So the loader wraps the
+ * handlers that a route exports, and an error of a call becomes its status (node/clients/call-errors.ts). All original
+ * text keeps its line and column, so its source map stays right.
  */
 import { parseSync } from "oxc-parser";
 import { namesIn, type Node } from "./text/ast.ts";

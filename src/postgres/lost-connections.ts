@@ -1,7 +1,8 @@
 /**
- * Closes connections of the program's pool that lead to a lost machine, which Linux would wait for a quarter of an hour. Silence alone proves nothing,
- * because a statement may take long: so the machine is asked whether it is there, and the server what the session does. Both on connections beside
- * the pool, which may be full. Looks into the objects of `pg`; those of another library are left alone.
+ * Detects and closes connections of the program's pool to a machine that is gone. Linux would wait a quarter of an hour
+ * for their TCP timeout. Silence alone proves nothing, because a statement may take long. So this probes whether the
+ * machine is reachable, and asks the server what the session is doing. Both probes use separate connections, because
+ * the pool may be exhausted. Relies on private fields of `pg`; pools of other libraries are left alone.
  */
 import { connect, type Socket } from "node:net";
 import { enterEmptyContext } from "../base/async-context.ts";
@@ -25,18 +26,21 @@ interface PgPool {
   readonly _idle?: readonly { readonly client: PgClient }[];
 }
 
-/** A connection that waits for the server, and its counts of bytes when they last changed. */
+/** A connection that waits for the server, with its byte counters at their last change. */
 interface Silence {
   readonly client: PgClient;
   readonly socket: Socket;
   readonly read: number;
   readonly written: number;
-  /** Counted, not read from a clock: while the process is blocked, it hears nothing. Negative while a long statement may still be on its way. */
+  /**
+   * The duration of the silence. It is counted in ticks rather than read from a clock, because a blocked process
+   * receives nothing. It is negative while a large statement may still be in transit.
+   */
   seconds: number;
 }
 
 const silentSeconds = 4;
-/** How long a machine may take to accept a connection, and a server to begin a session. */
+/** The timeouts for a machine to accept a connection, and for a server to begin a session. */
 const machineSeconds = 5;
 const serverSeconds = 10;
 const minBytesPerSecond = 100_000;
@@ -48,7 +52,7 @@ export class LostConnections {
   readonly #pool: PgPool;
   readonly #lent = new Set<PgClient>();
   readonly #silences = new WeakMap<PgClient, Silence>();
-  /** So many wait for a connection. */
+  /** The number of callers that wait for a connection. */
   #waiting = 0;
   #timer: NodeJS.Timeout | undefined;
   #isAsking = false;
@@ -57,7 +61,10 @@ export class LostConnections {
     this.#pool = pool;
   }
 
-  /** Watches the connection until `returned`. Before it comes, watches all of the pool: they may be what it waits for. */
+  /**
+   * Watches the connection until `returned` is called. While the caller waits for it, all connections of the pool are
+   * watched, because dead ones may be blocking the pool.
+   */
   async lend<C extends object>(coming: Promise<C>): Promise<C> {
     this.#timer ??= enterEmptyContext(() => setInterval(() => this.#poll(), 1_000).unref());
     this.#waiting++;
@@ -105,7 +112,7 @@ export class LostConnections {
       silence = { client, socket, read, written, seconds: -Math.min(600, Math.floor(sent / minBytesPerSecond)) };
       this.#silences.set(client, silence);
     } else if (client.readyForQuery !== true) {
-      // For an answer that is cut off halfway, which the server takes for work.
+      // TCP keepalive detects a response that is cut off halfway, while the server still reports the session as active.
       if (++silence.seconds === 1 && client._connecting !== true) socket.setKeepAlive?.(true, keepAliveMs);
     }
     return silence;
@@ -131,7 +138,10 @@ export class LostConnections {
     for (const silence of suspects) silence.seconds = 0;
   }
 
-  /** The process IDs of those that may still answer. Undefined, or an error, if this server cannot tell. */
+  /**
+   * Returns the process IDs of the sessions that may still answer, or "silent" if the server accepts no connection.
+   * Returns undefined, or throws, if this server cannot tell.
+   */
   async #workingSessions(suspects: readonly Silence[]): Promise<readonly string[] | "silent" | undefined> {
     const { Client, options } = this.#pool;
     if (Client === undefined || typeof options?.stream === "object") return undefined;
@@ -144,14 +154,14 @@ export class LostConnections {
       const answer = await within(serverSeconds, beside.query(askForSessions(ids)));
       if (answer === late) return undefined;
       const [{ own, working }] = answer[1].rows as [{ readonly own: string | null; readonly working: string }];
-      // A pooler makes up the IDs, and a replica has other sessions.
+      // Trust the result only if the IDs are real: a connection pooler invents them, and a replica has other sessions.
       return own === String(beside.processID) ? working.split(",") : undefined;
     } finally {
       void within(1, beside.end().catch(ignore)).then(() => beside.connection?.stream?.destroy());
     }
   }
 
-  /** Also those in the pool that lead to the same place: to find out for one after the other would take minutes. */
+  /** Also closes the pool's idle connections to the same address. Detecting them one by one would take minutes. */
   #close(lost: readonly Silence[], why: string): void {
     const sockets = lost.filter(isUnchanged).map(({ socket }) => socket);
     const addresses = new Set(sockets.map(addressOf));
@@ -175,7 +185,10 @@ function isUnchanged({ client, socket, read, written }: Silence): boolean {
 
 const addressOf = ({ remoteAddress, remotePort }: Socket): string => `${remoteAddress} port ${remotePort}`;
 
-/** By its address, because its name may lead to its successor by now. A refusal is an answer, too. */
+/**
+ * Probes the IP address rather than the host name, which may point to another machine after a failover. A refused
+ * connection also proves that the machine is up.
+ */
 async function isMachineThere({ remoteAddress: host, remotePort: port }: Socket): Promise<boolean> {
   if (host === undefined || port === undefined) return true;
   const socket = connect({ host, port }).unref();
@@ -192,7 +205,7 @@ async function isMachineThere({ remoteAddress: host, remotePort: port }: Socket)
 
 const late = Symbol("late");
 
-/** Second by second, so that a blocked process does not take its own delay for the other side's. */
+/** A timeout that counts single seconds, so that a blocked process does not blame its own delay on the other side. */
 async function within<T>(seconds: number, promise: Promise<T>): Promise<T | typeof late> {
   for (let left = seconds; left > 0; left--) {
     const first = await Promise.race([promise, delay(1_000, late, { ref: false })]);

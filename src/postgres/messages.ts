@@ -47,8 +47,9 @@ async function rowsOf(pool: PostgresPool, statements: string, signal: EffectCont
 }
 
 /**
- * The effect of the service `DatabaseMessages`. `pool` is a pool of the package `pg`. Needs the table `maceken_messages`. `pollMs` is the
- * longest pause between two looks at the table, default 500 ms; while messages come, it looks more often.
+ * The effect of the service `DatabaseMessages`. `pool` is a pool of the package `pg`. Needs the table
+ * `maceken_messages`. `pollMs` is the longest interval between two polls of the table, default 500 ms. While messages
+ * arrive, it polls more often; an empty table makes it back off.
  *
  * Several nodes may share the table: `node` names the one that reads a row. `service` may also be a service of another node, `bank/accounts`,
  * or of a key, `carts/ann`; the node passes the message on. A long transaction does not hold up the rows of others. In `args`,

@@ -1,6 +1,7 @@
 /**
- * What MaceKen needs of the program's own `pg` pool, as types, so that nothing here imports `pg`. And the errors that are
- * not the program's: a database that cannot be reached, and a table of MaceKen's that is missing or wrong.
+ * The types of what MaceKen needs from the program's own `pg` pool, so that nothing here imports `pg`, and the
+ * borrowing of a connection. Also classifies the errors that are not the program's fault: an unreachable database, and
+ * a missing or wrong table of MaceKen's.
  */
 import { MaceKenError, messageOf } from "../base/error.ts";
 import { Rejection } from "../base/rejection.ts";
@@ -18,7 +19,7 @@ export interface PostgresClient {
   release: (destroy?: boolean) => void;
   /** Listens for the loss of the connection. */
   on(event: "error", listener: (error: Error) => void): unknown;
-  /** Ends that. */
+  /** Removes a listener that `on` has added. */
   removeListener(event: "error", listener: (error: Error) => void): unknown;
 }
 
@@ -29,7 +30,7 @@ export interface PostgresClient {
 export interface PostgresPool<C = PostgresClient> {
   /** Borrows a connection. */
   connect(): Promise<C>;
-  // As `pg` declares it: without it, the type of the client could not be inferred.
+  // The overload that `pg` also declares. Without it, the type of the client could not be inferred.
   connect(callback: (error: Error | undefined, client: C | undefined, done: () => void) => void): void;
   /** Runs one statement on any connection. */
   query(text: string, values: any[]): Promise<any>;
@@ -38,7 +39,7 @@ export interface PostgresPool<C = PostgresClient> {
 }
 
 const watches = new WeakMap<object, LostConnections>();
-/** Connections that were prepared. */
+/** Connections on which `noticeLostMachines` has been run. */
 const known = new WeakSet<object>();
 const ignore = (): void => {};
 
@@ -61,15 +62,15 @@ export interface Borrowed<C> {
 }
 
 /**
- * Lets the server ask after 10 s of silence whether this machine is still there. By default it does so after two hours,
- * and until then the transaction of a lost machine would hold up its repetition.
+ * Makes the server send TCP keepalives after 10 s of silence. The default is two hours, and until then the locks of a
+ * lost machine's transaction would block its retry.
  */
 const noticeLostMachines =
   "SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3";
 
 /**
- * A connection from the pool, to be given back once. It is closed instead if it `isBroken`, or when `signal` is aborted:
- * then the server undoes what was not committed.
+ * Borrows a connection from the pool; call `giveBack` once. The connection is closed instead if `isBroken` is true or
+ * `signal` is aborted, and the server then rolls back the open transaction.
  */
 export async function borrow<C extends PostgresClient>(
   pool: PostgresPool<C>,
@@ -78,12 +79,13 @@ export async function borrow<C extends PostgresClient>(
   const watch = watches.get(pool)!;
   const client = await watch.lend(pool.connect());
   let loss: Error | undefined;
-  // Between two statements, too, a lost connection is an event.
+  // `pg` emits an error event if the connection is lost, also between two statements.
   const onLoss = (error: Error): void => void (loss ??= error);
   client.on("error", onLoss);
   let isLent = true;
   const { release } = client;
-  // A program that does what the manual of `pg` says releases it too. Then another effect could get it, while it is still in use here.
+  // A program that follows the manual of `pg` releases the client itself. Ignore that, or another effect could get the
+  // connection while it is still in use here.
   client.release = ignore;
   const giveBack = (isBroken: boolean): void => {
     if (!isLent) return;
@@ -118,8 +120,8 @@ export function sqlStateOf(error: unknown): string {
 }
 
 /**
- * What to report when a statement of MaceKen's own has failed: it is tried again until the database is there and has the
- * table. `creation` is the SQL that creates it.
+ * Returns the error to report when one of MaceKen's own statements has failed. The effect is retried until the database
+ * is reachable and has the table. `creation` is the SQL that creates the table.
  */
 export function outage(error: unknown, table: string, creation: string): MaceKenError {
   const state = sqlStateOf(error);
@@ -135,8 +137,8 @@ export function outage(error: unknown, table: string, creation: string): MaceKen
 }
 
 /**
- * What a failed try means for EffectHooks. What the database refuses because of the statement itself, or of a constraint, it would refuse again:
- * the classes 22, 23 and 42.
+ * Classifies a failed try for EffectHooks. Errors of the SQLSTATE classes 22, 23 and 42 are final: they are caused by
+ * the statement itself or by a constraint, so a retry would fail too.
  */
 export function judge(error: unknown): "outage" | "final" | undefined {
   if (error instanceof MaceKenError)

@@ -23,18 +23,24 @@ import {
   type PostgresPool,
 } from "./pool.ts";
 
-/** `result` is null until the program's part is done, so nobody ever sees a row without one. */
+/**
+ * `result` is null only until the program's SQL has run, within the same transaction, so nobody else sees a row without
+ * one.
+ */
 export const effectsTable = `CREATE TABLE maceken_effects (
   key text PRIMARY KEY,
   result bytea,
   at timestamptz NOT NULL DEFAULT now()
 );`;
 
-/** An index of PostgreSQL takes no more. */
+/** PostgreSQL limits the size of an index entry. */
 const maxKeyLength = 1000;
-/** So many old keys one transaction removes. */
+/** The maximum number of old keys that one transaction removes. */
 const maxRemoved = 100;
-/** So often an effect may lose its connection in the program's part, for no reason that names the program, before its tries count. */
+/**
+ * How many times an effect may lose its connection during the program's SQL, for no known fault of the program, before
+ * such a loss counts as a failed try.
+ */
 const freeLosses = 10;
 const maxLosers = 10_000;
 
@@ -77,9 +83,9 @@ export function transaction<C extends PostgresClient, F extends (client: C, ...a
   options?: EffectOptions,
 ): TransactionEffect<F> {
   surviveLostConnections(pool);
-  /** Keys that nothing asks for any more. */
+  /** Keys that no retry can use any more, and that later transactions remove. */
   const old: string[] = [];
-  /** How often that has happened, by key. */
+  /** The number of lost connections, by key. */
   const losses = new Map<string, number>();
   const losesAlways = (key: string): boolean => {
     if (losses.size === maxLosers) losses.clear();
@@ -116,10 +122,10 @@ export function transaction<C extends PostgresClient, F extends (client: C, ...a
       if (!isUndone) giveBack(true);
       if (error instanceof Rejection || error instanceof MaceKenError) throw error;
       if (phase === "begin") throw outageOf(error);
-      // The ROLLBACK may have come behind a COMMIT that took longer than the pool waits.
+      // The ROLLBACK may have been queued behind a COMMIT that exceeded the pool's timeout, so the outcome is unknown.
       if (isUndone && phase === "commit" && sqlStateOf(error) === "") throw outageOf(error);
       if (isUndone) throw asksToRepeat(error) ? outageOf(error) : error;
-      // Later statements only report that there is no connection.
+      // Prefer the original error: later statements only report that there is no connection.
       const why = sqlStateOf(loss()) === "" && sqlStateOf(error) !== "" ? error : (loss() ?? error);
       // A commit without an answer may have happened, and only another try can tell.
       if (isRuinedBeforeCommit(why) || (phase === "work" && (hasTakenTooLong(why) || losesAlways(key)))) throw why;
@@ -135,8 +141,8 @@ export function transaction<C extends PostgresClient, F extends (client: C, ...a
 }
 
 /**
- * The transaction was sound, but met another one (a deadlock, a serialization failure), or the server lacked space or memory. 53400 is a limit for
- * one statement, such as `temp_file_limit`.
+ * The transaction was sound, but conflicted with another one (a deadlock, a serialization failure), or the server
+ * lacked space or memory. 53400 is a limit for one statement, such as `temp_file_limit`.
  */
 const asksToRepeat = (error: unknown): boolean => /^(?:40|53(?!400))/.test(sqlStateOf(error));
 
@@ -144,7 +150,10 @@ const asksToRepeat = (error: unknown): boolean => /^(?:40|53(?!400))/.test(sqlSt
 const isRuinedBeforeCommit = (error: unknown): boolean =>
   /^25P0[34]/.test(sqlStateOf(error)) || messageOf(error).startsWith("Client was closed");
 
-/** For the pool's `query_timeout`, or a limit of PgBouncer. They have no codes of their own. */
+/**
+ * Recognises the pool's `query_timeout` and the timeouts of PgBouncer by their text, because they have no codes of
+ * their own.
+ */
 const hasTakenTooLong = (error: unknown): boolean =>
   /^(?:Query read|(?:idle )?transaction|query)[ _]timeout/.test(messageOf(error));
 

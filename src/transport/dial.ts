@@ -1,6 +1,6 @@
 /**
- * One attempt to connect to a peer. If the peer has several addresses, they are tried with staggered starts and the first connection wins, as in
- * Happy Eyeballs (RFC 8305): an address that leads nowhere may not even refuse.
+ * One attempt to connect to a peer. If the peer has several addresses, they are tried with staggered starts and the
+ * first connection wins, as in Happy Eyeballs (RFC 8305): an unreachable address may stay silent until the timeout.
  */
 import type { LookupFunction, Socket } from "node:net";
 import { clearTimeout, setTimeout } from "../base/timers-node.ts";
@@ -36,7 +36,7 @@ export class Dial {
     this.#tryNext();
   }
 
-  /** With an error the dial fails for that reason. Without one it ends without an event. */
+  /** With an error, the dial fails for that reason. Without one, it ends without an event. */
   abort(error?: Error): void {
     clearTimeout(this.#timer);
     this.#untried.length = 0;

@@ -48,7 +48,7 @@ export class FrameAssembler {
       if (frames.length > 0 && !this.#isAllowed(chunk, at)) return at;
       const length = this.#lengthAt(chunk, at);
       if (chunk.length - at - headerBytes < length) break;
-      // Not `subarray`, which takes longer and makes a Buffer of a Buffer.
+      // `subarray` is slower, and would return a Buffer if the chunk is one.
       frames.push(new Uint8Array(buffer, byteOffset + at + headerBytes, length));
       at += headerBytes + length;
     }

@@ -1,6 +1,6 @@
 /**
- * Looks up hosts by name, and words the error for one that cannot be reached. A peer that is away is dialled many times
- * a second, so each result is kept for a moment to spare the name service.
+ * A short-lived DNS cache, and the text for a failed connection. An unreachable peer is dialled many times a second, so
+ * each result is cached for a moment to protect the name service.
  */
 import { performance } from "node:perf_hooks";
 import type { LookupAddress, LookupOptions } from "node:dns";

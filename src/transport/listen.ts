@@ -11,7 +11,10 @@ import { showHostPort } from "./addresses.ts";
 /** Errors for an address that this machine does not have, such as `::1` without IPv6. */
 const notHere: ReadonlySet<string> = new Set(["EADDRNOTAVAIL", "EAFNOSUPPORT"]);
 
-/** The system frees the sockets of a process that was killed one after another: the lock of a directory perhaps before a port. */
+/**
+ * A bind is retried for a moment. The system frees the sockets of a killed process one after another, so the
+ * directory's lock may be free before the port is.
+ */
 const maxTries = 100;
 const betweenTriesMs = 10;
 

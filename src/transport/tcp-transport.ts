@@ -36,7 +36,7 @@ export class TcpTransport implements Transport {
   readonly #servers: Server[] = [];
   #lastConnection = 0;
   #closed = false;
-  /** With the peer for which each is meant. */
+  /** The dials in progress, each with the name of its peer. */
   readonly #dialling = new Map<Dial, string>();
 
   constructor(wire: Wire, events: TransportEvents) {
@@ -85,7 +85,10 @@ export class TcpTransport implements Transport {
     this.#dialling.set(dial, peer);
   }
 
-  /** Lets a dial that is under way fail now: a machine that is lost does not even refuse. */
+  /**
+   * Makes a dial in progress fail now. A machine that is gone does not refuse connections, so the dial would run into
+   * its timeout.
+   */
   giveUpDial(peer: string, reason: string): void {
     for (const [dial, meant] of this.#dialling) if (meant === peer) dial.abort(new Error(reason));
   }
@@ -127,7 +130,8 @@ export class TcpTransport implements Transport {
     const connection = this.#connections.get(id);
     if (connection === undefined || connection.socket.destroyed) return true;
     if (bytes.length > inObjectBytes) return connection.socket.write(bytes);
-    // The engine would allocate memory to hand so few bytes to a socket. A copy in Node's pool takes less time.
+    // V8 would allocate a separate buffer to hand so small an array to a socket. Copying it into Node's buffer pool is
+    // faster.
     const pooled = Buffer.allocUnsafe(bytes.length);
     pooled.set(bytes);
     return connection.socket.write(pooled);

@@ -8,7 +8,10 @@ import { constants } from "node:crypto";
 import { keyFingerprint, type NodeIdentity } from "./identity-node.ts";
 import { remoteOf, type Wire } from "./wire.ts";
 
-/** The name of our protocol inside TLS (ALPN). It exposes other servers and clients before any message is sent. */
+/**
+ * The name of our protocol inside TLS (ALPN). It tells foreign servers and clients from nodes before any message is
+ * sent.
+ */
 const protocol = "maceken/1";
 const handshakeTimeoutMs = 5_000;
 /** The three that Node enables for TLS 1.3 by default, the fastest first. */

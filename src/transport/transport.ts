@@ -39,13 +39,13 @@ export interface DialTarget extends HostPort {
 export interface Transport {
   dial(peer: string, target: DialTarget): void;
   /**
-   * Sends `bytes`, which are frames with their lengths, and owns them from now on. Returns false when much is waiting
-   * to be sent: write again after `drained`.
+   * Sends `bytes`, which are frames with their lengths, and owns them from now on. Returns false as backpressure when
+   * much is waiting to be sent: write again after `drained`.
    */
   write(connection: number, bytes: Uint8Array): boolean;
   /**
-   * Stops reading until `resume`, so that the network slows the other side down. Frames that were already read still
-   * arrive.
+   * Stops reading until `resume`, so that TCP's backpressure slows the other side down. Frames that were already read
+   * still arrive.
    */
   pause(connection: number): void;
   resume(connection: number): void;

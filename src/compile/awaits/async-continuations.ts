@@ -7,7 +7,7 @@ import { continuationsIn, type MethodCall, methodCallOf } from "../text/continua
 
 const found = new WeakMap<Node, MethodCall>();
 
-/** Call it before anything of the module is compiled. */
+/** Call this before any other pass over the module. */
 export function findAsyncContinuations(code: string, program: Node): void {
   if (!/\bturn\b/.test(code) || !/\basync\s*(?:\(|function\b|[\w$]+\s*=>)/.test(code)) return;
   const visit = (node: Node): void => {
@@ -21,7 +21,7 @@ export function findAsyncContinuations(code: string, program: Node): void {
   visit(program);
 }
 
-/** Undefined for all other functions. */
+/** Returns the method call that an async continuation stands for; undefined for all other functions. */
 export function asyncContinuation(node: Node): MethodCall | undefined {
   return found.get(node);
 }

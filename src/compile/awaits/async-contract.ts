@@ -47,8 +47,8 @@ export interface AsyncRuntime {
   a(frame: object, at: number, value: unknown): unknown;
 
   /**
-   * At an await: what the frame keeps of a variable that is not needed any more, in case a later text of the function
-   * needs it.
+   * At an await: what the frame keeps of a variable that is not needed any more, in case a later version of the
+   * function needs it.
    */
   k(frame: object, value: unknown): unknown;
 
@@ -85,7 +85,7 @@ export interface AsyncRuntime {
   /** The function cannot be durable: throws MK_AWAIT_UNSUPPORTED with this text. */
   x(problem: string): never;
 
-  /** Whether instances of the class can be stored. Warnings about values of packages ask this. */
+  /** Whether instances of the class can be stored. The conditions of warnings about values from packages call this. */
   v(type: unknown): boolean;
 
   /** Returns the current class that corresponds to a class of a retired module (retired-module.ts). */

@@ -39,14 +39,14 @@ import { assignedBy, Variables } from "./variables.ts";
  */
 const layoutVersion = 1;
 
-/** For releases before 0.4.0, an await was another one if a formatter had changed the quotes of a key. */
+/** Releases before 0.4.0 identified an await by its spelling, including the quotes around keys. */
 const formerSpellings: readonly Spelling[] = ["written", "quoted"];
 
 export interface AsyncInput {
   readonly code: string;
   readonly program: Node;
   readonly classPath: string;
-  /** The line of a place in `code`, counted from one in the original file. */
+  /** The line of an offset in `code`, counted from one in the original file. */
   readonly lineOf: (at: number) => number;
 }
 
@@ -71,7 +71,7 @@ export function makeDurable(input: AsyncInput): AsyncOutput | undefined {
   if (module.edits.length === 0) return undefined;
   const text = new MappedText(input.code);
   let from = 0;
-  // Edits at the same place stay in the order in which they were made.
+  // Edits at the same offset stay in the order in which they were made.
   for (const { start, end, pieces } of module.edits.sort((a, b) => a.start - b.start || a.end - b.end)) {
     text.copy({ start: from, end: start });
     for (const piece of pieces) {

@@ -19,7 +19,7 @@ export class AsyncNames {
   /** The result of the await at which the step continues; at the start of a call, the arguments. */
   readonly value: string;
   readonly failed: string;
-  /** The number of the place where the step continues. */
+  /** The number of the `case` at which the step continues. */
   readonly next: string;
   readonly loop: string;
   readonly handler: string;

@@ -1,12 +1,12 @@
 /**
- * Says which call an `await` waits for, without the arguments that the call was given. A function that waits has made its
- * call already, so it can go on in a text with other arguments (async/moved-frames.ts).
+ * Describes which call an `await` waits for, leaving out the call's arguments. A suspended function has already made
+ * its call, so it can resume in new code that passes other arguments (async/moved-frames.ts).
  */
 import { bare, isFunction, keyName, type Node } from "../text/ast.ts";
 
 /**
- * For the functions of MaceKen and of the language that take the call which is meant, or an effect's name: which argument
- * that is.
+ * Some functions of MaceKen and of the language wrap the call that matters, or take an effect's name. This gives the
+ * index of that argument.
  */
 const decidingArguments: ReadonlyMap<string, number> = new Map([
   ...["outside", "send", "finalCall", "all", "allSettled", "any", "race", "resolve", "map", "flatMap"].map(
@@ -16,7 +16,10 @@ const decidingArguments: ReadonlyMap<string, number> = new Map([
   ["from", 1],
 ]);
 
-/** `structureOf` gives the exact text for the parts that must stay the same. */
+/**
+ * Returns the outline of an awaited expression. `structureOf` gives the exact text for the subexpressions that must
+ * stay the same.
+ */
 export function outlineOf(written: Node, structureOf: (node: Node) => string): string {
   const node = bare(written);
   const outline = (inner: Node | null | undefined): string => (inner ? outlineOf(inner, structureOf) : "");

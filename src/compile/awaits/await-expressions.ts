@@ -1,8 +1,8 @@
 /**
- * Cuts expressions at their awaits. The parts before an await are evaluated first and their values are kept; the parts
- * after it remain an expression. So everything is evaluated in the order in which it is written. Two things are read
- * late, because functions cannot be stored: methods, as in `o.m(await x)` or `f(this.m, await x)`, and constants of the
- * module, which are never kept.
+ * Cuts expressions at their awaits. The operands before an await are evaluated first and their values are kept; the
+ * operands after it remain an expression. So everything is evaluated in the order in which it is written. Two things
+ * are read late, because functions cannot be stored: methods, as in `o.m(await x)` or `f(this.m, await x)`, and
+ * constants of the module, which are never kept.
  */
 import { bare, chainNext, keyName, type Node } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
@@ -81,7 +81,9 @@ export function lower(writer: StepWriter, node: Node): Piece[] {
   }
 }
 
-/** What the operands are put into. That decides what must be done with each before the next is evaluated. */
+/**
+ * The kind of expression that the operands go into, which decides how each is converted before the next is evaluated.
+ */
 type Container = "list" | "text" | "object";
 
 /**
@@ -110,7 +112,10 @@ function lowerAll(writer: StepWriter, operands: readonly Node[], container: Cont
   return texts;
 }
 
-/** Whether the operand is a method of the service, or a continuation. It cannot be stored, and is the same later. */
+/**
+ * Whether the operand is a method of the service, or a continuation. Such a function cannot be stored, and can be read
+ * again after the await.
+ */
 function isMethod({ unit }: StepWriter, operand: Node): boolean {
   const written = bare(operand);
   const [receiver, other]: Node[] = written["callee"]?.property?.name === "bind" ? written["arguments"] : [];
@@ -139,7 +144,7 @@ function keep(writer: StepWriter, node: Node, text: readonly Piece[], role = "va
 }
 
 /**
- * The parts of a callee that are evaluated before the arguments. The method itself is not: it is read when it is
+ * The operands of a callee that are evaluated before the arguments. The method itself is not: it is read when it is
  * called.
  */
 function receiver(writer: StepWriter, callee: Node): Node[] {

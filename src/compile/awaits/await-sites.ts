@@ -1,7 +1,8 @@
 /**
- * Describes each await of an async function, so that a call that waits there can go on in a later text of the function
- * (async/moved-frames.ts): what is awaited, which loops and `try` blocks are open around it, and what the fields of the
- * frame hold. Positions, blanks and `if` do not count. Has no influence on the compiled steps.
+ * Describes each await of an async function, so that a call that is suspended there can resume in a later version of
+ * the function (async/moved-frames.ts). A description says what is awaited, which loops and `try` blocks enclose it,
+ * and what the frame's fields hold. Positions, white space and `if` statements are ignored. The descriptions have no
+ * influence on the compiled steps.
  */
 import type { AwaitCall, AwaitSite } from "../../base/frame-class.ts";
 import { bare, forEachChild, isFunction, isLoop, type Node, shortText, someChild } from "../text/ast.ts";
@@ -12,7 +13,7 @@ import { isDurable, type Storage } from "./async-storage.ts";
 import { outlineOf } from "./await-calls.ts";
 import type { Slot } from "./step-text.ts";
 
-/** Something that is open where the function waits, and that the frame may have a part of. */
+/** A loop, `try` block or function that encloses an await, and whose state the frame may hold. */
 interface OpenBlock {
   readonly node: Node;
   readonly kind: string;
@@ -51,8 +52,8 @@ export class AwaitSites {
   }
 
   /**
-   * `node`: an `await`, or a `for await`. `live`: what the frame holds meanwhile, because it is needed later. `unused`:
-   * variables that it also holds if their values are small.
+   * `node`: an `await`, or a `for await`. `live`: the slots that the frame holds because they are needed later.
+   * `unused`: variables that it also holds if their values are small.
    */
   describe(at: number, node: Node, live: Iterable<Slot>, unused: readonly Slot[]): AwaitSite {
     this.#keys ??= this.#makeKeys();
@@ -60,7 +61,7 @@ export class AwaitSites {
     const blocks = this.#blocksAround(node);
     for (const slot of live) {
       let content = this.#contentOf(slot, node, blocks);
-      // Two equal parts of one expression, such as `[f(), f(), await g()]`, are kept in their order.
+      // Two equal operands of one expression, such as `[f(), f(), await g()]`, are kept in their order.
       while (content !== undefined && fields.has(content)) content += "'";
       if (content !== undefined) fields.set(content, slot.name);
     }
@@ -93,7 +94,10 @@ export class AwaitSites {
     return hashes;
   }
 
-  /** Counts the awaits of the node's own function. The end of a block with `await using` counts where that is written. */
+  /**
+   * Returns the await's number within its own function. The disposal at the end of a block with `await using` is
+   * numbered by the position of the declaration.
+   */
   #numberOf(node: Node): number {
     const { variables } = this.#storage;
     const owner = variables.functionAround(node);
@@ -111,8 +115,8 @@ export class AwaitSites {
   }
 
   /**
-   * Equal awaits are counted. If there are more or fewer of them in another text, the keys differ: nothing would say
-   * which is which.
+   * The keys of equal awaits include their rank and count. If another version has more or fewer of them, the keys
+   * differ, because nothing would say which is which.
    */
   #makeKeys(): Map<Node, string> {
     const equal = new Map<string, Node[]>();
@@ -134,7 +138,7 @@ export class AwaitSites {
     return structureOf(node, isDurable, this.#spelling);
   }
 
-  /** From the outside to the inside, through all functions. */
+  /** The blocks that enclose the node, outermost first, across function boundaries. */
   #blocksAround(node: Node): readonly OpenBlock[] {
     let blocks = this.#blocks.get(node);
     if (blocks === undefined) this.#blocks.set(node, (blocks = this.#findBlocks(node)));
@@ -153,8 +157,8 @@ export class AwaitSites {
   }
 
   /**
-   * Only what has a state of its own counts, or catches what happens in it. The conditions of loops do not: they are
-   * evaluated again.
+   * Describes `node` as a block around `child`, if it has state of its own or catches errors. The conditions of loops
+   * are left out, because they are evaluated again.
    */
   #kindOf(node: Node, child: Node): string | undefined {
     switch (node.type) {
@@ -172,7 +176,8 @@ export class AwaitSites {
         const last = node["finalizer"] === null ? "" : " finally";
         if (child === node["block"]) return `try${node["handler"] === null ? "" : " catch"}${last}`;
         if (child === node["handler"]) return `catch${last}`;
-        // The frame knows by a number where a `break` or `continue` wanted to go, so all of them must be the same.
+        // The frame stores the target of a pending `break` or `continue` as a number, so all such jumps must be
+        // unchanged.
         const leaves = [node["block"], node["handler"]].some((child) => child !== null && this.#isLeft(child, node));
         return leaves
           ? `finally ${this.#structure(node["block"])} ${String(node["handler"] && this.#structure(node["handler"]))}`
@@ -183,7 +188,7 @@ export class AwaitSites {
     }
   }
 
-  /** Whether a `break` or `continue` in `part` leads out of `statement`. */
+  /** Whether a `break` or `continue` in `inner` leads out of `statement`. */
   #isLeft(inner: Node, statement: Node): boolean {
     const { variables } = this.#storage;
     const target = variables.targets.get(inner);
@@ -196,7 +201,10 @@ export class AwaitSites {
     return node["id"]?.name ?? (parent?.type === "VariableDeclarator" ? parent["id"].name : undefined) ?? "";
   }
 
-  /** Undefined for what cannot have a value yet: it gets one before it is needed. */
+  /**
+   * Describes what a slot holds. Returns undefined for a variable that has no value yet, and will get one before it is
+   * needed.
+   */
   #contentOf({ content, isCaptured }: Slot, node: Node, blocks: readonly OpenBlock[]): string | undefined {
     if (content instanceof Variable) {
       const name = this.#variableAt(content, node, blocks);
@@ -216,8 +224,8 @@ export class AwaitSites {
   }
 
   /**
-   * The variable's name. If several variables of that name have a value at `node`, also says which it is, from the
-   * inside. Undefined if `node` is outside of its scope.
+   * The variable's name. If several variables of that name have a value at `node`, also gives its rank, innermost
+   * first. Undefined if `node` is outside of its scope.
    */
   #variableAt(variable: Variable, node: Node, blocks: readonly OpenBlock[]): string | undefined {
     const { variables } = this.#storage;

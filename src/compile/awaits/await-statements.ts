@@ -1,7 +1,7 @@
 /**
  * Cuts statements at their awaits. A statement without an await stays whole and uses the engine's own loops and `try`
- * blocks. A statement with an await becomes labels and jumps, but only its outer structure: the parts without an await
- * stay whole.
+ * blocks. A statement with an await becomes labels and jumps, but only its outer structure: the inner statements
+ * without an await stay whole.
  */
 import { bare, namesIn, type Node } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
@@ -73,7 +73,7 @@ function assignPattern(writer: StepWriter, pattern: Node, value: readonly Piece[
   const text = render(writer, pattern).map((piece) => {
     if (typeof piece !== "object" || !("slot" in piece) || piece.at === undefined || !targets.has(piece.at))
       return piece;
-    // What inner functions use is a property of an object, which stays.
+    // A variable that inner functions share is a property of the scope's object, so its slot is not overwritten.
     if (!(piece.slot.content instanceof Variable)) return piece;
     sets.push(piece.slot);
     return { ...piece, isTarget: true };
@@ -277,7 +277,7 @@ function withFinally(writer: StepWriter, node: Node, onThrow: Label, body: () =>
   return way;
 }
 
-/** Remembers an error and leads it to the same place as every other way out. */
+/** Emits the handler that records an error and joins the other ways out of the block. */
 function receive(writer: StepWriter, way: Finally, onThrow: Label): void {
   writer.markLabel(onThrow);
   writer.set(way.how, ["1"]);
@@ -285,7 +285,7 @@ function receive(writer: StepWriter, way: Finally, onThrow: Label): void {
   writer.markLabel(way.entry);
 }
 
-/** Continues to where control was going before. */
+/** Emits the code that completes the throw, return or jump that the block interrupted. */
 function passOn(writer: StepWriter, { how, value, exits }: Finally): void {
   writer.code(["if(", use(how), "===1)throw ", use(value)]);
   writer.code([`${runtime}.l(${writer.unit.names.frame})`]);
@@ -358,7 +358,7 @@ function iteration(writer: StepWriter, node: Node): void {
   writer.add("branch", [...got, ".done"], { to: end });
   const depth = writer.finals.length;
   const way = withFinally(writer, node, onThrow, () => {
-    // `continue` stays inside this part; `break` leaves it and closes the iterator.
+    // `continue` stays inside this block; `break` leaves it and closes the iterator.
     writer.jumps.set(node, { onBreak: end, onContinue: next, depth, continueDepth: depth + 1 });
     openScope(writer, node);
     const head: Node = node["left"];

@@ -35,7 +35,7 @@ export class AwaitWarnings {
     this.#origins = new ValueOrigins(names, storage.variables, methods);
   }
 
-  /** `waits`: those of the function and of all async functions inside it. */
+  /** `waits` are the awaits of the function and of all async functions inside it. */
   find(outermost: Node, waits: readonly Wait[]): CodeWarning[] {
     for (const { node, live } of waits) for (const slot of live) this.#checkKept(slot, node);
     for (const variable of this.#storage.variables.all) this.#checkUses(variable);
@@ -89,7 +89,9 @@ export class AwaitWarnings {
     this.#warnUnstorable(declaration, problem, found, remedy);
   }
 
-  /** A list of functions that undo earlier steps is the usual case. */
+  /**
+   * Warns of functions that are added to a collection. The usual case is a list of functions that undo earlier steps.
+   */
   #checkFilled({ name, uses }: Variable, wait: Node): void {
     for (const { node } of uses) {
       const method = this.#parentOf(node)!;
@@ -114,7 +116,7 @@ export class AwaitWarnings {
     }
   }
 
-  /** A local function is made again after each `await`. */
+  /** Warns if a local function's identity matters, because the function is created again after each `await`. */
   #checkIdentity({ name, uses, declaration }: Variable, wait: Node): void {
     if (declaration.start > wait.start && this.#parentOf(declaration)?.type === "VariableDeclarator") return;
     const use = uses.find(({ node }) => this.#needsIdentity(node));
@@ -144,7 +146,10 @@ export class AwaitWarnings {
     }
   }
 
-  /** After a restart, an error of a package or of the platform is a copy without its class. */
+  /**
+   * Warns of `instanceof` after an await: after a restart, an error of a package or of the platform is a copy without
+   * its class.
+   */
   #checkCaught({ uses }: Variable, wait: Node): void {
     for (const { node } of uses) {
       const test = this.#parentOf(node)!;
@@ -213,7 +218,10 @@ export class AwaitWarnings {
     );
   }
 
-  /** Schemas have a method `catch` too. */
+  /**
+   * Guesses whether the receiver is a promise. The method's name is not enough, because schemas have a method `catch`
+   * too.
+   */
   #isPromise(receiver: Node, call: Node): boolean {
     const [callback] = call["arguments"] as Node[];
     if (callback === undefined) return false;
@@ -256,7 +264,7 @@ export class AwaitWarnings {
     if (mapper !== undefined && isFunction(mapper) && mapper["expression"] === true) this.#checkAwaited(mapper["body"]);
   }
 
-  /** Parentheses do not count. */
+  /** The node's parent, skipping parentheses. */
   #parentOf(node: Node): Node | undefined {
     const parent = this.#storage.variables.parents.get(node);
     return parent?.type === "ParenthesizedExpression" ? this.#parentOf(parent) : parent;

@@ -1,14 +1,14 @@
 /**
- * Finds the variables that a step still needs after each wait. Of the others, the frame only gets what surely persists
- * (async/unused-values.ts). The search goes backwards through the instructions and repeats until nothing changes. Sets of slots
- * are bits of a bigint.
+ * Liveness analysis: finds the variables that a step still needs after each wait. Of the other variables, the frame
+ * keeps only values that are certain to persist (async/unused-values.ts). The analysis goes backwards through the
+ * instructions until it reaches a fixed point. Sets of slots are the bits of a bigint.
  */
 import { type Instruction, type Label, labelsOf, type Slot, slotsOf } from "./step-text.ts";
 
 export interface WaitFacts {
   /** Slots that are needed after the wait, including functions that are created again. */
   readonly live: ReadonlySet<Slot>;
-  /** Variables that have a value and are not needed. A later text of the function may need them. */
+  /** Variables that have a value and are not needed. A later version of the function may need them. */
   readonly unused: readonly Slot[];
   /** Other slots that the frame may still hold from earlier waits. */
   readonly stale: readonly Slot[];

@@ -1,7 +1,7 @@
 /**
- * Turns a function's instructions into the text of its step: a `switch` over the places where control arrives. Where
- * needed, it is inside a loop, which jumps go through, and a `try`, which finds the handler of an error. Also writes
- * the class of the function's frames.
+ * Turns a function's instructions into the text of its step: a `switch` over its jump targets and resume points. Where
+ * needed, the `switch` is inside a loop that performs the jumps, and a `try` that dispatches errors to their handlers.
+ * Also writes the class of the function's frames.
  */
 import { type AwaitCall, type AwaitDetails, type AwaitSite, unusedValuesField } from "../../base/frame-class.ts";
 import type { Wait } from "./await-warnings.ts";
@@ -11,7 +11,7 @@ import { Flow, type WaitFacts } from "./live-slots.ts";
 import { type Instruction, type Label, labelsOf, type Piece, type Slot, type Temporary } from "./step-text.ts";
 import type { StepWriter } from "./step-writer.ts";
 
-/** Generated text, a range of the source, or a name that stands for a place in the source. */
+/** Generated text, a range of the source, or a name that stands for an offset in the source. */
 export type OutputPiece = string | TextRange | { readonly name: string; readonly at: number };
 
 export interface StepOutput {
@@ -233,7 +233,7 @@ class StepPrinter {
         ";}",
       );
     }
-    // Only now, because the handler may call the functions of this iteration, which were created above.
+    // Throw only now, because the handler may call the functions of this iteration, which were created above.
     this.#out.push(`if(${names.failed})throw ${names.value};`);
   }
 

@@ -5,7 +5,7 @@
 import type { Node, TextRange } from "../text/ast.ts";
 import type { Scope, Variable } from "../text/scopes.ts";
 
-/** A value that the step keeps for itself: `role` says which of those that it has for `node`. */
+/** An intermediate value of the step. `role` tells apart the temporaries that belong to one `node`. */
 export interface Temporary {
   readonly node: Node;
   readonly role: string;

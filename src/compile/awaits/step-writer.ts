@@ -17,7 +17,7 @@ export interface AsyncUnit {
   readonly storage: Storage;
   readonly names: AsyncNames;
   readonly sites: AwaitSites;
-  /** The same in the spellings by which earlier releases may have known the awaits. */
+  /** The descriptions of the awaits in the spellings that earlier releases may have stored. */
   readonly formerSites: readonly AwaitSites[];
   /** The methods of the function's class. The names of generators also appear after a `*`. */
   readonly methods: ReadonlySet<string>;

@@ -1,6 +1,6 @@
 /**
  * Writes the text of a statement or expression that stays whole within a step. The text stays as it was written, except
- * for names of variables that are now kept elsewhere, jumps to places that are now part of the step, inner async
+ * for names of variables that are now kept elsewhere, jumps to statements that the step has cut up, inner async
  * functions, and `Promise`.
  */
 import { bare, forEachChild, isFunction, namesIn, type Node, type TextRange } from "../text/ast.ts";
@@ -17,7 +17,7 @@ interface Replacement extends TextRange {
   readonly text: readonly Piece[];
 }
 
-/** `replaced`: for parts that were already compiled, their new text. */
+/** `replaced`: for nodes that were already compiled, their new text. */
 export function render(writer: StepWriter, node: Node, replaced?: ReadonlyMap<Node, readonly Piece[]>): Piece[] {
   const renderer = new Renderer(writer, replaced);
   renderer.visit(node, false);
@@ -212,7 +212,7 @@ class Renderer {
 
   #asyncFunction(node: Node): void {
     const { args } = this.#writer.unit.names;
-    // Also for a continuation, because the functions behind it are stored under their numbers.
+    // Compile a continuation too: later functions are stored under their numbers, which must not shift.
     const call = this.#start(node);
     const continuation = asyncContinuation(node);
     if (continuation !== undefined) {

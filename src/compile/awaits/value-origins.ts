@@ -1,6 +1,6 @@
 /**
- * Recognises expressions whose values cannot be stored, by how they are made. There are no types here, so it knows the
- * language, the platform and what is imported from packages, and says nothing about any other expression.
+ * Recognises expressions whose values cannot be stored, by the way they are created. No types are available here, so
+ * this covers only the language, the platform and imports from packages.
  */
 import type { Variables } from "./variables.ts";
 import { bare, chainNext, isFunction, keyName, type Node } from "../text/ast.ts";

@@ -12,7 +12,7 @@ import { earlierMapOf } from "../text/earlier-map.ts";
 import { Lines } from "../text/lines.ts";
 import { type ClassName, classNamesOf } from "./class-names.ts";
 
-/** A place in a source. Line and column count from zero. */
+/** A position in a source. Line and column count from zero. */
 interface OriginalPosition {
   readonly source: string;
   readonly line: number;
@@ -22,7 +22,10 @@ interface OriginalPosition {
 export interface OriginalName {
   readonly name: string;
   readonly former?: string;
-  /** Its file, relative to the project. Undefined if a function makes the class, so that it says nothing about the module's start. */
+  /**
+   * The class's file, relative to the project. Undefined if a function creates the class, because such a class does not
+   * mark the start of a module.
+   */
   readonly source?: string;
 }
 
@@ -34,7 +37,10 @@ export class BundleSources {
   readonly #contents = new Map<string, string>();
   readonly #classes = new Map<string, OriginalClasses>();
 
-  /** Undefined if there is no valid map. Also if a compiler made the file from one other: it has the names of its source anyway. */
+  /**
+   * Returns undefined if there is no valid map, or if the file was compiled from a single source and so has that
+   * source's names anyway.
+   */
   static of(filename: string, code: string, isMinified: boolean): BundleSources | undefined {
     const text = earlierMapOf(filename, code)?.text;
     if (text === undefined) return undefined;
@@ -62,7 +68,7 @@ export class BundleSources {
 
   /** The name under which the class would be registered if its source were compiled. */
   nameOf(definition: Node): OriginalName | undefined {
-    // Terser maps an anonymous class by its parts only.
+    // Terser maps an anonymous class only by its members.
     const keys = (definition["body"].body as Node[]).map(({ key }) => key);
     let position: OriginalPosition | undefined;
     for (const child of [definition, definition["id"], definition["superClass"], ...keys])
@@ -100,7 +106,7 @@ export class BundleSources {
     return this.#classes.get(source);
   }
 
-  /** Undefined if the map has no entry for exactly this place. */
+  /** Undefined if the map has no entry for exactly this offset. */
   #positionOf(offset: number): OriginalPosition | undefined {
     const [line, column] = this.#lines.positionOf(offset);
     const entry = this.#map.findEntry(line, column);
@@ -122,7 +128,7 @@ export class BundleSources {
   }
 }
 
-/** The nearest folder whose package.json has a name: bundlers put one without into folders of their own. */
+/** The nearest folder whose package.json has a name. Bundlers put one without a name into their output folders. */
 function projectOf(folder: string): string {
   for (let at = nearestPackage(folder); at !== undefined; at = nearestPackage(dirname(at.directory)))
     if (at.name !== undefined || dirname(at.directory) === at.directory) return at.directory;
@@ -134,7 +140,7 @@ interface OriginalClass {
   readonly start: number;
   readonly end: number;
   readonly name: ClassName;
-  /** It is inside of a function or another class. */
+  /** The class is inside a function or another class. */
   readonly isLocal: boolean;
 }
 
@@ -166,14 +172,14 @@ class OriginalClasses {
     if (names.size > 0) visit(program, 0, false);
   }
 
-  /** The innermost class around a place. */
+  /** The innermost class around a position. */
   classAt(line: number, column: number): OriginalClass | undefined {
     const at = this.#lines.offsetOf(line, column);
     // Outer classes come first.
     return this.#classes.findLast(({ start, end }) => start <= at && at < end);
   }
 
-  /** The private name, without "#", of the class member that begins at a place. */
+  /** The private name, without "#", of the class member that begins at a position. */
   privateAt(line: number, column: number): string | undefined {
     const text = this.#text.slice(this.#lines.offsetOf(line, column));
     return /^(?:(?:static|async|get|set|\*)\s*)*#([\p{ID_Continue}$]+)/u.exec(text)?.[1];

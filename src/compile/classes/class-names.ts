@@ -4,9 +4,9 @@
  * `_a`, and count these again in each build.
  *
  * A class has its own name, or that of the variable or property that it is evidently made for. The second `Foo` in the
- * text is `Foo~2`. Others are called after what is around them, such as `mix.anonymous` in a function `mix`. If there
- * are several in one place, their names contain their number, as in `mix.anonymous1of2`: nothing tells them apart when
- * one is added, so they are missing then, and not exchanged.
+ * text is `Foo~2`. Others are called after what is around them, such as `mix.anonymous` in a function `mix`. If a
+ * function has several, their names contain their rank and count, as in `mix.anonymous1of2`. Adding one then changes
+ * all names, so stored classes are reported as missing rather than silently swapped.
  */
 import { bare, forEachChild, isClass, isFunction, type Node } from "../text/ast.ts";
 
@@ -26,7 +26,7 @@ interface FoundClass {
   readonly former: string | undefined;
 }
 
-/** Of all classes, in the order of the text. `classPath`: that of the module. */
+/** Returns the names of all classes, in source order. `classPath` is that of the module. */
 export function classNamesOf(program: Node, code: string, classPath: string): ReadonlyMap<Node, ClassName> {
   const source = new SourceNames(code, classPath);
   const classes = findClasses(program).map(({ definition, written, location, former }) => {
@@ -130,7 +130,7 @@ function definedProperty([, key, given]: readonly Node[]): readonly [name?: stri
   return [key!["value"], value?.["value"] ?? given];
 }
 
-/** The class that an expression returns, perhaps after a detour over a variable: `(_a = class {}, _a.next = 1, _a)`. */
+/** The class that an expression returns, perhaps through a variable: `(_a = class {}, _a.next = 1, _a)`. */
 function classIn(value: Node): Node | undefined {
   const inner = withoutType(value);
   if (isClass(inner)) return inner;
@@ -158,7 +158,7 @@ function withoutType(node: Node): Node {
   return inner.type.startsWith("TS") && inner["expression"]?.type ? withoutType(inner["expression"]) : inner;
 }
 
-/** Finds out what the source had in the place of names that a compiler has made. */
+/** Recovers the source's names from the names that a compiler has generated. */
 class SourceNames {
   readonly #code: string;
   /** Variables that esbuild makes for what a module exports as default: `order_default`. */
@@ -212,7 +212,7 @@ function escaped(name: string): string {
 class Counter {
   readonly #counts = new Map<string, number>();
 
-  /** 1 for the first time. */
+  /** Counts the name, and returns 1 the first time. */
   next(name: string): number {
     const count = this.of(name) + 1;
     this.#counts.set(name, count);
@@ -224,7 +224,7 @@ class Counter {
   }
 }
 
-/** Counts as earlier versions of MaceKen did. */
+/** Numbers classes as earlier versions of MaceKen did. */
 class FormerNames {
   readonly #taken = new Counter();
   #anonymous = 0;

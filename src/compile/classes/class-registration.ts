@@ -38,7 +38,7 @@ export interface RegisteredModule {
   /** Classes are registered as `classPath#ClassName`. */
   readonly classPath: string;
   readonly comments: () => readonly TextRange[];
-  /** A library that is written for MaceKen counts as a part of the program. */
+  /** A library that is written for MaceKen counts as the program's own code. */
   readonly owner: ModuleOwner;
 }
 

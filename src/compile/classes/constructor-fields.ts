@@ -16,17 +16,17 @@ export interface FieldStatement {
   readonly isHidden: boolean;
   /** Whether the table's own method is called, `slots.set(this, …)`, and no helper. */
   readonly isDirect: boolean;
-  /** Null if the statement gives none. */
+  /** The assigned value; null if the statement has none. */
   readonly value: Node | null;
   /** If the value is a literal `{ writable: true, value }`, in which some compilers keep private values: what is in it. */
   readonly inCell: Node | undefined;
   /** Whether only a field can be written in this way, and not an assignment of the program. */
   readonly isDeclared: boolean;
-  /** Whether the value has only functions of the module: accessors or a method, which are no state. */
+  /** Whether the value has only functions of the module: accessors or a method, which are not state. */
   readonly isConstant: boolean;
 }
 
-/** Undefined if the expression is anything else. */
+/** Recognises an expression that creates or sets a field. Returns undefined for any other. */
 export function fieldStatement(expression: Node, module: LoweredModule): FieldStatement | undefined {
   if (expression.type === "AssignmentExpression") return assignment(expression);
   if (expression.type !== "CallExpression") return undefined;

@@ -3,8 +3,8 @@
  * prototype, and objects that `Object.create` makes others from. Their names are given to the heap with a function that
  * returns them. The heap calls it when the program has loaded, because prototypes are often replaced while it loads.
  *
- * Only the module's own and those of functions that wrap a module or class count. Any other function may run several
- * times and make as many classes, which have one name and differ from start to start.
+ * Only declarations at the top level, or in a function that wraps a module or class, count. Any other function may run
+ * several times, and would then create several classes with the same name.
  */
 import { bare, isFunction, type Node } from "../text/ast.ts";
 
@@ -37,7 +37,10 @@ export class ConstructorFunctions {
     for (const argument of given as Node[]) this.#wrappers.add(bare(argument));
   }
 
-  /** The names of those that a module or function declares at the top of its body. */
+  /**
+   * The names of the constructor functions and prototypes that a module or function declares at the top level of its
+   * body.
+   */
   declaredIn(scope: Node): string[] {
     const names: string[] = [];
     const statements: unknown = scope.type === "Program" ? scope["body"] : scope["body"]["body"];

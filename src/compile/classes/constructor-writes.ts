@@ -1,7 +1,8 @@
 /**
- * Finds the fields that a constructor sets, wherever it does so, and which of them have the same value in every object:
- * a value that needs nothing from the constructor, set once, in each run of it. Stored objects get such a value when the
- * field is new. For all others, the heap can only say that they lack the field. Private fields count, too.
+ * Finds the fields that a constructor sets anywhere in its body, including private ones, and which of them have the
+ * same value in every object. Such a value does not depend on the constructor's variables, and is set exactly once in
+ * each run. When the field is new, stored objects get that value. For any other new field, the heap can only report
+ * that stored objects do not have it.
  */
 import { bare, constructorOf, forEachChild, isClass, isFunction, keyName, type Node, someChild } from "../text/ast.ts";
 import { freeNames, localNames } from "../text/scopes.ts";
@@ -10,7 +11,7 @@ import { operandsOf } from "./uniform-values.ts";
 export interface ConstructorWrites {
   /** By name of the field: its value in every object, or null if that is not certain. */
   readonly fields: ReadonlyMap<string, Node | null>;
-  /** The methods that it calls on the object. A class that extends this one may have others. */
+  /** The methods that the constructor calls on the object. A subclass may override them. */
   readonly calls: readonly string[];
   /** The fields that methods set, by the method's name. */
   readonly ofMethods: ReadonlyMap<string, readonly string[]>;
@@ -63,7 +64,7 @@ class WriteReader {
   readonly #aliases = new Set<string>();
   #mayHaveReturned = false;
 
-  /** What each run of the function does, in order. */
+  /** Reads statements that every run of the function executes, in order. */
   statements(list: readonly Node[]): void {
     for (const statement of list) {
       if (statement.type === "ExpressionStatement" && !this.#mayHaveReturned) this.#always(statement["expression"]);
@@ -100,7 +101,7 @@ class WriteReader {
     }
   }
 
-  /** `Object.assign(this, …)`: only what stands behind everything unknown is certain. */
+  /** Reads `Object.assign(this, …)`. A value is certain only if no unknown source follows it. */
   #copy(sources: readonly Node[]): void {
     const entries: (readonly [name: string, value: Node, isLast: boolean])[] = [];
     let isLast = true;
@@ -213,7 +214,10 @@ function lastValue(assignment: Node): Node {
   return value.type === "AssignmentExpression" ? lastValue(value) : value;
 }
 
-/** The parts of `[a, b] = [1, 2]` and `({ a, b } = { a: 1, b: 2 })`; undefined if the text does not show what gets what. */
+/**
+ * The pairs of target and value in `[a, b] = [1, 2]` and `({ a, b } = { a: 1, b: 2 })`; undefined if the text does not
+ * show what gets what.
+ */
 function assignedPairsOf(target: Node, value: Node): (readonly [Node, Node])[] | undefined {
   if (target.type === "ArrayPattern" && value.type === "ArrayExpression") {
     const [targets, values] = [target["elements"], value["elements"]] as [(Node | null)[], (Node | null)[]];
@@ -241,7 +245,7 @@ function mayReturn(node: Node): boolean {
   return node.type === "ReturnStatement" || (!isFunction(node) && !isClass(node) && someChild(node, mayReturn));
 }
 
-/** Whether the expression gives the same whenever and for whatever object it is evaluated. */
+/** Whether the expression has the same value whenever, and for whichever object, it is evaluated. */
 function isPure(value: Node, local: ReadonlySet<string>, constants: ReadonlyMap<string, Node>): boolean {
   const node = bare(value);
   const all = (...pairs: readonly (Node | null)[]): boolean =>

@@ -7,14 +7,14 @@
 import { bare, expressionsOf, forEachChild, isFunction, keyName, namesIn, type Node, someChild } from "../text/ast.ts";
 import { localNames } from "../text/scopes.ts";
 
-/** Modules of the usual compilers' helpers, whose functions cannot be looked into from here. */
+/** Modules of the usual compilers' helpers, whose code is not visible from here. */
 const helperPackages = /^(?:tslib|@swc\/helpers|@babel\/runtime|@oxc-project\/runtime)(?:$|\/)/;
 
-/** Helpers call few others. A function that calls more is none. */
+/** A helper calls few other functions, so the search stops after this many. */
 const maxHelperCalls = 8;
 
 interface Facts {
-  /** Functions by the variables that hold them, also after a detour over a property with a computed name. */
+  /** Functions by the variables that hold them, also through a property with a computed name. */
   readonly functions: Map<string, readonly Node[]>;
   /** Variables of the module itself. */
   readonly topLevel: Set<string>;

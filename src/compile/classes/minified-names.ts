@@ -10,13 +10,16 @@ export interface BundledClass {
   readonly definition: Node;
   /** The name under which the text alone would register the class. */
   readonly written: string;
-  /** The name that the text gives to the class. Undefined if a minifier has chosen it, or the place in the bundle. */
+  /**
+   * The name that the text gives to the class. Undefined if a minifier has chosen it, or if it depends on the class's
+   * position in the bundle.
+   */
   readonly name: string | undefined;
   /** Private members whose names a minifier has chosen, without "#". */
   readonly privates: readonly string[];
 }
 
-/** Minifiers count names through: `a`, `b`, …, `aa`. Bundles do not have more names in one place than three letters give. */
+/** Minifiers number their names: `a`, `b`, …, `aa`. No scope of a bundle needs more than three letters. */
 function isShort(name: string): boolean {
   return name.length <= 3;
 }
@@ -64,9 +67,9 @@ function keptName(definition: Node): string | undefined {
   return undefined;
 }
 
-/** Whether the text of the class has no blank that could go. */
+/** Whether the text of the class has no removable white space. */
 function isDense(code: string, node: Node, comments: readonly TextRange[]): boolean {
-  // Decides for nearly every class that somebody wrote.
+  // This quick test settles nearly every hand-written class.
   if (/\s/.test(code[node["body"].start - 1]!)) return false;
   const skipped: TextRange[] = comments.filter(({ start, end }) => node.start < start && end < node.end);
   const visit = (inner: Node): void => {

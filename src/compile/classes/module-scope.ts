@@ -1,12 +1,12 @@
 /**
- * Looks at what lies at a module's scope: which of its variables never get another value, and where functions change
+ * Analyses a module's top-level scope: which of its variables never get another value, and where functions change
  * variables of the module, objects that these hold, or static fields. Such changes are not part of a node's state, so
  * the runtime warns if a turn makes one. Does not decide how anything is compiled.
  */
 import { bare, isClass, isFunction, namesIn, type Node } from "../text/ast.ts";
 import { type Scope, Scopes } from "../text/scopes.ts";
 
-/** A place that changes something at module scope. */
+/** An expression that changes something at module scope. */
 export interface ModuleWrite {
   /** The variable, or the static field. */
   readonly name: string;
@@ -15,11 +15,11 @@ export interface ModuleWrite {
   readonly isStatic: boolean;
 }
 
-/** Unknown: the names at module scope are not the author's, so they mean nothing in the next version. */
+/** With "unknown", a tool has chosen the names at module scope, so they mean nothing in the next version. */
 export type ModuleOwner = "program" | "library" | "unknown";
 
 export interface ModuleScope {
-  /** What may hold objects and is never assigned again: the expressions to read it, by name. */
+  /** The variables that may hold objects and are never reassigned, each with the expression that reads it. */
   readonly constants: ReadonlyMap<string, string>;
   /** By the expression that can include a check: the assignment of a variable, or the object that is changed. */
   readonly writes: ReadonlyMap<Node, readonly ModuleWrite[]>;
@@ -43,12 +43,15 @@ const isBundle = /\b__commonJS\b|\b__webpack_require__\b|^\/\/ (?:\.\.\/)*node_m
 /** Minified names mean nothing to a reader, and something else in the next build. */
 const isMinified = /^.{10000}/m;
 
-/** A variable with such a name may lose its content at any time, and says so. */
+/**
+ * A variable with such a name is taken for a cache, which may lose its content at any time, so writes to it cause no
+ * warning.
+ */
 const cacheName = /cache|memo/i;
 
 const noWrites: ModuleScope["writes"] = new Map();
 
-/** What libraries change at module scope is their own business. */
+/** Analyses the module's scope. The writes of libraries are not reported. */
 export function moduleScopeOf(program: Node, code: string, owner: ModuleOwner): ModuleScope {
   if (owner === "unknown" || isMinified.test(code)) return { constants: new Map(), writes: noWrites };
   if (owner === "library") return { constants: objectsIn(program), writes: noWrites };
@@ -57,8 +60,8 @@ export function moduleScopeOf(program: Node, code: string, owner: ModuleOwner): 
 }
 
 /**
- * What may hold an object that the module declares or exports: the expressions to read it, by name. That includes
- * variables whose value is made when it is needed.
+ * The declared or exported variables that may hold an object, each with the expression that reads it. This includes
+ * lazily initialised variables.
  */
 function objectsIn(program: Node): Map<string, string> {
   const found = new Map<string, string>();
@@ -84,11 +87,11 @@ interface Surrounding {
   readonly isInFunction: boolean;
   /** Whether `this` is a class. */
   readonly isStatic: boolean;
-  /** A variable that has no value yet, as an `if` around this place has found out. It is being made when it is needed. */
+  /** A variable that an enclosing `if` has found to be unset. Assigning it here is lazy initialisation. */
   readonly missing: string | undefined;
 }
 
-/** `outer`: the place of `parent`. */
+/** Returns the surrounding of `child`. `outer` is that of `parent`. */
 function locationOf(child: Node, parent: Node, scope: Scope | undefined, outer: Surrounding): Surrounding {
   let surrounding = scope === outer.scope ? outer : { ...outer, scope };
   const isStatic = parent["static"] === true;
@@ -161,7 +164,7 @@ class ScopeReader implements ModuleScope {
 
   #assignment(node: Node, surrounding: Surrounding): void {
     const left = bare(node["left"]);
-    // `??=` makes a value when it is needed, and would make it again after a restart.
+    // `??=` is lazy initialisation, which would be repeated after a restart.
     const isMaking = node["operator"] === "??=" || node["operator"] === "||=";
     this.#target(
       node,
@@ -200,7 +203,7 @@ class ScopeReader implements ModuleScope {
     else known.push(write);
   }
 
-  /** The object's content changes. */
+  /** Records that the object's content changes. */
   #object(node: Node, surrounding: Surrounding): void {
     const object = bare(node);
     if (object.type !== "Identifier" || !surrounding.isInFunction) return;

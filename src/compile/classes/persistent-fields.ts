@@ -53,7 +53,7 @@ export function persistentFields(
     if (name === undefined || side?.constant !== undefined || isVolatile(name)) continue;
     if (!isDeclared && !module.assignsFields) continue;
     const known = fields.get(name);
-    // A declaration with a value counts more than what the program does behind it.
+    // A declaration with a value takes precedence over later assignments by the program.
     if (known !== undefined && !known.isAssigned && side === undefined && known.value !== null) continue;
     const used = value === null ? [] : [...freeNames(value)].filter((each) => local.has(each));
     const isPrivate = name.startsWith("#");

@@ -21,7 +21,7 @@ export interface ClassNote {
   readonly minified?: readonly string[];
   /** The private names in the bundle that now have others, with "#". */
   readonly renamed?: Readonly<Record<string, string>>;
-  /** The private fields, with "#", for which a compiler has made variables, by the names of these. */
+  /** Maps the variables that a compiler has made for private fields to the names of those fields, with "#". */
   readonly tables?: Readonly<Record<string, string>>;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Finds the WeakMaps and WeakSets in which a class keeps part of its objects' state. The heap then stores their entries
- * like private fields (heap/changes/side-tables.ts). For `#value = 0` and a target without private fields, compilers write:
+ * Finds the WeakMaps and WeakSets in which a class keeps some of its objects' state. The heap then stores their entries
+ * like private fields (heap/changes/side-tables.ts). For `#value = 0` and a target without private fields, compilers
+ * write:
  *
  * | | in the constructor | the table |
  * |---|---|---|
@@ -165,7 +166,7 @@ function entriesMade(definition: Node, module: LoweredModule): FieldStatement[] 
   if (constructor !== undefined) visit(constructor["body"], localNames(constructor));
   for (const { type, value, static: isStatic } of members)
     if (type === "PropertyDefinition" && isStatic !== true && value !== null) visit(value, new Set());
-  // A set also visits what is added while it is walked.
+  // Iterating over a Set also visits the methods that are added during the loop.
   for (const method of methods) {
     const local = localNames(method);
     for (const expression of expressionsOf(method["body"].body))

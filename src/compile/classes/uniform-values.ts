@@ -26,7 +26,9 @@ export function isUniform(value: Node): boolean {
   }
 }
 
-/** The parts of a literal or an operation, whose value depends on nothing else; undefined for any other expression. */
+/**
+ * The operands of a literal or an operation, whose value depends on nothing else; undefined for any other expression.
+ */
 export function operandsOf(node: Node): readonly Node[] | undefined {
   switch (node.type) {
     case "Literal":

@@ -1,7 +1,7 @@
 /**
  * Keeps compiled modules on disk, each beside the source that it was made from. An entry counts only if that source is
- * exactly the text at hand: comparing is faster than any hash. So a copy of the cache is good at another place, with
- * other file times, and under another version of Node.
+ * exactly the text at hand: comparing is faster than any hash. So a copy of the cache is valid in another directory,
+ * with other file times, and under another version of Node.
  *
  * It is safe to kill the process (SIGKILL) and to share the cache between processes: an entry is written under a
  * temporary name and renamed into place, and its lengths and checksum are checked when it is read. An entry that is
@@ -31,7 +31,10 @@ export interface CacheEntry {
 
 const magic = "maceken-compiled-2";
 const maxEntries = 50_000;
-/** Those of code-cache.ts: about a megabyte for each version of MaceKen and of Node. */
+/**
+ * The limit for the V8 code caches of code-cache.ts, which take about a megabyte for each version of MaceKen and of
+ * Node.
+ */
 const maxCodeCaches = 16;
 const staleTemporaryMs = 3_600_000;
 
@@ -72,7 +75,7 @@ export class CompileCache {
     return this.writeBytes(key, () => Buffer.concat([Buffer.from(padded, "latin1"), body]));
   }
 
-  /** The file as it is: the caller checks it. */
+  /** Returns the raw file, which the caller must validate. */
   readBytes(key: string): Buffer | undefined {
     try {
       return this.#directory === undefined ? undefined : readFileSync(join(this.#directory, key));

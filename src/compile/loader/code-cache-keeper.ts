@@ -1,4 +1,7 @@
-/** How a started node asks code-cache.ts to write the cache. That file is bundled apart from the node, so they meet at a global. */
+/**
+ * Lets a started node ask code-cache.ts to write the cache. That file is bundled separately from the node, so the two
+ * communicate through a global.
+ */
 
 /** The cache has the functions that have run. A recovery runs more of those that a restart needs, so its cache replaces a birth's. */
 export type StartKind = "birth" | "recovery";

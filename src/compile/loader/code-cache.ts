@@ -1,7 +1,8 @@
 /**
- * Loads the module that has all of a node's start (`start-….js`) with V8's code cache, so that a restart need not parse and compile it
- * again. Node 20 has such a cache only for scripts. So the module's text is run as a script, with the same lines and columns, and Node gets
- * a small stand-in under the module's name, which exports what the script returns. Whoever imports the module later gets that one copy.
+ * Loads the module that has all of a node's start (`start-….js`) with V8's code cache, so that a restart need not parse
+ * and compile it again. Node 20 has such a cache only for scripts. So the module's text is run as a script, with the
+ * same lines and columns, and Node gets a small stand-in under the module's name, which exports what the script
+ * returns. Later imports of the module get that same copy.
  *
  * The cache is one more file among the compiled modules (cache.ts), and is trusted as they are. V8 does not notice damage in it, so it
  * begins with a checksum, which also covers the script. Whatever is missing, damaged or refused only makes the start slower.
@@ -47,7 +48,7 @@ export function loadWithCodeCache(): void {
   } catch {
     return;
   }
-  // Somebody has patched the package.
+  // The package has been patched, so the edits would not fit.
   if (crc32(bytes) !== described.sum) return;
   for (const [at, text] of described.edits) bytes.write(text, at, "latin1");
 
@@ -61,7 +62,7 @@ export function loadWithCodeCache(): void {
     return runScript(bytes.toString("latin1"), url.href, described.sum);
   };
   try {
-    // As `require` does it for an ES module that a tool has compiled.
+    // This is how `require` loads an ES module that a tool has compiled.
     withoutWarnings(() => module._compile(described.standIn, filename, "module"));
   } catch (error) {
     // Another tool may have replaced `_compile` with one that knows only CommonJS.

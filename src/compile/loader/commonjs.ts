@@ -1,6 +1,6 @@
 /**
  * The CommonJS half of the loader. Compiles everything that `require` loads, including ES modules if this version of
- * Node can `require` them. Works on the main thread and hooks into the same two places as other tools:
+ * Node can `require` them. Works on the main thread and hooks into the same two functions as other tools:
  * Module._extensions and Module.prototype._compile.
  */
 import { readFileSync } from "node:fs";
@@ -39,7 +39,8 @@ export function installCommonJs(compiler: SourceCompiler): void {
     const earlier = internals._extensions[extension];
     internals._extensions[extension] = (module, filename) => {
       const format = declaredFormat(filename);
-      // Unlike us, tsx and ts-node make CommonJS of `import` and `export`. What they make passes through `_compile`.
+      // Unlike this loader, tsx and ts-node turn `import` and `export` into CommonJS. Their output passes through
+      // `_compile`.
       if (format === "commonjs" && earlier !== undefined) return earlier(module, filename);
       return module._compile(readFileSync(filename, "utf8"), filename, format);
     };

@@ -1,7 +1,7 @@
 /**
  * ES modules on Node 20 without its thread for hooks, whose start takes longer than many programs. Node 20 has no
- * synchronous hooks, but its loader reads every ES module with `fs.promises.readFile`, as yarn's Plug'n'Play knows too.
- * So that function gives the loader the compiled text, and everybody else the file.
+ * synchronous hooks, but its loader reads every ES module with `fs.promises.readFile`, which yarn's Plug'n'Play also
+ * relies on. So that function gives the loader the compiled text, and everybody else the file.
  *
  * This cannot change how names are resolved. `startHooks` is called, and the thread takes over, as soon as that is
  * needed: for TypeScript behind a name in ".js", for programs that have not installed maceken, and when other loaders
@@ -23,7 +23,7 @@ export function canLoadOnMainThread(): boolean {
   return !mayBringLoaders(options);
 }
 
-/** Whether something besides ourselves is loaded before the program. */
+/** Whether a module other than MaceKen's own is preloaded before the program. */
 function mayBringLoaders(options: readonly string[]): boolean {
   return options.some((option, i) => {
     const [, name, value = options[i + 1] ?? ""] =
@@ -70,7 +70,7 @@ export function installMainThreadLoads(compiler: SourceCompiler, startHooks: () 
   }
 }
 
-/** Whether a module imports a file that does not exist under this name, or one that only its run will tell. */
+/** Whether a module imports a file that does not exist under that name, or one whose name is only known at run time. */
 function mayNeedHooks(source: string, folder: string): boolean {
   if (/\bimport\s*\((?!\s*(?:"[^"\n]*"|'[^'\n]*')\s*[,)])/.test(source)) return true;
   for (const [, specifier = ""] of source.matchAll(/(?:\bfrom|\bimport)\s*\(?\s*["'](\.{1,2}\/[^"'\n?#]*)/g))

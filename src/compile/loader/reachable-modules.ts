@@ -1,7 +1,7 @@
 /**
- * Finds the modules that a program can load, to compile them before its first start. Looks at the text of each module
- * for what it imports, and follows imports into packages. It may find more than is ever loaded, such as both formats of
- * a package, and misses what is named at run time only: those modules are compiled when they are first loaded.
+ * Finds the modules that a program can load, to compile them before its first start. Scans the text of each module for
+ * imports, and follows imports into packages. It may find more than is ever loaded, such as both formats of a package,
+ * and misses what is named at run time only: those modules are compiled when they are first loaded.
  */
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";

@@ -1,7 +1,7 @@
 /**
- * The files that the loader does not compile: this package's own build, which implements the barrier and must not
- * run through it, and the packages that the compiler uses. The service library is part of the build, which has already
- * compiled it. Nor Next.js, whose many megabytes would take longer than all else, and never get to see a node's state.
+ * The files that the loader does not compile: this package's own build, which implements the barrier and must not run
+ * through it, and the packages that the compiler uses. The service library is part of the build, which has already
+ * compiled it. Next.js is left out too: its many megabytes would dominate the start, and it never sees a node's state.
  */
 import { fileURLToPath } from "node:url";
 import { buildUrl } from "../../base/package-location-node.ts";

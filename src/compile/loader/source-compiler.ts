@@ -54,7 +54,7 @@ export class SourceCompiler {
     this.#keptSources = keptSources;
   }
 
-  /** The text that counts for a file that has `found`. */
+  /** Returns the text to compile for a file whose content on disk is `found`. */
   sourceOf(filename: string, found: string): string {
     return this.#keptSources?.[filename] ?? found;
   }
@@ -68,10 +68,10 @@ export class SourceCompiler {
     const followsMap = this.#earlierMaps && isOwn && !isTypeScript(filename);
     const decorators = decoratorsOf(filename, source);
     const settings = JSON.stringify([sourceMap, isRetired, decorators]);
-    // What is stated as CommonJS is also what the syntax says.
+    // A module that is declared as CommonJS and one that is detected as such share their key.
     const facts = [classPath, basename(filename), format === "module", settings, sampleOf(source)];
     const keyWith = (map: string): string => `${this.#version}-${contentHash([...facts, map].join("\n"))}`;
-    // Few modules depend on their map, and reading it takes longer than all the rest: it is not looked at for the others.
+    // Few modules depend on their source map, and reading it is the slowest step, so first try the key without it.
     const plainKey = keyWith("");
     let mapKey = plainKey;
     let known = followsMap ? undefined : this.#cache.read(plainKey, source);
@@ -115,7 +115,7 @@ function loadCompiler(): Compiler {
   return withoutWarnings(() => createRequire(import.meta.url)("./compiler.js") as Compiler);
 }
 
-/** Distinguishes most versions of a file, so that they do not take each other's place in the cache. */
+/** Distinguishes most versions of a file, so that they do not evict each other from the cache. */
 function sampleOf(source: string): string {
   const middle = source.length >> 1;
   return `${source.length} ${source.slice(middle, middle + 20)} ${source.slice(-20)}`;

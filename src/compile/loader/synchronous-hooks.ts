@@ -25,7 +25,7 @@ interface LoadContext {
   readonly importAttributes?: Readonly<Record<string, string>>;
 }
 
-/** The part of the function's type that we use. The types for Node 20 do not contain it. */
+/** The subset of the function's type that we use. The types for Node 20 do not contain it. */
 export type RegisterHooks = (hooks: {
   resolve(specifier: string, context: object, next: (specifier: string, context?: object) => Resolved): Resolved;
   load(url: string, context: LoadContext, next: (url: string, context?: object) => Loaded): Loaded;

@@ -66,8 +66,8 @@ function mayRunEarly({ program, format }: BarrierInput): boolean {
 }
 
 /**
- * `statement` makes known what may be a constant, which is read when the heap needs it, and announces the module's
- * instance. `layer` loads the layer for it.
+ * Returns the code that registers the module. `statement` announces the module's instance and its possible constants,
+ * which the heap reads when it needs them. `layer` imports the layer module for that.
  */
 function registration(
   state: ModuleState,
@@ -98,7 +98,10 @@ class BarrierWalker {
   readonly #classPath: string;
   readonly #constructors: ConstructorFunctions;
   readonly #writes: ModuleScope["writes"];
-  /** For each variable or static field that functions change, the variable that says that this was looked at. */
+  /**
+   * For each variable or static field that functions change, the name of the flag that records that the write has been
+   * checked.
+   */
   readonly #flags = new Map<string, string>();
   /** Functions in which a bundler has put whole modules. */
   readonly #modules = new Set<Node>();

@@ -83,9 +83,9 @@ export interface CompiledModule {
 const compiledBefore = new RegExp(`\\}\\s*=\\s*${barrierName}\\b`);
 
 /**
- * Throws MK_COMPILE_FAILED, with the place, for text that is not a valid module of its format, and MK_AWAIT_UNSUPPORTED
- * for an async function of a service that cannot be durable. Text that was compiled before, such as a bundle, is
- * returned unchanged.
+ * Throws MK_COMPILE_FAILED, with the position, for text that is not a valid module of its format, and
+ * MK_AWAIT_UNSUPPORTED for an async function of a service that cannot be durable. Text that was compiled before, such
+ * as a bundle, is returned unchanged.
  */
 export function compileModule({
   code,
@@ -188,13 +188,13 @@ function endOfStatements(program: Node, preludeAt: number): number {
   return Math.max(body.at(-1)?.end ?? 0, preludeAt);
 }
 
-/** Whether the parser calls the text binary. It does so if characters were lost in places where it cannot continue. */
+/** Whether the parser calls the text binary. It does so if characters were lost at points where it cannot continue. */
 function looksBinary(text: string, filename: string): boolean {
   const { errors } = parseSync(filename, text);
   return errors.some(({ message }) => message.includes("binary"));
 }
 
-/** Returns the place of the first lost character. Comments are ignored: there it does not matter. */
+/** Returns the offset of the first lost character. Comments are ignored: there it does not matter. */
 function lostCharacter(code: string, comments: readonly TextRange[]): number | undefined {
   for (let at = code.indexOf(replacement); at >= 0; at = code.indexOf(replacement, at + 1))
     if (!comments.some(({ start, end }) => start <= at && at < end)) return at;
@@ -218,7 +218,7 @@ function lineAt(text: string, offset: number): number {
   return text.slice(0, offset).split("\n").length;
 }
 
-/** Turns a Refusal that `work` throws into an error with its place in the original file. */
+/** Turns a Refusal that `work` throws into an error with its position in the original file. */
 function refusing<T>(
   code: "MK_COMPILE_FAILED" | "MK_AWAIT_UNSUPPORTED",
   filename: string,
@@ -255,14 +255,14 @@ function restored(code: string, parsed: Parsed, filename: string, classPath: str
 
 /**
  * Whether the module belongs to the program. Packages in node_modules do if they are written for maceken and import it.
- * Others keep their async functions, and what they do at module scope is their own business.
+ * Others keep their async functions, and their writes at module scope are not reported.
  */
 function isOwnModule(filename: string, code: string): boolean {
   return !isDependency(filename) || /["']maceken["'/]/.test(code);
 }
 
 /**
- * Returns a function that finds the line of a place in `code`. The line is counted from one, in the text that `map`
+ * Returns a function that finds the line of an offset in `code`. The line is counted from one, in the text that `map`
  * leads to.
  */
 function lineFinder(code: string, map: SourceMapV3 | undefined): (at: number) => number {
@@ -283,7 +283,7 @@ function combine(outer: SourceMapV3, inner: SourceMapV3, filename: string): Sour
 
 /**
  * Returns the offset in `original` that corresponds to an offset in the text without types. For this, it composes a map
- * of that single place with the map from removing the types.
+ * of that single position with the map from removing the types.
  */
 function originalOffset(original: string, script: string, offset: number, map: SourceMapV3): number {
   const before = script.slice(0, offset).split("\n");

@@ -1,6 +1,6 @@
 /**
- * Keeps the `?` of optional parameters, which goes with the types, as a comment behind the parameter. A start reads it in
- * the function's text, to tell whether stored arguments still fit (service/parameters.ts).
+ * Keeps the `?` of optional parameters, which is stripped with the types, as a comment behind the parameter. A start
+ * reads it in the function's text, to tell whether stored arguments still fit (service/parameters.ts).
  */
 import { parseSync } from "oxc-parser";
 import { forEachChild, isFunction, keyName, type Node } from "../text/ast.ts";

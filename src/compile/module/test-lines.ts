@@ -1,7 +1,7 @@
 /**
  * Moves the calls of a compiled test file back to the lines that they have in the source. Unless Node is started with
- * --enable-source-maps, node:test reports a test at its place in the compiled text. Only white space and comments change,
- * and semicolons are added.
+ * --enable-source-maps, node:test reports a test at its position in the compiled text. Only white space and comments
+ * change, and semicolons are added.
  */
 import remapping, { type SourceMapInput } from "@jridgewell/remapping";
 import MagicString from "magic-string";
@@ -13,14 +13,14 @@ import type { ModuleFormat } from "../text/module-format.ts";
 import type { CompiledModule } from "./compile-module.ts";
 import { optionalMark } from "./optional-parameters.ts";
 
-/** The end of a line may stand for their semicolon. */
+/** The statements whose semicolon may be left out at the end of a line. */
 const withSemicolon =
   /^(?:(?:Expression|Return|Throw|Break|Continue|DoWhile|Debugger)Statement|(?:Variable|Import|Export\w+)Declaration|PropertyDefinition)$/;
 
 interface Layout {
   /** Where statements begin that are a call, outside of classes. */
   readonly calls: number[];
-  /** Texts, whose line breaks must stay. */
+  /** String and template literals, whose line breaks must stay. */
   readonly texts: TextRange[];
   /** Where a semicolon was left out. */
   readonly ends: Set<number>;
@@ -38,7 +38,7 @@ export function withCallsInPlace(compiled: CompiledModule, format: ModuleFormat)
   const comments: readonly TextRange[] = parsed.comments.filter(
     ({ start }) => (start > 0 || !code.startsWith("#!")) && !code.startsWith(optionalMark, start),
   );
-  // The line of a hashbang must stay one.
+  // A hashbang must keep its own line.
   let from = code.startsWith("#!") ? code.indexOf("\n") + 1 : 0;
   let line = lines.lineOf(from);
   for (const at of calls.sort((a, b) => a - b)) {

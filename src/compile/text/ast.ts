@@ -1,5 +1,6 @@
 /**
- * Questions about syntax trees (ESTree, as oxc-parser makes it) that several parts of the compiler ask. Changes nothing.
+ * Questions about syntax trees (ESTree, as oxc-parser makes it) that several passes of the compiler ask. Changes
+ * nothing.
  */
 import { visitorKeys } from "oxc-parser";
 

@@ -1,6 +1,6 @@
 /**
- * Determines package name and module path, which are the stable part of a persistent class's name. Also finds the facts
- * about packages that the loader needs.
+ * Determines package name and module path, which are the stable prefix of a persistent class's name. Also finds the
+ * facts about packages that the loader needs.
  *
  * The result is `NAME/PATH`. PATH is relative to the folder of the nearest package.json that has a name, without
  * extension and without a leading src/ or dist/, so that a program can move from its sources to its build. A

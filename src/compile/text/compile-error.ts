@@ -1,6 +1,6 @@
 /**
  * Errors in the program's text, in a form that is useful to people: file, line, column, the line itself with a mark
- * under the place, and the remedy. No stack trace of the compiler.
+ * under the error, and the remedy. No stack trace of the compiler.
  */
 import { MaceKenError } from "../../base/error.ts";
 
@@ -61,8 +61,8 @@ export function compileError(
 }
 
 /**
- * Node prints the stack of an error that a loader throws. The compiler's stack would hide the place that matters, so
- * the message and the remedy replace it.
+ * Node prints the stack of an error that a loader throws. The compiler's stack would hide the program's own position,
+ * so the message and the remedy replace it.
  */
 export function withoutStack(error: MaceKenError): MaceKenError {
   error.stack = `${error.name} [${error.code}]: ${error.message}\n  remedy: ${error.remedy}`;

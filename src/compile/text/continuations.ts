@@ -5,7 +5,10 @@
  */
 import { bare, isFunction, type Node } from "./ast.ts";
 
-/** For the methods of `this.turn` that take a continuation: which argument that is, and where those for it begin. */
+/**
+ * For each method of `this.turn` that takes a continuation: the index of the continuation, and the index of the first
+ * argument that is passed on to it.
+ */
 const positions: ReadonlyMap<string, { readonly at: number; readonly rest: number }> = new Map([
   ["when", { at: 1, rest: 2 }],
   ["schedule", { at: 0, rest: 2 }],
@@ -38,7 +41,7 @@ export interface Continuation {
   readonly taker: string;
   /** The text that names the service: usually `this`. */
   readonly service: string;
-  /** How many arguments it will be called with. Undefined if they are spread. */
+  /** How many arguments the continuation will be called with. Undefined if they are spread. */
   readonly given: number | undefined;
 }
 
@@ -170,14 +173,14 @@ function listText(code: string, nodes: readonly (Node | null)[], unknown: Readon
 }
 
 /**
- * The expression on one line, if it has no effect and can be evaluated now in place of later. `unknown`: what may
- * change until then, as the service does, or does not exist yet.
+ * The expression on one line, if it has no effect and can be evaluated now in place of later. `unknown` has the names
+ * that may change until then, such as the service, or that do not exist yet.
  */
 function valueText(code: string, written: Node, unknown: ReadonlySet<string>): string | undefined {
   const node = bare(written);
   const text = textOf(code, node);
   if (unknown.has(text)) return undefined;
-  /** Undefined if one of the parts is no value. */
+  /** Returns undefined if one of the pieces cannot be evaluated early. */
   const joined = (
     between: TemplateStringsArray,
     ...pieces: (Node | readonly Node[] | string)[]

@@ -74,7 +74,7 @@ function baseOptions(path: string, base: string, depth: number): CompilerOptions
       const file = require.resolve(name);
       if (file.endsWith(".json")) return optionsOf(file, depth);
     } catch {
-      // The next way to write it.
+      // Try the next spelling of the name.
     }
   }
   return undefined;

@@ -1,7 +1,7 @@
 /**
  * Collects insertions and replacements for one source text and applies them together. An insertion's text may only be
- * known later than its place (such as how many temporaries a function needs), but it must still nest properly with
- * other insertions at the same place. Edit outer nodes before inner ones: that order determines the nesting. Knows
+ * known later than its position (such as how many temporaries a function needs), but it must still nest properly with
+ * other insertions at the same position. Edit outer nodes before inner ones: that order determines the nesting. Knows
  * nothing about syntax.
  */
 import type MagicString from "magic-string";

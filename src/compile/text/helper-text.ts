@@ -11,7 +11,7 @@ type Metadata = {
 
 /**
  * Without `key`, the target is a class. `descriptor` is null for a method, and undefined for a field. What a decorator
- * returns takes the place of what it got.
+ * returns replaces what it was given.
  */
 function decorate(decorators: readonly Decorator[], target: object, key?: PropertyKey, descriptor?: unknown): unknown {
   const isClass = key === undefined;

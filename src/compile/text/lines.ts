@@ -1,4 +1,6 @@
-/** Finds the lines of a text and the places in them. Lines, columns and offsets count from zero. */
+/**
+ * Finds the lines of a text and the positions in them. Lines, columns and offsets count from zero.
+ */
 export class Lines {
   readonly #starts: number[] = [0];
 

@@ -13,14 +13,14 @@ export function segmentsOf(map: object): readonly (readonly Segment[])[] {
   return remapping(map as SourceMapInput, () => null, { decodedMappings: true }).mappings as number[][][];
 }
 
-/** Maps each unmapped line of `code` to the place where the last mapped one has ended. */
+/** Maps each unmapped line of `code` to the position where the last mapped one has ended. */
 export function withoutGaps(map: object, code: string): SourceMapV3 {
   return encoded(map, filled(segmentsOf(map), code));
 }
 
 /**
- * For a map that somebody else joins with `earlier`, which is the map of `input`: it leads only to places that `earlier`
- * knows.
+ * Prepares a map that another tool will compose with `earlier`, the map of `input`. The result leads only to positions
+ * that `earlier` maps.
  */
 export function avoidingGaps(map: SourceMapV3, code: string, earlier: object, input: string): SourceMapV3 {
   const known = segmentsOf(earlier).map((segments, line) =>

@@ -1,6 +1,6 @@
 /**
- * Builds a text from generated text and ranges of a source, with a source map that shows where each part came from. For
- * code whose order differs from its source, which a list of edits could not describe.
+ * Builds a text from generated text and ranges of a source, with a source map that shows where each piece came from.
+ * For code whose order differs from its source, which a list of edits could not describe.
  */
 import type { TextRange } from "./ast.ts";
 import { Lines } from "./lines.ts";
@@ -27,7 +27,7 @@ export class MappedText {
     return this.#pieces.join("");
   }
 
-  /** `at`: the place in the source to which the text is mapped. */
+  /** `at`: the offset in the source to which the text is mapped. */
   add(text: string, at?: number): void {
     if (text === "") return;
     if (at !== undefined) this.#map(at);

@@ -1,5 +1,5 @@
 /**
- * Which variable a name refers to. This is the only place that knows what declares a name, and how far it is visible.
+ * Which variable a name refers to. This is the only file that knows what declares a name, and how far it is visible.
  * Scopes are opened while a caller walks down the tree, from whatever node it likes: a name that is declared outside of
  * that node, or at the top level of a module, refers to no variable.
  */

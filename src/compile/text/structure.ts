@@ -12,7 +12,7 @@ const leftOut: ReadonlySet<string> = new Set(["type", "start", "end", "range", "
  */
 export type Spelling = "written" | "plain" | "quoted";
 
-/** `isLeftOut`: of such a node below `root`, the text only says that there is one. */
+/** Nodes below `root` for which `isLeftOut` is true appear only as a placeholder. */
 export function structureOf(
   root: Node,
   isLeftOut: (node: Node) => boolean = () => false,

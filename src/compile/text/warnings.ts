@@ -1,4 +1,6 @@
-/** Warnings are a part of the compiled text, so that they also appear when a module comes from the cache or a bundle. */
+/**
+ * Warnings are embedded in the compiled text, so that they also appear when a module comes from the cache or a bundle.
+ */
 
 export interface CodeWarning {
   readonly offset: number;

@@ -34,7 +34,7 @@ export interface BarrierRuntime {
    *
    * `name` is given if the call is `target.name(…)` and nothing but that method changes the receiver. `first` and
    * `second` are the call's arguments, given only if evaluating them early and twice does no harm. An empty name stands
-   * for any mutator that is called by its name. Without a name, any part of the receiver may change: the method may be
+   * for any mutator that is called by its name. Without a name, anything in the receiver may change: the method may be
    * borrowed and called in a way that the receiver's own methods do not notice.
    */
   a<T>(target: T, name?: string, first?: unknown, second?: unknown): T;

@@ -18,12 +18,12 @@ export function continuationArrows(state: ModuleState, call: Node): void {
       typeof found === "string"
         ? `MK_CONTINUATION_ANONYMOUS: this.turn.${taker} will refuse this function: ${found}`
         : found.flaw && `this.turn.${taker} will call the method with other arguments than these: ${found.flaw}`;
-    // A step of an async function repeats its text, which has the warning.
+    // A step of an async function repeats the function's text, and the original already has the warning.
     if (problem !== undefined && mayHaveServices(code) && !code.slice(node.start, node.end).includes(barrierName))
       state.warnings.push({ offset: node.start, message: problem });
     if (typeof found === "string") continue;
     const { start, end } = found.method["property"] as Node;
-    // No line may move.
+    // Keep the text on one line, so that line numbers do not shift.
     const method = `${service.replace(/\s*\n\s*/g, "")}.${code.slice(start, end)}`;
     state.wrap(node, `${state.use("q")}(`, `,${method},[${found.addedText}])`);
   }
@@ -33,7 +33,7 @@ function mayHaveServices(code: string): boolean {
   return /\.turn\b|\bturn\b[^;]*\}\s*=\s*this\b/.test(code) && /\bextends\b|["']maceken["']/.test(code);
 }
 
-/** Whether it names a function that the function around it declares. */
+/** Whether the node names a function that the enclosing function declares. */
 function isLocalFunction(state: ModuleState, node: Node): boolean {
   if (node.type !== "Identifier") return false;
   const statements: unknown = state.functions.at(-1)!.node["body"]?.body;

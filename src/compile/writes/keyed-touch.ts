@@ -1,7 +1,7 @@
 /**
- * Announces to the heap which part of an object will change, where the text shows it: `a[i] = v` becomes `k(a,i)[i] = v`, and
- * `list.splice(at, 1)` becomes `a(list,"splice",at,1).splice(at, 1)`. Large arrays, dictionaries and buffers are undone
- * and logged in such parts. The heap notices the write itself even without this information.
+ * Announces to the heap which keys or range of an object will change, where the text shows it: `a[i] = v` becomes
+ * `k(a,i)[i] = v`, and `list.splice(at, 1)` becomes `a(list,"splice",at,1).splice(at, 1)`. Large arrays, dictionaries
+ * and buffers are undone and logged by such ranges. The heap notices the write itself even without this information.
  */
 import { bare, type Node } from "../text/ast.ts";
 import type { ModuleState } from "./module-state.ts";

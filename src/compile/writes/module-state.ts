@@ -16,7 +16,7 @@ interface FunctionState {
   readonly temporaries: string[];
 }
 
-/** The part of an optional chain to which a node belongs. */
+/** The section of an optional chain to which a node belongs. */
 export interface ChainRegion {
   readonly start: number;
   readonly end: number;

@@ -97,7 +97,7 @@ function memberTarget(
   const kept = state.temporary();
   const touch = touchOf(state, member, kept);
   if (inPattern && valueSuspends)
-    state.wrap(object, `${state.use("w")}(${kept}=`); // the default may not be evaluated at all
+    state.wrap(object, `${state.use("w")}(${kept}=`); // the default value may never be evaluated
   else state.wrapParenthesised(object, `(${kept}=`);
   if (value !== undefined && valueSuspends) state.touchAfter(value, touch);
   if (keySuspends && (inPattern || !valueSuspends)) state.touchAfter(key, touch);

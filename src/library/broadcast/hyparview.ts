@@ -1,8 +1,8 @@
 /**
  * HyParView (Leitão, Pereira, Rodrigues, DSN 2007) over reliable links. Each node has a small symmetric active view,
  * its neighbours, and a larger passive view of members that can replace a neighbour. docs/internals/service-library.md
- * says which parts of the original remain and which are not needed for durable nodes. A neighbour that is silent for long is
- * replaced; nothing is lost if it was only slow.
+ * says which mechanisms of the original remain and which are not needed for durable nodes. A neighbour that is silent
+ * for long is replaced; nothing is lost if it was only slow.
  */
 import { milliseconds, type Duration, ref, Rejection, Service, type Messages, type Outcome, type Ref } from "maceken";
 import type { FailureDetector, FailureUser } from "../failure/failure-detector.ts";
@@ -11,7 +11,7 @@ import type { Mesh } from "./mesh.ts";
 import { nodeOf } from "../overlay/node-of.ts";
 
 /**
- * How many members a `HyParView` knows, and how it looks after them.
+ * How many members a `HyParView` knows, and how it maintains them.
  * @example
  * const founders = meshOf(["ann", "ben", "cem", "dora", "eve"]);
  * app({ version: 1 }).service(
@@ -22,7 +22,7 @@ import { nodeOf } from "../overlay/node-of.ts";
 export interface HyParViewOptions {
   /** The members that exist from the beginning. All other nodes join. Default: none. */
   readonly founders?: Mesh | undefined;
-  /** The largest number of neighbours. A node looks for one less: the last place is for nodes that join. Default 5. */
+  /** The largest number of neighbours. A node seeks one fewer: the last slot is for nodes that join. Default 5. */
   readonly active?: number | undefined;
   /** The largest number of other members that a node remembers. Default 30. */
   readonly passive?: number | undefined;
@@ -40,7 +40,10 @@ export interface HyParViewOptions {
   readonly detector?: FailureDetector | undefined;
 }
 
-/** Why a node asks to be a neighbour: a node that has too few neighbours is not refused. */
+/**
+ * Why a node asks to be a neighbour. "few" is the paper's high priority: a node that has too few neighbours is not
+ * refused. The other value is its low priority. Both are sent between nodes.
+ */
 export type Need = "few" | "spare";
 
 /**
@@ -86,9 +89,9 @@ export class HyParView extends Service implements Membership, HyParViewApi, Fail
   readonly passive = new Set<string>();
   /** This node has left for good. */
   hasDeparted = false;
-  /** Nodes that were asked to be neighbours, and since when. */
+  /** Nodes that were asked to be neighbours, with the time of asking. */
   readonly #asked = new Map<string, number>();
-  /** Neighbours that have not answered yet, and since when. */
+  /** Neighbours that have not answered yet, with the time of asking. */
   readonly #silent = new Map<string, number>();
   readonly #users: MembershipUser[] = [];
   readonly #own: Ref<HyParViewApi>;

@@ -1,11 +1,11 @@
 /**
  * Plumtree (Leitão, Pereira, Rodrigues, "Epidemic Broadcast Trees", SRDS 2007) over reliable links. Messages travel
- * along a tree of eager links. Over the other, lazy links, members only announce how far they are. A member that lacks
- * a message for a while fetches it over a lazy link, which then becomes part of the tree.
+ * along a tree of eager links. Over the other, lazy links, members only announce how far they are. A member that has
+ * been missing a message for a while fetches it over a lazy link, which then becomes part of the tree.
  *
  * The messages of an origin are numbered and taken in order, so one number for each origin says which were delivered.
  * Links lose nothing: since two nodes became neighbours, each has sent, announced or answered everything that the other
- * may lack.
+ * may be missing.
  */
 import { milliseconds, type Duration, ref, Service, type Messages, type Ref } from "maceken";
 import type { Broadcast, BroadcastUser } from "./broadcast.ts";
@@ -171,7 +171,7 @@ export class Plumtree extends Service implements Broadcast, MembershipUser, Plum
     this.#attach();
   }
 
-  /** A node without a link in the tree becomes a leaf of it. That cannot make a cycle. */
+  /** Attaches a node that has no link in the tree as a leaf, which cannot create a cycle. */
   #attach() {
     const [first] = this.lazy;
     if (this.eager.size > 0 || first === undefined) return;
@@ -284,7 +284,7 @@ export class Plumtree extends Service implements Broadcast, MembershipUser, Plum
     this.#makeEager(link);
   }
 
-  /** An eager link gets no announcements. So what the next one would have said is announced to it now. */
+  /** Makes the link eager. An eager link gets no further announcements, so it gets the pending one now. */
   #makeEager(link: Ref<PlumtreeApi>) {
     if (!this.lazy.delete(link)) return;
     this.eager.add(link);

@@ -1,9 +1,9 @@
 /**
  * Sends the messages that programs have written to a table of their database, each exactly once and in order. The
  * service remembers no position, because commits become visible out of order: a row is in the table until its message
- * was sent. One effect returns rows. The turn that handles this outcome sends their messages, and the next effect deletes
- * the rows before it looks for others. After a crash anywhere, an effect whose outcome was not handled runs again, and
- * finds the same rows. `maceken/postgres` has the effect.
+ * was sent. One effect returns rows. The turn that handles this outcome sends their messages, and the next effect
+ * deletes the rows before it polls for others. After a crash anywhere, an effect whose outcome was not handled runs
+ * again, and finds the same rows. `maceken/postgres` has the effect.
  */
 import { MaceKenError, ref, Service, type EffectContext, type Messages, type Outcome } from "maceken";
 
@@ -14,7 +14,7 @@ export interface StoredMessage {
   readonly service: string;
   readonly method: string;
   readonly args: readonly unknown[];
-  /** Why it cannot be sent. */
+  /** Why the message cannot be sent. */
   readonly problem?: string;
 }
 
@@ -50,13 +50,14 @@ export class DatabaseMessages extends Service<DatabaseEffects> {
   }
 
   private deliver(outcome: Outcome<readonly StoredMessage[]>, sent: readonly string[]) {
-    // In tests and simulations: the effect itself returns once there is something, and waits for a database that is down.
+    // This happens only in tests and simulations. The real effect returns only with rows, and waits for a database that
+    // is down.
     if (!outcome.ok || !(outcome.value?.length > 0)) {
       this.turn.schedule(this.read, "1 min", sent);
       return;
     }
     for (const message of outcome.value) this.send(message);
-    // A message too, behind the others: no more are read than are handled.
+    // Backpressure: the next read is a message queued behind these, so no more rows are read than are handled.
     this.turn.send(
       this.read,
       outcome.value.map(({ id }) => id),
@@ -73,7 +74,7 @@ export class DatabaseMessages extends Service<DatabaseEffects> {
     } catch (error) {
       // The node tries this turn again until there is room.
       if (error instanceof MaceKenError && error.code === "MK_OUTBOX_FULL") throw error;
-      // In a turn of its own it fails alone, and becomes a dead letter.
+      // Fail in a separate turn, so that only this message becomes a dead letter.
       this.turn.schedule(this.refuse, 0, message, String((error as Error).message));
     }
   }

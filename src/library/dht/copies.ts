@@ -1,7 +1,7 @@
 /**
  * The copies of partitions that a node keeps for their owners. A copy is replaced as a whole, or follows its owner
- * change by change. Once a copy follows a later owner, it refuses the earlier ones. It never follows an owner that
- * lacks something the copy has. How a node becomes the owner is in replication.ts.
+ * change by change. Once a copy follows a later owner, it refuses the earlier ones. Epochs act as fencing tokens here.
+ * A copy never follows an owner that is behind it. How a node becomes the owner is in replication.ts.
  */
 import { ref, Rejection, Service, type Messages, type Ref } from "maceken";
 import { keyOf, type Key } from "../overlay/key.ts";
@@ -21,7 +21,7 @@ import {
 
 export type Node = Ref<PartitionApi>;
 
-/** Why a node refuses to follow: it knows a later owner, or has changes that the asking node lacks. */
+/** Why a node refuses to follow: it knows a later owner, or has changes that the asking node does not have. */
 export interface Refusal {
   readonly code: "SUPERSEDED";
   readonly epoch: Epoch;
@@ -61,7 +61,7 @@ export abstract class Copies extends Service implements CopyApi {
     this.self = ref<Copies>(this) as Ref<object> as Node;
   }
 
-  /** There is a later owner. Requests that wait on this node are passed on to it. */
+  /** Called when there is a later owner. Requests that wait on this node are forwarded to that owner. */
   protected abstract giveWay(partition: Partition, epoch: Epoch, owner: Node): void;
 
   // ---- where things are

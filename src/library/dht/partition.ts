@@ -43,7 +43,7 @@ export interface Request {
 export interface Asked {
   readonly request: Request;
   readonly answer: Deferred<unknown>;
-  /** How often the request was passed on to a node that was believed to be the owner. */
+  /** How often the request was forwarded to a node that was believed to be the owner. */
   readonly passed: number;
 }
 
@@ -77,7 +77,7 @@ export interface PartitionApi {
   searchAgain(index: number): void;
   /** "I own it, and you keep a copy." Returns whether the receiver has the same contents already. */
   follow(index: number, epoch: Epoch, owner: Ref<PartitionApi>, last: Position): boolean;
-  /** Sends a part of the contents. The last part comes with the position of the whole. */
+  /** Sends one chunk of the contents. The last chunk comes with the position of the whole copy. */
   fill(index: number, epoch: Epoch, contents: Contents, end: End | null): void;
   change(index: number, epoch: Epoch, number: number, request: Request): void;
   /** "You own it now; these have copies." */
@@ -102,10 +102,10 @@ export interface End {
 /** Another node's copy, as its owner sees it. */
 export interface Replica {
   readonly node: Ref<PartitionApi>;
-  /** It follows this owner, and refuses earlier ones. */
+  /** The replica follows this owner, and refuses earlier ones. */
   isFollowing: boolean;
   isWhole: boolean;
-  /** The number of the last change that it is known to have. */
+  /** The number of the last change that the replica is known to have. */
   confirmed: number;
   /** While the copy is being filled: the keys to send, and how many of them have been sent. */
   keys: readonly string[];
@@ -178,7 +178,7 @@ export class Partition {
   readonly index: number;
   readonly place: Key;
   epoch: Epoch = "";
-  /** As far as this node knows. */
+  /** The owner, as far as this node knows. */
   owner: Ref<PartitionApi> | null = null;
   /** Null except on the owner. */
   ownership: Ownership | null = null;

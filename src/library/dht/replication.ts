@@ -29,8 +29,8 @@ import {
 const partBytes = 256 * 1024;
 
 /**
- * How often a request may be passed on. The owner may change while a request is on its way, but not this often. If two
- * nodes each believe that the other is the owner, one of them has lost its past, or its peers have given it up.
+ * How often a request may be forwarded. The owner may change while a request is on its way, but not this often. If two
+ * nodes each believe that the other is the owner, one of them has lost its data, or its peers have given it up.
  */
 const maxPassed = 8;
 
@@ -78,7 +78,7 @@ export abstract class Replication extends Copies implements PartitionApi {
 
   // ---- requests
 
-  /** Called by the node that was asked, or by one that knew the owner better. */
+  /** Called by the node that the client asked, or by a node that forwards the request. */
   serve(request: Request, passed = 0): unknown {
     const partition = this.partition(this.indexOf(request.key));
     const isLost = passed > maxPassed && partition.ownership === null;
@@ -221,7 +221,7 @@ export abstract class Replication extends Copies implements PartitionApi {
     this.#resume(partition);
   }
 
-  /** Sends the contents, one part after the other. Changes made in the meantime are sent as changes. */
+  /** Sends the contents, one chunk after the other. Changes made in the meantime are sent as changes. */
   #fill(partition: Partition, ownership: Ownership, replica: Replica) {
     const { index, epoch } = partition;
     const { entries, end } = partition.copy!;
@@ -269,7 +269,7 @@ export abstract class Replication extends Copies implements PartitionApi {
     return false;
   }
 
-  // ---- owners, one after the other
+  // ---- changes of ownership
 
   #beginOwning(partition: Partition): Ownership {
     const ownership = new Ownership();
@@ -310,7 +310,7 @@ export abstract class Replication extends Copies implements PartitionApi {
 
   /**
    * This node is responsible, and has to find the node that has the partition. `isBehind`: another node has changes
-   * that this one lacks.
+   * that this one does not have.
    */
   #seek(partition: Partition, isBehind = false) {
     const near = this.near(partition);
@@ -323,8 +323,8 @@ export abstract class Replication extends Copies implements PartitionApi {
   }
 
   /**
-   * Asks one node after the other. The first round looks for the owner, or for a copy whose owner is gone. If there is
-   * neither, nobody owns the partition, and the second round takes any copy.
+   * Asks one node after the other. The first round searches for the owner, or for a copy whose owner is gone. If there
+   * is neither, nobody owns the partition, and the second round takes any copy.
    */
   #searchOn(partition: Partition, { known, rest: [next, ...rest], isBehind, epoch }: Search) {
     const search = { known, rest, isBehind, epoch };

@@ -1,6 +1,7 @@
 /**
- * Tracks which nodes have been silent, and for how long: Mace's `detect`, as a value in a service's state. It sends
- * nothing and has no timer: the service calls `tick` every `intervalMs`, and acts on the nodes that it returns.
+ * A heartbeat timeout: tracks which nodes have been silent, and for how long. This is Mace's `detect`, as a value in a
+ * service's state. It sends nothing and has no timer: the service calls `tick` every `intervalMs`, and acts on the
+ * nodes that it returns.
  *
  * Silence is counted in the service's own intervals, not read from a clock. No intervals pass while the service's own
  * node is down, so that downtime never makes other nodes look gone.

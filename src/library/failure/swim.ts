@@ -206,7 +206,7 @@ export class Swim extends Service implements FailureDetector, SwimApi {
 
   /**
    * All other nodes, in random order. Nodes that are gone get one ping too: if such a node comes back, the ping tells
-   * it what is said about it.
+   * it that it was declared gone.
    */
   #newRound(): Member[] {
     const round = [...this.#members.values()].filter((member) => member !== this.#own);

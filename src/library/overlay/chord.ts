@@ -13,7 +13,7 @@ import { indexAt, type Founders, type Found, type OverlayApi, type Place, type S
 import { OverlayNode, type Hop } from "./overlay-node.ts";
 
 /**
- * The ring that a `Chord` belongs to, and how often it looks after it.
+ * The ring that a `Chord` belongs to, and how often it runs its maintenance.
  * @example
  * const founders = foundersOf(["ann", "ben", "cem", "dora", "eve"]);
  * app({ version: 1 }).service(
@@ -26,7 +26,7 @@ export interface ChordOptions {
   readonly founders: Founders;
   /** How many successors a node knows. One less of these neighbours may depart at once. Default 4. */
   readonly successors?: number | undefined;
-  /** How often a node checks its place in the ring. Default 30 s. */
+  /** How often a node checks its neighbours in the ring. Default 30 s. */
   readonly periodMs?: Duration | undefined;
   /** How often one finger is looked up. Infinity: no fingers, so a route may be as long as the ring. Default 60 s. */
   readonly fingerMs?: Duration | undefined;

@@ -1,5 +1,5 @@
 /**
- * Keys: places on a ring of 2^128, for nodes and for anything stored by name. A key is a string of 32 hexadecimal
+ * Keys: positions on a ring of 2^128, for nodes and for anything stored by name. A key is a string of 32 hexadecimal
  * digits. So keys are readable in logs, compare like numbers, and share prefixes as Pastry needs it. Pure; holds no
  * state.
  */

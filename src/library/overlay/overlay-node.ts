@@ -1,10 +1,10 @@
 /**
- * The common part of the nodes of all overlays: services above them, messages that are passed on from node to node,
- * questions to other nodes, and finding out which nodes are gone for good. Each overlay (chord.ts, pastry.ts) decides
- * where a message goes next, and how nodes keep their places.
+ * The base class of the nodes of all overlays. It handles services above them, messages that are forwarded from node to
+ * node, questions to other nodes, and finding out which nodes are gone for good. Each overlay (chord.ts, pastry.ts)
+ * decides where a message goes next, and how nodes keep their places.
  *
- * A durable node that crashes and restarts is only slow. What has to be detected is a node that never comes back. A
- * node is gone when it says so itself (`depart`), when it is declared gone, when MaceKen has given it up (MK_PEER_LOST,
+ * A durable node that crashes and restarts is only slow. Failure detection is for a node that never comes back. A node
+ * is gone when it says so itself (`depart`), when it is declared gone, when MaceKen has given it up (MK_PEER_LOST,
  * after `maceken peers forget`), or when it has not answered a question for `goneAfterMs`. The last may be wrong: a
  * node that was only away gets its place back by itself.
  */
@@ -187,7 +187,7 @@ export abstract class OverlayNode<Api extends OverlayApi> extends Service implem
     }
   }
 
-  /** While this node was down, it could not hear answers. So each question gets its full time again. */
+  /** Restarts the timeout of each question, because this node could not receive answers while it was down. */
   restarted() {
     for (const question of this.#questions) {
       question.silence?.cancel();

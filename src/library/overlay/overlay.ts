@@ -1,7 +1,7 @@
 /**
  * The interfaces between an overlay, whichever it is, and the services above it. Nodes have places on a ring of keys,
  * and each is responsible for the keys around its own. A message that is sent to a key arrives at the node that is
- * responsible for it. Chord and Pastry implement these interfaces; overlay-node.ts is their common part.
+ * responsible for it. Chord and Pastry implement these interfaces; overlay-node.ts is their base class.
  */
 import { ref, type Ref, type Reply } from "maceken";
 import { keyOf, type Key } from "./key.ts";

@@ -15,7 +15,7 @@ import { OverlayNode, whenMember, type Hop } from "./overlay-node.ts";
 import { RoutingTable } from "./routing-table.ts";
 
 /**
- * The ring that a `Pastry` belongs to, and how often it looks after its tables.
+ * The ring that a `Pastry` belongs to, and how often it refreshes its tables.
  * @example
  * const founders = foundersOf(["ann", "ben", "cem", "dora", "eve"]);
  * app({ version: 1 }).service(

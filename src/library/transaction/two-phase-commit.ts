@@ -1,8 +1,8 @@
 /**
  * Two-phase commit with presumed abort (Mohan, Lindsay and Obermarck, ACM TODS 1986). The node on which a transaction
  * is started coordinates it, and every node that takes part runs this service under the same name. There is no log, no
- * recovery and no repetition, which are the larger part of the protocol elsewhere: state persists, and messages arrive
- * once and in order.
+ * recovery and no repetition, which make up most of the protocol elsewhere: state persists, and messages arrive once
+ * and in order.
  *
  * Locks: first all nodes are asked at once, and none waits for a lock. If another transaction was in the way, the nodes
  * are asked again, one after the other in the order of their names, and now they wait. As every transaction does this,
@@ -314,8 +314,8 @@ export class TwoPhaseCommit extends Service implements Transactions, FailureUser
   #prepareHeld(transaction: string): readonly unknown[] {
     const held = this.#held.get(transaction);
     if (held === undefined) throw new Rejection(`${transaction} was aborted`, { code: "GIVEN_UP" });
-    // Other nodes are asked for the outcome only in `onGone`, which has been called already. So this transaction might
-    // never be decided.
+    // Refuse now: the other nodes are asked for an outcome only in `onGone`, which has already run, so this transaction
+    // might never be decided.
     if (this.#detector?.isGone(transaction.split("/")[0]!) === true)
       throw new Rejection(`${this.#node} takes the coordinator of ${transaction} for gone`, { code: "GIVEN_UP" });
     held.isPrepared = true;
@@ -361,7 +361,7 @@ export class TwoPhaseCommit extends Service implements Transactions, FailureUser
       if (outcome === "committed") this.#userOf(user).commit(request, transaction);
       else this.#userOf(user).abort(request, transaction);
     }
-    // Each in its own turn, because the request may be refused.
+    // Prepare each in its own turn, because a refusal undoes the turn.
     for (const next of this.#locks.release(transaction))
       this.turn.when(this.turn.send(this.#prepareHeld, next), this.#onHeldPrepared, next);
   }

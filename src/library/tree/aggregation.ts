@@ -38,7 +38,7 @@ export interface AggregationOptions<T> {
  * @group Supporting types
  */
 export interface AggregationApi<T> {
-  /** From a child: the total of its part of the tree. */
+  /** From a child: the total of its subtree. */
   report(child: Ref<AggregationApi<T>>, total: T | null): void;
   /**
    * The total of the whole tree, from the root: each node on the way asks its parent. Waits while this node has no

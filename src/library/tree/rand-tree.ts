@@ -1,7 +1,7 @@
 /**
  * RandTree, the random tree that came with Mace (Killian et al., PLDI 2007). A node that joins begins at the root, and
- * is passed down at random to a node with a free place. A node whose parent is gone joins again, together with all
- * nodes below it.
+ * is passed down at random to a node with room for another child. A node whose parent is gone joins again, together
+ * with all nodes below it.
  *
  * The tree never has a cycle, whatever messages are on their way. A node without a parent finds one only on a path down
  * from a root. Each node on that path was the child of the one before when the request was passed on, and all of this
@@ -58,14 +58,14 @@ const fromPeers = { from: "peers" } as const;
 /**
  * Connects nodes as a tree whose shape is random, and repairs it when a node is gone: the RandTree that came with Mace.
  *
- * A new node asks the root, which passes it down at random to a node with a free place.
+ * A new node asks the root, which passes it down at random to a node with room for another child.
  * - No node is ever its own ancestor, and none has more children than `maxChildren`.
  * - When nothing changes any more, all remaining nodes are in one tree.
  * - A node whose parent is gone finds another one and brings everything below it.
  * - If the root is gone, the next node in `roots` takes its place. A node that was wrongly considered gone takes its
  *   own place again when it is back.
- * - While nodes disagree about who is gone, there may be two roots, each with a part of the nodes. If all `roots` are
- *   gone, no node can join, and separate parts stay separate.
+ * - While nodes disagree about who is gone, there may be two roots, each with some of the nodes. If all `roots` are
+ *   gone, no node can join, and separate trees stay separate.
  * @example
  * app({ version: 1 })
  *   .service("tree", () => new RandTree({ roots: ["ann", "ben"] }))

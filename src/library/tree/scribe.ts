@@ -130,7 +130,7 @@ export class Scribe extends WatchingNode<ScribeApi> implements OverlayUser, Scri
   readonly #kept: number;
   /** Whether this node was a member of the overlay when the overlay last reported a change. */
   #isIn: boolean;
-  /** The groups in whose trees this node is, or looks for a place, or that a service watches. */
+  /** The groups in whose trees this node is, or searches for a place, or that a service watches. */
   readonly groups = new Map<string, Group>();
   readonly #outgoing = new Map<string, Outgoing>();
   /** The number of the last link that this node has offered, and that of its last message. */
@@ -187,7 +187,7 @@ export class Scribe extends WatchingNode<ScribeApi> implements OverlayUser, Scri
 
   // ---- searching for a parent
 
-  /** Looks for a place in the tree if this node needs one, and leaves the tree if not. */
+  /** Searches for a place in the tree if this node needs one, and leaves the tree if not. */
   #restore(group: Group) {
     if (group.isNeeded) {
       if (!group.place.isAttached && group.nextTry === null) this.#search(group);
@@ -299,7 +299,7 @@ export class Scribe extends WatchingNode<ScribeApi> implements OverlayUser, Scri
     else this.#restore(group);
   }
 
-  /** Another node is the root now, or will be, and may lack messages that this one has had. */
+  /** Called when another node is the root now, or will be. That node may be missing messages that this one has had. */
   #stepDown(group: Group) {
     group.place.detach();
     if (group.recent.length > 0)
@@ -307,7 +307,7 @@ export class Scribe extends WatchingNode<ScribeApi> implements OverlayUser, Scri
     this.#restore(group);
   }
 
-  /** A root that is not needed keeps its messages for a while: members may be looking for it. */
+  /** A root that is not needed keeps its messages for a while: members may be searching for it. */
   #reviewLater(group: Group) {
     const staysSo = this.#overlay.isResponsible(group.key) && (group.isNeeded || this.goneAfterPeriods === Infinity);
     if (group.nextReview === null && !staysSo && Number.isFinite(this.periodMs))

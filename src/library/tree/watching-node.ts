@@ -1,6 +1,6 @@
 /**
  * A node that has to know which of the nodes it relies on are gone for good. It learns this from a failure detector,
- * or, without one, by asking them.
+ * or, without one, by sending them heartbeats.
  *
  * A question is never lost: a node that does not answer is slow or gone, and the verdict is taken back if the
  * answer comes after all. Silence is counted in periods of this node, not read from a clock, so time in which this node

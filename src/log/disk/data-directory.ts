@@ -165,7 +165,10 @@ export class DataDirectory {
   }
 }
 
-/** Call it only for a directory without a manifest. Errors: MK_DIRECTORY_FOREIGN, MK_LOG_DAMAGED, MK_COPY_UNFINISHED. */
+/**
+ * Refuses a directory with foreign files. Call it only for a directory without a manifest. Errors:
+ * MK_DIRECTORY_FOREIGN, MK_LOG_DAMAGED, MK_COPY_UNFINISHED.
+ */
 export function refuseStrangers(
   disk: Disk,
   { path, alsoOurs = [] }: Pick<DataDirectoryOptions, "path" | "alsoOurs">,

@@ -1,7 +1,6 @@
 /**
  * Implements the port Disk on a real file system. `sync` is fdatasync: it also makes the file's size durable, which is
- * all that a log needs. If the system writes only a part, the rest is written here, until all is written or an error
- * comes.
+ * all that a log needs. If the system writes fewer bytes than asked, the write is repeated for the remainder.
  */
 import { performance } from "node:perf_hooks";
 import * as fs from "node:fs";
@@ -20,13 +19,10 @@ class NodeFile implements DiskFile {
   }
 }
 
-/**
- * File systems that write changed data to a new place instead of overwriting, by their type in `statfs`: btrfs, ZFS,
- * bcachefs, NILFS.
- */
+/** Copy-on-write file systems, by their type in `statfs`: btrfs, ZFS, bcachefs, NILFS. */
 const copyingFileSystems = new Set([0x9123683e, 0x2fc12fc1, 0xca451a4e, 0x3434]);
 
-/** Calling zlib takes as long as summing so many bytes here. */
+/** Below this size, computing the checksum in JavaScript is faster than calling zlib. */
 const nativeCrcFromBytes = 200;
 
 export class NodeDisk implements Disk {
@@ -133,7 +129,8 @@ export class NodeDisk implements Disk {
           // As with files, only the owner may read the data directory.
           fs.mkdirSync(each, each === path ? 0o700 : 0o777);
         } catch (error) {
-          // It is fine if another process has just created it. A dangling link is no directory, so it is an error.
+          // Another process may just have created the directory, which is fine. A dangling link is not a directory, so
+          // it is an error.
           if (!isDirectory(each)) throw error;
         }
       }
@@ -193,7 +190,7 @@ export class NodeDisk implements Disk {
   }
 
   idleMs(): number {
-    // Bun and Deno do not have it. The node then learns less about how long syncs take.
+    // Bun and Deno lack `eventLoopUtilization`. The sync policy then has less information.
     return performance.eventLoopUtilization?.().idle ?? 0;
   }
 
@@ -207,7 +204,7 @@ function noDirectorySync(error: unknown): boolean {
   return process.platform === "win32" && (error as NodeJS.ErrnoException).code === "EPERM";
 }
 
-/** Its syncs are over, and the descriptor is free even if closing reports an error, so that does not matter. */
+/** Ignores errors on closing: the directory's syncs have finished, and the descriptor is released in any case. */
 function closeDirectory(fd: number): void {
   try {
     fs.closeSync(fd);

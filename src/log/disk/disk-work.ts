@@ -6,11 +6,11 @@
 import type { KeptForArchive } from "./kept-for-archive.ts";
 import { closeFile, DiskError, type Disk, type DiskCallback, type DiskFile, sizeOfFile } from "./disk.ts";
 
-/** How a part of the log that works in the background reports trouble. */
+/** How a component of the log that works in the background reports trouble. */
 export interface ShortageReports {
   /** A write or a sync has failed for good: the node must stop. */
   onFailed(error: DiskError): void;
-  /** Called with the reason why the part cannot go on at the moment; with null once it can, or need not any more. */
+  /** Called with the reason why the component is blocked, and with null once it no longer is. */
   onLacking(error: DiskError | null): void;
 }
 
@@ -59,7 +59,7 @@ export class DiskWork {
     this.#disk.unlinkLater(path, () => this.#finished());
   }
 
-  /** The same for a file that a recovery needed until now: an archive may still have to read it. */
+  /** Removes a file that recovery needed until now, as soon as the archive, if there is one, has read it. */
   retire(path: string, release = (): void => this.remove(path)): void {
     if (this.#archive === undefined) release();
     else this.#archive.add({ kind: "file", group: this.#lastGroup(), bytes: this.#sizeOf(path), release });

@@ -47,8 +47,8 @@ export type DiskCallback = (error: DiskError | null) => void;
 
 export interface Disk {
   /**
-   * True if everything becomes durable in the order in which it was done, and if a blocking sync does not wait for it. So
-   * whatever is found after a crash was durable, and nothing is durable because `syncNow` has returned.
+   * True if operations become durable in the order in which they were made, and `syncNow` does not wait. A crash then
+   * leaves a prefix of the operations, but the return of `syncNow` does not mean that anything is durable yet.
    */
   readonly isInOrder?: true;
   /** Opens an existing file for reading and writing, or for reading only. */
@@ -69,7 +69,10 @@ export interface Disk {
   freeBytes?(path: string): number;
   /** Makes the file's data durable without blocking; the callback comes later, never during the call. */
   sync(file: DiskFile, callback: DiskCallback): void;
-  /** On return the data are durable, or `isInOrder` is true and they are so before anything that is done later. */
+  /**
+   * Syncs and blocks. On return the data are durable; with `isInOrder`, they only become durable before any later
+   * operation.
+   */
   syncNow(file: DiskFile): void;
   rename(from: string, to: string): void;
   unlink(path: string): void;
@@ -87,7 +90,10 @@ export interface Disk {
    * Keeps the directory open, so that syncing it needs no further file descriptor. Returns a function that closes it.
    */
   claimDirectory(path: string): () => void;
-  /** Bytes that can still be written there, if overwriting takes new space as it does on btrfs and ZFS; elsewhere Infinity. */
+  /**
+   * The free bytes of a copy-on-write file system such as btrfs or ZFS, where overwriting takes new space; elsewhere
+   * Infinity.
+   */
   spareBytes(path: string): number;
   /** CRC-32 (as in zlib) of bytes[start, end), continued from `seed`. */
   crc32(bytes: Uint8Array, seed: number, start: number, end: number): number;
@@ -154,7 +160,8 @@ const spaceCodes = new Set(["ENOSPC", "EDQUOT", "EFBIG"]);
 const otherCodes = new Set(["EMFILE", "ENFILE", "ENOMEM", "ENOBUFS"]);
 
 /**
- * Whether the machine has run out of something: space, file descriptors or memory. This may pass, unlike a broken disk.
+ * Whether the machine has run out of something: space, file descriptors or memory. Such an error is transient, unlike a
+ * broken disk.
  */
 export function isExhausted(code: string): boolean {
   return spaceCodes.has(code) || otherCodes.has(code);

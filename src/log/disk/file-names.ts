@@ -79,7 +79,7 @@ export interface PastFile extends NumberedFile {
 
 const pastPattern = /^past-(\d+)-((?:log|snapshot)-\d{10})$/;
 
-/** What the segment or snapshot with this name becomes. */
+/** Returns the history file to which the segment or snapshot with this name is renamed. */
 export function pastFile(name: string, group: number): PastFile {
   const kind = name.startsWith("log-") ? "segment" : "snapshot";
   return { name: `past-${digits(group)}-${name}`, number: Number(name.slice(-10)), kind, group };

@@ -1,22 +1,22 @@
 /**
- * Keeps what the log does not need any more until an archive beside it has read it: segments and files that a snapshot has replaced. What it
- * keeps is bounded: if the archive is away for too long, it gets a gap. Also tells how far the archive is, for operators. Reads and writes
- * nothing: the archive does (src/archive).
+ * Delays the removal of segments and files that a snapshot has replaced, until the archive has read them. The retained
+ * size is bounded: if the archive is unavailable for too long, it gets a gap. Also holds the archive's progress, for
+ * operators. The archive (src/archive) does all reading and writing.
  */
 
-/** How far an archive is. */
+/** How much of the log is archived. */
 export interface ArchiveProgress {
-  /** The last group that it has; the segment with this group is kept. */
+  /** The last archived group. The segment with this group is kept. */
   readonly group: number;
   /** Files that were replaced up to this group are not needed any more. A snapshot that is being copied needs them for longer. */
   readonly files: number;
-  /** The last turn that it has. */
+  /** The last archived turn. */
   readonly turn: number;
-  /** Since when turns wait that it does not have, in ms since 1970; null if none does. */
+  /** The time since which turns have waited to be archived, in ms since 1970; null if none waits. */
   readonly waitingSinceMs: number | null;
-  /** Why it cannot go on at the moment; null if it can. */
+  /** Why archiving is failing at the moment; null if it works. */
   readonly trouble: string | null;
-  /** Why what is too old could not be removed from it. */
+  /** Why expired objects could not be removed from the archive. */
   readonly uncleaned?: string | null;
 }
 
@@ -32,7 +32,7 @@ const maxKeptBytes = 256 * 1024 * 1024;
 
 export class KeptForArchive {
   progress: ArchiveProgress = { group: 0, files: 0, turn: 0, waitingSinceMs: null, trouble: null };
-  /** The log is open, or closed. */
+  /** Called when the log has been opened, and when it has been closed. */
   onOpen: () => void = () => {};
   onClose: () => void = () => {};
   readonly #maxBytes: number;
@@ -47,7 +47,7 @@ export class KeptForArchive {
     return this.#keptBytes;
   }
 
-  /** Releases it now, or as soon as the archive does not need it any more. */
+  /** Releases the file now, or as soon as the archive does not need it any more. */
   add(kept: KeptFile): void {
     this.#kept.push(kept);
     this.#keptBytes += kept.bytes;
@@ -73,7 +73,10 @@ export class KeptForArchive {
     }
   }
 
-  /** The log is closed, and its directory may belong to another process: it finds the files that are left. */
+  /**
+   * Called when the log is closed. Nothing is released, because the directory may belong to another process by now. The
+   * next owner finds the remaining files.
+   */
   closed(): void {
     this.#kept = [];
     this.#keptBytes = 0;

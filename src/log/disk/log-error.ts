@@ -62,7 +62,7 @@ export function remedyFor(code: string): { readonly remedy?: string } {
   return {};
 }
 
-/** What the log lacks, in words for operators and for clients whose requests are refused. */
+/** Describes the shortage for operators, and for clients whose requests are refused. */
 export function formatShortage({ code }: DiskError): string {
   switch (code) {
     case "EMFILE":

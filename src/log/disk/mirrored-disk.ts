@@ -1,7 +1,6 @@
 /**
- * A Disk whose files are kept by a store elsewhere, such as a database. They are also written to a directory of this
- * machine, which is only a working copy. Every change is sent to the store, in the order in which it was made, when the
- * log asks for a sync (K1).
+ * A Disk that replicates its files to a remote store, such as a database. The local directory is only a working copy.
+ * Every change is sent to the store, in the order in which it was made, when the log asks for a sync (K1).
  *
  * Because of this order a blocking sync need not wait: later changes never become durable before earlier ones. Only the
  * callbacks of `sync` and `syncDirectory` mean that something is durable. The next owner of the files finds them as they
@@ -18,8 +17,9 @@ export type FileChange =
 /** Keeps the files of a node for its one owner. */
 export interface FileStore {
   /**
-   * Makes the changes durable behind all earlier ones, all of them or none. Called again only after it has called back.
-   * It waits while the store cannot be reached. `isTakenOver`: there is another owner, and nothing was changed.
+   * Makes the changes durable atomically, after all earlier ones. Only one commit is in flight at a time, and it waits
+   * while the store is unreachable. `isTakenOver` means that another owner has fenced this one off, and nothing was
+   * changed.
    */
   commit(changes: readonly FileChange[], callback: (isTakenOver: boolean) => void): void;
 }
@@ -28,16 +28,19 @@ export interface FileStore {
 const notOwned = "ENOTOWNED";
 
 /**
- * Files that are of no use to another machine. Segments that wait to be used again are among them: the store has
- * nothing of their content.
+ * Files that are not replicated, because another machine has no use for them. These include free segments, whose
+ * content does not matter.
  */
 const isLocal = (name: string): boolean => /^free-|\.(?:probe|owner)$/.test(name);
-/** A segment may lack the zeros at its end, so those of its reserve are not sent. */
+/** A segment is valid without its trailing zeros, so the zeros that preallocate it are not sent. */
 const isSegment = (name: string): boolean => name.startsWith("log-");
 const nameOf = (path: string): string => path.slice(path.lastIndexOf("/") + 1);
 /** A commit ends after this many bytes, and what is left follows in the next one. */
 const commitBytes = 16 * 1024 * 1024;
-/** Frames begin at multiples of 8 bytes. So small a gap is sent as zeros, which makes the frames before and behind it one write. */
+/**
+ * Frames begin at multiples of 8 bytes. A smaller gap is sent as zeros, so that the frames on both sides of it can be
+ * merged into one write.
+ */
 const smallGapBytes = 8;
 
 export class MirroredDisk implements Disk {
@@ -50,7 +53,7 @@ export class MirroredDisk implements Disk {
   /** How many changes there have been, and how many of them are durable. */
   #made = 0;
   #durable = 0;
-  /** Each waits until so many changes are durable. */
+  /** Callbacks that wait until `upTo` changes are durable. */
   readonly #waiting: { readonly upTo: number; readonly callback: () => void }[] = [];
   #isCommitting = false;
   #isOver = false;
@@ -80,7 +83,9 @@ export class MirroredDisk implements Disk {
     this.#whenDurable("", "sync", callback);
   }
 
-  /** Gives up what is not durable yet: everybody who waits is told that it failed. Nothing is committed any more. */
+  /**
+   * Gives up the changes that are not durable yet. All waiting callbacks get an error, and nothing more is committed.
+   */
   abandon(): void {
     this.#isOver = true;
     for (const { callback } of this.#waiting.splice(0)) callback();
@@ -162,7 +167,7 @@ export class MirroredDisk implements Disk {
   #whenDurable(path: string, operation: "sync" | "sync-directory", callback: DiskCallback): void {
     const told = (): void => callback(this.#isOver ? new DiskError(notOwned, operation, path) : null);
     this.#waiting.push({ upTo: this.#made, callback: told });
-    // Whatever else is written in this round goes with it.
+    // Commit in a microtask, so that further writes of this tick join the batch.
     if (!this.#isCommitting) void Promise.resolve().then(() => this.#commit());
   }
 
@@ -201,7 +206,7 @@ export class MirroredDisk implements Disk {
   create(path: string): DiskFile {
     const file = this.#disk.create(path);
     const name = nameOf(path);
-    // That a file is there may mean something, though it is empty.
+    // Replicate the empty file too, because its existence may have a meaning.
     if (!isLocal(name) && !isSegment(name)) this.#write(name, 0, new Uint8Array(0));
     return file;
   }

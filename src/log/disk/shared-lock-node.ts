@@ -23,8 +23,8 @@ import { isExhausted } from "./disk.ts";
 const maxPathBytes = process.platform === "linux" ? 107 : 103;
 const maxNameBytes = 44;
 /**
- * How often a process tries. Processes that start at the same instant see each other, and all withdraw; the first one
- * that comes back alone gets the lock.
+ * The number of tries, with a random backoff between them. Processes that start at the same instant see each other, and
+ * all withdraw; the first one that comes back alone gets the lock.
  */
 const attempts = 8;
 /** Functions that remove this process's lock files when it exits. */
@@ -62,7 +62,7 @@ export async function takeSharedLock(directory: string): Promise<SharedLock | Lo
   });
 }
 
-/** A process that has the lock or is about to take it, or undefined. Only looks, and changes nothing. */
+/** Returns a process that has the lock or is about to take it, or undefined. Changes nothing. */
 export async function sharedLockOwner(directory: string): Promise<LockOwner | undefined> {
   if (process.platform === "win32") return undefined;
   return withShortPath(directory, async (short) => {

@@ -29,8 +29,8 @@ export class Chain {
   #claimant = "the snapshot";
   #lastPayloadCrc = 0;
   /**
-   * Where the next group was expected; and the first place after that where something is wrong: a torn frame, or bytes
-   * that are no frame although frames follow.
+   * Where the next group was expected; and the first position after that where something is wrong: a torn frame, or
+   * bytes that are no frame although frames follow.
    */
   #expected: { file: string; offset: number };
   #suspect: { file: string; offset: number } | null = null;

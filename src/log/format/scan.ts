@@ -22,7 +22,7 @@ export interface ScannedSegment extends NumberedFile {
   readonly lastGroup: number;
   /** How many of its groups are in the chain. */
   readonly chainedGroups: number;
-  /** The last of them. */
+  /** The last of those groups. */
   readonly lastChained: Frame | null;
 }
 
@@ -34,7 +34,9 @@ interface SegmentFrames {
   readonly frames: Iterable<FoundFrame>;
 }
 
-/** What is in segments that are not written any more, for a log that is scanned repeatedly: so they are read once. */
+/**
+ * A cache of the frames in segments that are no longer written, so that repeated scans of a log read them only once.
+ */
 export class KnownSegments {
   /** The number of the first segment that may still be written. */
   open = 0;

@@ -1,8 +1,8 @@
 /**
- * Walks through the frames of one segment in memory, and finds the next frame after bytes that are none. A frame counts
- * only if it has the segment's own use number and a correct header checksum. Whether its payload is correct too is
- * reported separately, because the header of a torn group still proves what was durable before it. Which groups belong
- * to the log is decided in chain.ts.
+ * Walks through the frames of one segment in memory, and finds the next frame after bytes that belong to no frame. A
+ * frame counts only if it has the segment's own use number and a correct header checksum. Whether its payload is
+ * correct too is reported separately, because the header of a torn group still proves what was durable before it. Which
+ * groups belong to the log is decided in chain.ts.
  */
 import { DecodeError, Reader } from "../../codec/reader.ts";
 import type { Disk } from "../disk/disk.ts";
@@ -96,7 +96,7 @@ export class SegmentWalk {
     if (end > this.length && end <= this.#sizeBytes) this.#extend(end);
     const { bytes } = this;
     const whole = end <= this.length && this.#disk.crc32(bytes, this.#salt, start, end) === payloadCrc;
-    // The length of a torn frame is known, but its payload is not skipped: later frames may lie in the part that it
+    // The length of a torn frame is known, but its payload is not skipped: later frames may lie in the range that it
     // never overwrote.
     this.position = whole ? alignFrame(end) : start;
     return {

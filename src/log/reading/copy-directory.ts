@@ -111,7 +111,7 @@ export function isUnfinished(disk: Disk, directory: string): boolean {
 export function clearUnfinished(disk: Disk, directory: string, also: readonly string[]): void {
   if (disk.kind(pathIn(directory, manifestName)) !== null) {
     disk.unlink(pathIn(directory, manifestName));
-    // A power failure must not leave the manifest with a part of its log.
+    // A power failure must not leave the manifest with an incomplete log.
     disk.syncDirectoryNow(directory);
   }
   for (const name of disk.list(directory))
@@ -138,7 +138,7 @@ function copySegment(disk: Disk, from: string, to: string, name: string, use: nu
   return length;
 }
 
-/** Durable on return, but for its name. Returns its size. */
+/** Copies a file and returns its size. The content is durable on return, but the name is not. */
 export function copyFile(disk: Disk, from: string, to: string): number {
   return withFile(disk, from, "read", (file) => {
     const size = disk.size(file);

@@ -1,6 +1,7 @@
 /**
- * Finds where to begin reading for a turn that the newest snapshot has replaced: at an older snapshot, or at the node's birth
- * (writing/history.ts). A history may have gaps, for instance from a version that keeps none; only what leads up to the present counts.
+ * Finds where to begin reading for a turn that the newest snapshot has replaced: at an older snapshot, or at the node's
+ * birth (writing/history.ts). A history may have gaps, for instance from a version that keeps none; only files that
+ * connect to the present log without a gap count.
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Disk } from "../disk/disk.ts";
@@ -35,7 +36,7 @@ export function followFrom(disk: Disk, directory: string, salt: number, turn: nu
       for (const _ of snapshot?.chunks() ?? []);
       start = snapshot;
     } catch (error) {
-      // The snapshot before a damaged one may do.
+      // If this snapshot is damaged, try the one before it.
       if (!(error instanceof MaceKenError) || error.code !== "MK_LOG_DAMAGED") throw error;
     }
   }

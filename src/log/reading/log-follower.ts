@@ -1,7 +1,8 @@
 /**
- * Reads a log while another process or thread writes it: the newest snapshot, the appends after it, and then, call by call, what has been appended
- * since. Changes nothing. A snapshot of the writer frees segments, unless somebody keeps them (kept-for-archive.ts): `seesSnapshot` finds out. Whether a
- * log is damaged is decided by recovery (recover.ts): what cannot be read here counts as not written yet.
+ * Tails a log while another process or thread writes it: reads the newest snapshot, the appends after it, and then,
+ * call by call, whatever has been appended since. Changes nothing. The writer's snapshots free segments, unless they
+ * are kept for an archive (kept-for-archive.ts); `seesSnapshot` detects that. Unreadable bytes count as not yet
+ * written: only recovery (recover.ts) decides whether a log is damaged.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { pathIn, type Disk, withFile } from "../disk/disk.ts";
@@ -15,7 +16,7 @@ const windowBytes = 256 * 1024;
 
 export interface FollowedGroup {
   readonly frame: Frame;
-  /** The frame is in these, at its offset. */
+  /** The buffer that contains the frame, at `frame.offset`. */
   readonly bytes: Uint8Array;
   entries(): Iterable<LogEntry>;
 }
@@ -42,10 +43,13 @@ export class LogFollower {
   /** Where the next frame of the segment begins. */
   #position = 0;
 
-  /** The highest group that was durable when one of the frames was written that were read. */
+  /** The highest group that any frame read so far proves durable. */
   durableGroup = 0;
 
-  /** `start`: a number to begin behind this group, and without a snapshot. Errors: MK_LOG_READ_FAILED, MK_LOG_DAMAGED. */
+  /**
+   * If `start` is a number, reading begins after that group, without a snapshot. Errors: MK_LOG_READ_FAILED,
+   * MK_LOG_DAMAGED.
+   */
   constructor(disk: Disk, directory: string, salt: number, start?: number | EarlierStart) {
     this.#disk = disk;
     this.#directory = directory;
@@ -63,7 +67,7 @@ export class LogFollower {
     this.#group = after ?? anchorOf(this.#snapshot).group;
     this.#firstGroup = this.#group + 1;
     this.#segment = segments[0];
-    // The writer may remove segments that are not needed any more.
+    // Skip the segments before the start now, because the writer may remove them at any time.
     for (const next of start === undefined ? [] : segments.slice(1)) {
       const group = this.#firstGroupOf(next);
       if (group === undefined || group > this.#group) break;
@@ -95,12 +99,12 @@ export class LogFollower {
     return this.#snapshot?.chunks() ?? [];
   }
 
-  /** What has been appended since the last call. Read all of it. */
+  /** Yields the appends since the last call. The caller must consume all of them. */
   *entries(): Generator<LogEntry, void> {
     for (const { entries } of this.groups()) yield* entries();
   }
 
-  /** The same as groups. The next call continues behind the last one that was taken. */
+  /** Like `entries`, but yields whole groups. The next call continues after the last group that was consumed. */
   *groups(): Generator<FollowedGroup, void> {
     while (this.#segment !== undefined) {
       const { name } = this.#segment;
@@ -108,7 +112,7 @@ export class LogFollower {
       for (const [walk, frame] of this.#frames(this.#segment)) {
         wasEmpty = false;
         this.durableGroup = Math.max(this.durableGroup, frame.durableGroup);
-        // Otherwise it is a mark, a copy, or in the snapshot.
+        // Skip marks, copies, and groups that the snapshot has replaced.
         if (frame.payloadBytes === 0 || frame.group !== this.#group + 1) continue;
         this.#group++;
         const skip = frame.group === this.#firstGroup ? (this.#snapshot?.position.skip ?? 0) : 0;
@@ -142,7 +146,7 @@ export class LogFollower {
     return withLogErrors(() => listLogFiles(this.#disk, this.#directory)).snapshots.at(-1)?.number ?? 0;
   }
 
-  /** The whole frames that are at the position now; moves it behind them. */
+  /** Yields the whole frames from the current position on, and advances the position. */
   *#frames(segment: NumberedFile): Generator<[SegmentWalk, Frame], void> {
     for (let wantedBytes = windowBytes; ; ) {
       const bytes = this.#read(segment, wantedBytes);
@@ -169,7 +173,9 @@ export class LogFollower {
     );
   }
 
-  /** Goes on to the segment that continues the log. There is none while the writer has only prepared it. */
+  /**
+   * Advances to the segment that continues the log. Returns false while the writer has only preallocated that segment.
+   */
   #enterNext({ number }: NumberedFile): boolean {
     const position = this.#position;
     for (const next of this.#segments()) {

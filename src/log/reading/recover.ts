@@ -3,8 +3,8 @@
  * and returns the newest snapshot, the appends after it, and a log that continues from there.
  *
  * The last group may exist only in the page cache. It is copied into a new segment and synced with the directory before
- * this returns. Syncing its old place would not be enough: after an earlier failed sync its pages count as clean, so a
- * second sync could succeed without writing them. Nothing is cut off or removed before that. Every step leaves
+ * this returns. Syncing the old segment would not be enough: after an earlier failed sync its pages count as clean, so
+ * a second sync could succeed without writing them. Nothing is cut off or removed before that. Every step leaves
  * everything that the next recovery needs, so a crash during recovery, however often, changes nothing (K8).
  *
  * The log is read twice: once here to find its end, and once by the caller, segment by segment. It is never in memory
@@ -31,9 +31,11 @@ export interface OpenLogOptions extends TurnLogOptions {
    * node.
    */
   readonly born?: boolean;
-  /** Blocks to keep beside those that the snapshot names: a process that goes on with its memory needs them. */
+  /**
+   * Blocks to keep beside those that the snapshot names: a process that keeps its state in memory still refers to them.
+   */
   readonly blocks?: Iterable<number>;
-  /** For a log that is examined repeatedly. */
+  /** A cache, for a log that is examined repeatedly. */
   readonly known?: KnownSegments | undefined;
 }
 

@@ -77,7 +77,7 @@ export class AnswerFiles {
       if (number <= last && !needed.has(number)) this.#work.retire(this.#pathOf(number));
   }
 
-  /** None if the directory cannot be read: that costs only space, and only until the next snapshot. */
+  /** Returns no files if the directory cannot be read. That costs only space, and only until the next snapshot. */
   #found(): readonly { readonly number: number }[] {
     try {
       return listLogFiles(this.#disk, this.#directory).answers;

@@ -130,7 +130,7 @@ function copyGroup(disk: Disk, salt: number, epoch: number, to: CurrentSegment, 
 
 /**
  * Cuts off the unused end of a segment that is mostly empty: otherwise each short run of the process would leave a
- * large file. The part that is cut off contains no whole frame.
+ * large file. The tail that is cut off contains no whole frame.
  */
 function close(disk: Disk, directory: string, segment: ScannedSegment): ClosedSegment {
   if (segment.usedBytes * 2 < segment.sizeBytes) cut(disk, directory, segment, segment.usedBytes);

@@ -83,8 +83,8 @@ export class GroupWriter {
   /** The last group handed to the disk. */
   lastGroup: number;
   /**
-   * True if a failed write may have left a part of the next group in the current segment. The group must then be
-   * written to the same place; otherwise recovery could find two groups with the same number.
+   * True if a failed write may have left a fragment of the next group in the current segment. The group must then be
+   * written to the same offset; otherwise recovery could find two groups with the same number.
    */
   #isBegun = false;
 

@@ -1,16 +1,16 @@
 /**
- * Keeps segments and snapshots that a snapshot has replaced, so that people can still read their turns (reading/history-start.ts). They
- * get names that no recovery reads, so nothing here bears on K1 to K10: a file that cannot be kept is removed. The oldest go first
- * when there is no more room.
+ * Keeps segments and snapshots that a snapshot has replaced, so that people can still read their turns
+ * (reading/history-start.ts). They get names that no recovery reads, so nothing here bears on K1 to K10: a file that
+ * cannot be kept is removed. The oldest files are evicted when the quota is exceeded.
  */
 import { DiskError, type Disk, pathIn, sizeOfFile, withFile } from "../disk/disk.ts";
 import { inOrderOfLog, listPastFiles, type PastFile, pastFile } from "../disk/file-names.ts";
 import { beginBytes, decodeBegin, pieceHeaderBytes } from "../format/snapshot-format.ts";
 
-/** Bytes, or "spare": what the log leaves unused of the space that it may take anyway. */
+/** A number of bytes, or "unused": whatever the log leaves unused of the space that it may take anyway. */
 export type HistoryQuota = number | "spare";
 
-/** What the files take that a recovery needs. */
+/** The sizes of the files that a recovery needs. */
 export interface NeededSpace {
   readonly liveBytes: number;
   readonly snapshotBytes: number;
@@ -18,7 +18,7 @@ export interface NeededSpace {
 }
 
 const mebibyte = 1024 * 1024;
-/** A process that begins without a copy of a log in a database has to fetch its history too. */
+/** The history of a log in a database is smaller, because a process without a local copy has to download it. */
 const maxRemoteHistoryBytes = 32 * mebibyte;
 /** A smaller file counts as this much, which bounds their number. */
 const minFileBytes = 64 * 1024;
@@ -27,7 +27,7 @@ export interface HistoryPorts {
   readonly directory: string;
   readonly quota: HistoryQuota;
   needed(): NeededSpace;
-  /** The file is of no use any more. */
+  /** Called when a file is evicted from the history. */
   discard(file: PastFile, sizeBytes: number): void;
 }
 
@@ -52,7 +52,7 @@ export class History {
     });
   }
 
-  /** False if the file is not kept. Call `trim` afterwards. */
+  /** Returns false if the file is not kept. Call `trim` afterwards. */
   keepSegment(name: string, lastGroup: number): boolean {
     return this.#keep(name, () => lastGroup);
   }
@@ -75,7 +75,7 @@ export class History {
     });
   }
 
-  /** Gives up files until the others fit. */
+  /** Evicts files until the remaining ones fit. */
   trim(roomBytes = this.#roomBytes()): void {
     const files = this.#files;
     let bytes = files.reduce((sum, file) => sum + weightOf(file), 0);
@@ -90,7 +90,10 @@ export class History {
     }
   }
 
-  /** Frequent backups leave snapshots that are larger than the log since the one before. No turn is lost with such a one. -1 if there is none. */
+  /**
+   * Returns the index of a snapshot that is larger than the log since the previous one, or -1. Frequent backups leave
+   * such snapshots, and removing one loses no turn.
+   */
   #needlessSnapshot(): number {
     let sinceBytes = Infinity;
     for (const [at, file] of this.#files.entries()) {
@@ -101,7 +104,10 @@ export class History {
     return -1;
   }
 
-  /** The bound of "spare" is that of all files (docs/internals/log.md, "How much space"), without its six segments. */
+  /**
+   * The quota "unused" is derived from the bound on all files (docs/internals/log.md, "How much space"), less its six
+   * segments.
+   */
   #roomBytes(): number {
     const { quota, needed } = this.#ports;
     if (quota !== "spare") return quota;

@@ -1,6 +1,6 @@
 /**
- * Writes a snapshot that is a whole log, for a directory in which no node runs. It stands in the place of group 1, so that no reader
- * of the history takes the groups after it for those after a birth.
+ * Writes a log that consists of a single snapshot, into a directory in which no node runs. The snapshot replaces group
+ * 1, so that a reader of the history does not mistake the following groups for the beginning of a node.
  */
 import { type Disk, pathIn, writeWholeFile } from "../disk/disk.ts";
 import { snapshotName } from "../disk/file-names.ts";

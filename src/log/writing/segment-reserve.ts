@@ -1,9 +1,9 @@
 /**
- * Keeps the next segment ready: creates or recycles its file, makes its name durable, fills it with zeros and syncs it
+ * Preallocates the next segment: creates or recycles its file, makes its name durable, fills it with zeros and syncs it
  * in small slices, one at a time, while groups are being written. So a group never waits for a file to grow. A turn
  * that has run is never undone, so room for it must exist before. An error when the file is created or written is
- * reported to `onLacking` and may pass. A failed sync is reported to `onFailed` and is permanent, except for lack of
- * space. segments.ts decides which segments are free.
+ * reported to `onShortage` and may be transient. A failed sync is reported to `onFailed` and is permanent, except for
+ * lack of space. segments.ts decides which segments are free.
  */
 import { DiskError, mayPass, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
 import type { DiskWork, ShortageReports } from "../disk/disk-work.ts";

@@ -112,7 +112,7 @@ export class Segments {
    * them is durable. An archive may still have to read them.
    */
   releaseBefore(group: number): void {
-    // They leave the list first, so that the history's room is counted without them.
+    // Take the segments off the list first, so that the history's quota is computed without them.
     this.#closedBytes = 0;
     for (const segment of this.#closed.splice(0)) {
       if (segment.lastGroup >= group) this.#keep(segment);
@@ -152,7 +152,7 @@ export class Segments {
     if (this.#history?.keepSegment(segment.name, segment.lastGroup) !== true) this.free(segment);
   }
 
-  /** Nobody reads this segment any more. */
+  /** Recycles or removes a segment that nobody reads any more. */
   free(segment: Omit<ClosedSegment, "lastGroup">): void {
     const path = pathIn(this.#directory, segment.name);
     // Keep only segments of the usual size: shorter ones would have to be filled, and longer ones waste space.

@@ -9,12 +9,12 @@ export interface SnapshotPolicy {
   readonly atLeastBytes: number;
   /**
    * Each run of the process begins a new segment, so many short runs leave many segments. A snapshot is due when there
-   * are so many more than the log's bytes need.
+   * are this many more than the log's bytes need.
    */
   readonly spareSegments: number;
   /** How far the log may get ahead of a snapshot in progress. Beyond that, the snapshot is written without pauses. */
   readonly aheadBytes: number;
-  /** A snapshot is due when so many bytes of message blocks are kept only because the last snapshot names them. */
+  /** A snapshot is due when this many bytes of message blocks are kept only because the last snapshot names them. */
   readonly droppedBytes: number;
 }
 

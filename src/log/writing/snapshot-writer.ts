@@ -56,7 +56,7 @@ export type SnapshotCallback = (error: MaceKenError | null) => void;
 const syncEveryBytes = 1024 * 1024;
 /** With more than this written and not synced, the log's own syncs would have to wait. */
 const unsyncedMaxBytes = 4 * 1024 * 1024;
-/** Where everything becomes durable in the order in which it was written, each group waits for what the snapshot has written before. */
+/** The lower limit for a disk with `isInOrder`, where each group has to wait for the snapshot's earlier writes. */
 const inOrderMaxBytes = 256 * 1024;
 
 export class SnapshotWriter {
@@ -91,7 +91,7 @@ export class SnapshotWriter {
     }
   }
 
-  /** Whether to wait for a sync before the next chunk. */
+  /** Backpressure: whether the caller should wait for a sync before it writes the next chunk. */
   get isFull(): boolean {
     return this.#unsyncedBytes > (this.#disk.isInOrder === true ? inOrderMaxBytes : unsyncedMaxBytes);
   }

@@ -1,6 +1,6 @@
 /**
- * When a group begins, and how it is synced. Carries no invariant: in every case the group is durable before anything
- * is released.
+ * The timing of group commit: when a group begins, and how it is synced. No invariant depends on these heuristics,
+ * because a group is always durable before anything is released.
  */
 import type { Disk } from "../disk/disk.ts";
 /**
@@ -26,13 +26,13 @@ export interface AdaptiveSyncOptions {
 }
 
 /**
- * Limits the estimate, so that after a slow sync, however slow it was, half a dozen fast ones are enough to block
- * again.
+ * Caps the estimate, so that half a dozen fast syncs are enough to return to blocking syncs after an arbitrarily slow
+ * one.
  */
 const estimateCeilingMs = 2;
 /**
- * After so many blocking syncs one goes to the pool, to find out whether the thread has other work by now. This is rare
- * enough not to determine the slowest one in a hundred.
+ * After this many blocking syncs one goes to the pool, to find out whether the thread has other work by now. This is
+ * rare enough not to determine the 99th percentile of latency.
  */
 const maxBlockingSyncs = 150;
 
@@ -81,18 +81,22 @@ export class AdaptiveSyncPolicy implements SyncPolicy {
 export const alwaysAsynchronous: SyncPolicy = { chooseBlocking: () => false, observe: () => {} };
 export const alwaysBlocking: SyncPolicy = { chooseBlocking: () => true, observe: () => {} };
 
-/** Choosing costs a little: the next group is not written at once. */
+/** The split is revised only after this many groups, because revising it delays the next group a little. */
 const groupsBetweenChoices = 32;
-/** Groups that differ by this factor are evened out sooner. They come from callers who all begin at once. */
+/** Groups whose sizes differ by this factor are evened out sooner. They arise when callers all begin at once. */
 const unevenShare = 4;
-/** A group costs the thread, and peers that get its messages, some time of their own: for a shorter sync, another one is not worth it. */
+/**
+ * Each group has an overhead for this thread and for the peers that get its messages. If syncs are faster than this,
+ * splitting a group does not pay.
+ */
 const minSyncMs = 0.3;
 
 /**
- * Decides how the turns that are under way are divided into groups. Callers wait for the answers of one group and then
- * run the turns of the next one. If all of them are in one group, the thread waits while that is synced, and the disk
- * waits while they run. In two halves, each is synced while the other one runs. But where a sync takes longer than
- * that, one group is better. The sizes repeat themselves, so while the thread waits they are chosen again now and then.
+ * Decides how to split the turns in flight into groups, so that syncing and running turns are pipelined. Callers wait
+ * for the answers of one group, and then cause the turns of the next one. With all turns in one group, the thread idles
+ * during the sync, and the disk idles while the turns run. With two halves, one is synced while the other runs. But if
+ * a sync takes longer than that, one group is better. A split perpetuates itself, so it is revised from time to time
+ * while the thread has idle time.
  */
 export class GroupTiming {
   /** How long a sync takes when the thread does not keep it waiting. */
@@ -104,8 +108,8 @@ export class GroupTiming {
   #sinceChoice = 0;
 
   /**
-   * A group is durable, and `pending` turns wait for the next one. False if that should not begin at once. `idleMs`: how much of `tookMs` the thread
-   * was idle; undefined for a blocking sync.
+   * Called when a group is durable and `pending` turns wait for the next one. Returns false if the next group should
+   * not begin at once. `idleMs` is how much of `tookMs` the thread was idle; undefined for a blocking sync.
    */
   observe(turns: number, pending: number, tookMs: number, idleMs: number | undefined, nowMs: number): boolean {
     this.#syncMs = tookMs < this.#syncMs ? tookMs : this.#syncMs + (tookMs - this.#syncMs) / 16;
@@ -121,9 +125,10 @@ export class GroupTiming {
 
   /** Whether a group should begin, although more turns follow in this round of the event loop. Nothing is being synced. */
   shouldBegin(pending: number, clock: Pick<Disk, "nowMs">): boolean {
-    // With all turns in it, no others would run beside the sync, and at the end of the round it may block.
+    // A group with all turns would leave none to run during its sync. It is better flushed at the end of the round,
+    // where the sync may block.
     if (pending < this.#half || pending >= this.#all) return false;
-    // Only once for each group.
+    // Decide only once for each group.
     this.#half = Infinity;
     return this.#syncMs > minSyncMs && clock.nowMs() - this.#durableMs > this.#syncMs / 2;
   }

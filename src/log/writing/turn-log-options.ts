@@ -17,7 +17,7 @@ export interface TurnLogOptions {
   onDurable(lastTurn: number): void;
   /** The log has stopped for ever: nothing more becomes durable. Called once, possibly from within another call. */
   onFailed(error: MaceKenError): void;
-  /** Called when `reserved` changes. While it is false, the driver refuses new requests. */
+  /** Called when `reserved` changes. While it is false, the driver applies backpressure: it refuses new requests. */
   onReserved?(reserved: boolean): void;
   /**
    * A number that only this directory has. It is part of every checksum, so that frames of another log, or bytes that a

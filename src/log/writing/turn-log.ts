@@ -1,6 +1,6 @@
 /**
- * The turn log of one node: opaque checkpoint records, appended in order and made durable in groups. Made by
- * reading/recover.ts.
+ * The write-ahead log of one node: opaque checkpoint records, appended in order and made durable by group commit. Made
+ * by reading/recover.ts.
  *
  * One group is written and synced at a time, while the next one fills. So when a group is written every earlier group
  * is durable, and at most the last one on disk is in doubt. The log does not know the content of records and has no
@@ -58,7 +58,7 @@ export class TurnLog {
   readonly #disk: Disk;
   readonly #options: TurnLogOptions;
   readonly #work: DiskWork;
-  /** Why the log cannot grow. Such a lack can pass, and durable data are in no danger meanwhile. */
+  /** The reasons why the log cannot grow. A shortage is transient, and does not endanger durable data. */
   readonly #shortages = new Map<ShortageKind, DiskError>();
   #letGo: () => void;
   readonly #segments: Segments;
@@ -123,14 +123,14 @@ export class TurnLog {
         isTakingSnapshot: this.#snapshot !== null,
       }),
       discard: ({ kind, name, number }, sizeBytes) => {
-        // On a full disk, a segment in reserve would make no room for anything else.
+        // On a full disk, remove the segment instead of recycling it, so that its space becomes free.
         if (kind === "segment" && quota !== 0 && this.reserved) this.#segments.free({ name, use: number, sizeBytes });
         else this.#work.remove(pathIn(directory, name));
       },
     });
   }
 
-  /** How far the archive is that reads this log; undefined if there is none. */
+  /** The progress of the archive that reads this log; undefined if there is none. */
   get archive(): ArchiveProgress | undefined {
     return this.#options.archive?.progress;
   }
@@ -170,8 +170,8 @@ export class TurnLog {
   }
 
   /**
-   * False while the log lacks something that it needs to grow, such as space. The driver must then refuse new
-   * requests, and call tryReserve now and then.
+   * False during a shortage of something that the log needs to grow, such as space. The driver must then apply
+   * backpressure by refusing new requests, and call tryReserve periodically.
    */
   get reserved(): boolean {
     return this.#shortages.size === 0;
@@ -182,7 +182,7 @@ export class TurnLog {
     return this.#firstShortage?.code ?? null;
   }
 
-  /** What is lacking, in words; null when nothing is. */
+  /** A description of the shortage; null if there is none. */
   get lack(): string | null {
     return this.reserved ? null : formatShortage(this.#firstShortage!);
   }
@@ -191,7 +191,7 @@ export class TurnLog {
     return this.#shortages.values().next().value;
   }
 
-  /** `error`: why this part lacks something; null if it has what it needs. */
+  /** Records the beginning of a shortage, or its end if `error` is null. */
   #report(kind: ShortageKind, error: DiskError | null): void {
     const was = this.reserved;
     if (error !== null) this.#shortages.set(kind, error);
@@ -200,7 +200,7 @@ export class TurnLog {
     if (this.reserved !== was) this.#options.onReserved?.(!was);
   }
 
-  /** Requests matter more than history. */
+  /** Deletes the history when the disk is full, because requests matter more. */
   #makeRoomAfter(code: string | undefined): void {
     if ((code === "ENOSPC" || code === "EDQUOT") && !this.#closed) this.#history?.trim(0);
   }
@@ -280,10 +280,7 @@ export class TurnLog {
     this.#markedGroup = this.#durableGroup;
   }
 
-  /**
-   * Checks whether the things that were lacking are available again. Once all of them are, `reserved` becomes true and
-   * onReserved is called.
-   */
+  /** Checks whether the shortages are over. Once all are, `reserved` becomes true and onReserved is called. */
   tryReserve(): void {
     if (this.#failure !== null || this.#closed) return;
     this.#checkFreeSpace();
@@ -292,10 +289,7 @@ export class TurnLog {
     this.#segments.prepareNext();
   }
 
-  /**
-   * Checks the free space on file systems where overwriting takes new space, so that segments in reserve do not secure
-   * any.
-   */
+  /** Checks the free space on copy-on-write file systems, where a preallocated segment does not reserve any space. */
   #checkFreeSpace(): void {
     const { directory } = this.#options;
     try {
@@ -463,7 +457,7 @@ export class TurnLog {
       const path = pathIn(this.#options.directory, old);
       this.#work.retire(path, () => {
         if (this.#history?.keepSnapshot(old) !== true) this.#work.remove(path);
-        // An archive may release it much later.
+        // An archive may release the snapshot long after the call of `trim` below.
         if (this.#options.archive !== undefined) this.#history?.trim();
       });
     }
