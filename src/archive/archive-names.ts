@@ -83,7 +83,7 @@ export function snapshotObjectName({ first, turn, ms }: Omit<SnapshotObject, "na
  * The name of one chunk of a snapshot's files. Their stored prefix is `part`, which has nothing to do with the parts of
  * a node.
  */
-export function partName(turn: number, number: number): string {
+export function chunkName(turn: number, number: number): string {
   return `part-${digits(turn)}-${digits(number)}`;
 }
 
@@ -118,7 +118,7 @@ export function snapshotObjectOf(object: StoredObject): SnapshotObject {
 }
 
 /** The turn of the snapshot to which a chunk belongs. */
-export function turnOfPart({ name }: StoredObject): number {
+export function turnOfChunk({ name }: StoredObject): number {
   return numbersIn(name)[0] ?? 0;
 }
 

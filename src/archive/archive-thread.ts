@@ -41,8 +41,10 @@ const port = parentPort!;
 const send = (message: FromThread): void => port.postMessage(message);
 
 let progress: ArchiveProgress = { group: 0, files: 0, turn: 0, waitingSinceMs: null, trouble: null };
-const reportProgress = (change: Partial<ArchiveProgress>): void =>
-  send({ say: "progress", progress: (progress = { ...progress, ...change }) });
+const reportProgress = (change: Partial<ArchiveProgress>): void => {
+  progress = { ...progress, ...change };
+  send({ say: "progress", progress });
+};
 
 let isLast = false;
 let wake = (): void => {};
@@ -96,8 +98,8 @@ for (let failures = 0; ; ) {
     await pause(progress.waitingSinceMs === null ? idleMs : pollMs);
   } catch (error) {
     failures++;
-    const isAway = error instanceof MaceKenError && error.code === "MK_ARCHIVE_UNAVAILABLE";
-    if (isAway || failures > harmlessFailures)
+    const isUnavailable = error instanceof MaceKenError && error.code === "MK_ARCHIVE_UNAVAILABLE";
+    if (isUnavailable || failures > harmlessFailures)
       reportProgress({ trouble: messageOf(error), waitingSinceMs: progress.waitingSinceMs ?? wallMs() });
     if (wasLast && failures > harmlessFailures) break;
     await pause(Math.min(maxBackoffMs, pollMs * 2 ** (failures - 1)));

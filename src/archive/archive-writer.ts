@@ -50,7 +50,8 @@ export class ArchiveWriter {
   async step(isLast = false): Promise<boolean> {
     // No line is open yet, and opening one at shutdown would take too long. The next process archives the remainder.
     if (isLast && this.#line === undefined) return false;
-    const line = (this.#line ??= await this.#open());
+    this.#line ??= await this.#open();
+    const line = this.#line;
     try {
       line.read();
       if (line.isPieceDue(isLast)) {

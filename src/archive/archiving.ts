@@ -143,7 +143,10 @@ export class Archiving {
 
   /** Call this when the log is closed. Waits until its remainder is archived, or until the timeout. */
   async stop(): Promise<void> {
-    if (this.#isInTrouble) return void (await this.#thread?.terminate());
+    if (this.#isInTrouble) {
+      await this.#thread?.terminate();
+      return;
+    }
     this.#thread?.ref();
     await Promise.race([this.#ended, delay(lastMs, undefined, { ref: false })]);
     await this.#thread?.terminate();

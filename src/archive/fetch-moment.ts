@@ -43,7 +43,7 @@ export async function fetchMoment(
     disk,
     directory,
     content.files,
-    inOrder(content.parts, (part) => getChecked(store, folder, part)),
+    inOrder(content.parts, (chunk) => getChecked(store, folder, chunk)),
   );
   const manifest = readManifest(disk, directory)!;
   const { salt } = manifest;
@@ -127,17 +127,17 @@ async function writeFiles(
   disk: Disk,
   directory: string,
   files: readonly { readonly name: string; readonly bytes: number }[],
-  parts: AsyncIterable<Uint8Array>,
+  chunks: AsyncIterable<Uint8Array>,
 ): Promise<void> {
   let file = 0;
   let at = 0;
   let open: DiskFile | undefined;
-  for await (const part of parts) {
-    for (let from = 0; from < part.length; ) {
+  for await (const chunk of chunks) {
+    for (let from = 0; from < chunk.length; ) {
       const { name, bytes } = files[file]!;
       open ??= disk.create(pathIn(directory, name));
-      const length = Math.min(part.length - from, bytes - at);
-      disk.write(open, at, part, from, length);
+      const length = Math.min(chunk.length - from, bytes - at);
+      disk.write(open, at, chunk, from, length);
       from += length;
       at += length;
       if (at < bytes) continue;

@@ -125,7 +125,8 @@ export class OpenLine {
     this.#salt = salt;
     this.#log = log;
     this.#group = end.group;
-    this.#stored = this.#read = { turn: end.turn, ms: end.ms };
+    this.#read = { turn: end.turn, ms: end.ms };
+    this.#stored = this.#read;
     this.hasSnapshot = end.snapshot !== undefined;
     this.#lastSnapshot = end.snapshot;
     this.#lastSnapshotMs = end.snapshot?.ms ?? 0;
@@ -273,7 +274,7 @@ export class OpenLine {
     if (this.#isAwaited) return undefined;
     const group = this.#group;
     const moment = this.#stored;
-    const copy = new SnapshotCopy({ disk, directory, snapshot, also, group, moment, partBytes: batchBytes });
+    const copy = new SnapshotCopy({ disk, directory, snapshot, also, group, moment, chunkBytes: batchBytes });
     this.#lastSnapshot = moment;
     this.#lastSnapshotMs = this.#ports.nowMs();
     this.#sinceSnapshotBytes = 0;

@@ -4,7 +4,7 @@
  * newest line keeps its newest snapshot and the log after it, however old they are.
  */
 import { answersName } from "../log/disk/file-names.ts";
-import { answersObjectOf, linesIn, logPieceOf, snapshotObjectOf, turnOfPart } from "./archive-names.ts";
+import { answersObjectOf, linesIn, logPieceOf, snapshotObjectOf, turnOfChunk } from "./archive-names.ts";
 import type { ObjectStore, StoredObject } from "./object-store.ts";
 import { readSnapshotObject } from "./snapshot-copy.ts";
 
@@ -38,7 +38,7 @@ async function beforeSnapshot(store: ObjectStore, folder: string, sinceMs: numbe
   const { answers, group } = await readSnapshotObject(store, folder, oldest);
   return [
     ...snapshots.filter(({ turn }) => turn < oldest.turn),
-    ...(await store.list(folder, "part-")).filter((part) => turnOfPart(part) < oldest.turn),
+    ...(await store.list(folder, "part-")).filter((chunk) => turnOfChunk(chunk) < oldest.turn),
     // Keep the group before the snapshot: the next process needs it to check whether it can continue the line.
     ...(await store.list(folder, "log-")).map(logPieceOf).filter(({ last }) => last < oldest.first - 1),
     // Files that were archived later belong to the log after the snapshot.

@@ -97,7 +97,9 @@ export class BoundedRequest {
   }
 
   private constructor(ms: number) {
-    this.#failed = new Promise((_, reject) => (this.#fail = reject));
+    this.#failed = new Promise((_, reject) => {
+      this.#fail = reject;
+    });
     this.#timer = setTimeout(() => this.#end(`the store has not answered for ${ms / 1_000} s`, true), ms);
   }
 

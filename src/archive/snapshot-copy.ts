@@ -9,7 +9,7 @@ import { pathIn, type Disk, withFile, sizeOfFile } from "../log/disk/disk.ts";
 import { blockName, listLogFiles, snapshotName } from "../log/disk/file-names.ts";
 import { manifestName } from "../log/disk/manifest.ts";
 import type { SnapshotReader } from "../log/reading/snapshot-reader.ts";
-import { type Moment, partName, type SnapshotObject, snapshotObjectName } from "./archive-names.ts";
+import { type Moment, chunkName, type SnapshotObject, snapshotObjectName } from "./archive-names.ts";
 import { getChecked, type ObjectStore, putChecked } from "./object-store.ts";
 
 /** The format version of an archive's own objects. The log and the node's files have their own versions. */
@@ -47,15 +47,15 @@ export interface SnapshotToCopy {
   /** The last group and turn that are in the archive. The snapshot shows no later turn. */
   readonly group: number;
   readonly moment: Moment;
-  readonly partBytes: number;
+  readonly chunkBytes: number;
 }
 
 export class SnapshotCopy {
   readonly #from: SnapshotToCopy;
   readonly #files: { readonly name: string; readonly bytes: number }[];
   readonly #answers: readonly string[];
-  readonly #parts: string[] = [];
-  #part: Uint8Array | undefined;
+  readonly #chunks: string[] = [];
+  #chunk: Uint8Array | undefined;
   /** The index of the file that is being read, and the offset in it. */
   #file = 0;
   #at = 0;
@@ -85,16 +85,16 @@ export class SnapshotCopy {
   async copy(store: ObjectStore, folder: string): Promise<boolean> {
     const { moment, snapshot, group } = this.#from;
     // Keep the chunk until it is stored, so that a failed upload can be retried.
-    this.#part ??= this.#read();
-    if (this.#part.length > 0) {
-      this.#parts.push(await putChecked(store, folder, partName(moment.turn, this.#parts.length), this.#part));
-      this.#part = undefined;
+    this.#chunk ??= this.#read();
+    if (this.#chunk.length > 0) {
+      this.#chunks.push(await putChecked(store, folder, chunkName(moment.turn, this.#chunks.length), this.#chunk));
+      this.#chunk = undefined;
       return false;
     }
     const content: SnapshotContent = {
       format: archiveFormat,
       files: this.#files,
-      parts: this.#parts,
+      parts: this.#chunks,
       answers: this.#answers,
       group,
     };
@@ -104,12 +104,12 @@ export class SnapshotCopy {
   }
 
   #read(): Uint8Array {
-    const { disk, directory, partBytes } = this.#from;
-    const part = new Uint8Array(partBytes);
+    const { disk, directory, chunkBytes } = this.#from;
+    const chunk = new Uint8Array(chunkBytes);
     let length = 0;
-    while (length < partBytes && this.#file < this.#files.length) {
+    while (length < chunkBytes && this.#file < this.#files.length) {
       const { name, bytes } = this.#files[this.#file]!;
-      const into = part.subarray(length, length + Math.min(partBytes - length, bytes - this.#at));
+      const into = chunk.subarray(length, length + Math.min(chunkBytes - length, bytes - this.#at));
       if (withFile(disk, pathIn(directory, name), "read", (file) => disk.read(file, this.#at, into)) !== into.length)
         throw new MaceKenError("MK_LOG_READ_FAILED", `${name} was cut short while it was being read`);
       length += into.length;
@@ -118,6 +118,6 @@ export class SnapshotCopy {
       this.#file++;
       this.#at = 0;
     }
-    return part.subarray(0, length);
+    return chunk.subarray(0, length);
   }
 }

@@ -35,7 +35,7 @@ export interface FunctionFacts {
   /** The awaits inside `catch` or `finally` blocks. */
   readonly inBlocks: readonly number[];
   /** Describes the function's awaits. Undefined if the release that compiled the function did not describe them. */
-  readonly places: (() => readonly AwaitSite[]) | undefined;
+  readonly sites: (() => readonly AwaitSite[]) | undefined;
   readonly details: (() => AwaitDetails) | undefined;
   /**
    * Created where the function is defined, because its stack names the file. The stack becomes text only when it is

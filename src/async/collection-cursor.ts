@@ -80,7 +80,10 @@ function watch(cursor: CollectionCursor): null {
   const { collection } = cursor;
   if (collection === null) return null;
   let known = cursors.get(collection);
-  if (known === undefined) cursors.set(collection, (known = new Set()));
+  if (known === undefined) {
+    known = new Set();
+    cursors.set(collection, known);
+  }
   known.add(new WeakRef(cursor));
   return null;
 }

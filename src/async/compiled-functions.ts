@@ -39,7 +39,7 @@ function define(
   const path = typeof owner === "string" ? owner : (record?.compiledName ?? "");
   const titleOf = (className: string): string =>
     record === undefined ? name : `${className.slice(className.lastIndexOf("#") + 1)}.${name}`;
-  const facts = { step, title: titleOf(path), lines, inBlocks, places: sites, details, defined: new Error() };
+  const facts = { step, title: titleOf(path), lines, inBlocks, sites, details, defined: new Error() };
   const prototype = Object.create(CallFrame.prototype, {
     constructor: { value: frames },
     $facts: { value: facts },

@@ -126,7 +126,7 @@ const maxSearchedWaiters = 64;
  * list.
  */
 interface WaiterIndex {
-  readonly places: Map<Waiter, number>;
+  readonly positions: Map<Waiter, number>;
   length: number;
   vacancies: number;
 }
@@ -136,14 +136,14 @@ const waiterIndexes = new WeakMap<readonly Waiter[], WaiterIndex>();
 /** Returns -1 if the waiter is not in the list. */
 function indexOfWaiter(waiters: readonly Waiter[], waiter: Waiter): number {
   if (waiters.length <= maxSearchedWaiters) return waiters.indexOf(waiter);
-  const index = waiterIndexes.get(waiters) ?? { places: new Map(), length: 0, vacancies: 0 };
+  const index = waiterIndexes.get(waiters) ?? { positions: new Map(), length: 0, vacancies: 0 };
   waiterIndexes.set(waiters, index);
   for (; index.length < waiters.length; index.length++) {
     if (isVacancy(waiters[index.length]!)) index.vacancies++;
-    else index.places.set(waiters[index.length]!, index.length);
+    else index.positions.set(waiters[index.length]!, index.length);
   }
-  const position = index.places.get(waiter) ?? -1;
-  index.places.delete(waiter);
+  const position = index.positions.get(waiter) ?? -1;
+  index.positions.delete(waiter);
   return waiters[position] === waiter ? position : waiters.indexOf(waiter);
 }
 
@@ -155,7 +155,9 @@ function vacate(promise: DurablePromise, waiters: Waiter[], waiter: Waiter): voi
   if (position < 0) return;
   const settled = Object.assign(new DurablePromise(null), { state: fulfilled });
   touchKey(waiters, position)[position] = new Forward(settled);
-  if (2 * ++waiterIndexes.get(waiters)!.vacancies < waiters.length) return;
+  const index = waiterIndexes.get(waiters)!;
+  index.vacancies++;
+  if (2 * index.vacancies < waiters.length) return;
   const left = waiters.filter((each) => !isVacancy(each));
   touch(promise).waiters = left.length === 0 ? null : left;
 }

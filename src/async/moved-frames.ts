@@ -43,9 +43,15 @@ export function findMove(stored: object): FrameMove | string {
   const frame = stored as CallFrame & Fields;
   const record = classOfInstance(frame) as StandInRecord;
   let sites = found.get(record);
-  if (sites === undefined) found.set(record, (sites = new Map()));
+  if (sites === undefined) {
+    sites = new Map();
+    found.set(record, sites);
+  }
   let same = sites.get(frame.$at);
-  if (same === undefined) sites.set(frame.$at, (same = findSameSite(record, frame.$at)));
+  if (same === undefined) {
+    same = findSameSite(record, frame.$at);
+    sites.set(frame.$at, same);
+  }
   if (typeof same === "string") return same;
   const { before, now, hasOtherArguments } = same;
   const [at, , , ...fields] = now;
@@ -60,13 +66,13 @@ interface Field {
   readonly name: string;
   readonly content: string;
   /** The function does not use the field after this await, so it may be missing. */
-  readonly isSpare: boolean;
+  readonly isUnused: boolean;
 }
 
-function childrenOf(field: string): Field {
-  const isSpare = field.startsWith("~");
-  const [name, content = name] = field.slice(isSpare ? 1 : 0).split("=") as [string, string?];
-  return { name, content, isSpare };
+function parseField(field: string): Field {
+  const isUnused = field.startsWith("~");
+  const [name, content = name] = field.slice(isUnused ? 1 : 0).split("=") as [string, string?];
+  return { name, content, isUnused };
 }
 
 /** The variables in `{a,b}` or `[a,b]`; undefined for any other content. */
@@ -84,11 +90,11 @@ function propertyOf(variable: string): string {
 function keptBy(frame: Fields, [, , , ...fields]: AwaitSite): Map<string, Kept> {
   const kept = new Map<string, Kept>();
   const hasUnusedValues = frame[unusedValuesField] !== undefined;
-  for (const { name, content, isSpare } of fields.map(childrenOf)) {
+  for (const { name, content, isUnused } of fields.map(parseField)) {
     const shared = sharedIn(content);
-    if (isSpare && (!hasUnusedValues || frame[name] === frame)) continue;
+    if (isUnused && (!hasUnusedValues || frame[name] === frame)) continue;
     // Earlier releases have given a finished block with `using` the name of the block around it.
-    if (isSpare && kept.has(content)) continue;
+    if (isUnused && kept.has(content)) continue;
     if (shared === undefined) kept.set(content, { value: frame[name], home: undefined });
     else {
       const home = frame[name] as Fields;
@@ -105,18 +111,18 @@ function takeOver(
 ): Map<string, (frame: object) => unknown> | string {
   const taken = new Map<string, (frame: object) => unknown>();
   const missing: string[] = [];
-  for (const { name, content, isSpare } of fields.map(childrenOf)) {
+  for (const { name, content, isUnused } of fields.map(parseField)) {
     const shared = sharedIn(content);
     if (shared === undefined) {
       const value = kept.get(content);
       if (value !== undefined) taken.set(name, () => value.value);
-      else if (isSpare) taken.set(name, (frame) => frame);
+      else if (isUnused) taken.set(name, (frame) => frame);
       else missing.push(content);
       continue;
     }
-    const lacks = shared.filter((variable) => !variable.endsWith("?") && !kept.has(variable));
-    missing.push(...lacks);
-    if (lacks.length > 0) continue;
+    const absent = shared.filter((variable) => !variable.endsWith("?") && !kept.has(variable));
+    missing.push(...absent);
+    if (absent.length > 0) continue;
     const object = sharedObject(kept, shared, content.startsWith("["));
     if (object === undefined) return `inner functions share ${formatContents(shared)} in another way now`;
     taken.set(name, object);

@@ -27,7 +27,8 @@ class Join {
 
   /** Called when one operand has settled. */
   finishPart(): void {
-    if (--touch(this).left > 0) return;
+    touch(this).left--;
+    if (this.left > 0) return;
     if (this.kind === "any") settle(this.result, false, new AggregateError(this.values, "All promises were rejected"));
     else settle(this.result, true, this.values);
   }

@@ -98,7 +98,10 @@ export function runJobs(max: number): number {
       next = 0;
     }
   }
-  if (next === queue.length) queue.length = next = 0;
+  if (next === queue.length) {
+    queue.length = 0;
+    next = 0;
+  }
   return count;
 }
 

@@ -17,44 +17,44 @@ export interface SameSite {
 
 /** An await of the stored or the new code. `call` is undefined if a release before 0.4.0 has described it. */
 interface Await {
-  readonly place: AwaitSite;
+  readonly site: AwaitSite;
   readonly call: AwaitCall | undefined;
   readonly type?: unknown;
 }
 
 function awaitsOf(sites: readonly AwaitSite[], calls: readonly AwaitCall[], type?: unknown): Await[] {
-  return sites.map((site) => ({ place: site, call: calls.find(([at]) => at === site[0]), type }));
+  return sites.map((site) => ({ site, call: calls.find(([at]) => at === site[0]), type }));
 }
 
 export function findSameSite(record: StandInRecord, at: number): SameSite | string {
   const { notes, compiledName } = record;
   if (notes.length === 0) return "an earlier release of MaceKen has stored it, without what it awaits";
-  const { places: sites, calls } = storedAwaitsOf(record);
+  const { sites, calls } = storedAwaitsOf(record);
   const stored = awaitsOf(sites, calls);
-  const before = stored.find(({ place: site }) => site[0] === at);
+  const before = stored.find(({ site }) => site[0] === at);
   if (before === undefined) return "it waits for the end of an iterator";
   const functions = classesWithoutEnding(compiledName, frameClassEnding)
     .filter((each) => each.type.prototype instanceof CallFrame && !isOfRetiredModule(each))
     .map(({ type }) => ({ type, facts: (type.prototype as CallFrame).$facts }));
   if (functions.length === 0) return "the function does not exist any more";
   const current = functions.flatMap(({ type, facts }) =>
-    awaitsOf(facts.places?.() ?? [], facts.details?.().calls ?? [], type),
+    awaitsOf(facts.sites?.() ?? [], facts.details?.().calls ?? [], type),
   );
   const former = functions.flatMap(({ type, facts }) => awaitsOf(facts.details?.().former ?? [], [], type));
   // An earlier release hashed awaits differently, so compare with the descriptions in its format first.
   const candidates = before.call === undefined ? [...former, ...current] : current;
-  const equal = candidates.filter(({ place: site }) => site[1] === before.place[1]);
+  const equal = candidates.filter(({ site }) => site[1] === before.site[1]);
   const matches = equal.length > 0 ? equal : withOtherArguments(before, stored, current);
   const [same] = matches;
   if (same === undefined) return whyNone(before, stored, current);
   if (matches.some(({ type }) => type !== same.type))
-    return `several functions of this name have \`await ${before.place[2]}\``;
+    return `several functions of this name have \`await ${before.site[2]}\``;
   const hasOtherArguments = expressionOf(same) !== expressionOf(before);
-  return { before: before.place, now: same.place, type: same.type, hasOtherArguments };
+  return { before: before.site, now: same.site, type: same.type, hasOtherArguments };
 }
 
 /** A hash of the whole expression and its blocks, without the rank among equal awaits. */
-function expressionOf({ place: site }: Await): string {
+function expressionOf({ site }: Await): string {
   return site[1].split(" ")[0]!;
 }
 
@@ -79,22 +79,23 @@ function withOtherArguments(before: Await, stored: readonly Await[], current: re
 }
 
 function whyNone(before: Await, stored: readonly Await[], current: readonly Await[]): string {
-  const text = before.place[2];
+  const text = before.site[2];
   const subject = `\`await ${text}\``;
   const times = (count: number): string => (count === 1 ? "once" : `${count} times`);
   const equal = current.filter((each) => expressionOf(each) === expressionOf(before)).length;
   if (equal > 0) return `${subject} is there ${times(equal)} now, so it is not certain which it was`;
   const inOtherBlocks = `${subject} is inside other loops, functions or \`try\` blocks now`;
-  const hasSameText = current.some(({ place: site }) => site[2] === text);
+  const hasSameText = current.some(({ site }) => site[2] === text);
   if (hasSameText && !text.endsWith("…")) return inOtherBlocks;
   if (before.call === undefined) {
     const callee = `${text.split("(")[0]!}(`;
-    if (!hasSameText && !current.some(({ place: site }) => site[2].startsWith(callee))) return `${subject} is gone`;
+    if (!hasSameText && !current.some(({ site }) => site[2].startsWith(callee))) return `${subject} is gone`;
     return `${subject} is gone or has changed. A release before 0.4.0 has stored the call, so its arguments must stay as they were`;
   }
   const countOf = (awaits: readonly Await[], like: Await): number =>
     awaits.filter((each) => isSameCall(each, like)).length;
-  const [countBefore, count] = [before.call[5], countOf(current, before)];
+  const countBefore = before.call[5];
+  const count = countOf(current, before);
   if (count === countBefore) return `${subject} has changed, and another such call is in its place now`;
   const isNewThere = (each: Await): boolean =>
     each.call?.[2] === before.call![2] && countOf(current, each) > countOf(stored, each);
@@ -109,10 +110,10 @@ function whyNone(before: Await, stored: readonly Await[], current: readonly Awai
 export function awaitNumberOf(frame: object): number | undefined {
   const { $at, $facts } = frame as Partial<CallFrame>;
   const record = classOfInstance(frame);
-  const { places: sites, calls } =
+  const { sites, calls } =
     record instanceof StandInRecord
       ? storedAwaitsOf(record)
-      : { places: $facts?.places?.() ?? [], calls: $facts?.details?.().calls ?? [] };
+      : { sites: $facts?.sites?.() ?? [], calls: $facts?.details?.().calls ?? [] };
   if (calls.length > 0) return calls.find(([at]) => at === $at)?.[1];
   // Earlier releases have only the order in which the awaits run, which differs if one is inside another.
   return sites.findIndex(([at]) => at === $at) + 1 || undefined;

@@ -32,7 +32,7 @@ export type AwaitCall = readonly [
   count: number,
 ];
 
-/** What the compiler says about a function's awaits beside their places. */
+/** What the compiler says about a function's awaits beside their sites. */
 export interface AwaitDetails {
   readonly calls: readonly AwaitCall[];
   /** Places as earlier releases may have stored them, for which the spelling of keys counted. */
@@ -47,10 +47,10 @@ export function notesOfAwaits(sites: readonly AwaitSite[], details: AwaitDetails
 }
 
 /** `calls` is empty if an earlier release has written the notes. */
-export function awaitsInNotes(notes: readonly string[]): { places: AwaitSite[]; calls: readonly AwaitCall[] } {
+export function awaitsInNotes(notes: readonly string[]): { sites: AwaitSite[]; calls: readonly AwaitCall[] } {
   const entries = notes.map((note) => JSON.parse(note) as AwaitSite | AwaitDetails);
   return {
-    places: entries.filter((each): each is AwaitSite => Array.isArray(each)),
+    sites: entries.filter((each): each is AwaitSite => Array.isArray(each)),
     calls: entries.find((each): each is AwaitDetails => !Array.isArray(each))?.calls ?? [],
   };
 }

@@ -130,7 +130,8 @@ let text: string | undefined;
 
 /** A hash of this file for the cache key, so that a new version compiles everything again. */
 function ownText(): string {
-  return (text ??= createHash("sha1")
+  text ??= createHash("sha1")
     .update(readFileSync(new URL(import.meta.url)))
-    .digest("hex"));
+    .digest("hex");
+  return text;
 }

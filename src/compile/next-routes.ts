@@ -18,7 +18,8 @@ export function withAnsweredErrors(filename: string, code: string): string {
   if (!/[\\/]app[\\/](?:.*[\\/])?route\.[jt]sx?$/.test(filename) || isDependency(filename)) return code;
   const { program, errors } = parseSync(filename, code, filename.endsWith(".ts") ? {} : { lang: "tsx" });
   if (errors.length > 0) return code;
-  let [text, added] = [code, ""];
+  let text = code;
+  let added = "";
   const statements = program.body as unknown as Node[];
   const named = new Set<string>();
   for (const statement of statements) {
@@ -32,8 +33,8 @@ export function withAnsweredErrors(filename: string, code: string): string {
     if (statement["declaration"]?.type === "TSDeclareFunction") continue;
     const from: Node | null = statement["source"];
     for (const [local, name] of exported) {
-      let value = local;
-      if (from !== null) added += `import {${local} as ${(value = `__from_${name}`)}} from ${from["raw"]};`;
+      const value = from === null ? local : `__from_${name}`;
+      if (from !== null) added += `import {${local} as ${value}} from ${from["raw"]};`;
       if (methods.has(name)) added += `const __${name}=__answering(${value});export {__${name} as ${name}};`;
       else added += `export {${value} as ${name}};`;
     }

@@ -99,7 +99,9 @@ export class LostConnections {
     }
     if (suspects.length === 0 || this.#isAsking) return;
     this.#isAsking = true;
-    void this.#ask(suspects).finally(() => (this.#isAsking = false));
+    void this.#ask(suspects).finally(() => {
+      this.#isAsking = false;
+    });
   }
 
   #count(client: PgClient): Silence | undefined {
@@ -112,8 +114,9 @@ export class LostConnections {
       silence = { client, socket, read, written, seconds: -Math.min(600, Math.floor(sent / minBytesPerSecond)) };
       this.#silences.set(client, silence);
     } else if (client.readyForQuery !== true) {
+      silence.seconds++;
       // TCP keepalive detects a response that is cut off halfway, while the server still reports the session as active.
-      if (++silence.seconds === 1 && client._connecting !== true) socket.setKeepAlive?.(true, keepAliveMs);
+      if (silence.seconds === 1 && client._connecting !== true) socket.setKeepAlive?.(true, keepAliveMs);
     }
     return silence;
   }

@@ -80,7 +80,9 @@ export async function borrow<C extends PostgresClient>(
   const client = await watch.lend(pool.connect());
   let loss: Error | undefined;
   // `pg` emits an error event if the connection is lost, also between two statements.
-  const onLoss = (error: Error): void => void (loss ??= error);
+  const onLoss = (error: Error): void => {
+    loss ??= error;
+  };
   client.on("error", onLoss);
   let isLent = true;
   const { release } = client;

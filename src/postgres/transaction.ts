@@ -136,7 +136,9 @@ export function transaction<C extends PostgresClient, F extends (client: C, ...a
   };
   return hookEffect(withFunction(effect(run, options), work), {
     judge,
-    forget: (name, key) => void old.push(keyLiteral(name, key)),
+    forget: (name, key) => {
+      old.push(keyLiteral(name, key));
+    },
   }) as unknown as TransactionEffect<F>;
 }
 

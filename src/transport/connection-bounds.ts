@@ -25,7 +25,8 @@ export function boundsFor(openFiles: number): ConnectionBounds {
 let bounds: ConnectionBounds | undefined;
 
 export function connectionBounds(): ConnectionBounds {
-  return (bounds ??= boundsFor(openFilesLimit()));
+  bounds ??= boundsFor(openFilesLimit());
+  return bounds;
 }
 
 /** The limit of this process, which Node has already raised as far as allowed; Infinity if there is none. */

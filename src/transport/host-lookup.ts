@@ -15,7 +15,7 @@ const absenceKeptMs = 1_000;
 type Ask = (
   name: string,
   options: LookupOptions & { readonly all: true },
-  told: (error: NodeJS.ErrnoException | null, addresses: LookupAddress[]) => void,
+  callback: (error: NodeJS.ErrnoException | null, addresses: LookupAddress[]) => void,
 ) => void;
 
 interface Known {
@@ -33,9 +33,15 @@ export function rememberingLookup(ask?: Ask, nowMs: () => number = () => perform
   const waiting = new Map<string, ((known: Known) => void)[]>();
   const find = (name: string, options: LookupOptions, found: (known: Known) => void): void => {
     const known = names.get(name);
-    if (known !== undefined && nowMs() < known.untilMs) return void setImmediate(found, known);
+    if (known !== undefined && nowMs() < known.untilMs) {
+      setImmediate(found, known);
+      return;
+    }
     const others = waiting.get(name);
-    if (others !== undefined) return void others.push(found);
+    if (others !== undefined) {
+      others.push(found);
+      return;
+    }
     waiting.set(name, [found]);
     // Loaded on first use: most nodes dial IP addresses and never need it.
     const service = ask ?? process.getBuiltinModule("node:dns").lookup;

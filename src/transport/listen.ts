@@ -41,10 +41,10 @@ export async function listenAtAll(
     try {
       bound = await onceFree(() => bind(at));
     } catch (error) {
-      const told = listenError(error as Error, at);
-      if (notHere.has((error as NodeJS.ErrnoException).code ?? "")) absent = told;
-      else if (bound === undefined) throw told;
-      else refused.push(told);
+      const failure = listenError(error as Error, at);
+      if (notHere.has((error as NodeJS.ErrnoException).code ?? "")) absent = failure;
+      else if (bound === undefined) throw failure;
+      else refused.push(failure);
     }
   }
   if (bound === undefined) throw absent ?? listenError(new Error("the name has no address"), { host, port });

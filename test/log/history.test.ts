@@ -58,10 +58,10 @@ class Run {
 }
 
 test("all turns outlive snapshots and restarts, and reading begins at the nearest snapshot", () => {
-  const run = new Run({ history: "spare" });
+  const run = new Run({ history: "unused" });
   for (let i = 0; i < 3; i++) {
     run.work(3);
-    run.start({ history: "spare" });
+    run.start({ history: "unused" });
   }
   assert.deepEqual([run.first(), run.first(65), run.first(Infinity)], [1, 61, 181]);
 });
@@ -88,7 +88,7 @@ test("many snapshots with few turns between them do not push the turns out", () 
 });
 
 test("without a quota, all files stay within the bound of a log without history", () => {
-  const options = { history: "spare", segmentBytes: mebibyte, sliceBytes: mebibyte } as const;
+  const options = { history: "unused", segmentBytes: mebibyte, sliceBytes: mebibyte } as const;
   const run = new Run(options);
   for (let i = 0; i < 16; i++) {
     run.work(1, 200_000);
@@ -98,18 +98,18 @@ test("without a quota, all files stay within the bound of a log without history"
 });
 
 test("turns before a gap are not shown, such as one that an older version has left", () => {
-  const run = new Run({ history: "spare" });
+  const run = new Run({ history: "unused" });
   run.work(3);
   run.start({});
   run.work(3);
-  run.start({ history: "spare" });
+  run.start({ history: "unused" });
   run.work(2);
   assert.equal(run.first(), 121);
 });
 
 test("what an archive still needs is history too, before and after it has read it", () => {
   const archive = new KeptForArchive();
-  const run = new Run({ history: "spare", archive });
+  const run = new Run({ history: "unused", archive });
   run.work(4);
   assert.deepEqual([run.files(), run.first()], [[], 1]);
   archive.reached({ ...archive.progress, group: 1_000, files: 1_000 });
@@ -117,7 +117,7 @@ test("what an archive still needs is history too, before and after it has read i
 });
 
 test("history gives way when the disk is full", () => {
-  const run = new Run({ history: "spare" });
+  const run = new Run({ history: "unused" });
   run.work(10);
   run.disk.capacityBytes = run.bytes("");
   for (let i = 0; i < 3; i++) {

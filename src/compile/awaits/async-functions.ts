@@ -218,7 +218,10 @@ class AsyncModule {
    */
   #declare({ node: { start, end }, how }: DeclarationSite, variables: readonly string[]): void {
     const list = variables.join(",");
-    if (how !== "arrow") return void this.edits.push({ start, end: start, pieces: [`${how} ${list};`] });
+    if (how !== "arrow") {
+      this.edits.push({ start, end: start, pieces: [`${how} ${list};`] });
+      return;
+    }
     this.edits.push({ start, end: start, pieces: [`{let ${list};return (`] }, { start: end, end, pieces: [")}"] });
   }
 

@@ -105,7 +105,10 @@ function lowerAll(writer: StepWriter, operands: readonly Node[], container: Cont
   operands.forEach((operand, index) => {
     if (index > last || (index < last && isSteady(writer, operand))) return;
     // The slot stays unused, so that later slots have the names under which released versions have stored them.
-    if (index < last && isMethod(writer, operand)) return void writer.temporary(operand, "value");
+    if (index < last && isMethod(writer, operand)) {
+      writer.temporary(operand, "value");
+      return;
+    }
     const text = lower(writer, operand);
     texts.set(operand, index === last ? text : keepOperand(writer, operand, text, container));
   });

@@ -141,7 +141,10 @@ export class AwaitSites {
   /** The blocks that enclose the node, outermost first, across function boundaries. */
   #blocksAround(node: Node): readonly OpenBlock[] {
     let blocks = this.#blocks.get(node);
-    if (blocks === undefined) this.#blocks.set(node, (blocks = this.#findBlocks(node)));
+    if (blocks === undefined) {
+      blocks = this.#findBlocks(node);
+      this.#blocks.set(node, blocks);
+    }
     return blocks;
   }
 

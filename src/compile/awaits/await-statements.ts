@@ -194,7 +194,9 @@ function ifStatement(writer: StepWriter, node: Node): void {
 
 function whileStatement(writer: StepWriter, node: Node): void {
   const isDo = node.type === "DoWhileStatement";
-  const [begin, next, end] = [writer.label(), writer.label(), writer.label()];
+  const begin = writer.label();
+  const next = writer.label();
+  const end = writer.label();
   setJumps(writer, node, end, next);
   writer.markLabel(begin);
   if (!isDo) {
@@ -225,7 +227,9 @@ function forStatement(writer: StepWriter, node: Node): void {
   openScope(writer, node);
   if (init?.type === "VariableDeclaration") declare(writer, init);
   else if (init !== null) expressionStatement(writer, init);
-  const [begin, next, end] = [writer.label(), writer.label(), writer.label()];
+  const begin = writer.label();
+  const next = writer.label();
+  const end = writer.label();
   setJumps(writer, node, end, next);
   renew(writer, node);
   writer.markLabel(begin);
@@ -266,7 +270,8 @@ function switchStatement(writer: StepWriter, node: Node): void {
  * `onThrow`.
  */
 function withFinally(writer: StepWriter, node: Node, onThrow: Label, body: () => void): Finally {
-  const [how, value] = [writer.temporary(node, "way"), writer.temporary(node, "value")];
+  const how = writer.temporary(node, "way");
+  const value = writer.temporary(node, "value");
   const way: Finally = { entry: writer.label(), how, value, exits: [] };
   const outer = writer.handler;
   writer.handler = onThrow;
@@ -350,7 +355,9 @@ function iteration(writer: StepWriter, node: Node): void {
     ...lower(writer, source),
     method === undefined ? ")" : `,"${method}")`,
   ]);
-  const [next, end, onThrow] = [writer.label(), writer.label(), writer.label()];
+  const next = writer.label();
+  const end = writer.label();
+  const onThrow = writer.label();
   writer.markLabel(next);
   let got: readonly Piece[] = [result];
   if (waits) got = writer.wait([use(iterator), ".next()"], node);
@@ -400,7 +407,8 @@ function sourceOf(right: Node): [source: Node, method: string | undefined] {
 function waitForEnd(writer: StepWriter, way: Finally, close: readonly Piece[], node: Node): void {
   const closing = writer.temporary(node, "end");
   writer.set(closing, close);
-  const [over, onThrow] = [writer.label(), writer.label()];
+  const over = writer.label();
+  const onThrow = writer.label();
   writer.add("branch", [use(closing), "===void 0"], { to: over });
   const outer = writer.handler;
   writer.handler = onThrow;

@@ -37,7 +37,9 @@ export class Flow {
 
   #waysFrom({ kind, text, to, handler }: Instruction, at: number): Way[] {
     const ways: Way[] = [];
-    const add = (next: number, sets: readonly Slot[] = []): void => void ways.push({ to: next, sets: bitsOf(sets) });
+    const add = (next: number, sets: readonly Slot[] = []): void => {
+      ways.push({ to: next, sets: bitsOf(sets) });
+    };
     if (kind !== "jump" && kind !== "end" && at + 1 < this.instructions.length) add(at + 1);
     if (kind === "jump" || kind === "branch") add(this.#positions.get(to!)!);
     for (const { label, sets } of labelsOf(text)) add(this.#positions.get(label)!, sets);

@@ -125,7 +125,9 @@ class StepPrinter {
   }
 
   #frames(): string {
-    const [result, self, captured] = ["r", "t", "c"];
+    const result = "r";
+    const self = "t";
+    const captured = "c";
     const given = [...this.#writer.captured.values()];
     const fields = this.#fields.map(
       (slot) => `this.${slot.name}=${slot.isCaptured ? `${captured}[${given.indexOf(slot)}]` : "void 0"};`,

@@ -60,7 +60,10 @@ export class Variables extends Scopes {
 
   #use(node: Node, scope: Scope): void {
     const variable = this.meaning.get(node) ?? this.find(node["name"], scope);
-    if (variable === undefined) return void this.free.add(node["name"]);
+    if (variable === undefined) {
+      this.free.add(node["name"]);
+      return;
+    }
     this.meaning.set(node, variable);
     variable.uses.push({ node, inside: scope.owner });
     if (this.#written.has(node)) variable.writes++;
@@ -73,7 +76,10 @@ export class Variables extends Scopes {
     for (let at = this.parents.get(node); at !== undefined && !isFunction(at); at = this.parents.get(at)) {
       const takesBreak = at.type === "SwitchStatement" || (at.type === "LabeledStatement" && label !== undefined);
       if (!isLoop(at) && !(isBreak && takesBreak)) continue;
-      if (label === undefined || this.#hasLabel(at, label)) return void this.targets.set(node, at);
+      if (label === undefined || this.#hasLabel(at, label)) {
+        this.targets.set(node, at);
+        return;
+      }
     }
   }
 

@@ -89,9 +89,8 @@ export class ClassRegistration {
     const pieces = infoPieces(state, contents, repeat, isLocal);
     if (this.#constants !== undefined) pieces.push(...kindPieces(contents.fields));
     const info = withNote(pieces, note, contents.tables.renamed, name, `${this.#classPath}#${names.former}`);
-    const [path, source] = [name.slice(0, name.lastIndexOf("#")), `bundled:${note.source}`].map((text) =>
-      JSON.stringify(text),
-    );
+    const path = JSON.stringify(name.slice(0, name.lastIndexOf("#")));
+    const source = JSON.stringify(`bundled:${note.source}`);
     const begin =
       note.source === undefined ? "" : `${state.use("n")}(${path},()=>({}),{file:${source},load:${this.#load}});`;
     block.text = `static{${begin}${state.use("r")}(this,${JSON.stringify(name)}${info === undefined ? "" : `,${info}`});${staticText}}`;

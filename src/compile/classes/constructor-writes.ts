@@ -90,7 +90,7 @@ class WriteReader {
     const value = bare(right);
     const isChain = value.type === "AssignmentExpression" && value["operator"] === "=";
     const pairs = assignedPairsOf(target, value);
-    if (pairs !== undefined) for (const [pair, its] of pairs) this.#assign(pair, its);
+    if (pairs !== undefined) for (const [member, its] of pairs) this.#assign(member, its);
     else if (this.#fieldOf(target) === undefined) {
       this.code(target, true);
       this.#always(value);
@@ -220,7 +220,8 @@ function lastValue(assignment: Node): Node {
  */
 function assignedPairsOf(target: Node, value: Node): (readonly [Node, Node])[] | undefined {
   if (target.type === "ArrayPattern" && value.type === "ArrayExpression") {
-    const [targets, values] = [target["elements"], value["elements"]] as [(Node | null)[], (Node | null)[]];
+    const targets: (Node | null)[] = target["elements"];
+    const values: (Node | null)[] = value["elements"];
     const pairs = targets.map((each, i) => [each, values[i]] as const);
     return pairs.every(([each, its]) => each?.type === "MemberExpression" && its && its.type !== "SpreadElement")
       ? (pairs as unknown as [Node, Node][])
@@ -233,10 +234,10 @@ function assignedPairsOf(target: Node, value: Node): (readonly [Node, Node])[] |
     values.set(keyName(key), its as Node);
   }
   const pairs = (target["properties"] as Node[]).map(
-    ({ type, key, computed, value: pair }) =>
-      [pair, type === "Property" && computed !== true ? values.get(keyName(key)) : undefined] as const,
+    ({ type, key, computed, value: member }) =>
+      [member, type === "Property" && computed !== true ? values.get(keyName(key)) : undefined] as const,
   );
-  return pairs.every(([pair, its]) => (pair as Node | undefined)?.type === "MemberExpression" && its !== undefined)
+  return pairs.every(([member, its]) => (member as Node | undefined)?.type === "MemberExpression" && its !== undefined)
     ? (pairs as unknown as [Node, Node][])
     : undefined;
 }
@@ -248,8 +249,8 @@ function mayReturn(node: Node): boolean {
 /** Whether the expression has the same value whenever, and for whichever object, it is evaluated. */
 function isPure(value: Node, local: ReadonlySet<string>, constants: ReadonlyMap<string, Node>): boolean {
   const node = bare(value);
-  const all = (...pairs: readonly (Node | null)[]): boolean =>
-    pairs.every((pair) => pair !== null && isPure(pair, local, constants));
+  const all = (...nodes: readonly (Node | null)[]): boolean =>
+    nodes.every((each) => each !== null && isPure(each, local, constants));
   const operands = operandsOf(node);
   if (operands !== undefined) return all(...operands);
   switch (node.type) {

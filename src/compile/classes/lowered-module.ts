@@ -113,7 +113,8 @@ export class LoweredModule {
   }
 
   #read(): Facts {
-    return (this.#facts ??= factsOf(this.#program));
+    this.#facts ??= factsOf(this.#program);
+    return this.#facts;
   }
 }
 

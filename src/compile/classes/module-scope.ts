@@ -92,7 +92,7 @@ interface Surrounding {
 }
 
 /** Returns the surrounding of `child`. `outer` is that of `parent`. */
-function locationOf(child: Node, parent: Node, scope: Scope | undefined, outer: Surrounding): Surrounding {
+function surroundingOf(child: Node, parent: Node, scope: Scope | undefined, outer: Surrounding): Surrounding {
   let surrounding = scope === outer.scope ? outer : { ...outer, scope };
   const isStatic = parent["static"] === true;
   if (parent.type === "IfStatement" && child === parent["consequent"])
@@ -154,7 +154,7 @@ class ScopeReader implements ModuleScope {
       }
     }
     this.#scopes.enter(node, surrounding.scope, (child, scope) =>
-      this.#visit(child, locationOf(child, node, scope, surrounding)),
+      this.#visit(child, surroundingOf(child, node, scope, surrounding)),
     );
   }
 

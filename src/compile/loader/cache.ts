@@ -40,7 +40,7 @@ const staleTemporaryMs = 3_600_000;
 
 export class CompileCache {
   readonly #directory: string | undefined;
-  #writes = 0;
+  #hasWritten = false;
   #isReadOnly = false;
 
   /** Without a directory, the cache keeps nothing. */
@@ -89,7 +89,8 @@ export class CompileCache {
     if (this.#directory === undefined || this.#isReadOnly) return false;
     const temporary = join(this.#directory, `${key}.${process.pid}.${Math.random().toString(36).slice(2)}.tmp`);
     try {
-      if (this.#writes++ === 0) {
+      if (!this.#hasWritten) {
+        this.#hasWritten = true;
         makeDirectory(this.#directory, 0o755);
         this.#prune(this.#directory);
       }

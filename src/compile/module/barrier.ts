@@ -213,7 +213,10 @@ class BarrierWalker {
     const state = this.#state;
     const key = `${isStatic} ${object ?? ""} ${name}`;
     let flag = this.#flags.get(key);
-    if (flag === undefined) this.#flags.set(key, (flag = state.moduleVariable()));
+    if (flag === undefined) {
+      flag = state.moduleVariable();
+      this.#flags.set(key, flag);
+    }
     const call = isStatic
       ? `${state.use("s")}(${object},${JSON.stringify(name)})`
       : `${state.use("m")}(${JSON.stringify(`${this.#classPath}#${name}`)}${object === undefined ? "" : `,${object}`})`;

@@ -73,7 +73,10 @@ export function withCallsInPlace(compiled: CompiledModule, format: ModuleFormat)
 function layoutOf(program: Node, code: string): Layout {
   const layout: Layout = { calls: [], texts: [], ends: new Set() };
   const visit = (node: Node, parent: Node, isInClass: boolean): void => {
-    if (node.type === "Literal" || node.type === "TemplateElement") return void layout.texts.push(node);
+    if (node.type === "Literal" || node.type === "TemplateElement") {
+      layout.texts.push(node);
+      return;
+    }
     if (lacksSemicolon(node, parent, code)) layout.ends.add(node.end);
     if (node.type === "ExpressionStatement" && !isInClass) {
       const { type } = node["expression"]["argument"] ?? node["expression"];

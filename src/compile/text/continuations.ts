@@ -204,7 +204,8 @@ function valueText(code: string, written: Node, unknown: ReadonlySet<string>): s
     case "ChainExpression":
       return joined`(${node["expression"]})`;
     case "MemberExpression": {
-      const [object, key] = [node["object"] as Node, node["property"] as Node];
+      const object = node["object"] as Node;
+      const key = node["property"] as Node;
       const link = node["optional"] === true ? "?." : node["computed"] ? "" : ".";
       if (bare(object).type === "Literal") return undefined;
       return node["computed"] ? joined`${object}${link}[${key}]` : joined`${object}${link}${textOf(code, key)}`;

@@ -48,7 +48,7 @@ function settingsOf(options: CompilerOptions): Decorators | undefined {
   return { metadata: options.emitDecoratorMetadata === true, strictNulls };
 }
 
-const deepest = 20;
+const maxDepth = 20;
 
 function optionsOf(path: string, depth: number): CompilerOptions | undefined {
   let config: { extends?: string | string[]; compilerOptions?: CompilerOptions };
@@ -58,7 +58,7 @@ function optionsOf(path: string, depth: number): CompilerOptions | undefined {
     return undefined;
   }
   let options: CompilerOptions = {};
-  if (depth < deepest)
+  if (depth < maxDepth)
     for (const base of [config.extends ?? []].flat()) options = { ...options, ...baseOptions(path, base, depth + 1) };
   return { ...options, ...config.compilerOptions };
 }

@@ -7,7 +7,7 @@ import { isClass, keyName, type Node } from "./ast.ts";
 import type { Declarations } from "./declarations.ts";
 
 /** Types may contain themselves. */
-const deepest = 5;
+const maxDepth = 5;
 
 export class ExampleArguments {
   readonly #declarations: Declarations;
@@ -38,7 +38,7 @@ export class ExampleArguments {
   /** `name`: what the value is called, which serves as an example of a text. */
   #example(type: Node, name: string, depth: number): unknown {
     const inner = (next: Node, called = name): unknown =>
-      depth < deepest ? this.#example(next, called, depth + 1) : null;
+      depth < maxDepth ? this.#example(next, called, depth + 1) : null;
     switch (type.type) {
       case "TSStringKeyword":
         return name.replace(/^_/, "");

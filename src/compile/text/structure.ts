@@ -30,7 +30,10 @@ export function structureOf(
   };
   const addNode = (written: Node): void => {
     if (written.type === "ParenthesizedExpression") return add(written["expression"]);
-    if (isLeftOut(written)) return void pieces.push("…");
+    if (isLeftOut(written)) {
+      pieces.push("…");
+      return;
+    }
     const node = spelling === "written" ? written : respelled(written, spelling);
     pieces.push("(", node.type ?? "");
     for (const key in node) {

@@ -161,8 +161,10 @@ export class HyParView extends Service implements Membership, HyParViewApi, Fail
     const node = this.turn.sender.name!;
     if (this.neighbours.has(node)) return;
     const isAnswer = this.#asked.delete(node);
-    if (this.hasDeparted || !(isAnswer || need === "few" || this.neighbours.size < this.#options.active))
-      return void this.#at(node).unlink(this.hasDeparted);
+    if (this.hasDeparted || !(isAnswer || need === "few" || this.neighbours.size < this.#options.active)) {
+      this.#at(node).unlink(this.hasDeparted);
+      return;
+    }
     if (!isAnswer) this.#at(node).link("spare");
     if (this.neighbours.size >= this.#options.active) this.#drop(this.#anyOf(this.neighbours)!, false);
     this.neighbours.add(node);
@@ -208,7 +210,10 @@ export class HyParView extends Service implements Membership, HyParViewApi, Fail
     if (node === nodeOf(this.#own) || this.neighbours.has(node) || this.passive.has(node)) return;
     this.passive.add(node);
     if (this.passive.size > this.#options.passive)
-      for (const oldest of this.passive) return void this.passive.delete(oldest);
+      for (const oldest of this.passive) {
+        this.passive.delete(oldest);
+        return;
+      }
   }
 
   #onPeriod() {

@@ -31,14 +31,13 @@ const othersCount = 10;
  * app({ version: 1 }).service("members", () => new HyParView({ founders }));
  */
 export function meshOf(nodes: readonly string[]): Mesh {
-  const [first, second, third] = ["first", "second", "third"].map((ring) => shuffled(nodes, ring)) as [
-    string[],
-    string[],
-    string[],
-  ];
-  const [inFirst, inSecond, inThird] = [first, second, third].map(
-    (ring) => new Map(ring.map((node, at) => [node, at])),
-  ) as [Map<string, number>, Map<string, number>, Map<string, number>];
+  const first = shuffled(nodes, "first");
+  const second = shuffled(nodes, "second");
+  const third = shuffled(nodes, "third");
+  const indexesIn = (ring: readonly string[]): Map<string, number> => new Map(ring.map((node, at) => [node, at]));
+  const inFirst = indexesIn(first);
+  const inSecond = indexesIn(second);
+  const inThird = indexesIn(third);
   const around = (ring: readonly string[], at: number): string[] => [ring.at(at - 1)!, ring[(at + 1) % ring.length]!];
   const neighboursOf = (node: string): Set<string> => {
     const neighbours = new Set([...around(first, inFirst.get(node)!), ...around(second, inSecond.get(node)!)]);

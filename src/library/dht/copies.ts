@@ -76,7 +76,10 @@ export abstract class Copies extends Service implements CopyApi {
 
   protected partition(index: number): Partition {
     let partition = this.partitions.get(index);
-    if (partition === undefined) this.partitions.set(index, (partition = new Partition(index, this.placeOf(index))));
+    if (partition === undefined) {
+      partition = new Partition(index, this.placeOf(index));
+      this.partitions.set(index, partition);
+    }
     return partition;
   }
 

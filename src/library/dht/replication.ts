@@ -26,13 +26,13 @@ import {
 } from "./partition.ts";
 
 /** How much of a partition is sent in one message: small enough for a short turn. A single value may be larger. */
-const partBytes = 256 * 1024;
+const chunkBytes = 256 * 1024;
 
 /**
  * How often a request may be forwarded. The owner may change while a request is on its way, but not this often. If two
  * nodes each believe that the other is the owner, one of them has lost its data, or its peers have given it up.
  */
-const maxPassed = 8;
+const maxForwards = 8;
 
 const fromPeers = { from: "peers" } as const;
 
@@ -81,7 +81,7 @@ export abstract class Replication extends Copies implements PartitionApi {
   /** Called by the node that the client asked, or by a node that forwards the request. */
   serve(request: Request, passed = 0): unknown {
     const partition = this.partition(this.indexOf(request.key));
-    const isLost = passed > maxPassed && partition.ownership === null;
+    const isLost = passed > maxForwards && partition.ownership === null;
     if (isLost && !this.isResponsible(partition))
       throw new Rejection(`nobody owns partition ${partition.index}`, { code: "NO_OWNER" });
     const answer = this.turn.deferReply<unknown>();
@@ -226,7 +226,7 @@ export abstract class Replication extends Copies implements PartitionApi {
     const { index, epoch } = partition;
     const { entries, end } = partition.copy!;
     const contents: [string, unknown][] = [];
-    for (let bytes = 0; replica.sent < replica.keys.length && bytes < partBytes; replica.sent++) {
+    for (let bytes = 0; replica.sent < replica.keys.length && bytes < chunkBytes; replica.sent++) {
       const key = replica.keys[replica.sent]!;
       if (!entries.has(key)) continue;
       contents.push([key, entries.get(key)]);

@@ -72,14 +72,14 @@ export class Silence<Node> {
   tick(nodes: Iterable<Node>): Silent<Node> {
     const wanted = new Set(nodes);
     for (const node of this.#ticks.keys()) if (!wanted.has(node)) this.#ticks.delete(node);
-    const told = { silent: [] as Node[], gone: [] as Node[] };
+    const result = { silent: [] as Node[], gone: [] as Node[] };
     for (const node of wanted) {
       const ticks = (this.#ticks.get(node) ?? 0) + 1;
       if (ticks > this.#goneAfter) continue;
       this.#ticks.set(node, ticks);
-      if (ticks === this.#goneAfter) told.gone.push(node);
-      else if (ticks === 2) told.silent.push(node);
+      if (ticks === this.#goneAfter) result.gone.push(node);
+      else if (ticks === 2) result.silent.push(node);
     }
-    return told;
+    return result;
   }
 }

@@ -284,14 +284,14 @@ export class Swim extends Service implements FailureDetector, SwimApi {
    * while.
    */
   #newsFor(receiver: Member, better: readonly Member[] = []): readonly MemberNews[] {
-    const told = new Set([this.#own, ...better, ...this.#suspected]);
-    if (receiver.standing === "gone") told.add(receiver);
+    const selected = new Set([this.#own, ...better, ...this.#suspected]);
+    if (receiver.standing === "gone") selected.add(receiver);
     for (const [member, left] of this.#news) {
-      told.add(member);
+      selected.add(member);
       if (left > 1) this.#news.set(member, left - 1);
       else this.#news.delete(member);
     }
-    return Array.from(told, toNews);
+    return Array.from(selected, toNews);
   }
 
   /** Returns the members about which this node has later news than the sender. */

@@ -72,7 +72,8 @@ export class LeafSet<T = unknown> {
 
   /** Whether `key` lies between nodes of the set. Then the nearest node to it is one of them. */
   covers(key: Key): boolean {
-    const [first, last] = [this.before.at(-1), this.after.at(-1)];
+    const first = this.before.at(-1);
+    const last = this.after.at(-1);
     // If the two sides meet, the set covers the whole ring.
     if (first === undefined || last === undefined || this.after.some((place) => place.key === first.key)) return true;
     return key === first.key || isUpTo(first.key, key, last.key);
@@ -96,14 +97,16 @@ export class LeafSet<T = unknown> {
 export function nearestOf<T>(places: readonly Place<T>[], key: Key): Place<T> | undefined {
   // The nearest is one of the two places that the key lies between. Comparing strings is much faster than calculating
   // distances.
-  let [below, above] = [places[0], places[0]];
+  let below = places[0];
+  let above = places[0];
   for (const place of places) {
     if (place.key === key) return place;
     if (isBetween(below!.key, place.key, key)) below = place;
     if (isBetween(key, place.key, above!.key)) above = place;
   }
   if (below === above) return below;
-  const [down, up] = [distance(below!.key, key), distance(above!.key, key)];
+  const down = distance(below!.key, key);
+  const up = distance(above!.key, key);
   return down < up || (down === up && below!.key < above!.key) ? below : above;
 }
 

@@ -143,7 +143,8 @@ export function foundersOf(nodes: readonly string[]): Founders {
 
 /** The index of the first founder at `key` or after it; 0 if there is none. */
 export function indexAt(founders: Founders, key: Key): number {
-  let [low, high] = [0, founders.length];
+  let low = 0;
+  let high = founders.length;
   while (low < high) {
     const middle = (low + high) >> 1;
     if (founders[middle]!.key < key) low = middle + 1;

@@ -378,7 +378,10 @@ export class TwoPhaseCommit extends Service implements Transactions, FailureUser
   #endingsOf(transaction: string): [Map<number, Ending>, number] {
     const [coordinator, number] = transaction.split("/") as [string, string];
     let endings = this.#endings.get(coordinator);
-    if (endings === undefined) this.#endings.set(coordinator, (endings = new Map()));
+    if (endings === undefined) {
+      endings = new Map();
+      this.#endings.set(coordinator, endings);
+    }
     return [endings, Number(number)];
   }
 

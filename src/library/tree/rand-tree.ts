@@ -251,9 +251,9 @@ export class RandTree extends WatchingNode<RandTreeApi> implements Tree, RandTre
   depart() {
     if (this.hasDeparted) return;
     this.hasDeparted = true;
-    const told = new Set([...this.neighbours(), ...this.#roots]);
-    told.delete(this.node);
-    for (const node of told) this.at(node).departed(this.own);
+    const recipients = new Set([...this.neighbours(), ...this.#roots]);
+    recipients.delete(this.node);
+    for (const node of recipients) this.at(node).departed(this.own);
     for (const child of this.children) this.#place.drop(child);
     this.#endSearch();
     this.#detach();

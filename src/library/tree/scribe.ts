@@ -164,7 +164,10 @@ export class Scribe extends WatchingNode<ScribeApi> implements OverlayUser, Scri
   multicast(name: string, message: unknown) {
     let outgoing = this.#outgoing.get(name);
     const isBusy = outgoing !== undefined;
-    if (outgoing === undefined) this.#outgoing.set(name, (outgoing = { messages: [], nextTry: null }));
+    if (outgoing === undefined) {
+      outgoing = { messages: [], nextTry: null };
+      this.#outgoing.set(name, outgoing);
+    }
     outgoing.messages.push({ from: this.#overlay.own, number: ++this.#sent, message });
     if (!isBusy) this.#send(name);
   }
@@ -181,7 +184,10 @@ export class Scribe extends WatchingNode<ScribeApi> implements OverlayUser, Scri
 
   #group(name: string): Group {
     let group = this.groups.get(name);
-    if (group === undefined) this.groups.set(name, (group = new Group(name)));
+    if (group === undefined) {
+      group = new Group(name);
+      this.groups.set(name, group);
+    }
     return group;
   }
 

@@ -11,7 +11,7 @@ export interface ShortageReports {
   /** A write or a sync has failed for good: the node must stop. */
   onFailed(error: DiskError): void;
   /** Called with the reason why the component is blocked, and with null once it no longer is. */
-  onLacking(error: DiskError | null): void;
+  onShortage(error: DiskError | null): void;
 }
 
 export class DiskWork {

@@ -51,21 +51,21 @@ export class KeptForArchive {
   add(kept: KeptFile): void {
     this.#kept.push(kept);
     this.#keptBytes += kept.bytes;
-    this.#poll(this.#keptBytes > this.#maxBytes);
+    this.#release(this.#keptBytes > this.#maxBytes);
   }
 
   reached(progress: ArchiveProgress): void {
     this.progress = progress;
-    this.#poll(false);
+    this.#release(false);
   }
 
-  #poll(letsGo: boolean): void {
+  #release(isOverLimit: boolean): void {
     const { group, files } = this.progress;
     const kept = this.#kept;
     this.#kept = [];
     for (const each of kept) {
       const isNeeded = each.kind === "segment" ? each.group >= group : each.group > files;
-      if (isNeeded && !letsGo) this.#kept.push(each);
+      if (isNeeded && !isOverLimit) this.#kept.push(each);
       else {
         this.#keptBytes -= each.bytes;
         each.release();

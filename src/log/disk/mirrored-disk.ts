@@ -122,7 +122,8 @@ export class MirroredDisk implements Disk {
 
   rename(from: string, to: string): void {
     this.#disk.rename(from, to);
-    const [name, target] = [nameOf(from), nameOf(to)];
+    const name = nameOf(from);
+    const target = nameOf(to);
     const end = this.#ends.get(name);
     if (end === undefined || isLocal(target)) {
       this.#remove(target);
@@ -165,8 +166,8 @@ export class MirroredDisk implements Disk {
   syncDirectoryNow(): void {}
 
   #whenDurable(path: string, operation: "sync" | "sync-directory", callback: DiskCallback): void {
-    const told = (): void => callback(this.#isOver ? new DiskError(notOwned, operation, path) : null);
-    this.#waiting.push({ upTo: this.#made, callback: told });
+    const report = (): void => callback(this.#isOver ? new DiskError(notOwned, operation, path) : null);
+    this.#waiting.push({ upTo: this.#made, callback: report });
     // Commit in a microtask, so that further writes of this tick join the batch.
     if (!this.#isCommitting) void Promise.resolve().then(() => this.#commit());
   }

@@ -73,7 +73,7 @@ function examine(disk: Disk, options: OpenLogOptions): ExaminedLog {
   const blocks = blockSizes(disk, directory, new Set([...(snapshot?.blocks ?? []), ...(options.blocks ?? [])]));
 
   const begin = (late?: LateOptions): TurnLog => {
-    const letGo = disk.claimDirectory(directory);
+    const releaseDirectory = disk.claimDirectory(directory);
     let begun: BegunSegment;
     try {
       // Blocks that no snapshot names are not needed: the log contains their messages.
@@ -81,7 +81,7 @@ function examine(disk: Disk, options: OpenLogOptions): ExaminedLog {
       const names = superfluous.map(({ name }) => name);
       begun = beginSegment(disk, options, files, segments, chain, names);
     } catch (error) {
-      letGo();
+      releaseDirectory();
       throw error;
     }
     const log = new TurnLog(
@@ -89,7 +89,7 @@ function examine(disk: Disk, options: OpenLogOptions): ExaminedLog {
       { ...options, ...late },
       {
         ...begun,
-        letGo,
+        releaseDirectory,
         lastGroup: chain.lastGroup,
         lastTurn,
         snapshots: files.snapshots.map((file) => file.name),

@@ -120,7 +120,10 @@ function verifyOnce(disk: Disk, directory: string, salt: number): LogReport {
   const named = new Set(snapshot?.blocks);
   for (const { name, number } of listed.blocks)
     if (named.delete(number)) add(name, "outbox", checkPiece(number));
-    else add(name, "outbox", (report) => (report.remark = "no snapshot names it: what it holds is in the log"));
+    else
+      add(name, "outbox", (report) => {
+        report.remark = "no snapshot names it: what it holds is in the log";
+      });
   for (const missing of named) add(blockName(missing), "outbox", checkPiece(missing), false);
   for (const { name, number } of listed.answers) add(name, "answers", checkPiece(number));
   for (const { name } of listed.free) add(name, "free");

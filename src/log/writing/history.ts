@@ -8,7 +8,7 @@ import { inOrderOfLog, listPastFiles, type PastFile, pastFile } from "../disk/fi
 import { beginBytes, decodeBegin, pieceHeaderBytes } from "../format/snapshot-format.ts";
 
 /** A number of bytes, or "unused": whatever the log leaves unused of the space that it may take anyway. */
-export type HistoryQuota = number | "spare";
+export type HistoryQuota = number | "unused";
 
 /** The sizes of the files that a recovery needs. */
 export interface NeededSpace {
@@ -110,7 +110,7 @@ export class History {
    */
   #roomBytes(): number {
     const { quota, needed } = this.#ports;
-    if (quota !== "spare") return quota;
+    if (quota !== "unused") return quota;
     const { liveBytes, snapshotBytes, isTakingSnapshot } = needed();
     const reservedBytes = (isTakingSnapshot ? 3 : 4) * snapshotBytes + 48 * mebibyte - liveBytes;
     return this.#disk.isInOrder ? Math.min(reservedBytes, maxRemoteHistoryBytes) : reservedBytes;

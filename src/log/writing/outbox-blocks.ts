@@ -100,8 +100,8 @@ export class OutboxBlocks {
   #isUnsynced(block: number, error: DiskError | null): void {
     if (error !== null) this.#unsynced.set(block, error);
     else if (!this.#unsynced.delete(block)) return;
-    for (const first of this.#unsynced.values()) return this.#options.onLacking(first);
-    this.#options.onLacking(null);
+    for (const first of this.#unsynced.values()) return this.#options.onShortage(first);
+    this.#options.onShortage(null);
   }
 
   /**

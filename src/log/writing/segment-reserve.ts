@@ -62,7 +62,7 @@ export class SegmentReserve {
     try {
       next = this.#obtain(use);
     } catch (error) {
-      this.#hasNoRoom(error, null);
+      this.#reportShortage(error, null);
       return;
     }
     this.#next = next;
@@ -117,34 +117,34 @@ export class SegmentReserve {
     if (this.#next !== next || this.#stopped) return;
     const { segmentBytes, sliceBytes } = this.#options;
     if (next.filledBytes >= segmentBytes) {
-      this.#options.onLacking(null);
+      this.#options.onShortage(null);
       return;
     }
     const count = Math.min(sliceBytes, segmentBytes - next.filledBytes);
     try {
       this.#disk.write(next.file, next.filledBytes, this.#zeros, 0, count);
     } catch (error) {
-      this.#hasNoRoom(error, next);
+      this.#reportShortage(error, next);
       return;
     }
     next.filledBytes += count;
     this.#work.sync(next.file, (error) => {
       if (error === null) this.#fill(next);
       // If the segment is in use by now, a failed sync may also have lost a group that was written to it.
-      else if (mayPass(error) && this.#next === next) this.#hasNoRoom(error, next);
+      else if (mayPass(error) && this.#next === next) this.#reportShortage(error, next);
       else this.#options.onFailed(error);
     });
   }
 
   /** There is no room: gives up the partly filled file, and reports the error. */
-  #hasNoRoom(error: unknown, partial: NextSegment | null): void {
+  #reportShortage(error: unknown, partial: NextSegment | null): void {
     if (!(error instanceof DiskError)) throw error;
     if (partial !== null) {
       this.#next = null;
       this.#work.close(partial.file);
       this.#discard(partial.file.path);
     }
-    this.#options.onLacking(error);
+    this.#options.onShortage(error);
   }
 
   #discard(path: string): void {

@@ -117,7 +117,8 @@ export class GroupTiming {
     this.#half = Math.ceil(this.#all / 2);
     this.#durableMs = nowMs;
     const isUneven = pending > 0 && pending * unevenShare < turns;
-    if (++this.#sinceChoice < groupsBetweenChoices && !isUneven) return true;
+    this.#sinceChoice++;
+    if (this.#sinceChoice < groupsBetweenChoices && !isUneven) return true;
     if (idleMs === undefined || idleMs < tookMs / 4) return true;
     this.#sinceChoice = 0;
     return false;

@@ -67,5 +67,5 @@ export interface TurnLogStart extends BegunSegment {
   /** The blocks of messages that the newest snapshot names, with their sizes. */
   readonly blocks: ReadonlyMap<number, number>;
   /** Called when the log is closed: its directory need not stay open any longer. */
-  letGo(): void;
+  releaseDirectory(): void;
 }

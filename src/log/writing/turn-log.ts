@@ -45,7 +45,7 @@ const minFreeSegmentsToResume = 5;
  * What can be missing: room for a group that waits to be written, the next segment, a block of messages, or free space
  * on a file system where overwriting takes new space.
  */
-type ShortageKind = "group" | "segment" | "block" | "spare";
+type ShortageKind = "group" | "segment" | "block" | "free space";
 
 export class TurnLog {
   readonly counters: TurnLogCounters = noCounts();
@@ -60,7 +60,7 @@ export class TurnLog {
   readonly #work: DiskWork;
   /** The reasons why the log cannot grow. A shortage is transient, and does not endanger durable data. */
   readonly #shortages = new Map<ShortageKind, DiskError>();
-  #letGo: () => void;
+  #releaseDirectory: () => void;
   readonly #segments: Segments;
   readonly #history: History | undefined;
   readonly #writer: GroupWriter;
@@ -93,11 +93,11 @@ export class TurnLog {
     this.#snapshotSequence = start.snapshotSequence;
     this.#snapshotBytes = start.snapshotBytes;
     this.#work = new DiskWork(disk, options.archive, () => this.#writer.lastGroup);
-    this.#letGo = start.letGo;
+    this.#releaseDirectory = start.releaseDirectory;
     this.answers = new AnswerFiles(disk, this.#work, options);
     const reporting = (kind: ShortageKind): ShortageReports => ({
       onFailed: (error) => this.#fail(error),
-      onLacking: (error) => this.#report(kind, error),
+      onShortage: (error) => this.#report(kind, error),
     });
     const { directory, salt, archive, sliceBytes = defaultSliceBytes } = options;
     const { segmentBytes } = this;
@@ -295,8 +295,8 @@ export class TurnLog {
     try {
       const freeBytes = this.#disk.spareBytes(directory);
       this.#mayLoseRoom = freeBytes < Infinity;
-      const min = this.segmentBytes * (this.#shortages.has("spare") ? minFreeSegmentsToResume : minFreeSegments);
-      this.#report("spare", freeBytes < min ? new DiskError("ENOSPC", "write", directory) : null);
+      const min = this.segmentBytes * (this.#shortages.has("free space") ? minFreeSegmentsToResume : minFreeSegments);
+      this.#report("free space", freeBytes < min ? new DiskError("ENOSPC", "write", directory) : null);
     } catch (error) {
       // A disk that cannot report its free space may still have enough.
       if (!(error instanceof DiskError)) throw error;
@@ -355,8 +355,8 @@ export class TurnLog {
       this.#options.archive?.closed();
     }
     this.#work.whenIdle(() => {
-      this.#letGo();
-      this.#letGo = () => {};
+      this.#releaseDirectory();
+      this.#releaseDirectory = () => {};
       callback();
     });
   }

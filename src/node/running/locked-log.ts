@@ -59,7 +59,7 @@ export class LockedLog {
   /** From now on it is written. `kernel` has the state that was found, if there was any. */
   begin(found: FoundLog, kernel: KernelView): TurnLog {
     this.#storage.lock.announce();
-    const usual = kernel.hasState && kernel.state.keepsNoHistory === true ? 0 : "spare";
+    const usual = kernel.hasState && kernel.state.keepsNoHistory === true ? 0 : "unused";
     this.#history = this.#storage.history ?? usual;
     return (this.#space.log = this.#log = found.begin({ history: this.#history }));
   }
