@@ -1,11 +1,16 @@
 /** The arguments of a call or a live question as JSON. Refuses what would arrive as something else. */
 import { CallError } from "./call-error.ts";
+import type { Message } from "./message-path.ts";
 
 /**
  * A copy, because the caller may change the arguments later. `toJSON` applies, and properties that are undefined are left
- * out. Errors: a CallError with MK_ARGUMENTS_INVALID.
+ * out. Errors: a CallError with MK_ARGUMENTS_INVALID, or with MK_ADDRESS_INVALID for a parameter of the key.
  */
-export function copiedArguments(service: string, method: string, args: readonly unknown[]): unknown[] {
+export function copiedArguments({ service, params, method }: Message, args: readonly unknown[]): unknown[] {
+  if (params?.some((param) => typeof param !== "string" || !param)) {
+    const message = `a parameter of a key of ${service} is empty, or is not a string`;
+    throw new CallError(0, { code: "MK_ADDRESS_INVALID", message, remedy: "Convert a number with String(id)." }, true);
+  }
   // Arguments at the end that are undefined are left out, so that the defaults of their parameters apply.
   const given = args.slice(0, args.findLastIndex((each) => each !== undefined) + 1);
   try {

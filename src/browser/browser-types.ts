@@ -1,5 +1,6 @@
 /** The types with which a page sees an app. Nothing here runs. */
 import type { App } from "../service/app.ts";
+import type { KeyIn, KindNames, ServiceIn } from "../service/kind-types.ts";
 import type { Answer, MethodName } from "../service/messages.ts";
 import type { CallError } from "./call-error.ts";
 
@@ -52,13 +53,19 @@ export type BrowserService<T, M = never> = [M] extends [never]
     };
 
 /**
- * The services of the app `A` as a page calls them, by name or by key. See `browserClient` for `C`.
+ * The services of the app `A` as a page calls them, by name or by key. A kind is a function of its parameters. See `browserClient` for `C`.
  * @example
  * const shop = app({ version: 1 }).service("bank", () => new Bank());
  * const api: BrowserClient<typeof shop> = browserClient<typeof shop>("/api");
  */
 export type BrowserClient<A, C = never> =
-  A extends App<infer S, any, any, any> ? { readonly [K in keyof S]: BrowserService<S[K], TableOf<S[K], C>> } : never;
+  A extends App<infer S, any, any, any>
+    ? {
+        readonly [K in keyof S]: K extends KindNames<S>
+          ? (...key: KeyIn<S[K]>) => BrowserService<ServiceIn<S[K]>, TableOf<ServiceIn<S[K]>, C>>
+          : BrowserService<S[K], TableOf<S[K], C>>;
+      }
+    : never;
 
 /**
  * What a page knows of a live question. It is another object after each change.
@@ -98,8 +105,10 @@ export interface Live<R> extends AsyncIterable<R> {
 export interface KeptCall {
   /** Its Idempotency-Key. */
   readonly key: string;
-  /** The name of the service, or its key. */
+  /** The name of the service, its key, or its kind. */
   readonly service: string;
+  /** The parameters of the key, if `service` is a kind. */
+  readonly params?: readonly string[];
   /** The name of the message. */
   readonly method: string;
   /** Its arguments. */

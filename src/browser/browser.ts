@@ -20,6 +20,7 @@ const onLogin = new WeakMap<object, () => void>();
 /**
  * A typed client for the services at `url`, such as "/api". `api.orders.place("tea")` is repeated until it is answered, and runs once. When it
  * resolves, the page's live answers show what it has done. `api.orders.list.live()` listens to a message with `readOnly: true`.
+ * A kind is a function of its key: `api.tickets(org, id).close()`. A parameter that is empty or no string fails with MK_ADDRESS_INVALID.
  *
  * `A` is the type of the app: import it with `import type`. `C` may name classes of services, as `typeof Orders | typeof Stock`. If their `messages` are
  * declared with `satisfies Messages<…>`, only those with `readOnly` have `live`. Calls throw a CallError; its code is
@@ -45,13 +46,21 @@ export function browserClient<A, C = never>(url: string, options: BrowserOptions
   const requests = requestsTo(url, options);
   const listening = listeningOf(requests);
   const calls = pageCalls(requests, options, listening.shown);
-  const api = byName((service) =>
-    byName((method) =>
-      Object.assign((...args: unknown[]) => calls.call(service, method, args), {
-        live: (...args: unknown[]) => listening.question(service, method, args),
-      }),
-    ),
-  );
+  const messagesOf = (service: string, params?: readonly string[], target?: object): object =>
+    byName((method) => {
+      const message = { service, ...(params && { params }), method };
+      return Object.assign((...args: unknown[]) => calls.call(message, args), {
+        live: (...args: unknown[]) => listening.question(message, args),
+      });
+    }, target);
+  // Only types tell a kind from a service, so each name can be used as both.
+  const api = byName((name) => {
+    const ofKey = (...params: unknown[]): object =>
+      // React's `useState` and its setter call a function that they are given. A service must come out of that unchanged.
+      params.length > 1 || /string|number/.test(typeof params[0]) ? messagesOf(name, params as string[]) : service;
+    const service = messagesOf(name, undefined, withoutProperties(ofKey));
+    return service;
+  });
   onLogin.set(api, () => {
     calls.loginChanged();
     listening.forget();
@@ -74,9 +83,15 @@ export function loginChanged(api: object): void {
   onLogin.get(api)!();
 }
 
-/** An object that has every name, but is no promise. */
-function byName(make: (name: string) => object): object {
-  return new Proxy(Object.create(null), {
+/** Frees the names of a function's properties, such as `name` and `call`, for messages. */
+function withoutProperties(target: object): object {
+  for (const name of ["name", "length"]) Reflect.deleteProperty(target, name);
+  return Object.setPrototypeOf(target, null);
+}
+
+/** An object that has every name, but is no promise. `target` caches what `make` returns. */
+function byName(make: (name: string) => object, target = Object.create(null)): object {
+  return new Proxy(target, {
     get: (made, name) =>
       typeof name === "symbol" || name === "then" || name === "toJSON" ? undefined : (made[name] ??= make(name)),
   });

@@ -5,11 +5,12 @@ import { CallError } from "./call-error.ts";
 import { deliver, forProgram, maxAgeMs } from "./delivery.ts";
 import { keptCalls, type KeptCalls, type StoredCall } from "./kept-calls.ts";
 import { shareLoginChanges, visibleCookies } from "./login.ts";
+import type { Message } from "./message-path.ts";
 import { page } from "./page.ts";
 import { ticketHeaders, type Requests } from "./requests.ts";
 
 export interface PageCalls {
-  call(service: string, method: string, args: readonly unknown[]): Promise<unknown>;
+  call(message: Message, args: readonly unknown[]): Promise<unknown>;
   /** Notifies all clients in all windows. */
   loginChanged(): void;
 }
@@ -37,14 +38,15 @@ export function pageCalls(requests: Requests, options: BrowserOptions, shown: (t
   });
 
   return {
-    async call(service, method, given) {
-      const args = copiedArguments(service, method, given);
+    async call(message, given) {
+      const { service, method } = message;
+      const args = copiedArguments(message, given);
       const { login, url } = requests;
       const kept = currentKept;
       // The node recognises a page's key by its four long numbers (turn/state/request-keys.ts).
       const numbers = crypto.getRandomValues(new Uint32Array(4)).map((number) => number | (1 << 31));
       const at = Date.now();
-      const call: StoredCall = { sharers: 0, key: numbers.join("-"), service, method, args, at, number: made++, url };
+      const call: StoredCall = { sharers: 0, key: numbers.join("-"), ...message, args, at, number: made++, url };
       let isPending = true;
       call.user = login.user;
       try {

@@ -6,7 +6,8 @@
 import type { KeptCall } from "./browser-types.ts";
 import { CallError } from "./call-error.ts";
 import { visibleCookies, type Login } from "./login.ts";
-import { isFinal, messagePath, backoffMs, type Requests } from "./requests.ts";
+import { messagePath } from "./message-path.ts";
+import { isFinal, backoffMs, type Requests } from "./requests.ts";
 
 /** The node forgets a key after a day. A call that is sent later could run twice. */
 export const maxAgeMs = 20 * 3_600_000;
@@ -75,7 +76,7 @@ export async function deliver(requests: Requests, call: Call, delivery: Delivery
     try {
       // A connection may be dead without anybody noticing.
       const signal = AbortSignal.timeout(Math.min(leftMs, tryMs * (tries + 1)));
-      const response = await requests.send(messagePath(service, method), headers, signal, args, given);
+      const response = await requests.send(messagePath(call), headers, signal, args, given);
       return [await response.json(), Number(response.headers.get("maceken-turn"))];
     } catch (error) {
       failure = error;

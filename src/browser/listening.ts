@@ -4,9 +4,10 @@
  */
 import { copiedArguments } from "./arguments.ts";
 import { CallError } from "./call-error.ts";
+import { messagePath } from "./message-path.ts";
 import { page } from "./page.ts";
 import { questionOf, type WatchedQuery } from "./question.ts";
-import { isFinal, messagePath, backoffMs, ticketHeaders, type Requests } from "./requests.ts";
+import { isFinal, backoffMs, ticketHeaders, type Requests } from "./requests.ts";
 
 /** The node sends something every 10 s. */
 const silentMs = 25_000;
@@ -24,6 +25,11 @@ export interface PageListening {
 }
 
 type News = [position: number, version?: string, status?: number, answer?: never];
+
+/** A query in the list that the page sends. A key is its kind followed by its parameters. */
+function entryOf({ asked: [{ service, params, method }, args], ticket, version }: WatchedQuery): unknown[] {
+  return [params ? [service, ...params] : service, method, args, ticket, version];
+}
 
 export function listeningOf(requests: Requests): PageListening {
   const known = new Map<string, WatchedQuery>();
@@ -60,10 +66,10 @@ export function listeningOf(requests: Requests): PageListening {
   /** Returns the questions that have a ticket. */
   const admitted = async (signal: AbortSignal): Promise<WatchedQuery[]> => {
     const ask = async (question: WatchedQuery): Promise<WatchedQuery[]> => {
-      const [service, method, args] = question.asked;
+      const [message, args] = question.asked;
       try {
         if (Math.abs(Date.now() - question.ticketMs) > 30_000) {
-          const path = `${messagePath(service, method)}?args=${encodeURIComponent(JSON.stringify(args))}`;
+          const path = `${messagePath(message)}?args=${encodeURIComponent(JSON.stringify(args))}`;
           const response = await requests.send(path, ticketHeaders, signal);
           question.ticket = (await response.json()) as string;
           question.ticketMs = Date.now();
@@ -119,7 +125,7 @@ export function listeningOf(requests: Requests): PageListening {
         `-/live?turn=${Math.max(latest, ...waiting.values())}${isStream ? "" : "&poll"}`,
         { accept: "text/event-stream" },
         mine.signal,
-        asked.map((each) => [...each.asked, each.ticket, each.version]),
+        asked.map(entryOf),
       );
       const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
       for (let rest = "", piece; (piece = (await reader.read()).value) !== undefined && !mine.signal.aborted; ) {
@@ -181,18 +187,18 @@ export function listeningOf(requests: Requests): PageListening {
   };
 
   return {
-    question(service, method, args) {
+    question(message, args) {
       let refusal: CallError | undefined;
       try {
-        args = copiedArguments(service, method, args);
+        args = copiedArguments(message, args);
       } catch (error) {
         // It is not thrown, because pages ask while they render.
         refusal = error as CallError;
       }
-      const key = refusal?.message ?? JSON.stringify([service, method, args]);
+      const key = refusal?.message ?? JSON.stringify([message, args]);
       if (known.size > 1_000 + active.size)
         for (const [each, question] of known) if (!active.has(question)) known.delete(each);
-      if (!known.has(key)) known.set(key, questionOf([service, method, args], listened, refusal));
+      if (!known.has(key)) known.set(key, questionOf([message, args], listened, refusal));
       return known.get(key)!;
     },
     shown: (turn) =>

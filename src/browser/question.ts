@@ -1,9 +1,10 @@
 /** A live question as the page's code sees it: its state, and who listens. */
 import type { Live, LiveState } from "./browser-types.ts";
 import type { CallError } from "./call-error.ts";
+import type { Message } from "./message-path.ts";
 
 export interface WatchedQuery extends Live<unknown> {
-  readonly asked: readonly [service: string, method: string, args: readonly unknown[]];
+  readonly asked: readonly [message: Message, args: readonly unknown[]];
   /** Of the answer that the page has. */
   version?: string | undefined;
   ticket?: string;

@@ -86,10 +86,6 @@ export function requestsTo(base: string, options: BrowserOptions): Requests {
 const refusalOfNode = /^(40[0145]MK_(UNAUTH|HTTP)|41[35]MK_|422MK_KEY)/;
 const refusalOfProxy = /^4(0[01345]|1[345]|29|31)/;
 
-/** A browser would take the keys "." and ".." for steps between folders. The node knows no such keys. */
-export const messagePath = (service: string, method: string): string =>
-  `${encodeURIComponent(service.replace(/^\.\.?$/, ""))}/${encodeURIComponent(method)}`;
-
 export const backoffMs = (tries: number): number => Math.min(3_000, 100 * 1.5 ** tries);
 
 /** Whether the same request would fail again. Only the node's own errors have a remedy, and an app may give a Rejection any status. */

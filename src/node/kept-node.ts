@@ -8,6 +8,8 @@ import { MaceKenError, messageOf } from "../base/error.ts";
 import { setImmediate } from "../base/timers-node.ts";
 import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { parseHostPort, showHostPort } from "../transport/addresses.ts";
+import { type ClientTarget, clientOrKeys } from "./clients/client-target.ts";
+import type { CallOptions } from "./clients/local-client.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
 import { methodProxy } from "./clients/method-proxy.ts";
 import { nodeInternals, standFor } from "./node.ts";
@@ -171,17 +173,23 @@ export class KeptNode<S> {
     });
   }
 
+  /** A client that stays valid when the node starts again. */
+  #client(service: string, options: CallOptions | undefined): object {
+    const clientIn = (node: MaceNode<S>): Methods => nodeInternals(node).client(service, options) as Methods;
+    let owner = this.#node;
+    let client = owner && clientIn(owner);
+    return methodProxy((method, args) =>
+      this.#use((node) => {
+        if (node !== owner) client = clientIn(node);
+        owner = node;
+        return client![method]!(...args);
+      }),
+    );
+  }
+
   readonly calls: NodeCalls<S> = {
-    client: (service, options) => {
-      let of = this.#node;
-      let client = of?.client(service, options);
-      return methodProxy((method, args) =>
-        this.#use((node) => {
-          if (node !== of) [of, client] = [node, node.client(service, options)];
-          return (client as Methods)[method]!(...args);
-        }),
-      ) as never;
-    },
+    client: (target: ClientTarget, options?: CallOptions) =>
+      clientOrKeys(appOf(this.#options), target, (service) => this.#client(service, options)) as never,
     fetch: (request, ...native) => this.#use((node) => node.fetch(request, ...native)),
     middleware: (request, response, next) => this.#middleware("middleware", request, response, next),
     admin: ((request: Request, response: never, next?: () => void) =>

@@ -24,9 +24,9 @@ import { EffectWatch } from "./effects/effect-watch.ts";
 import { showHostPort } from "../transport/addresses.ts";
 import { loadedSoon } from "./running/loaded-soon.ts";
 import { LockedLog } from "./running/locked-log.ts";
-import { localClient } from "./clients/local-client.ts";
+import { type ClientTarget, clientOrKeys } from "./clients/client-target.ts";
+import type { CallOptions } from "./clients/local-client.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
-import { statusChooser } from "./http/chosen-status.ts";
 import { engineHeap } from "./process/engine-heap.ts";
 import { memoryLimits } from "./process/memory-limits.ts";
 import type { HttpAddresses, HttpPort } from "./server/node-http.ts";
@@ -39,6 +39,7 @@ import { newIncarnation } from "./process/random-name.ts";
 import { RunningNode } from "./running/running-node.ts";
 import { openStorage } from "./running/storage.ts";
 import { withSettingsNoted } from "./watching/stored-settings.ts";
+import { labelOf } from "./watching/service-labels.ts";
 import { Tracer } from "./watching/tracer.ts";
 import { TurnStopwatch } from "./watching/turn-stopwatch.ts";
 import { Watchdog } from "./watching/watchdog.ts";
@@ -86,8 +87,12 @@ export async function start<S>(
   // The driver is made before what it drives, because all of that reports to it. It keeps what it hears until it begins.
   const watchdog = options.maxTurnMs === 0 ? undefined : new Watchdog(options.maxTurnMs, onNote);
   opened.closeWith(() => watchdog?.stop());
-  const isKeyed = (service: string): boolean => app.isKeyed(service);
-  const watch = new TurnStopwatch({ slowTurnMs: options.slowTurnMs, isKeyed, watchdog, onNote });
+  const watch = new TurnStopwatch({
+    slowTurnMs: options.slowTurnMs,
+    labelOf: (service) => labelOf(app, service),
+    watchdog,
+    onNote,
+  });
   const clock = new MachineClock(machineTime);
   const driver = new Driver({
     scheduler: nodeScheduler,
@@ -114,7 +119,7 @@ export async function start<S>(
   const { key, wire } = await openWire(storage, found?.directory, options.isPlain, !isAlone);
 
   // What the driver drives, still without state.
-  const tracer = Tracer.find(name, isKeyed);
+  const tracer = Tracer.find(name, app);
   const crashNote: CrashNote = storage.log === undefined ? new CrashNoteFile(directory) : storage.log.crashNote;
   const effectWatch = new EffectWatch(crashNote);
   opened.closeWith(
@@ -265,7 +270,7 @@ export async function start<S>(
     const { handOverElsewhere } = await elsewhere!();
     await handOverElsewhere(node, by, at).catch((error: unknown) => driver.fail(error));
   });
-  const result = maceNode<S>(node, key, tracer);
+  const result = maceNode<S>(node, key);
   running.set(result, node);
   return result;
 }
@@ -290,9 +295,8 @@ async function listenEarly(node: RunningNode): Promise<HttpAddresses | undefined
 }
 
 /** Its functions may be passed on without it: they do not need `this`. */
-function maceNode<S>(running: RunningNode, key: string, tracer: Tracer | undefined): MaceNode<S> {
+function maceNode<S>(running: RunningNode, key: string): MaceNode<S> {
   const { kernel, http, address } = running;
-  const statusOf = statusChooser(kernel.view.options.app.httpOptions, running.options.onNote);
   const { name, part } = kernel.view.options;
   const node: MaceNode<S> = {
     name: part?.node ?? name,
@@ -302,8 +306,8 @@ function maceNode<S>(running: RunningNode, key: string, tracer: Tracer | undefin
     get turn() {
       return kernel.view.durable;
     },
-    client: (service, calls) =>
-      localClient(service, running.call, calls, tracer && (() => tracer.incoming()), statusOf) as never,
+    client: (target: ClientTarget, calls?: CallOptions) =>
+      clientOrKeys(kernel.view.options.app, target, (service) => running.client(service, calls)) as never,
     fetch: async (request, ...native) => (await http.load()).fetch(request, ...native),
     middleware: (request, response, next) =>
       void http.load().then((loaded) => loaded.middleware(request as never, response as never, next)),

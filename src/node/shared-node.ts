@@ -6,6 +6,8 @@ import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
 import { MaceKenError } from "../base/error.ts";
 import { warningsToStderr } from "../observe/format/notes.ts";
+import type { AppDefinition } from "../service/app.ts";
+import { type ClientTarget, clientOrKeys } from "./clients/client-target.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
 import { methodProxy } from "./clients/method-proxy.ts";
 import { KeptNode } from "./kept-node.ts";
@@ -44,8 +46,8 @@ const nodes = new Map<string, KeptNode<unknown>>();
  * await node.stop();
  */
 export function sharedNode<S>(options: NodeOptions<S>): SharedNode<S> {
-  appOf(options);
-  if (process.env["NEXT_PHASE"] === "phase-production-build") return duringBuild();
+  const app = appOf(options);
+  if (process.env["NEXT_PHASE"] === "phase-production-build") return duringBuild(app);
   const given = { ...options, onFatal: options.onFatal ?? endProcess };
   let kept = nodes.get(options.name) as KeptNode<S> | undefined;
   if (kept === undefined || kept.isStopped) {
@@ -70,7 +72,7 @@ function endProcess(error: unknown): void {
 }
 
 /** `next build` renders pages to find out whether they are the same for each request. One that uses the node is not. */
-function duringBuild<S>(): SharedNode<S> {
+function duringBuild<S>(app: AppDefinition): SharedNode<S> {
   const refuse = async (): Promise<never> => {
     const next = createRequire(join(process.cwd(), "_"))("next/server") as { connection(): Promise<void> };
     // In a page or route, this does not return.
@@ -79,6 +81,6 @@ function duringBuild<S>(): SharedNode<S> {
       remedy: 'Use it in pages, routes and actions that run for a request: not with `dynamic = "force-static"`.',
     });
   };
-  const client = (): never => methodProxy(refuse) as never;
+  const client = (target: ClientTarget): never => clientOrKeys(app, target, () => methodProxy(refuse)) as never;
   return { client, fetch: refuse, middleware: refuse, admin: refuse, started: refuse, stop: async () => {} };
 }

@@ -6,7 +6,7 @@ import { fileInStack } from "../async/passages.ts";
 import { isName } from "../base/address.ts";
 import { MaceKenError } from "../base/error.ts";
 import { partOfName } from "../base/part.ts";
-import { isPathName, keyOfName, nameOfKey, upkeepService } from "../base/service-key.ts";
+import { isPathName, keyOfName, nameOfKey, nameOfPath, upkeepService } from "../base/service-key.ts";
 import { type CodeMoment, takeMoment } from "../heap/classes/module-instances.ts";
 import { checkedHttpOptions, type HttpOptions } from "./http-options.ts";
 import type { CheckedPath, KindParams, ServiceKind, KindNames, NameIn, OutsideOf, UserOf } from "./kind-types.ts";
@@ -240,7 +240,10 @@ export class AppDefinition {
   /** What a caller outside gives to `nameOf` for the key of a kind. Errors: MK_ADDRESS_INVALID. */
   askedFor(key: { readonly kind: KindDefinition; readonly params: readonly unknown[] }): string {
     const name = this.kinds.nameOf(key);
-    return isPathName(name) ? name : keyOfName(name)!;
+    if (isPathName(name)) return name;
+    // A key of the kind with `wasUnnamed` is given as it is, unless `nameOf` would take it for the path of another key.
+    const bare = keyOfName(name)!;
+    return isPathName(bare) && this.kinds.keyOf(bare) !== undefined ? nameOfPath([key.kind.name, bare]) : bare;
   }
 
   /** The one spelling by which an idempotency key knows the service, however the caller has written it. */

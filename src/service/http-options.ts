@@ -22,6 +22,7 @@ type Caller<U> = (U & Identity) | PlatformResponse | undefined;
 
 /**
  * The message that a request over HTTP asks for, and that runs if `authenticate` returns a user. Decide about rights with it rather than with the URL.
+ * A key has several routes, which a proxy or a framework would have to know; this object is the same for all of them.
  *
  * `AskedMessage<express.Request>` gives `native` a type. In Next.js, pass the session as `node.fetch(request, await auth())`, or call
  * `cookies()` in `authenticate`. In Fastify, mount the node in the hook that has your login, or a later one. In Nest, guards do not run for
@@ -33,8 +34,12 @@ type Caller<U> = (U & Identity) | PlatformResponse | undefined;
 export interface AskedMessage<Native = any> {
   /** The name of the service, as in its address. */
   readonly service: string;
-  /** The key, if the app has a service for each key. */
+  /** The key of a keyed service. For a kind it is the first parameter of the path, so one check covers an owner and all keys below it. */
   readonly key?: string;
+  /** The kind of the key, such as "tickets". Undefined for named services and for `keyed(make)`. */
+  readonly kind?: string;
+  /** The decoded parameters of the kind's path, such as `{ org: "acme", id: "17" }`. */
+  readonly params?: Readonly<Record<string, string>>;
   /** The name of the method. */
   readonly message: string;
   /**
@@ -82,7 +87,7 @@ export interface HttpOptions<U> {
    * Serves a description of all messages at `/openapi.json`. Default false.
    *
    * The document has `POST /SERVICE/METHOD` for each message without `from: "peers"`, with `Idempotency-Key` and the errors; for keyed services,
-   * `/{key}/METHOD`. A message with `readOnly` also has `GET`, for one answer or a stream of events, whose `args` is a JSON text. Without the
+   * `/orgs/{org}/METHOD` or `/{key}/METHOD`. A message with `readOnly` also has `GET`, for one answer or a stream of events, whose `args` is a JSON text. Without the
    * schemas `args` and `answer`, any array and any answer are allowed. A Date is described as its text, and undefined as null.
    *
    * Zod 4, ArkType and all libraries with Standard JSON Schema are described; for Valibot, install `@valibot/to-json-schema`. Other schemas get
@@ -108,7 +113,7 @@ export interface OpenApiOptions {
   readonly public?: boolean | undefined;
   /** The ways to log in, as OpenAPI writes them: `{ key: { type: "apiKey", in: "header", name: "x-key" } }`. Default with `authenticate`: a bearer token. */
   readonly securitySchemes?: Readonly<Record<string, object>> | undefined;
-  /** A valid key, if the app has a service for each key. While there is no such service, one is made in memory to find its messages. Default "1". */
+  /** A valid key for `keyed(make)`. While there is no such service, one is made in memory to find its messages. Default "1". */
   readonly exampleKey?: string | undefined;
 }
 

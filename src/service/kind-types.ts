@@ -27,8 +27,12 @@ export type AnyKind = { readonly [kindBrand]: [unknown, KindParams] };
 export type ServiceIn<X> = X extends AnyKind ? X[typeof kindBrand][0] : never;
 /** The key of a kind. */
 export type KeyIn<X> = X extends AnyKind ? X[typeof kindBrand][1] : never;
-/** The names of the kinds among the services `S` of an app. */
-export type KindNames<S> = keyof { [N in keyof S as S[N] extends AnyKind ? N : never]: 0 } & keyof S & string;
+/** The names of the kinds among the services `S` of an app. A service of type `any` is no kind. */
+export type KindNames<S> = keyof {
+  [N in keyof S as 0 extends 1 & S[N] ? never : S[N] extends AnyKind ? N : never]: 0;
+} &
+  keyof S &
+  string;
 
 /** `tickets` for `orgs/:org/tickets/:id`. */
 export type NameIn<P> = P extends `${string}/:${string}/${infer N}/:${string}`

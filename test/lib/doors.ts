@@ -296,6 +296,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "handle-channel",
     "http-edge",
     "json-arguments",
+    "known-messages",
     "lazy-http",
     "line-ends",
     "listing",

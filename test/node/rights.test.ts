@@ -215,7 +215,7 @@ test("with a service for each key, `authenticate` learns the key and the service
   // To browsers and proxies these are no names.
   for (const path of ["..", "%2e%2E", ".", "%2e"])
     assert.equal((await send(port, `/${path}/add`, "Host: a\r\n"))[0], 400);
-  assert.equal((await send(port, `/${"x".repeat(200)}/add`, "Host: a\r\n"))[0], 400);
+  assert.equal((await send(port, `/${"x".repeat(513)}/add`, "Host: a\r\n"))[0], 400);
 });
 
 test("an `authenticate` of an earlier version whose second parameter has a default gets that", async () => {

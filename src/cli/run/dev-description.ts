@@ -4,11 +4,11 @@ import { Declarations } from "../../compile/text/declarations.ts";
 import { isCompilable } from "../../compile/text/module-format.ts";
 import { programFiles } from "../../compile/loader/reachable-modules.ts";
 import type { MaceNode } from "../../node/clients/mace-node.ts";
+import { httpMessagesOf } from "../../node/http/known-messages.ts";
 import { nodeInternals } from "../../node/node.ts";
 import { ExampleArguments } from "../../compile/text/example-arguments.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { classOfService } from "../../service/service-class.ts";
-import { entryOf } from "../../turn/running/dispatch.ts";
 
 /** What the process sends when its node is ready. */
 export interface Ready {
@@ -51,15 +51,18 @@ function exampleCalls(
     const args = (examples.of(className, method) ?? []).map((value) => JSON.stringify(value)).join(", ");
     return `curl --json '[${args.replaceAll("'", "'\\''")}]' ${origin}/${service}/${method}`;
   };
-  // Keyed services do not exist before they are used, so only the sources show their class.
+  // The services of `keyed(make)` do not exist before they are used, so only the sources show their class.
   const keyed = /\bnew ([\w$]+)/.exec(String(app.perKey))?.[1] ?? "";
   const ofKeys = declarations.messagesOf(keyed).map((method) => call("KEY", keyed, method));
   const ofNames = [...services].flatMap(([name, service]) => {
     const type = classOfService(service);
-    return Object.keys(type.messages ?? {}).flatMap((method) => {
-      const entry = entryOf(type, method);
-      return entry === undefined || entry.from === "peers" ? [] : [call(name, type.name, method)];
-    });
+    return httpMessagesOf(type).map(([method]) => call(name, type.name, method));
   });
-  return [...ofNames, ...ofKeys];
+  const ofKinds = [...app.kinds.all.values()].flatMap(({ path, type }) => {
+    const example = path.replace(/:([^/]+)/g, (_, param: string) => param.replaceAll("$", "_").toUpperCase());
+    // Messages that create the key come first, so that the lines work in their order.
+    const messages = httpMessagesOf(type).sort(([, a], [, b]) => Number(b.creates ?? 0) - Number(a.creates ?? 0));
+    return messages.map(([method]) => call(example, type.name, method));
+  });
+  return [...ofNames, ...ofKinds, ...ofKeys];
 }

@@ -69,6 +69,8 @@ export interface ClientSettings {
  * A typed client for the service at `http://HOST:PORT/SERVICE`, for programs outside of the node. Each method returns a promise that resolves with
  * the answer once the call is on disk. Calls are sent again until they are answered, and run at most once.
  *
+ * The URL of a key has the path of its kind, such as `http://HOST:PORT/orgs/acme/tickets/17`. Encode each parameter with `encodeURIComponent`.
+ *
  * Calls throw the handler's Rejection, or a MaceKenError: after MK_CLIENT_UNREACHABLE the call may or may not have run. `client` itself throws
  * MK_ADDRESS_INVALID if the URL is invalid, and MK_USAGE if the key or a duration is. It keeps the process alive only while a call is in progress.
  * @example

@@ -1,9 +1,10 @@
 /** The node as the program that has started it sees it: calls, HTTP for frameworks, and the end. */
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Part } from "../../base/part.ts";
-import type { UserOf } from "../../service/app.ts";
 import type { PlatformRequest, PlatformResponse } from "../../service/http-options.ts";
+import type { KeyIn, KindNames, KindParams, ServiceIn, UserOf } from "../../service/kind-types.ts";
 import type { Client } from "../../service/messages.ts";
+import type { Service } from "../../service/service.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import type { CallOptions } from "./local-client.ts";
 
@@ -38,6 +39,19 @@ export interface MaceNode<S> extends AsyncDisposable {
   readonly key: string;
   /** The number of the last durable turn. */
   readonly turn: number;
+  /**
+   * Typed clients for the keys of a kind: `await node.client("tickets")(org, id).close()`. The function throws MK_ADDRESS_INVALID if a parameter
+   * is empty or has more than 512 characters, and MK_USAGE if an option is invalid.
+   */
+  client<N extends KindNames<S>>(
+    kind: N,
+    options?: CallOptions<UserOf<S[N]>>,
+  ): (...key: KeyIn<S[N]>) => Client<ServiceIn<S[N]>>;
+  /** The same by the class of the kind: `node.client(Ticket)(org, id)`. Throws MK_ADDRESS_INVALID unless exactly one kind has this class. */
+  client<K extends KindParams, T extends Service<any, any>>(
+    type: new (...key: K) => T,
+    options?: CallOptions<UserOf<T>>,
+  ): (...key: K) => Client<T>;
   /**
    * A typed client for one of the node's services: `await node.client("counter").add(5)` resolves when the result is durable. Throws MK_USAGE if an
    * option is invalid.

@@ -5,7 +5,7 @@ import type { Caller } from "../../kernel/contract/kernel-input.ts";
 import type { AskedMessage, HttpOptions } from "../../service/http-options.ts";
 import type { HttpAnswer, RequestHead } from "./http-exchange.ts";
 import { callerOf } from "./user.ts";
-import { pathOf, withoutOrigin, type Target } from "./http-request.ts";
+import { pathOf, withoutOrigin } from "./http-request.ts";
 import { challenge } from "./http-answer.ts";
 
 export type Identified =
@@ -61,18 +61,17 @@ async function answerOf(response: Response): Promise<HttpAnswer> {
 }
 
 /**
- * The Request that `authenticate` gets. Its URL names the message that will run, whatever the caller has sent: service
- * and method are written again from what was found, and the rest of the head was checked before (server/http-head.ts).
- * `basePath`: that of the app.
+ * The Request that `authenticate` gets. Its URL names the message that will run, whatever the caller has sent: the last
+ * `depth` segments are replaced by the message's canonical path, and the rest of the head was checked before
+ * (server/http-head.ts). `basePath` is the app's option.
  */
-export function webRequest(head: RequestHead, { service, method }: Target, basePath = ""): Request {
+export function webRequest(head: RequestHead, canonicalPath: string, depth = 2, basePath = ""): Request {
   const { origin, isCut = false, headers } = head;
   const url = withoutOrigin(head.url);
   const path = pathOf(url);
-  const sent = path.slice(0, path.lastIndexOf("/", path.lastIndexOf("/") - 1));
+  const sent = path.split("/").slice(0, -depth).join("/");
   // The node also takes messages without the base, and frameworks do not distinguish capital letters in theirs.
   const isBase = (sent === "" && !isCut) || sent.toLowerCase() === basePath.toLowerCase();
-  const name = `${encodeURIComponent(service)}/${encodeURIComponent(method)}`;
   const query = url.slice(path.length);
-  return new Request(`${origin}${isBase ? basePath : sent}/${name}${query}`, { method: head.method, headers });
+  return new Request(`${origin}${isBase ? basePath : sent}${canonicalPath}${query}`, { method: head.method, headers });
 }

@@ -6,6 +6,7 @@ import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { programStack } from "../../observe/format/program-frames.ts";
 import { rareNotes } from "../../observe/format/rare-notes.ts";
 import type { HttpOptions } from "../../service/http-options.ts";
+import { isInvalidCursor } from "./http-errors.ts";
 
 /** Undefined if the app chooses none for this error. */
 export type StatusChooser = (error: unknown) => number | undefined;
@@ -14,7 +15,7 @@ export function statusChooser(http: HttpOptions<unknown> | undefined, onNote: (n
   // Strangers can cause as many failures as they like.
   const note = rareNotes(onNote);
   return (error) => {
-    if (http?.status === undefined || !(error instanceof Rejection)) return undefined;
+    if (http?.status === undefined || !(error instanceof Rejection) || isInvalidCursor(error)) return undefined;
     let status: unknown;
     let stack: string | undefined;
     try {

@@ -7,14 +7,15 @@
 import { boundTo } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import { nameOfKey } from "../../base/service-key.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Caller, ExternalRequest, Repetition } from "../../kernel/contract/kernel-input.ts";
 import { isPageKey } from "../../turn/state/request-keys.ts";
 import type { AnswerCounts, LiveFigures } from "../../observe/state/metrics.ts";
 import { rareNotes } from "../../observe/format/rare-notes.ts";
-import type { AskedMessage, HttpOptions } from "../../service/http-options.ts";
+import { AppDefinition } from "../../service/app.ts";
+import type { HttpOptions } from "../../service/http-options.ts";
 import { effectsHeader, effectsIn } from "../effects/effect-context.ts";
+import { labelOf } from "../watching/service-labels.ts";
 import { errorAnswer, faultAnswer, lostInJson, outcomeAnswer, type AnswerOptions } from "./http-answer.ts";
 import { nothingAt, type AdminPages } from "./http-admin.ts";
 import { statusChooser, type StatusChooser } from "./chosen-status.ts";
@@ -49,15 +50,13 @@ import {
   pathOf,
   queriedArguments,
   requestKeyOf,
-  targetOf,
-  withoutBase,
   type BodyFormat,
   type RequestKey,
-  type Target,
   noKey,
 } from "./http-request.ts";
 import { asksForUser, repetitionOf, userAnswer, withUserTag } from "./page-users.ts";
 import { RouteNames, type ActiveRoute } from "./route-names.ts";
+import { Router, type Route } from "./router.ts";
 
 export type SubmittedRequest = Omit<ExternalRequest, "kind" | "request">;
 
@@ -70,18 +69,21 @@ export interface EdgeOptions {
   notReady(): string | undefined;
   /** How old the state is from which messages that only read are answered though the node is not ready; undefined if they are not. */
   ageMs?(): number | undefined;
-  /** Whether a service has such a message, and whether that only reads. Default: every message exists and writes. */
-  kindOf?(target: Target): MessageKind;
+  /**
+   * Whether a service has such a message, and whether that only reads. Default: every message exists and writes. Without
+   * `mayGuess`, a message counts as one that reads unless its service's class is certain.
+   */
+  kindOf?(route: Route, mayGuess: boolean): MessageKind;
   /** Why there is no such message for callers over HTTP; undefined if there is, or if nobody knows yet. */
-  missing?(target: Target): MaceKenError | undefined;
+  missing?(route: Route): MaceKenError | undefined;
   /** The trace of what asks. Absent unless the program is traced. */
   readonly traceOf?: ((headers: MessageHeaders) => string | undefined) | undefined;
   /** Absent unless the program is traced. */
   readonly activeRoute?: ActiveRoute | undefined;
   /** Whether a service certainly has such a message. */
-  isKnown?(target: Target): boolean;
-  /** Whether what a path has in the place of a service is a key. */
-  readonly isKeyed?: ((asked: string) => boolean) | undefined;
+  isKnown?(route: Route): boolean;
+  /** The app, for its keys and kinds. Default: one without keys. */
+  readonly app?: AppDefinition | undefined;
   /** What the app says about HTTP. */
   readonly http?: HttpOptions<unknown> | undefined;
   /** The OpenAPI document, with this URL in front of its paths. Absent unless the app serves one. */
@@ -106,7 +108,7 @@ export interface Mount {
 
 /** A request whose head has been read. */
 interface Head {
-  readonly target: Target;
+  readonly target: Route;
   readonly format: BodyFormat;
   readonly caller: Caller | undefined;
   /** An answer that JSON cannot represent undoes the request. */
@@ -132,7 +134,9 @@ export class HttpEdge implements HttpHandler {
   /** Reports failures of the app's `authenticate`. Strangers can cause as many as they like. */
   readonly #noteAuthenticate: (note: Note) => void;
   readonly #statusOf: StatusChooser;
-  readonly #routes: RouteNames | undefined;
+  readonly #app: AppDefinition;
+  readonly #router: Router;
+  readonly #routeNames: RouteNames | undefined;
   /** Undefined until somebody has asked for live answers. */
   #live: LiveHandler | undefined;
   #loadingLive: Promise<LiveHandler> | undefined;
@@ -143,7 +147,9 @@ export class HttpEdge implements HttpHandler {
     this.#noteAuthenticate = rareNotes(onNote);
     this.#statusOf = statusChooser(options.http, onNote);
     this.#http = options.http ?? {};
-    this.#routes = options.activeRoute && new RouteNames(options.activeRoute, this.#http.basePath);
+    this.#app = options.app ?? new AppDefinition({ version: 1 });
+    this.#router = new Router(this.#app, this.#http.basePath);
+    this.#routeNames = options.activeRoute && new RouteNames(options.activeRoute, this.#http.basePath);
     this.limits = { ...defaultHttpLimits, ...options.limits };
     this.#shortText = Math.min(this.limits.maxDepth, this.limits.maxParsedBytes / worstFactor);
     this.memory = new BodyMemory(this.limits.maxBodiesBytes);
@@ -152,7 +158,7 @@ export class HttpEdge implements HttpHandler {
   handle(exchange: HttpExchange, mount?: Mount): void {
     const { admin } = this.#options;
     const path = pathOf(exchange.url);
-    const target = this.#targetOf(path);
+    const target = this.#router.find(path);
     if (target === undefined && mount === undefined && admin?.has(path) === true)
       return admin.handle(exchange, "closed");
     if (this.#options.document !== undefined && this.#servesDocument(exchange, mount)) return;
@@ -160,7 +166,9 @@ export class HttpEdge implements HttpHandler {
     const isPage = target !== undefined && isLivePage(exchange, target) && this.#options.live !== undefined;
     const isForUser = target !== undefined && asksForUser(exchange, target);
     if (!isPage && !isForUser && (exchange.method !== "POST" || mount?.pass !== undefined)) {
-      const kind = target === undefined ? "unknown" : this.#kindOf(target);
+      // A guess must not refuse a valid GET, but a framework's own routes can only be told from keys by one.
+      const mayGuess = mount?.pass !== undefined || (exchange.method !== "GET" && exchange.method !== "HEAD");
+      const kind = target === undefined ? "unknown" : (this.#options.kindOf?.(target, mayGuess) ?? "writes");
       const methods = kind === "reads" ? ["GET", "HEAD", "POST"] : ["POST"];
       const isSupported = methods.includes(exchange.method);
       // A framework may have a route of its own there.
@@ -171,8 +179,8 @@ export class HttpEdge implements HttpHandler {
         return exchange.answer(errorAnswer(error, { ...this.#answerOptions("json"), allow: methods.join(", ") }));
       }
     }
-    if (this.#routes !== undefined && target !== undefined)
-      this.#routes.name(exchange, isPage || isForUser ? "/-/live" : this.#routeOf(target));
+    if (this.#routeNames !== undefined && target !== undefined)
+      this.#routeNames.name(exchange, isPage || isForUser ? "/-/live" : this.#templateOf(target));
     const fault = mount && exchange.fault;
     if (fault !== undefined) return exchange.answer(faultAnswer(fault, exchange.headers), true);
     if (isPage) return this.#withLive(exchange, (live) => live.page(exchange, this.#identifier(exchange, mount)));
@@ -187,6 +195,7 @@ export class HttpEdge implements HttpHandler {
       );
     if (target === undefined)
       return this.#refuse(exchange, new MaceKenError("MK_HTTP_NOT_FOUND", `there is nothing at ${path}`), format);
+    if (target.refusal !== undefined) return this.#refuse(exchange, target.refusal, format);
     const isStrict = format === "json" && (mount !== undefined || this.#options.http !== undefined);
     const trace = this.#options.traceOf?.(exchange.headers);
     const asking = exchange.headers[effectsHeader];
@@ -203,17 +212,18 @@ export class HttpEdge implements HttpHandler {
   #identify(
     exchange: HttpExchange,
     mount: Mount | undefined,
-    target: Target,
+    target: Route,
     head: () => RequestHead,
   ): Promise<Identified> {
-    const asked = askedMessage(target, this.#options.isKeyed?.(target.service));
+    const asked = this.#router.askedMessage(target);
     if (asked === undefined) {
       const error = new MaceKenError("MK_ADDRESS_INVALID", "the key of a service is too long");
       return Promise.resolve({ refusal: undefined, error });
     }
     // Not enumerable: programs log `asked`, and keep it with the user.
     if (mount !== undefined) Object.defineProperty(asked, "native", { value: exchange.native });
-    const makeRequest = (): Request => webRequest(head(), target, this.#http.basePath);
+    const makeRequest = (): Request =>
+      webRequest(head(), this.#router.canonicalPath(target), target.depth, this.#http.basePath);
     return identify(makeRequest, asked, this.#http.authenticate!, this.#noteAuthenticate);
   }
 
@@ -241,14 +251,16 @@ export class HttpEdge implements HttpHandler {
   }
 
   #liveEdge(): LiveEdge {
-    const { live, notReady, ageMs, isKeyed = () => false, onNote = () => {} } = this.#options;
+    const { live, notReady, ageMs, onNote = () => {} } = this.#options;
     return {
       node: live!,
       limits: this.limits,
       memory: this.memory,
-      isKeyed,
+      labelOf: (service) => labelOf(this.#app, this.#app.nameOf(service) ?? service),
+      routeOf: (service, method) => this.#router.ofQuery(service, method),
       unavailableReason: () => ((ageMs?.() ?? Infinity) < oldestLiveMs ? undefined : notReady()),
       isStandby: () => ageMs?.() !== undefined,
+      hasLists: this.#app.kinds.lists.size > 0,
       readList: (exchange, maxBytes, done) => this.#readList(exchange, maxBytes, done),
       answerOf: (outcome) => outcomeAnswer(outcome, this.#optionsFor(outcome, "json")),
       refusal: (error) => this.#refusal(error, "json", false),
@@ -289,31 +301,19 @@ export class HttpEdge implements HttpHandler {
     return this.#options.admin?.has(pathOf(url)) === true;
   }
 
-  #targetOf(path: string): Target | undefined {
-    const { basePath } = this.#http;
-    const below = basePath === undefined ? undefined : withoutBase(path, basePath);
-    return (below === undefined ? undefined : targetOf(below)) ?? targetOf(path);
-  }
-
   /** Returns false if the request is for something else. */
   #servesDocument(exchange: HttpExchange, mount: Mount | undefined): boolean {
     const document = this.#options.document!;
     if (!isForDocument(exchange, this.#http.basePath, mount?.pass !== undefined)) return false;
-    this.#routes?.name(exchange, documentPath);
+    this.#routeNames?.name(exchange, documentPath);
     void documentAnswer(exchange, this.#http, document, this.#noteAuthenticate).then((answer) =>
       exchange.answer(answer),
     );
     return true;
   }
 
-  #routeOf(target: Target): string {
-    const isKnown = this.#options.isKnown?.(target) === true;
-    const service = this.#options.isKeyed?.(target.service) === true ? "{key}" : isKnown ? target.service : "{service}";
-    return `/${service}/${isKnown ? encodeURIComponent(target.method) : "{message}"}`;
-  }
-
-  #kindOf(target: Target): MessageKind {
-    return this.#options.kindOf?.(target) ?? "writes";
+  #templateOf(route: Route): string {
+    return this.#router.template(route, this.#options.isKnown?.(route) === true);
   }
 
   #message(exchange: HttpExchange, head: Head): void {
@@ -401,7 +401,11 @@ export class HttpEdge implements HttpHandler {
   readonly #acceptsJson = (value: unknown): MaceKenError | undefined => lostInJson(value, this.limits.maxDepth);
 
   #optionsFor(outcome: Outcome<unknown>, format: BodyFormat): AnswerOptions {
-    const chosen = outcome.ok ? undefined : this.#statusOf(outcome.error);
+    if (outcome.ok) return this.#answerOptions(format);
+    // The turn has found that a GET is for a message that writes.
+    if (outcome.error instanceof MaceKenError && outcome.error.code === "MK_HTTP_METHOD")
+      return { ...this.#answerOptions(format), allow: "POST" };
+    const chosen = this.#statusOf(outcome.error);
     return chosen === undefined ? this.#answerOptions(format) : { ...this.#answerOptions(format), chosen };
   }
 
@@ -433,13 +437,6 @@ export class HttpEdge implements HttpHandler {
     else answers.failed++;
     return answer;
   }
-}
-
-/** Undefined if no service can have this key. */
-function askedMessage({ service: asked, method: message }: Target, isKeyed = false): AskedMessage | undefined {
-  if (!isKeyed) return { service: asked, message };
-  const service = nameOfKey(asked);
-  return service === undefined ? undefined : { service, key: asked, message };
 }
 
 function withAge(answer: HttpAnswer, ageMs: number | undefined): HttpAnswer {

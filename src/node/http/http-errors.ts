@@ -1,7 +1,7 @@
 /**
  * Errors in HTTP answers: a status and `{code, message, remedy, details}`. Never a stack.
  */
-import type { ErrorCode } from "../../base/error-codes.ts";
+import { type ErrorCode, errorCodes } from "../../base/error-codes.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Rejection } from "../../base/rejection.ts";
 
@@ -33,7 +33,13 @@ const statuses: Partial<Record<ErrorCode, number>> = {
 };
 
 export function statusOf(error: Rejection | MaceKenError): number {
-  return error instanceof MaceKenError ? (statuses[error.code as ErrorCode] ?? 500) : 409;
+  if (error instanceof MaceKenError) return statuses[error.code as ErrorCode] ?? 500;
+  return isInvalidCursor(error) ? 400 : 409;
+}
+
+/** The one Rejection that the node throws, and not the program. */
+export function isInvalidCursor({ details }: Rejection): boolean {
+  return (details as { readonly code?: unknown } | null | undefined)?.code === "MK_CURSOR_INVALID";
 }
 
 const rejectionRemedy = "The service refused this request: its message and details say why.";
@@ -49,7 +55,8 @@ export function errorBody(error: Rejection | MaceKenError): string {
   }
   const details = nearestJson(error.details) as { code?: unknown } | null;
   const code = typeof details?.code === "string" ? details.code : "REJECTED";
-  return JSON.stringify({ code, message: error.message, remedy: rejectionRemedy, details });
+  const remedy = isInvalidCursor(error) ? errorCodes.MK_CURSOR_INVALID.remedy : rejectionRemedy;
+  return JSON.stringify({ code, message: error.message, remedy, details });
 }
 
 const maxHoles = 10_000;

@@ -15,6 +15,7 @@ import type { BodyMemory } from "./http-body.ts";
 import type { HttpAnswer, HttpExchange } from "./http-exchange.ts";
 import type { HttpLimits } from "./http-limits.ts";
 import type { Target } from "./http-request.ts";
+import type { NamedService, Route } from "./router.ts";
 
 const eventStream = "text/event-stream";
 export const ticketType = "application/vnd.maceken.ticket+json";
@@ -24,8 +25,12 @@ export function isLiveQuestion({ method, headers: { accept } }: HttpExchange): b
 }
 
 /** A keyed service may have this path too, but its callers do not accept events. */
-export function isLivePage(exchange: HttpExchange, { service, method }: Target): boolean {
-  return service === "-" && method === "live" && exchange.method === "POST" && exchange.headers.accept === eventStream;
+export function isLivePage(exchange: HttpExchange, route: Route): boolean {
+  return isLivePath(route) && exchange.method === "POST" && exchange.headers.accept === eventStream;
+}
+
+export function isLivePath({ service, method, depth = 2 }: Route): boolean {
+  return service === "-" && method === "live" && depth === 2;
 }
 
 /** `no-transform`, and the header for nginx: whatever compresses or buffers must not collect events. */
@@ -89,10 +94,14 @@ export interface LiveEdge {
   readonly node: LiveNode;
   readonly limits: HttpLimits;
   readonly memory: BodyMemory;
-  readonly isKeyed: (service: string) => boolean;
+  /** The name under which a service is counted: its kind, if it is a key. */
+  readonly labelOf: (service: string) => string;
+  /** Finds the canonical name of a service in a page's list. Errors: MK_ADDRESS_INVALID. */
+  routeOf(service: NamedService, method: string): Target;
   /** Why there are no live answers now. */
   unavailableReason(): string | undefined;
   isStandby(): boolean;
+  readonly hasLists: boolean;
   /** Reads a body that is an array, or refuses the request. */
   readList(exchange: HttpExchange, maxBytes: number, done: (list: readonly unknown[]) => void): void;
   answerOf(outcome: Outcome<unknown>): HttpAnswer;

@@ -78,7 +78,7 @@ export function targetOf(path: string): Target | undefined {
   const service = path.slice(1, slash);
   const method = path.slice(slash + 1);
   const target = path.includes("%") ? decoded(service, method) : { service, method };
-  return target === undefined || isDots(target.service) || isDots(target.method) ? undefined : target;
+  return target === undefined || isDotSegment(target.service) || isDotSegment(target.method) ? undefined : target;
 }
 
 function decoded(service: string, method: string): Target | undefined {
@@ -89,7 +89,19 @@ function decoded(service: string, method: string): Target | undefined {
   }
 }
 
-function isDots(name: string): boolean {
+/** The decoded segments of a path. Undefined if there are more than `max`, or if one is empty, `.`, `..` or not UTF-8. */
+export function decodedSegments(path: string, max: number): string[] | undefined {
+  const [beforeSlash, ...encoded] = path.split("/", max + 2);
+  if (beforeSlash !== "" || encoded.length > max) return undefined;
+  try {
+    const segments = encoded.map(decodeURIComponent);
+    return segments.some((segment) => segment === "" || isDotSegment(segment)) ? undefined : segments;
+  } catch {
+    return undefined;
+  }
+}
+
+export function isDotSegment(name: string): boolean {
   return name === "." || name === "..";
 }
 

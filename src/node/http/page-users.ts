@@ -5,9 +5,9 @@
  */
 import type { Caller, Repetition } from "../../kernel/contract/kernel-input.ts";
 import type { HttpAnswer, HttpExchange, MessageHeaders } from "./http-exchange.ts";
-import { ticketType } from "./http-live.ts";
+import { isLivePath, ticketType } from "./http-live.ts";
 import { userHeader, waitingParameter } from "./http-protocol.ts";
-import type { Target } from "./http-request.ts";
+import type { Route } from "./router.ts";
 import { digestOf } from "./user.ts";
 
 const tagLength = 22;
@@ -31,9 +31,8 @@ export function repetitionOf({ accept }: MessageHeaders, caller: Caller | undefi
 }
 
 /** Whether a page asks only for its user's tag. A request for the ticket of a live question always has a query. */
-export function asksForUser({ method, url, headers }: HttpExchange, target: Target): boolean {
-  const isLivePath = target.service === "-" && target.method === "live";
-  return isLivePath && method === "GET" && headers.accept === ticketType && !url.includes("?");
+export function asksForUser({ method, url, headers }: HttpExchange, route: Route): boolean {
+  return isLivePath(route) && method === "GET" && headers.accept === ticketType && !url.includes("?");
 }
 
 export function userAnswer(caller: Caller | undefined): HttpAnswer {

@@ -45,11 +45,12 @@ export class Listeners {
   #endingUntilMs = 0;
 
   constructor(edge: LiveEdge) {
-    const { node, memory, limits, answerOf, isKeyed, onNote } = edge;
+    const { node, memory, limits, answerOf, labelOf, onNote } = edge;
+    const needsOwner = (): boolean => edge.hasLists && edge.isStandby();
     this.#edge = edge;
     this.#noteFull = rareNotes(onNote, { maxIntervalMs: 600_000 });
     this.#kept = new LiveMemory(memory, limits.maxBodiesBytes / 5);
-    this.#questions = new LiveQuestions({ node, answerOf, memory: this.#kept, isKeyed, onNote });
+    this.#questions = new LiveQuestions({ node, answerOf, memory: this.#kept, labelOf, needsOwner, onNote });
     this.#ports = {
       questions: this.#questions,
       memory: new LiveMemory(memory, limits.maxBodiesBytes / 4),

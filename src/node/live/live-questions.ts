@@ -32,6 +32,8 @@ export interface Subscription extends Target {
 export interface QuestionListener {
   /** The question has been asked again. */
   onAnswer(asked: UserQuestion, isChanged: boolean): void;
+  /** Ends the request, so that its client connects again. */
+  end(): void;
 }
 
 /** A message with its arguments. */
@@ -76,7 +78,9 @@ export interface QuestionsOptions {
   readonly node: LiveNode;
   readonly answerOf: AnswerOf;
   readonly memory: LiveMemory;
-  readonly isKeyed: (service: string) => boolean;
+  readonly labelOf: (service: string) => string;
+  /** Whether waiting may not help a refused query, because this is a standby and does not read lists. */
+  needsOwner(): boolean;
   onNote(note: Note): void;
 }
 
@@ -108,7 +112,7 @@ export class LiveQuestions {
     const key = keyOf(subscription);
     let question = this.#questions.get(key);
     if (question === undefined) {
-      const name = `${this.#options.isKeyed(subscription.service) ? "*" : subscription.service}.${subscription.method}`;
+      const name = `${this.#options.labelOf(subscription.service)}.${subscription.method}`;
       question = { key, subscription, name, users: new Map(), isPersonal: false, slowRuns: undefined };
       this.#questions.set(key, question);
     }
@@ -219,8 +223,7 @@ export class LiveQuestions {
     const { question, isWanted } = asked;
     asked.isRunning = asked.isWanted = false;
     if (asked.listeners.size === 0) return;
-    // The node is short of something, or moves, or the service is locked: the listeners keep what they have.
-    if (!outcome.ok && statusOf(outcome.error) === 503) return void this.#refused.add(asked);
+    if (!outcome.ok && statusOf(outcome.error) === 503) return this.#postpone(asked);
     const beginMs = performance.now();
     const answer = this.#answerTo(asked, outcome);
     const textMs = performance.now() - beginMs;
@@ -232,6 +235,13 @@ export class LiveQuestions {
     if (question.isPersonal && !wasPersonal)
       for (const other of question.users.values()) if (other !== asked) this.ask(other, other.run === 0);
     if (isWanted) this.ask(asked, true);
+  }
+
+  /** The node is overloaded or in a handover, or the service is locked, or a list is not ready. Listeners keep their last answers. */
+  #postpone(asked: UserQuestion): void {
+    this.#refused.add(asked);
+    // The next connection of each client may reach the owner.
+    if (this.#options.needsOwner()) for (const listener of [...asked.listeners]) listener.end();
   }
 
   #answerTo({ answer: before, question }: UserQuestion, outcome: Outcome<unknown>): LiveAnswer {

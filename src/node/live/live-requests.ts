@@ -16,6 +16,7 @@ import {
 } from "../http/http-live.ts";
 import { queriedArguments, type Target } from "../http/http-request.ts";
 import { withUserTag } from "../http/page-users.ts";
+import type { NamedService } from "../http/router.ts";
 import type { ListenRequest } from "./listener.ts";
 import { Listeners } from "./listeners.ts";
 import { liveAnswer, type LiveAnswer } from "./live-answer.ts";
@@ -49,10 +50,10 @@ export class LiveRequests implements LiveHandler {
     this.#listeners.endAll();
   }
 
-  question(exchange: HttpExchange, target: Target, caller: Caller | undefined): void {
+  question(exchange: HttpExchange, { service, method }: Target, caller: Caller | undefined): void {
     const { limits } = this.#edge;
     try {
-      const question = { ...target, args: JSON.stringify(queriedArguments(exchange.url, limits.maxDepth)) };
+      const question = { service, method, args: JSON.stringify(queriedArguments(exchange.url, limits.maxDepth)) };
       this.#requireReady();
       if (exchange.headers.accept === ticketType) {
         const headers = ["content-type", "application/json", "cache-control", "no-store"];
@@ -93,12 +94,13 @@ export class LiveRequests implements LiveHandler {
 
   /** Errors: MK_HTTP_BAD_REQUEST. */
   #checked(given: unknown): PageQuestion {
-    const [service, method, args, ticket, version] = Array.isArray(given) ? (given as unknown[]) : [];
-    if (typeof service !== "string" || typeof method !== "string" || !Array.isArray(args) || typeof ticket !== "string")
+    const [named, method, args, ticket, version] = Array.isArray(given) ? (given as unknown[]) : [];
+    if (!isNamedService(named) || typeof method !== "string" || !Array.isArray(args) || typeof ticket !== "string")
       throw new MaceKenError(
         "MK_HTTP_BAD_REQUEST",
         "a live question is [service, message, arguments, ticket, version]",
       );
+    const { service } = this.#edge.routeOf(named, method);
     const question = { service, method, args: JSON.stringify(args) };
     if (!this.#tickets.isFor(question, ticket))
       throw new MaceKenError("MK_HTTP_BAD_REQUEST", "the ticket of a live question is too old, or is for another one");
@@ -130,6 +132,11 @@ export class LiveRequests implements LiveHandler {
       this.#listeners.add(exchange, { kind, questions, turn: 0, shownTurn: known || 1 });
     else this.#listeners.add(exchange, { kind, questions, turn: this.#edge.isStandby() ? known : 0 });
   }
+}
+
+function isNamedService(given: unknown): given is NamedService {
+  if (!Array.isArray(given)) return typeof given === "string";
+  return given.length > 0 && given.every((each) => typeof each === "string");
 }
 
 /** The Response of `authenticate` may be anything, and an event needs JSON. */

@@ -3,11 +3,14 @@
  * does (http-edge.ts) and what the program's schemas say, so a value without a schema may be anything.
  */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
+import { maxKeyLength } from "../../base/service-key.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { openApiOptionsOf } from "../../service/http-options.ts";
-import type { MessageEntry } from "../../service/messages.ts";
+import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
 import { entryOf } from "../../turn/running/dispatch.ts";
 import { didNotRunHeader } from "../http/http-protocol.ts";
+import { httpMessagesOf } from "../http/known-messages.ts";
+import { pathTemplate } from "../http/router.ts";
 import { complaintOf, unusedName, Schemas, type JsonSchema } from "./json-schemas.ts";
 import { anyKey, type ServiceClasses } from "./service-classes.ts";
 
@@ -35,7 +38,9 @@ const errorSchema: JsonSchema = {
 const errors = {
   400: ["Invalid", "The request or one of its arguments is invalid."],
   401: ["Unauthenticated", "The request has no user who may call."],
+  404: ["NoSuchKey", "The key does not exist, and this message does not create it."],
   409: ["Rejected", "The service has rejected the request, or does not accept it in its present state."],
+  410: ["Erased", "The key was erased while the request waited."],
   422: ["KeyReused", "This Idempotency-Key was used for another request."],
   503: ["Unavailable", "Try again later, with the same Idempotency-Key."],
   default: [
@@ -87,13 +92,18 @@ export function describe(app: AppDefinition, classes: ServiceClasses, name: stri
   const paths: Record<string, object> = {};
   // A node that was upgraded has its services in another order than a new one.
   for (const [service, type] of [...classes].sort(([a], [b]) => (a < b ? -1 : 1)))
-    for (const method of Object.keys(type.messages ?? {})) {
-      const entry = entryOf(type, method);
-      if (entry === undefined || entry.from === "peers") continue;
+    for (const [method, entry] of httpMessagesOf(type))
       paths[`/${service}/${encodeURIComponent(method)}`] =
         service === anyKey
-          ? { parameters: [key], ...operations.of(method, entry) }
+          ? { parameters: [key], ...operations.of(method, entry, undefined, needsKey(type, entry) ? [404] : []) }
           : operations.of(`${service}.${method}`, entry, service);
+  for (const kind of app.kinds.all.values())
+    for (const [method, entry] of httpMessagesOf(kind.type)) {
+      const keyErrors: ErrorStatus[] = needsKey(kind.type, entry) ? [404, 410] : [410];
+      paths[`${pathTemplate(kind)}/${encodeURIComponent(method)}`] = {
+        parameters: kind.params.map(pathParameter),
+        ...operations.of(`${kind.name}.${method}`, entry, kind.name, keyErrors),
+      };
     }
   const schemes = securitySchemes ?? (hasUsers ? usualSchemes : undefined);
   const security = Object.keys(schemes ?? {}).map((scheme) => ({ [scheme]: [] }));
@@ -115,6 +125,16 @@ export function describe(app: AppDefinition, classes: ServiceClasses, name: stri
   };
 }
 
+/** Whether the message fails for a key that does not exist, because only others create keys. */
+function needsKey(type: ServiceClass, entry: MessageEntry): boolean {
+  const isCreating = (method: string): boolean => entryOf(type, method)?.creates === true;
+  return entry.creates !== true && Object.keys(type.messages ?? {}).some(isCreating);
+}
+
+function pathParameter(name: string): object {
+  return { name, in: "path", required: true, schema: { type: "string", minLength: 1, maxLength: maxKeyLength } };
+}
+
 class Operations {
   readonly schemas = new Schemas({ MaceKenError: errorSchema });
   /** Those that an operation has. */
@@ -126,8 +146,9 @@ class Operations {
     this.#hasUsers = hasUsers;
   }
 
-  /** By HTTP method. `what`: such as `orders.place`. */
-  of(what: string, { args, answer, readOnly = false }: MessageEntry, service?: string): object {
+  /** By HTTP method. `what` is a name such as `orders.place`. `keyErrors` are the statuses that only keys have. */
+  of(what: string, entry: MessageEntry, service?: string, keyErrors: readonly ErrorStatus[] = []): object {
+    const { args, answer, readOnly = false } = entry;
     const { schema, minItems } = this.#arguments(what, args);
     const answered = { [json]: { schema: this.#answer(what, answer) } };
     const head = (id: string, summary: string): object => {
@@ -139,7 +160,7 @@ class Operations {
       ...head(what, what),
       parameters: readOnly ? undefined : [idempotencyKey],
       requestBody: { description: "The arguments.", required: true, content: { [json]: { schema } } },
-      responses: this.#responses({ description: "The answer.", content: answered }, readOnly),
+      responses: this.#responses({ description: "The answer.", content: answered }, readOnly, keyErrors),
     };
     if (!readOnly) return { post };
     // As a text: most generators would send an array as one parameter for each element.
@@ -157,7 +178,7 @@ class Operations {
     const get = {
       ...head(`${what}.get`, `${what}, once or live`),
       parameters: args?.length === 0 ? undefined : [query],
-      responses: this.#responses({ description, content }, true),
+      responses: this.#responses({ description, content }, true, keyErrors),
     };
     return { post, get };
   }
@@ -183,9 +204,9 @@ class Operations {
     return complaintOf(answer, undefined) === undefined ? { anyOf: [schema, { type: "null" }] } : schema;
   }
 
-  #responses(answered: object, isReadOnly: boolean): object {
+  #responses(answered: object, isReadOnly: boolean, keyErrors: readonly ErrorStatus[]): object {
     const responses: Record<string, object> = { 200: answered };
-    for (const status of [400, 401, 409, 422, 503, "default"] as const) {
+    for (const status of [400, 401, 409, 422, 503, "default", ...keyErrors] as const) {
       if ((status === 401 && !this.#hasUsers) || (status === 422 && isReadOnly)) continue;
       this.errors.add(status);
       responses[status] = { $ref: `#/components/responses/${errors[status][0]}` };

@@ -1,10 +1,12 @@
 /** The OpenAPI document of a running node, and whether its answers are what the document says. Loaded if the app has `openapi`. */
 import { MaceKenError } from "../../base/error.ts";
+import { formatName } from "../../base/service-key.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { rareNotes } from "../../observe/format/rare-notes.ts";
 import type { MessageEntry } from "../../service/messages.ts";
 import type { Target } from "../http/http-request.ts";
+import { sampleUnnamedType } from "../http/known-messages.ts";
 import { describe, type Description } from "./document.ts";
 import { complaintOf } from "./json-schemas.ts";
 import { anyKey, classesOf, classesOfApp, type ServiceClasses } from "./service-classes.ts";
@@ -37,10 +39,13 @@ export class ServedDocument {
 
   #classes(): ServiceClasses {
     const { options, state } = this.#kernel;
-    if (state.keyed === undefined) return classesOf(state.services);
-    const [any] = state.keyed.values();
-    if (any !== undefined && state.services.size === options.app.factories.size)
-      return classesOf([...state.services, [anyKey, any]]);
+    // Only part 0 has the named services.
+    if (state.services.size === options.app.factories.size) {
+      const named = classesOf(state.services);
+      if (options.app.perKey === undefined) return named;
+      const unnamed = sampleUnnamedType(this.#kernel);
+      if (unnamed !== undefined) return new Map([...named, [anyKey, unnamed]]);
+    }
     if (this.#failure !== undefined) throw this.#failure;
     try {
       return classesOfApp(options.app, options.part?.node ?? options.name);
@@ -54,7 +59,7 @@ export class ServedDocument {
   check({ service, method }: Target, entry: MessageEntry | undefined, value: unknown): void {
     const complaint = entry?.answer && complaintOf(entry.answer, value);
     if (complaint === undefined) return;
-    const message = `an answer of ${service}.${method} is not what its schema \`answer\` says, so openapi.json is wrong: ${complaint}`;
+    const message = `an answer of ${formatName(service)}.${method} is not what its schema \`answer\` says, so openapi.json is wrong: ${complaint}`;
     this.#noteRarely({ level: "warn", message });
   }
 }

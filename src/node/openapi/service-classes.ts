@@ -11,7 +11,7 @@ import type { ServiceClass } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { newIncarnation } from "../process/random-name.ts";
 
-/** By the names of the services. That of keyed services is under `anyKey`. */
+/** By the names of the services. The class that `keyed(make)` makes is under `anyKey`. Kinds are not here: the app has their classes. */
 export type ServiceClasses = ReadonlyMap<string, ServiceClass>;
 
 /** As in the paths of the document. No service can have this name. */
@@ -27,7 +27,7 @@ export function classesOfApp(
   name: string,
   key = openApiOptionsOf(app.httpOptions)?.exampleKey ?? "1",
 ): ServiceClasses {
-  const { perKey, factories, version, effects } = app;
+  const { perKey, factories, version, effects, kinds } = app;
   const all = new Map(factories);
   // Its constructor may ask for its own address, which needs a valid name.
   let example = "example";
@@ -39,7 +39,7 @@ export function classesOfApp(
     classes = classesOf(Object.entries(made).map(([each, service]) => [each === example ? anyKey : each, service]));
     throw new MaceKenError("MK_START_FAILED", "all services are known");
   });
-  const trial = new AppDefinition({ version, failure: app.failure }, all, effects);
+  const trial = new AppDefinition({ version, failure: app.failure, kinds }, all, effects);
   const kernel = new Kernel({
     name,
     app: trial,

@@ -161,10 +161,12 @@ function areTwins(one: AppDefinition, other: AppDefinition): boolean {
   );
 }
 
-function areAlike({ factories, perKey }: AppDefinition, other: AppDefinition): boolean {
-  return perKey === undefined
-    ? [...factories.keys()].some((name) => other.factories.has(name))
-    : other.perKey !== undefined;
+function areAlike({ factories, kinds, hasUnnamedKeys }: AppDefinition, other: AppDefinition): boolean {
+  if (hasUnnamedKeys) return other.hasUnnamedKeys;
+  return (
+    [...factories.keys()].some((name) => other.factories.has(name)) ||
+    [...kinds.all.keys()].some((name) => other.kinds.all.has(name))
+  );
 }
 
 /** Code that has not run again, or not yet, may have added effects and `authenticate`. An edit must not open the node to everybody. */

@@ -9,20 +9,16 @@ import type { DriverFigures, ProgramMetric } from "../../observe/state/metrics.t
 import { rareNotes } from "../../observe/format/rare-notes.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { openApiOptionsOf } from "../../service/http-options.ts";
-import type { MessageEntry } from "../../service/messages.ts";
-import { classOfService } from "../../service/service-class.ts";
-import { requireMessageEntry, entryOf } from "../../turn/running/dispatch.ts";
 import type { Dashboard, DashboardOptions } from "../operators/dashboard.ts";
-import type { MessageKind } from "../http/http-edge.ts";
 import { isDev } from "../http/admin-access.ts";
-import type { Target } from "../http/http-request.ts";
+import { KnownMessages } from "../http/known-messages.ts";
 import { filesAreGone, loadedSoon } from "./loaded-soon.ts";
 import type { NodeHttp, NodeHttpOptions } from "../server/node-http.ts";
 
 export interface LazyHttpOptions
   extends Omit<
     NodeHttpOptions,
-    "name" | "metrics" | "ask" | "kindOf" | "missing" | "isKnown" | "document" | "http" | "isKeyed"
+    "name" | "metrics" | "ask" | "kindOf" | "missing" | "isKnown" | "document" | "http" | "app"
   > {
   readonly app: AppDefinition;
   readonly kernel: KernelView;
@@ -93,16 +89,17 @@ export class LazyHttp {
     const control = async (request: unknown): Promise<unknown> => dashboard!().control(request);
     const whole =
       forParts && new forParts.WholeNode({ part: part!, log, control, ownMetrics: () => own.metrics().body });
+    const messages = new KnownMessages(kernel);
     const http: NodeHttp = new NodeHttp({
       ...options,
-      ...(openApiOptionsOf(app.httpOptions) && (await this.#withDocument())),
+      ...(openApiOptionsOf(app.httpOptions) && (await this.#withDocument(messages))),
       answers,
       name: part?.node ?? kernel.options.name,
       http: app.httpOptions,
-      isKeyed: (asked) => app.isKeyed(asked),
-      kindOf: (target) => kindOf(kernel, target),
-      isKnown: (target) => knownEntry(kernel, target) !== undefined,
-      missing: (target) => missing(kernel, target),
+      app,
+      kindOf: (route, mayGuess) => messages.kindOf(route, mayGuess),
+      isKnown: (route) => messages.entryOf(route) !== undefined,
+      missing: (route) => messages.whyMissing(route),
       metrics: own.metrics,
       metricsOfParts: whole && (async () => ({ contentType, body: await whole.metrics() })),
       loadLive: (edge) =>
@@ -115,7 +112,7 @@ export class LazyHttp {
     return http;
   }
 
-  async #withDocument(): Promise<Pick<NodeHttpOptions, "document" | "submit">> {
+  async #withDocument(messages: KnownMessages): Promise<Pick<NodeHttpOptions, "document" | "submit">> {
     const { kernel, submit, onNote = () => {} } = this.#options;
     const served = new (await import("../openapi/served-document.ts")).ServedDocument(kernel, onNote);
     return {
@@ -123,7 +120,7 @@ export class LazyHttp {
       submit: (request, answered) =>
         submit(request, (outcome) => {
           answered(outcome);
-          if (outcome.ok) served.check(request, knownEntry(kernel, request), outcome.value);
+          if (outcome.ok) served.check(request, messages.entryOf(request), outcome.value);
         }),
     };
   }
@@ -141,36 +138,5 @@ export class LazyHttp {
     this.#isClosed = true;
     await (await this.#loaded)?.close(graceMs);
     await this.#dashboard?.stop();
-  }
-}
-
-function kindOf(kernel: KernelView, { service, method }: Target): MessageKind {
-  // The request is refused for another reason.
-  if (!kernel.hasState) return "reads";
-  const found = serviceLike(kernel, service);
-  // The turn says what the message may do.
-  if (found === undefined) return kernel.options.app.perKey !== undefined ? "reads" : "unknown";
-  const entry = entryOf(classOfService(found), method);
-  return entry === undefined ? "unknown" : entry.readOnly === true ? "reads" : "writes";
-}
-
-/** The service, or another one of the same class. The class of keyed services is unknown until there is one, and that of named ones outside of part 0. */
-function serviceLike({ state, options }: KernelView, name: string): object | undefined {
-  return options.app.isKeyed(name) ? state.keyed?.values().next().value : state.services.get(name);
-}
-
-function knownEntry(kernel: KernelView, { service, method }: Target): MessageEntry | undefined {
-  const found = kernel.hasState ? serviceLike(kernel, service) : undefined;
-  return found && entryOf(classOfService(found), method);
-}
-
-function missing(kernel: KernelView, { service, method }: Target): MaceKenError | undefined {
-  const found = kernel.hasState ? serviceLike(kernel, service) : undefined;
-  if (found === undefined && (!kernel.hasState || kernel.options.app.perKey !== undefined)) return undefined;
-  try {
-    requireMessageEntry({ service, method, sender: { kind: "http" } }, found);
-    return undefined;
-  } catch (error) {
-    return error as MaceKenError;
   }
 }

@@ -17,6 +17,8 @@ import { identityName } from "../../transport/identity-node.ts";
 import type { TcpTransport } from "../../transport/tcp-transport.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import type { CheckedOptions } from "./checked-options.ts";
+import { type CallOptions, localClient } from "../clients/local-client.ts";
+import { type StatusChooser, statusChooser } from "../http/chosen-status.ts";
 import type { SubmittedRequest } from "../http/http-edge.ts";
 import { LazyHttp } from "./lazy-http.ts";
 import type { LockedLog } from "./locked-log.ts";
@@ -66,6 +68,7 @@ export class RunningNode {
   /** When clients had to wait for a hand-over lately, in ms since 1970; also for one that failed. */
   readonly takenOver: number[] = [];
   readonly #parts: NodeComponents;
+  readonly #statusOf: StatusChooser;
   readonly #keepAlive = new KeepAlive();
   /** "moved": the node is in another process, and this one only passes requests and answers on. */
   #phase: "starting" | "ready" | "moved" | "stopping" = "starting";
@@ -83,6 +86,7 @@ export class RunningNode {
     this.driver = components.driver;
     this.effects = components.effects;
     this.parts = components.parts;
+    this.#statusOf = statusChooser(this.kernel.view.options.app.httpOptions, this.options.onNote);
     this.http = this.#makeHttp(components);
   }
 
@@ -149,6 +153,12 @@ export class RunningNode {
     };
     this.#ask(request, ended, this.driver.gathersCalls);
   };
+
+  /** A client for callers in this process. `service` is a name that `AppDefinition.nameOf` takes. Errors: MK_USAGE. */
+  client(service: string, options: CallOptions | undefined): object {
+    const { tracer } = this.#parts;
+    return localClient(service, this.call, options, tracer && (() => tracer.incoming()), this.#statusOf);
+  }
 
   /** `more`: see Driver.submit. */
   #ask(request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void, more: boolean): void {

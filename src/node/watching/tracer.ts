@@ -9,8 +9,9 @@ import type * as Otel from "@opentelemetry/api";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { keyOfName } from "../../base/service-key.ts";
 import { joinTrace, maxTraceStateLength, splitTrace } from "../../protocol/message-traces.ts";
+import type { AppDefinition } from "../../service/app.ts";
 import type { TurnTracer } from "../../turn/running/turn-ports.ts";
-import { anyKey } from "./turn-stopwatch.ts";
+import { labelOf } from "./service-labels.ts";
 
 /** Every copy of the package keeps here what the program has registered. */
 const registry = Symbol.for("opentelemetry.js.api.1");
@@ -58,17 +59,13 @@ export class Tracer implements TurnTracer {
   readonly #tracer: Otel.Tracer;
   readonly #parseState: typeof Otel.createTraceState;
   readonly #node: string;
-  readonly #isKeyed: (service: string) => boolean;
+  readonly #app: AppDefinition;
   /** Of the turn that runs. */
   #turn: Otel.Span | undefined;
 
-  private constructor(
-    { context, trace, createTraceState }: typeof Otel,
-    node: string,
-    isKeyed: (service: string) => boolean,
-  ) {
+  private constructor({ context, trace, createTraceState }: typeof Otel, node: string, app: AppDefinition) {
     this.#node = node;
-    this.#isKeyed = isKeyed;
+    this.#app = app;
     this.#context = context;
     this.#trace = trace;
     this.#parseState = createTraceState;
@@ -76,12 +73,12 @@ export class Tracer implements TurnTracer {
   }
 
   /** Undefined if the program is not traced. */
-  static find(node: string, isKeyed: (service: string) => boolean): Tracer | undefined {
+  static find(node: string, app: AppDefinition): Tracer | undefined {
     const registered = (globalThis as { [registry]?: { readonly trace?: unknown } })[registry];
     if (registered?.trace === undefined) return undefined;
     const require = createRequire(import.meta.url);
     try {
-      return new Tracer(require("@opentelemetry/api") as typeof Otel, node, isKeyed);
+      return new Tracer(require("@opentelemetry/api") as typeof Otel, node, app);
     } catch {
       return undefined;
     }
@@ -138,12 +135,14 @@ export class Tracer implements TurnTracer {
     const dot = handler.lastIndexOf(".");
     if (dot < 0) return this.#begin(handler, { kind: consumer, attributes }, cause);
     const name = handler.slice(0, dot);
-    const isKeyed = this.#isKeyed(name);
-    const service = isKeyed ? anyKey : name;
+    const isKeyed = this.#app.isKeyed(name);
+    const service = labelOf(this.#app, name);
     const method = handler.slice(dot + 1);
     attributes["maceken.service"] = service;
     attributes["maceken.method"] = method;
-    if (isKeyed) attributes["maceken.key"] = keyOfName(name);
+    const params = this.#app.kinds.keyOf(name)?.params;
+    if (isKeyed) attributes["maceken.key"] = params?.[0] ?? keyOfName(name);
+    if (params !== undefined) attributes["maceken.params"] = [...params];
     attributes["rpc.system.name"] = "maceken";
     attributes["rpc.method"] = `${service}/${method}`;
     return this.#begin(isKeyed ? `${service}.${method}` : handler, { kind: consumer, attributes }, cause);

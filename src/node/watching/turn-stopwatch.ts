@@ -6,6 +6,7 @@
  */
 import { performance } from "node:perf_hooks";
 import { Histograms, type Histogram } from "../../base/histogram.ts";
+import { formatHandler } from "../../base/service-key.ts";
 import { setImmediate, wallMs } from "../../base/timers-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { rareNotes } from "../../observe/format/rare-notes.ts";
@@ -16,8 +17,6 @@ import { messageOf } from "../../base/error.ts";
 const noteIntervalMs = 1_000;
 /** After this much time, the network and other inputs are handled before the next turn. */
 const stepMs = 10;
-/** Stands for all keys where handlers are counted. */
-export const anyKey = "*";
 /** The turns for messages that do not exist. */
 const unknown = "others";
 
@@ -33,8 +32,8 @@ const maxRecent = 100;
 export interface StopwatchOptions {
   /** 0 means no warnings. */
   readonly slowTurnMs: number;
-  /** Whether the service is that of a key. Callers choose the keys, so there may be any number. */
-  isKeyed?(service: string): boolean;
+  /** The name under which a service's turns are counted (service-labels.ts). Default: its own. */
+  labelOf?(service: string): string;
   /** Undefined if turns have no time limit. */
   readonly watchdog: Watchdog | undefined;
   onNote(note: Note): void;
@@ -82,7 +81,7 @@ export class TurnStopwatch implements TurnWatch {
     if (service !== this.#service || method !== this.#method) {
       this.#service = service;
       this.#method = method;
-      this.#group = service !== "" && this.#options.isKeyed?.(service) === true ? anyKey : service;
+      this.#group = this.#labelOf(service);
       this.#ofHandler = undefined;
     }
     // Turns of recovery come before the first step.
@@ -110,8 +109,12 @@ export class TurnStopwatch implements TurnWatch {
 
   failed(handler: string, error: unknown): void {
     const dot = handler.lastIndexOf(".");
-    const isKeyed = this.#options.isKeyed?.(handler.slice(0, dot)) === true;
-    this.failing.add(handler, error, wallMs(), isKeyed ? nameOf(anyKey, handler.slice(dot + 1)) : handler);
+    const group = dot < 0 ? handler : nameOf(this.#labelOf(handler.slice(0, dot)), handler.slice(dot + 1));
+    this.failing.add(handler, error, wallMs(), group);
+  }
+
+  #labelOf(service: string): string {
+    return service === "" ? service : (this.#options.labelOf?.(service) ?? service);
   }
 
   /** Joining the names for each turn would cost more than all the rest. */
@@ -139,7 +142,7 @@ export class TurnStopwatch implements TurnWatch {
     setImmediate(note, {
       level: "warn",
       code: "MK_TURN_SLOW",
-      message: `${handler} ran for ${ms} ms and blocked everything else`,
+      message: `${formatHandler(handler)} ran for ${ms} ms and blocked everything else`,
       fields: { handler, ms },
     });
   }

@@ -61,7 +61,7 @@ function positionOfCursor(id: string, cursor: unknown): string {
   const position = typeof cursor === "string" ? unescapeText(cursor) : "";
   if (position !== "" && endOfSequence(position + terminator, 0) === position.length + 1) return position;
   // A cursor comes from callers, so a wrong one is no fault of the handler.
-  throw new Rejection(`\`after\` is not a cursor of the list ${id}`);
+  throw new Rejection(`\`after\` is not a cursor of the list ${id}`, { code: "MK_CURSOR_INVALID" });
 }
 
 export function readPage(sources: readonly RowSource[], group: string, { from, below, reverse, limit }: Range): Page {

@@ -1,0 +1,25 @@
+/** What the first argument of `node.client` names: one service, or a kind of keys. */
+import type { AppDefinition } from "../../service/app.ts";
+import { forCaller } from "./call-errors.ts";
+
+/** The name of a service, a key of `keyed(make)`, or the name or class of a kind. */
+export type ClientTarget = string | (new (...params: never[]) => object);
+
+/**
+ * Returns the client of a service. For a kind, returns a function from the parameters of a key to its client. `clientOf` gets a name
+ * that `AppDefinition.nameOf` takes. Errors: MK_ADDRESS_INVALID.
+ */
+export function clientOrKeys(app: AppDefinition, target: ClientTarget, clientOf: (service: string) => object): object {
+  const kind = typeof target === "function" ? app.kinds.ofClass(target) : app.kinds.all.get(target);
+  if (kind === undefined) return clientOf(target as string);
+  return function clientOfKey(...params: unknown[]): object {
+    let service: string;
+    try {
+      service = app.askedFor({ kind, params });
+    } catch (error) {
+      // Parameters often come from a request, so frameworks should answer with 400.
+      throw forCaller(error, clientOfKey);
+    }
+    return clientOf(service);
+  };
+}

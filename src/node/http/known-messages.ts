@@ -1,0 +1,94 @@
+/**
+ * What the HTTP edge can know about a message before its turn runs: whether it exists, and whether it only reads. The edge uses this to
+ * choose between the node and a framework's own routes, and to refuse a request early. The turn has the last word.
+ */
+import type { MaceKenError } from "../../base/error.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
+import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
+import { classOfService } from "../../service/service-class.ts";
+import { entryOf, requireEntry, requireMessageEntry } from "../../turn/running/dispatch.ts";
+import type { MessageKind } from "./http-edge.ts";
+import type { Route } from "./router.ts";
+
+/** How many keys are searched for one without a kind. */
+const maxSampledKeys = 100;
+
+export class KnownMessages {
+  readonly #kernel: KernelView;
+  #sampledType: ServiceClass | undefined;
+
+  constructor(kernel: KernelView) {
+    this.#kernel = kernel;
+  }
+
+  /** With `mayGuess`, a key of `keyed(make)` that is not in this process is assumed to have the class of the other keys. */
+  kindOf(route: Route, mayGuess: boolean): MessageKind {
+    // The request is refused later, because the node is not ready.
+    if (!this.#kernel.hasState) return "reads";
+    const type = this.#typeOf(route) ?? (mayGuess ? this.#guessType(route) : undefined);
+    // The turn refuses a GET of a message that writes.
+    if (type === undefined) return this.#isUnknowable(route) ? "reads" : "unknown";
+    const entry = entryOf(type, route.method);
+    return entry === undefined ? "unknown" : entry.readOnly === true ? "reads" : "writes";
+  }
+
+  entryOf(route: Route): MessageEntry | undefined {
+    const type = this.#kernel.hasState ? (this.#typeOf(route) ?? this.#guessType(route)) : undefined;
+    return type && entryOf(type, route.method);
+  }
+
+  /** Why callers over HTTP have no such message; undefined if they do, or if only the turn can tell. */
+  whyMissing(route: Route): MaceKenError | undefined {
+    if (!this.#kernel.hasState) return undefined;
+    const type = this.#typeOf(route);
+    if (type === undefined && this.#isUnknowable(route)) return undefined;
+    const request = { service: route.service, method: route.method, sender: { kind: "http" } } as const;
+    try {
+      if (type === undefined) requireMessageEntry(request, undefined);
+      else requireEntry(request, type);
+      return undefined;
+    } catch (error) {
+      return error as MaceKenError;
+    }
+  }
+
+  #typeOf({ service, kind }: Route): ServiceClass | undefined {
+    if (kind !== undefined) return kind.type;
+    const { state, options } = this.#kernel;
+    const name = options.app.nameOf(service);
+    if (name === undefined) return undefined;
+    const found = state.services.get(name) ?? state.keyed?.get(name);
+    return found === undefined ? options.app.kinds.keyOf(name)?.kind.type : classOfService(found);
+  }
+
+  /** Whether the service may exist although its class is unknown: `keyed(make)` has yet to make it, or it is in part 0. */
+  #isUnknowable({ service }: Route): boolean {
+    const { app } = this.#kernel.options;
+    return app.hasUnnamedKeys || app.factories.has(service);
+  }
+
+  #guessType({ service }: Route): ServiceClass | undefined {
+    if (!this.#kernel.options.app.isKeyed(service)) return undefined;
+    this.#sampledType ??= sampleUnnamedType(this.#kernel);
+    return this.#sampledType;
+  }
+}
+
+/** The class of some service that `keyed(make)` has made. Undefined if there is none among the first keys. */
+export function sampleUnnamedType({ state, options: { app } }: KernelView): ServiceClass | undefined {
+  if (app.perKey === undefined) return undefined;
+  let sampled = 0;
+  for (const [name, service] of state.keyed ?? []) {
+    if (app.kinds.keyOf(name) === undefined) return classOfService(service);
+    if (++sampled === maxSampledKeys) break;
+  }
+  return undefined;
+}
+
+/** The messages of a class that callers over HTTP may send. */
+export function httpMessagesOf(type: ServiceClass): [method: string, entry: MessageEntry][] {
+  return Object.keys(type.messages ?? {}).flatMap((method): [string, MessageEntry][] => {
+    const entry = entryOf(type, method);
+    return entry === undefined || entry.from === "peers" ? [] : [[method, entry]];
+  });
+}

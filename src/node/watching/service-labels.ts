@@ -1,0 +1,11 @@
+/** The names under which metrics and traces count services. Callers choose keys, so a key as a label would have unbounded cardinality. */
+import type { AppDefinition } from "../../service/app.ts";
+
+/** Stands for all keys without a kind. */
+export const anyKey = "*";
+
+/** Returns the name of the key's kind, `*` for a key without a kind, or the name of a named service. */
+export function labelOf(app: AppDefinition, service: string): string {
+  if (!app.hasKeys) return service;
+  return app.kinds.keyOf(service)?.kind.name ?? (app.isKeyed(service) ? anyKey : service);
+}

@@ -1,0 +1,312 @@
+/**
+ * Goal: each way into a node reaches the key that its caller means, and `authenticate` sees that key, however it is spelt.
+ * Method: the help desk on real nodes in this process, called over loopback.
+ */
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { nameOfPath } from "#maceken/base/service-key.js";
+import { browserClient } from "#maceken/browser/browser.js";
+import { app, type AskedMessage, client, type Messages, Service, sharedNode } from "#maceken/index.js";
+import { dataFolder, events, hears, listened, run, serve, shows } from "../browser/live-harness.ts";
+import { until } from "../lib/until.ts";
+import { deskApp, Org, outcomeOf, Ticket } from "./desk.ts";
+
+type Desk = ReturnType<typeof deskApp>;
+
+const json = { "content-type": "application/json" };
+
+function post(url: string, args: unknown[] = [], headers: Record<string, string> = {}): Promise<Response> {
+  return fetch(url, { method: "POST", body: JSON.stringify(args), headers: { ...json, ...headers } });
+}
+
+async function refusalOf(answer: Promise<Response>): Promise<string> {
+  const response = await answer;
+  return `${response.status} ${((await response.json()) as { code: string }).code}`;
+}
+
+/** The desk with the organisation acme and its ticket 1. */
+async function startDesk(t: TestContext, http: Parameters<Desk["http"]>[0] = {}) {
+  const running = await run(t, deskApp().http(http));
+  await running.node.client("orgs")("acme").signUp();
+  await running.node.client("orgs")("acme").open("printer");
+  return running;
+}
+
+/** Listens as a page does, with a ticket for the path and this entry in its list. Returns the one event of a poll. */
+async function poll(url: string, path: string, service: unknown, method: string, user: string): Promise<string> {
+  const asking = { accept: "application/vnd.maceken.ticket+json", "x-org": user };
+  const ticket = await (await fetch(`${url}${path}?args=[]`, { headers: asking })).json();
+  const listening = { accept: "text/event-stream", "x-org": user };
+  return (await post(`${url}/-/live?poll`, [[service, method, [], ticket]], listening)).text();
+}
+
+test("every client reaches the same key, whatever its parameters contain", async (t) => {
+  const { node, url } = await run(t, deskApp());
+  const api = browserClient<Desk>(url);
+  const inUrls = ["a/tickets/b", "100% ?#&", "Müller 株式会社 🎫", "a.b...", "x.--tickets.--y", "-", "語".repeat(512)];
+  for (const text of [...inUrls, ".", "..", "half \ud800"]) {
+    await api.tickets(text, text).create("by the page");
+    const { title, self } = await node.client("tickets")(text, text).get();
+    assert.deepEqual([title, self.params], ["by the page", { org: text, id: text }]);
+    assert.equal((await node.client(Ticket)(text, text).get()).title, title);
+    assert.equal((await client<Ticket>(`${url}/${self.service}`).get()).title, title);
+    if (!inUrls.includes(text)) continue;
+    const encoded = encodeURIComponent(text);
+    assert.equal((await client<Ticket>(`${url}/orgs/${encoded}/tickets/${encoded}`).get()).title, title);
+  }
+});
+
+test("an invalid parameter is refused by each client, with the status 400", async (t) => {
+  const { node, url } = await startDesk(t);
+  const api = browserClient<Desk>(url);
+  for (const id of ["", 1, undefined, "x".repeat(513)] as string[]) {
+    assert.throws(() => node.client("tickets")("acme", id), { code: "MK_ADDRESS_INVALID", status: 400 });
+    await assert.rejects(api.tickets("acme", id).get(), { code: "MK_ADDRESS_INVALID" });
+    await shows(listened(t, api.tickets("acme", id).get.live()), "MK_ADDRESS_INVALID");
+  }
+  assert.throws(() => node.client(class Other extends Org {}), /Other is not a kind/);
+});
+
+test("a shared node has clients for kinds before it starts", async (t) => {
+  const node = sharedNode({ app: deskApp(), name: "shared-desk", data: dataFolder(), onNote() {} });
+  t.after(() => node.stop());
+  const acme = node.client("orgs")("acme");
+  await acme.signUp();
+  assert.equal(
+    (
+      await node
+        .client(Ticket)("acme", await acme.open("printer"))
+        .get()
+    ).title,
+    "printer",
+  );
+});
+
+test("each refusal has its status, and the app's `status` is only for its own rejections", async (t) => {
+  const { url } = await startDesk(t, { status: () => 418 });
+  const badCursor = encodeURIComponent(JSON.stringify(["open", { after: "forged" }]));
+  const cases = {
+    "POST /orgs/acme/tickets/2/set": "404 MK_NO_SUCH_KEY",
+    "GET /orgs/nobody/name": "404 MK_NO_SUCH_KEY",
+    [`GET /orgs/acme/tickets?args=${badCursor}`]: "400 MK_CURSOR_INVALID",
+    [`POST /orgs/${"x".repeat(513)}/signUp`]: "400 MK_ADDRESS_INVALID",
+    "GET /orgs/nobody/tickets/1/set": "405 MK_HTTP_METHOD",
+    "POST /orgs/acme/missing": "404 MK_METHOD_UNKNOWN",
+    "POST /orgs/signUp": "404 MK_SERVICE_UNKNOWN",
+    "POST /%23keys/next": "404 MK_SERVICE_UNKNOWN",
+    "POST /orgs.--ac.-6de/signUp": "404 MK_SERVICE_UNKNOWN",
+    "POST /orgs//signUp": "404 MK_HTTP_NOT_FOUND",
+    "POST /orgs/%ff/signUp": "404 MK_HTTP_NOT_FOUND",
+    "POST /tickets/1/set": "404 MK_HTTP_NOT_FOUND",
+    "POST /orgs/acme/1/set": "404 MK_HTTP_NOT_FOUND",
+    "POST /orgs/acme/orgs/acme/note": "404 MK_HTTP_NOT_FOUND",
+    "POST /reports/acme/tickets/1/set": "404 MK_HTTP_NOT_FOUND",
+    "POST /orgs/acme/tickets/1/set/more": "404 MK_HTTP_NOT_FOUND",
+  };
+  for (const [request, expected] of Object.entries(cases)) {
+    const [method, path] = request.split(" ");
+    assert.equal(await refusalOf(method === "GET" ? fetch(url + path) : post(url + path)), expected, request);
+  }
+});
+
+test("a call that waits while its key is erased gets 410", async (t) => {
+  const { node, url, metric } = await startDesk(t);
+  const before = node.turn;
+  const waiting = refusalOf(post(`${url}/orgs/acme/tickets/1/approval`));
+  await until("the call is suspended", () => node.turn > before);
+  await node.client("orgs")("acme").leave();
+  assert.equal(await waiting, "410 MK_ERASED");
+  assert.equal(await metric('turn_seconds_count{handler="tickets.approval"}'), 1);
+  assert.doesNotMatch(await (await fetch(`${url}/metrics`)).text(), /acme/);
+});
+
+const spellings = [
+  "/orgs/acme/tickets/1",
+  "/%6frgs/%61cme/ticket%73/%31",
+  "/tickets/acme/1",
+  "/orgs.--acme.--tickets.--1",
+  "/orgs%2e-%2dacme.--tickets.--1",
+  "/tickets.--acme.--1",
+];
+
+test("`authenticate` gets the same message and URL for every spelling of a key, also of a live query", async (t) => {
+  const seen: [string, AskedMessage][] = [];
+  const authenticate = (request: Request, asked: AskedMessage) => {
+    seen.push([new URL(request.url).pathname, asked]);
+    return request.headers.get("x-org") === asked.key ? asked.key : undefined;
+  };
+  const { url } = await startDesk(t, { authenticate, basePath: "/api" });
+  const entries = [["tickets", "acme", "1"], "tickets.--acme.--1", "orgs.--acme.--tickets.--1"];
+  for (const [index, spelling] of spellings.entries())
+    for (const base of [`${url}/api`, url]) {
+      const path = `${spelling}/get`;
+      assert.equal((await post(base + path, [], { "x-org": "acme" })).status, 200, spelling);
+      assert.equal((await post(base + path, [], { "x-org": "other" })).status, 401, spelling);
+      assert.equal((await fetch(base + path, { headers: { "x-org": "other" } })).status, 401, spelling);
+      await hears(await events(t, base + path, { "x-org": "acme" }), "printer");
+      assert.match(await poll(base, path, entries[index % 3], "get", "acme"), /printer/);
+    }
+  const params = { org: "acme", id: "1" };
+  const asked = { service: "orgs.--acme.--tickets.--1", key: "acme", kind: "tickets", params, message: "get" };
+  assert.equal(seen.length, spellings.length * 2 * 6);
+  for (const each of seen) assert.deepEqual(each, ["/api/orgs/acme/tickets/1/get", asked]);
+});
+
+test("the ticket for a customer's own key does not let it listen to another's", async (t) => {
+  const authenticate = (request: Request, { key }: AskedMessage) =>
+    request.headers.get("x-org") === key ? key : undefined;
+  const { url } = await startDesk(t, { authenticate });
+  for (const entry of [["tickets", "acme", "1"], "tickets.--acme.--1", ["orgs", "other", "1"], ["no"], [], [1]])
+    assert.match(await poll(url, "/tickets/other/1/get", entry, "get", "other"), /MK_HTTP_BAD_REQ|MK_ADDRESS_INV/);
+});
+
+test("an Idempotency-Key knows its request in every spelling", async (t) => {
+  const { node, url } = await startDesk(t);
+  for (const path of ["/orgs/acme", "/orgs.--acme"])
+    assert.equal(await (await post(`${url}${path}/open`, ["once"], { "idempotency-key": "k" })).json(), "2");
+  assert.equal(await node.client("orgs", { idempotencyKey: "k" })("acme").open("once"), "2");
+});
+
+class Cart extends Service {
+  static readonly messages: Messages<Cart> = { note: true, name: { readOnly: true } };
+  readonly notes: string[] = [];
+  readonly customer: string;
+
+  constructor(customer: string) {
+    super();
+    this.customer = customer;
+  }
+  note(text: string) {
+    this.notes.push(text);
+  }
+  name() {
+    return `cart of ${this.customer}`;
+  }
+}
+
+test("a key of a kind with `wasUnnamed` keeps its route, and cannot pose as a named service or a key of another kind", async (t) => {
+  const seen: unknown[] = [];
+  const authenticate = (request: Request, { kind, key }: AskedMessage) => {
+    seen.push([kind, key, new URL(request.url).pathname]);
+    return "ann";
+  };
+  const { node, url } = await run(
+    t,
+    deskApp().keyed("carts/:customer", Cart, { wasUnnamed: true }).http({ authenticate }),
+  );
+  await node.client("orgs")("acme").signUp();
+  const paths = {
+    "ann@shop.test": "/ann%40shop.test/name",
+    orgs: "/orgs/name",
+    reports: "/carts/reports/name",
+    "orgs.--acme": "/carts/orgs.--acme/name",
+    "carts.--ann": "/carts/carts.--ann/name",
+    "..": "/carts.--../name",
+  };
+  for (const [key, path] of Object.entries(paths)) {
+    seen.length = 0;
+    const expected = `cart of ${key}`;
+    assert.equal(await node.client("carts")(key).name(), expected);
+    assert.equal(await (await fetch(url + path)).json(), expected);
+    assert.equal(await (await fetch(`${url}/${nameOfPath(["carts", key])}/name`)).json(), expected);
+    assert.deepEqual(seen, Array(2).fill(["carts", key, path]));
+  }
+});
+
+test("beside kinds, a key of `keyed(make)` looks to `authenticate` as it always has", async (t) => {
+  const seen: AskedMessage[] = [];
+  const authenticate = (_: Request, asked: AskedMessage) => `${seen.push(asked)}`;
+  const mixed = deskApp().keyed((key) => new Cart(key));
+  const { url } = await run(t, mixed.http({ authenticate }));
+  for (const path of ["/a%40b/name", "/reports/orgs", "/orgs.--acme/signUp"])
+    assert.equal((await post(url + path)).status, 200);
+  assert.deepEqual(seen, [
+    { service: "a.-40b", key: "a@b", message: "name" },
+    { service: "reports", message: "orgs" },
+    { service: "orgs.--acme", key: "acme", kind: "orgs", params: { org: "acme" }, message: "signUp" },
+  ]);
+});
+
+test("a GET works for each class that one `keyed(make)` makes, whichever keys exist", async (t) => {
+  class Counter extends Service {
+    static readonly messages: Messages<Counter> = { note: { readOnly: true }, add: true };
+    count = 0;
+    note() {
+      return this.count;
+    }
+    add() {
+      this.count++;
+    }
+  }
+  const { url } = await run(
+    t,
+    app({ version: 1 }).keyed((key) => (key.startsWith("cart") ? new Cart(key) : new Counter())),
+  );
+  await post(`${url}/cart1/note`, ["tea"]);
+  await post(`${url}/counter1/add`);
+  for (const path of ["/cart1/name", "/cart2/name", "/counter1/note", "/counter2/note"])
+    assert.equal((await fetch(url + path)).status, 200, path);
+  for (const path of ["/cart1/note", "/cart2/note", "/counter2/add"]) {
+    const { status, headers } = await fetch(url + path);
+    assert.deepEqual([status, headers.get("allow")], [405, "POST"], path);
+  }
+});
+
+test("a framework keeps its own routes below the path of a kind", async (t) => {
+  const { node } = await startDesk(t);
+  const url = await serve(t, (request, response) =>
+    node.middleware(request, response, () => response.writeHead(299).end()),
+  );
+  for (const path of ["/orgs/acme", "/orgs/acme/logo", "/orgs/acme/tickets/1", `/orgs/${"x".repeat(600)}/logo`])
+    assert.equal((await fetch(url + path)).status, 299, path);
+  assert.equal((await fetch(`${url}/orgs/acme/tickets/1/get`)).status, 200);
+});
+
+test("a live list follows the keys below its owner, and a live query follows the erasure and rebirth of its key", async (t) => {
+  const { node, url } = await startDesk(t);
+  const api = browserClient<Desk>(url);
+  const open = listened(t, api.orgs("acme").tickets.live("open"));
+  const ticket = listened(t, api.tickets("acme", "2").get.live());
+  const printer = { id: "1", title: "printer" };
+  await shows(ticket, "MK_NO_SUCH_KEY");
+  await api.orgs("acme").open("mouse");
+  assert.deepEqual(open.now().value, { rows: [printer, { id: "2", title: "mouse" }], total: 2 });
+  assert.equal(ticket.now().value?.title, "mouse");
+  await node.client("tickets")("acme", "2").set("closed");
+  await shows(open, { rows: [printer], total: 1 });
+  await node.client("tickets")("acme", "1").erase();
+  await shows(open, { rows: [], total: 0 });
+  await node.client("orgs")("acme").leave();
+  await shows(open, "MK_NO_SUCH_KEY");
+  await shows(ticket, "MK_NO_SUCH_KEY");
+  assert.equal(open.now().error?.status, 404);
+  assert.equal(await outcomeOf(api.orgs("acme").signUp()), "ok");
+  await shows(open, { rows: [], total: 0 });
+});
+
+test("in a page, a live query of a key is one object, and a service survives being called as React calls its state", () => {
+  const api = browserClient<Desk>("/api");
+  assert.equal(api.orgs("a").tickets.live("open"), api.orgs("a").tickets.live("open"));
+  assert.notEqual(api.orgs("a").tickets.live("open"), api.orgs("b").tickets.live("open"));
+  const asState = api.reports as unknown as (previous?: unknown) => unknown;
+  for (const state of [asState(), asState(null), asState(api.reports)]) assert.equal(state, api.reports);
+  const messages = api.reports as unknown as Record<string, { live: unknown }>;
+  for (const name of ["name", "length", "call", "prototype"]) assert.equal(typeof messages[name]!.live, "function");
+});
+
+test("the OpenAPI document has the paths of kinds before any key exists", async (t) => {
+  const { url } = await run(t, deskApp().http({ openapi: true }));
+  const { paths } = (await (await fetch(`${url}/openapi.json`)).json()) as any;
+  const { parameters, get, post } = paths["/orgs/{org}/tickets/{id}/get"];
+  assert.deepEqual(
+    parameters.map(({ name }: { name: string }) => name),
+    ["org", "id"],
+  );
+  assert.deepEqual([post.operationId, get.operationId, post.tags], ["tickets_get", "tickets_get_get", ["tickets"]]);
+  const statusesOf = (path: string) => Object.keys(paths[path].post.responses).filter((each) => /404|410/.test(each));
+  assert.deepEqual(["/orgs/{org}/open", "/orgs/{org}/signUp", "/reports/orgs"].map(statusesOf), [
+    ["404", "410"],
+    ["410"],
+    [],
+  ]);
+});
