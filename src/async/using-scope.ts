@@ -1,7 +1,7 @@
 /**
  * The resources that `using` and `await using` declare in a block that waits, and whether to await the disposal of
- * each, as an object of the heap. Has the same interface and order as compile/text/using-helper.ts, which is for blocks that
- * do not wait.
+ * each, as an object of the heap. Has the same interface and order as `usingCtx` in compile/text/helper-text.ts, which
+ * is for blocks that do not wait.
  */
 import { touch } from "../heap/changes/barrier.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";

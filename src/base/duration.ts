@@ -37,7 +37,7 @@ const isoForm = /^P((?:[\d.]+[WD])*)(?:T((?:[\d.]+[HMS])+))?$/i;
 /** The remedy for a text that is not a duration. */
 export const unitRemedy =
   'Write a number and its unit, such as "500ms", "30s", "29 min", "4h" or "7 days". Use a point for fractions, and days instead of months or years, whose length varies.';
-/** The remedy for places that also accept a number. */
+/** The remedy for options that also accept a number. */
 export const durationRemedy = `${unitRemedy} In code, a number alone is milliseconds.`;
 
 /** NaN for anything that is not a duration, such as a text without a unit. */

@@ -78,21 +78,21 @@ const maxReasons = 16;
 const maxJoinedErrors = 5;
 
 /**
- * `told` has the errors that were visited, so that cycles end. `said` has the texts so far, because a message often
+ * `seen` has the errors that were visited, so that cycles end. `said` has the texts so far, because a message often
  * repeats the message of its cause.
  */
-function formatThrown(thrown: unknown, told: unknown[], said: string[] = []): string {
+function formatThrown(thrown: unknown, seen: unknown[], said: string[] = []): string {
   if (typeof thrown === "bigint") return bigintText(thrown);
   if ((typeof thrown !== "object" && typeof thrown !== "function") || thrown === null)
     return news(cut(String(thrown), maxMessageLength), said);
-  if (told.includes(thrown) || told.length >= maxReasons) return "";
-  told.push(thrown);
+  if (seen.includes(thrown) || seen.length >= maxReasons) return "";
+  seen.push(thrown);
   const own = textOf(thrown, "message") ?? "";
   const pieces = [news(own, said)];
-  const joined = joinedBy(thrown).map((each) => formatThrown(each, told, said));
+  const joined = joinedBy(thrown).map((each) => formatThrown(each, seen, said));
   pieces.push(joined.filter((each) => each !== "").join("; "));
   const cause = propertyOf(thrown, "cause");
-  if (cause !== undefined && cause !== null) pieces.push(formatThrown(cause, told, said));
+  if (cause !== undefined && cause !== null) pieces.push(formatThrown(cause, seen, said));
   const text = pieces.filter((piece) => piece !== "").join(": ");
   if (text !== "" || own !== "") return text;
   return news(textOf(thrown, "code") ?? dataOf(thrown) ?? "something that has no words", said);
@@ -182,14 +182,14 @@ export function callsOf(stack: string): string[] {
   return lines.filter((line) => /^ {4}(?:at|caused by) /.test(line)).map((line) => line.trim());
 }
 
-function stacksBelow(thrown: object, told: unknown[]): string {
+function stacksBelow(thrown: object, seen: unknown[]): string {
   let text = "";
   for (const each of [...joinedBy(thrown), propertyOf(thrown, "cause")]) {
-    if (!isError(each) || told.includes(each) || told.length >= maxReasons) continue;
-    told.push(each);
+    if (!isError(each) || seen.includes(each) || seen.length >= maxReasons) continue;
+    seen.push(each);
     const calls = callsIn(ownStackOf(each) ?? "");
     if (calls !== "") text += `\n${causedBy}${cut(firstLine(nameAndMessageOf(each)), 200)}${calls}`;
-    text += stacksBelow(each, told);
+    text += stacksBelow(each, seen);
   }
   return text;
 }

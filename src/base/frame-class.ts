@@ -35,7 +35,7 @@ export type AwaitCall = readonly [
 /** What the compiler says about a function's awaits beside their sites. */
 export interface AwaitDetails {
   readonly calls: readonly AwaitCall[];
-  /** Places as earlier releases may have stored them, for which the spelling of keys counted. */
+  /** The sites as earlier releases may have stored them, for which the spelling of keys counted. */
   readonly former?: readonly AwaitSite[];
   /** Describes, for messages, the fields that hold the values of unfinished expressions and statements. */
   readonly temporaries?: Readonly<Record<string, string>>;
@@ -64,7 +64,7 @@ export const unusedValuesField = "~";
  */
 export const frameClassEnding: RegExp = /(?:\.\d+)?@[0-9a-f]{12}$/;
 
-/** The two parts of `PATH#NAME`. The name of a private method contains a `#` too: `PATH#CLASS.#METHOD@HASH`. */
+/** The two halves of `PATH#NAME`. The name of a private method contains a `#` too: `PATH#CLASS.#METHOD@HASH`. */
 export function splitClassName(name: string): readonly [path: string, ownName: string] {
   let end = name.lastIndexOf("#");
   if (name[end - 1] === ".") end = name.lastIndexOf("#", end - 1);

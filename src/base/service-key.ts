@@ -1,5 +1,5 @@
 /**
- * Keys of services as parts of addresses. Any text is a key, but addresses have few characters.
+ * How the key of a service is written in an address. Any text is a key, but addresses have few characters.
  *
  * A key that is a name stands there as it is. In other keys, a character that a name cannot have is written as `.-` and its
  * number, in two hexadecimal digits or as `u` and four, so `ann@example.org` is `ann.-40example.org`. A name that would

@@ -74,8 +74,9 @@ export interface CheckOptions {
    */
   readonly walk?: WalkOptions | undefined;
   /**
-   * Tells more apart, in all states: the order of keys counts, `restarted()` runs, time passes for programs that read the clock, and more random numbers
-   * are tried. By default, a search that finds nothing looks at the nearest 10,000 states in this way if the program depends on any of these.
+   * Tells more apart, in all states: the order of keys counts, `restarted()` runs, time passes for programs that read
+   * the clock, and more random numbers are tried. By default, a search that finds nothing searches the nearest 10,000
+   * states in this way if the program depends on any of these.
    */
   readonly closely?: boolean | undefined;
   /** How often a periodic timer fires if it would make the world endless. Default 2. */

@@ -1,6 +1,6 @@
 /**
- * Takes a world from its declaration to a verdict. The first search tells apart only what most programs depend on. If it finds
- * nothing but has gaps, closer searches look into these, in the nearest states.
+ * Takes a world from its declaration to a verdict. The first search tells apart only what most programs depend on. If
+ * it finds nothing but has gaps, closer searches examine these, in the nearest states.
  */
 import { moduleWrites } from "../heap/module-writes.ts";
 import { classOfService } from "../service/service-class.ts";

@@ -83,10 +83,10 @@ async function keep({ running, isKept }) {
   Atomics.store(isKept, 0, 1);
   Atomics.notify(isKept, 0);
 }
-parentPort.on("message", (told) => {
-  if (typeof told === "number") begin(told);
-  else if (typeof told === "string") primary = told;
-  else void keep(told);
+parentPort.on("message", (message) => {
+  if (typeof message === "number") begin(message);
+  else if (typeof message === "string") primary = message;
+  else void keep(message);
 });
 (async () => {
   for (;;) {
@@ -220,20 +220,20 @@ export class HeartbeatThread {
     void this.#thread.terminate();
   }
 
-  #onMessage(told: ThreadMessage): void {
+  #onMessage(message: ThreadMessage): void {
     if (this.isStopped) return;
-    if (told === "connected") {
+    if (message === "connected") {
       this.isConnected = true;
       if (this.#epoch !== undefined) this.#thread.postMessage(this.#epoch);
       this.#events?.placed?.(undefined);
-    } else if (told === "commanded") this.#events?.commanded?.();
-    else if (typeof told === "string") this.#events?.shutOut(told);
-    else if ("trouble" in told) {
-      this.#events?.failing(told.trouble);
+    } else if (message === "commanded") this.#events?.commanded?.();
+    else if (typeof message === "string") this.#events?.shutOut(message);
+    else if ("trouble" in message) {
+      this.#events?.failing(message.trouble);
       this.#findPrimary();
-    } else if ("asked" in told) this.#events?.asked(told.asked, told.at);
-    else if ("placed" in told) this.#events?.placed?.(told.placed);
-    else this.#events?.proved(told);
+    } else if ("asked" in message) this.#events?.asked(message.asked, message.at);
+    else if ("placed" in message) this.#events?.placed?.(message.placed);
+    else this.#events?.proved(message);
   }
 
   #died(why: unknown): void {

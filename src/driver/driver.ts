@@ -73,7 +73,7 @@ export class Driver {
   #failed = false;
   readonly #callers: Callers<Answered>;
   /** Undefined before `begin`, and in a node in one piece. */
-  #passed: ForwardedRequests | undefined;
+  #forwarded: ForwardedRequests | undefined;
   #alarm: Scheduled | undefined;
   #again = false;
   #roundQueued = false;
@@ -111,7 +111,7 @@ export class Driver {
     const { kernel } = node;
     this.#node = node;
     this.#begun = true;
-    this.#passed = kernel.view.options.part && this.#forwarding(kernel.view.options.part);
+    this.#forwarded = kernel.view.options.part && this.#forwarding(kernel.view.options.part);
     this.#begunTurn = kernel.view.executed;
     this.#onBegun = begun;
     this.#orFail(() => this.#perform(effects));
@@ -141,7 +141,7 @@ export class Driver {
       write: (connection, bytes) => void transport.write(connection, bytes),
       close: (connection) => {
         transport.close(connection);
-        this.#passed!.closed(connection);
+        this.#forwarded!.closed(connection);
         this.step({ kind: "closed", connection });
       },
       take: (request) => {
@@ -178,8 +178,8 @@ export class Driver {
     const why = this.heldBack;
     if (why !== undefined) return answered(backpressureOutcome(request, why));
     if (this.#failed) return answered(hasStopped());
-    const part = this.#passed?.otherPartOf(request.service);
-    if (part !== undefined) return this.#passed!.pass(part, this.#callers.add(answered), request);
+    const part = this.#forwarded?.otherPartOf(request.service);
+    if (part !== undefined) return this.#forwarded!.pass(part, this.#callers.add(answered), request);
     // Listing the fields saves 5 % of a request's instructions over `...request` (bench/README.md, "Counting instructions").
     // The type makes sure that no field is left out.
     const { service, method, args, via, key, session, caller, accepts, mustRead, trace, context, effects } = request;
@@ -225,7 +225,7 @@ export class Driver {
    * still wait here.
    */
   answer(request: number, outcome: Outcome<unknown>): void {
-    if (request < 0) return this.#passed?.answer(request, outcome);
+    if (request < 0) return this.#forwarded?.answer(request, outcome);
     const answer = this.#callers.take(request);
     if (answer === undefined) this.#ports.answerElsewhere?.(request, outcome);
     else answer(outcome);
@@ -270,7 +270,7 @@ export class Driver {
 
   #kernelStep(input: KernelInput): KernelEffect[] {
     const { clock, watch } = this.#ports;
-    if (input.kind === "closed") this.#passed?.closed(input.connection);
+    if (input.kind === "closed") this.#forwarded?.closed(input.connection);
     const time = clock.now();
     watch.stepBegins(clock.readMs);
     return this.#node.kernel.step(input, time);
@@ -325,10 +325,10 @@ export class Driver {
         break;
       case "admit":
         transport.admit(effect.connection, effect.maxFrameBytes);
-        if (effect.part !== undefined) this.#passed!.opened(effect.connection, effect.part);
+        if (effect.part !== undefined) this.#forwarded!.opened(effect.connection, effect.part);
         break;
       case "passed":
-        this.#passed!.hear(effect.connection, effect.frame);
+        this.#forwarded!.hear(effect.connection, effect.frame);
         break;
       case "writeBlock":
         this.#inputs.push({
@@ -346,8 +346,9 @@ export class Driver {
         break;
       case "writeAnswers": {
         const { file, bytes } = effect;
-        const told = (isKept: boolean): KernelInput => ({ kind: "answersWritten", file, isKept });
-        if (!log!.answers.write(file, bytes, (isKept) => this.step(told(isKept)))) this.#inputs.push(told(false));
+        const writtenInput = (isKept: boolean): KernelInput => ({ kind: "answersWritten", file, isKept });
+        if (!log!.answers.write(file, bytes, (isKept) => this.step(writtenInput(isKept))))
+          this.#inputs.push(writtenInput(false));
         break;
       }
       case "readAnswers":
@@ -361,7 +362,7 @@ export class Driver {
         break;
       case "close":
         transport.close(effect.connection);
-        this.#passed?.closed(effect.connection);
+        this.#forwarded?.closed(effect.connection);
         break;
       case "dial":
         this.#dial(effect.peer, effect.delayMs);
@@ -447,23 +448,23 @@ export class Driver {
 
   /** Undefined before `begin`, and in a node in one piece. */
   get forwarding(): ForwardingView | undefined {
-    return this.#passed;
+    return this.#forwarded;
   }
 
   /** Runs an operator's command in another part of the node (PartPorts). */
   askPart(index: number, command: string, answered: Answered): void {
     if (this.#failed) return answered(hasStopped());
-    this.#passed!.pass(index, this.#callers.add(answered), command);
+    this.#forwarded!.pass(index, this.#callers.add(answered), command);
   }
 
   /** Runs the failure detector for the other parts, and sends each a heartbeat. Call it periodically. */
   checkParts(): void {
-    this.#passed?.checkContacts();
+    this.#forwarded?.checkContacts();
   }
 
   /** Removes and returns the forwarded requests that the process which takes over can send in place of this one. */
   takeForwarded(): [number, OutsideRequest][] {
-    return this.#passed?.takeSendable() ?? [];
+    return this.#forwarded?.takeSendable() ?? [];
   }
 
   /**
@@ -471,7 +472,7 @@ export class Driver {
    * process.
    */
   stopForwarding(): void {
-    this.#passed?.stop(true);
+    this.#forwarded?.stop(true);
   }
 
   // ---- the log
@@ -490,7 +491,7 @@ export class Driver {
       this.#roundQueued = false;
       if (this.#gathered.length > 0 && !this.#isSuspended) this.#drain();
       // Forwarded requests are sent before the log is flushed, because its sync may block.
-      if (!this.#failed) this.#passed?.flush();
+      if (!this.#failed) this.#forwarded?.flush();
       this.#flush(true);
     });
   }
@@ -506,14 +507,14 @@ export class Driver {
    * group.
    */
   frames(connection: number, frames: readonly Uint8Array[]): void {
-    if (this.#passed !== undefined) frames = this.#withoutForwarded(connection, frames);
+    if (this.#forwarded !== undefined) frames = this.#withoutForwarded(connection, frames);
     if (frames.length > 0) this.step({ kind: "frames", connection, frames }, isLongRead(frames));
   }
 
   #withoutForwarded(connection: number, frames: readonly Uint8Array[]): readonly Uint8Array[] {
     let others = frames;
     this.#orFail(() => {
-      others = runIn(undefined, () => this.#passed!.others(connection, frames));
+      others = runIn(undefined, () => this.#forwarded!.others(connection, frames));
     });
     return others;
   }
@@ -523,7 +524,7 @@ export class Driver {
     // If records are pending, their group stays open for the next requests of the callers that are answered now.
     const waits = log !== null && !log.isSyncing && log.pendingBytes > 0;
     this.step({ kind: "durable", turn }, waits);
-    this.#passed?.becameDurable();
+    this.#forwarded?.becameDurable();
     this.#considerBegun();
     if (this.#markTimer === undefined) this.#armMark();
     this.#considerSnapshot();
@@ -603,20 +604,20 @@ export class Driver {
    */
   leave(): void {
     if (!this.#begun || this.#failed || this.#isSuspended) return;
-    this.#passed?.leave();
+    this.#forwarded?.leave();
     this.#drain();
     this.#queueRound();
   }
 
   /** Takes back `leave`: the other parts forward requests to this process again. */
   stay(): void {
-    this.#passed?.stay();
+    this.#forwarded?.stay();
   }
 
   #left(): void {
-    if (this.#passed === undefined || this.#failed) return;
+    if (this.#forwarded === undefined || this.#failed) return;
     const { durable, executed, waitingRequests } = this.#node.kernel.view;
-    if (durable >= executed && waitingRequests === 0 && this.#ports.ownership?.isOurs !== false) this.#passed.left();
+    if (durable >= executed && waitingRequests === 0 && this.#ports.ownership?.isOurs !== false) this.#forwarded.left();
   }
 
   /** Writes the last record. No turn runs after it, but outputs that it releases still leave. */
@@ -639,7 +640,7 @@ export class Driver {
     this.#node = { ...this.#node, log };
     this.#isSuspended = false;
     this.#orFail(() => this.#perform(this.#node.kernel.continueAfterEnd(this.#ports.clock.now())));
-    this.#passed?.stay();
+    this.#forwarded?.stay();
     this.#drain();
     this.#flush(true);
   }
@@ -665,7 +666,7 @@ export class Driver {
    */
   stop(keepsCallers = false): void {
     if (!this.#isSuspended) this.#left();
-    this.#passed?.stop(keepsCallers);
+    this.#forwarded?.stop(keepsCallers);
     this.#failed = true;
     const { scheduler } = this.#ports;
     scheduler.cancel(this.#alarm);

@@ -25,7 +25,7 @@ export const forwardedKinds = {
   /** An operator's command, as JSON. */
   command: 3,
   answer: 4,
-  /** The sender has changed since it answered a live question. */
+  /** The sender has changed since it answered a live query. */
   changed: 5,
   /** The sender has taken this many requests and commands on this connection, and takes no more. */
   leaving: 6,

@@ -21,7 +21,7 @@ export interface FoundLog {
   load(loader: KernelLoader): void;
   /** Checks that the files of answers exist to which the state refers. Errors: MK_LOG_DAMAGED when one is missing. */
   demandAnswers(numbers: Iterable<number>): void;
-  /** Runs the part of recovery that writes to the disk. Call it once. */
+  /** Runs the half of recovery that writes to the disk. Call it once. */
   readonly begin: ExaminedLog["begin"];
 }
 

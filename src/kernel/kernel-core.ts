@@ -1,8 +1,8 @@
 /**
- * The inside of the kernel (kernel.ts), which only this room uses. It decides which input becomes the next turn, what goes
- * into its record, and what may leave when. The invariants K1 to K10 (ARCHITECTURE.md) meet in this file; turn/, protocol/
- * and the folders here do the parts. Reads no clock, draws no randomness, performs no I/O. kernel.ts and kernel-view.ts
- * document the members that other rooms see.
+ * The inside of the kernel (kernel.ts), which only this room uses. It decides which input becomes the next turn, what
+ * goes into its record, and what may leave when. The invariants K1 to K10 (ARCHITECTURE.md) meet in this file; turn/,
+ * protocol/ and the folders here do the individual steps. Reads no clock, draws no randomness, performs no I/O.
+ * kernel.ts and kernel-view.ts document the members that other rooms see.
  */
 import { assert, unreachable } from "../base/assert.ts";
 import type { Outcome } from "../base/rejection.ts";

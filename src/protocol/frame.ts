@@ -94,8 +94,8 @@ export function writeHello(writer: Writer, hello: Hello): void {
 }
 
 /**
- * Reads what follows the type. All versions have magic, version and name in these places, the rest may differ. Errors:
- * MK_PROTOCOL_VERSION.
+ * Reads what follows the type. All versions have magic, version and name in these positions; the rest may differ.
+ * Errors: MK_PROTOCOL_VERSION.
  */
 export function readHello(reader: Reader): Hello {
   if (reader.u32() !== magic) reader.fail("not a MaceKen node");

@@ -22,7 +22,7 @@ export function isLater(incarnation: string, other: string): boolean {
   return (beginningOf(incarnation) ?? -1) > (beginningOf(other) ?? -1);
 }
 
-/** Returns the random part of the incarnation, which identifies it regardless of its time. */
+/** Returns the random prefix of the incarnation, which identifies it regardless of its time. */
 export function uniqueSuffixOf(incarnation: string): string {
   return form.exec(incarnation)?.[1] ?? incarnation;
 }

@@ -1,6 +1,6 @@
 /**
  * Flattens the state of services into columns of values, such as `shop/orders.placed[].count`: 1, 2. A column has no
- * order, and the numbers in keys are no part of its name. So two states in which the same things happened in another
+ * order, and the numbers in keys do not belong to its name. So two states in which the same things happened in another
  * order, and got other ids, have the same columns.
  */
 import { DurablePromise } from "../../async/durable-promise.ts";

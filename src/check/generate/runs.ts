@@ -33,7 +33,7 @@ const maxPeriodicTurns = 100;
 
 interface SearchNode extends Reached {
   readonly firedTimers: number;
-  /** In a serial run, the timers that were set before the current call began, and so are no part of its work. */
+  /** In a serial run, the timers that were set before the current call began, and so do not belong to its work. */
   readonly olderTimers: readonly string[];
 }
 

@@ -304,7 +304,7 @@ function formatOrder(path: readonly Move[], showsTimers: boolean): string {
   const calledHandlers = path.filter(({ kind }) => kind === "call").map(({ handler }) => handler);
   const steps = path.flatMap(({ kind, client, handler }) => {
     if (kind === "call") return [client!];
-    // A timer that resumes a called handler is a part of that call.
+    // A timer that resumes a called handler belongs to that call.
     return showsTimers && kind === "timer" && !calledHandlers.includes(handler) ? ["a timer"] : [];
   });
   return steps.length === 1 ? `${steps[0]} alone` : steps.join(", then ");

@@ -54,7 +54,7 @@ export function worldOptions(
 }
 
 /**
- * Describes the actions of a state as data, in the order of the model. Faults are no part of a generated model, so their
+ * Describes the actions of a state as data, in the order of the model. A generated model has no faults, so their
  * entries are undefined.
  */
 export function describeActions(model: AppModel, state: Int32Array): (Omit<Move, "to" | "effects"> | undefined)[] {

@@ -28,7 +28,7 @@ export class Cell {
   /** The stamp equals the node's stamp while the object belongs to the current state. */
   stamp = 0;
   /** The index of the object in the current state. */
-  place = 0;
+  position = 0;
 
   constructor(object: object) {
     this.object = object;
@@ -115,10 +115,10 @@ export class ObjectImages {
         if (child.stamp !== stamp) {
           if (child.stamp !== stamp - 1 && child.stamp !== 0) returned = [...returned, child];
           child.stamp = stamp;
-          child.place = cells.length;
+          child.position = cells.length;
           cells.push(child);
         }
-        key.push(child.place);
+        key.push(child.position);
       }
     }
     for (const { first, image } of returned) this.#watch?.returned(first!, image!);

@@ -191,7 +191,7 @@ export class BreadthFirst {
 
   /**
    * A known state was reached with fewer sources asleep than before. If it was already expanded, it is expanded again
-   * for the actions that were passed over.
+   * for the actions that were skipped.
    */
   #wake(rows: Int32Array, from: number, low: number, high: number, parent: number, action: number, word: number): void {
     const sleep = this.#sleep!;

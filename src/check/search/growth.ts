@@ -62,7 +62,7 @@ function walkFrom(
   return steps;
 }
 
-/** Whether each part of the walk weighs more than the part before the last. */
+/** Whether each section of the walk weighs more than the section before the last. */
 function isGrowing(steps: readonly FreeStep[], weigh: (state: Int32Array) => number): boolean {
   const stride = steps.length / samples;
   const weights = Array.from({ length: samples }, (_, at) =>

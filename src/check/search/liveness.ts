@@ -1,7 +1,7 @@
 /**
  * Checks a liveness property exactly, on the graph of a world's states. A path violates the property if it ends where
  * nothing more can happen, or if it repeats a circle for ever and is fair. Fair means that no source of actions that
- * could always act is passed over (`Source` in model.ts). Circles are found as strongly connected components
+ * could always act is skipped for ever (`Source` in model.ts). Circles are found as strongly connected components
  * (Lichtenstein and Pnueli, POPL 1985).
  */
 import { assert } from "../../base/assert.ts";
@@ -35,8 +35,8 @@ export interface LivenessViolation {
 }
 
 /**
- * Looks for a path that violates the property. Returns undefined if there is none in the part of the graph that was
- * explored. The first `initial` states are the initial ones.
+ * Searches for a path that violates the property. Returns undefined if there is none in the explored subgraph. The
+ * first `initial` states are the initial ones.
  */
 export function livenessViolation(
   graph: StateGraph,
@@ -89,7 +89,7 @@ function range(count: number): number[] {
   return Array.from({ length: count }, (_, index) => index);
 }
 
-/** Searches a part of the graph breadth-first, and can return the path to each state that it found. */
+/** Searches a subgraph breadth-first, and can return the path to each state that it found. */
 function reach(
   graph: StateGraph,
   count: number,

@@ -101,8 +101,8 @@ async function searchModel(
     const bounded = [...(refined.bounded ?? []), ...endless];
     return endless.length === 0 ? undefined : { bounded: symmetry?.withPartners(bounded) ?? bounded };
   };
-  const told = (): void => onProgress(model, search.figures());
-  let end = await watch.run(step, told);
+  const reportProgress = (): void => onProgress(model, search.figures());
+  let end = await watch.run(step, reportProgress);
   if (typeof end === "object") return end;
   if (end === "complete" && model.hasWaited && !model.definition.mayWaitForever && mayGoInCircles(model)) {
     const waits = new EndlessWaits(model, isExpanded);
@@ -111,7 +111,7 @@ async function searchModel(
       found = waits.found();
       return true;
     };
-    if ((await watch.run(check, told)) === "stopped") end = "stopped";
+    if ((await watch.run(check, reportProgress)) === "stopped") end = "stopped";
   }
   const stoppedIn = model.endTurns();
   let growth: WorldGrowth | undefined;

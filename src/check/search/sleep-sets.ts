@@ -1,7 +1,7 @@
 /**
  * Sleep sets (Godefroid 1996, with state matching) save transitions. If the actions a and b commute, "a, then b" and
  * "b, then a" lead to the same state, and one order is enough. So once a was explored from a state, its source sleeps
- * in the state to which b leads: its actions are passed over, until something happens that does not commute with them.
+ * in the state to which b leads: its actions are skipped, until something happens that does not commute with them.
  *
  * The search still finds every state, by a shortest path. A sleep set is one integer with a bit for each source, called
  * a word.
@@ -16,7 +16,7 @@ const maxSources = 30;
 const expandedBit = 1 << 30;
 
 export class SleepSets {
-  /** For each state that is to be expanded again, the sources that were passed over the first time. */
+  /** For each state that is to be expanded again, the sources that were skipped the first time. */
   readonly again = new Map<number, number>();
   /** The sources that sleep in the successor for which `take` was called last. */
   asleepAfter = 0;
@@ -72,8 +72,8 @@ export class SleepSets {
   }
 
   /**
-   * Must be called when `wakes` is true. Leaves the state's new word in `word`. Returns the sources that were passed
-   * over when the state was expanded, but have to be explored.
+   * Must be called when `wakes` is true. Leaves the state's new word in `word`. Returns the sources that were skipped
+   * when the state was expanded, but have to be explored.
    */
   meet(word: number, asleep: number): number {
     const woken = word & ~expandedBit & ~asleep;

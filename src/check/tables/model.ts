@@ -6,7 +6,7 @@
 
 /**
  * Where an action comes from, as a small number: the messages of one channel, the timers of one node, or the calls of
- * one client. A source that can always act is not passed over for ever (weak fairness).
+ * one client. A source that can always act is not skipped for ever (weak fairness).
  */
 export type Source = number;
 
@@ -91,7 +91,7 @@ export interface SearchRules {
 }
 
 /**
- * A fingerprint has 64 bits, in two halves. It is the exclusive or of a hash of each (place, value), as in Zobrist
+ * A fingerprint has 64 bits, in two halves. It is the exclusive or of a hash of each (position, value), as in Zobrist
  * hashing, so that the cost of an update depends only on the size of the change.
  */
 export function hashLow(position: number, value: number): number {
@@ -117,16 +117,14 @@ export class Successors {
   low: Int32Array;
   high: Int32Array;
   sources: Int32Array;
-  /**
-   * For each successor, the number of its action among all actions of the state, including those that were passed over.
-   */
+  /** For each successor, the number of its action among all actions of the state, including those that were skipped. */
   actions: Int32Array;
   /**
    * Pairs (successor, source) for fairness. The successor's action serves that source beside its own. A successor of -1
    * means that the source is blocked.
    */
   readonly fairness: number[] = [];
-  /** The number of actions so far, including those that were passed over. */
+  /** The number of actions so far, including those that were skipped. */
   #actions = 0;
   #isAwake: ((source: Source) => boolean) | undefined;
   #state: Int32Array = new Int32Array(0);
@@ -156,7 +154,7 @@ export class Successors {
   }
 
   /**
-   * Returns false if this source's actions here, `actions` of them, can be passed over, because other paths lead to the
+   * Returns false if this source's actions here, `actions` of them, can be skipped, because other paths lead to the
    * same states.
    */
   wants(source: Source, actions: number): boolean {
@@ -186,7 +184,7 @@ export class Successors {
     return this.rows.slice(index * this.width, (index + 1) * this.width);
   }
 
-  /** The newest successor's value at a place. */
+  /** The newest successor's value at a position. */
   at(position: number): number {
     return this.rows[this.#row + position]!;
   }

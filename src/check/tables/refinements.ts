@@ -1,7 +1,7 @@
 /** What one search tells apart beyond the order of turns. A trace keeps it, so that a replay takes the same steps. */
 
 /**
- * How closely a search has looked.
+ * The refinements with which a search ran.
  * @group Supporting types
  */
 export interface Refinements {

@@ -1,6 +1,6 @@
 /**
- * Finds the strongly connected components of a part of a graph (Tarjan 1972). Does not use recursion, because there can
- * be hundreds of thousands of states.
+ * Finds the strongly connected components of a subgraph (Tarjan 1972). Does not use recursion, because there can be
+ * hundreds of thousands of states.
  */
 import type { StateGraph } from "./state-graph.ts";
 

@@ -3,7 +3,7 @@
  * with how it was found. A state takes 10 to 12 bytes, or 15 to 18 if its number or its sleep set is kept too.
  *
  * The first bits of a fingerprint select one of many hash tables. Each grows on its own and in small steps, so that
- * only a small part of the memory is copied at a time.
+ * only a small fraction of the memory is copied at a time.
  */
 import { FoundPaths } from "./found-paths.ts";
 

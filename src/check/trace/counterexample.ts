@@ -14,7 +14,7 @@ export interface SentMessage {
   readonly from?: string;
   /** The node that gets it. */
   readonly to: string;
-  /** The message in words: `bank.transfer("ann", 5)`, or the outcome of a call. */
+  /** The message as text: `bank.transfer("ann", 5)`, or the outcome of a call. */
   readonly what: string;
 }
 
@@ -25,7 +25,7 @@ export interface SentMessage {
 export interface TraceStep {
   /** Empty in the first step, in which every node starts. */
   readonly node: string;
-  /** The message or timer in words: `bank.transfer("ann", 5)`. */
+  /** The message or timer as text: `bank.transfer("ann", 5)`. */
   readonly what: string;
   /** The number of this action among those that were possible in the state before. A replay needs it. */
   readonly action: number;
@@ -81,9 +81,9 @@ export interface PropertyViolation {
   readonly circleFrom?: number;
   /** The critical transition: the step after which the property can no longer come true. */
   readonly criticalAt?: number;
-  /** It was found by a closer search, as with the option `closely`. */
+  /** The counterexample was found by a closer search, as with the option `closely`. */
   readonly closely?: true;
-  /** How closely that search has looked. */
+  /** The refinements with which that search ran. */
   readonly refined?: Refinements;
 }
 

@@ -62,7 +62,7 @@ export class Explorer {
     });
   }
 
-  /** Takes the turn with this place in `next`, and forgets the steps that came after. */
+  /** Takes the turn with this index in `next`, and forgets the steps that came after. */
   take(step: number, position: number): Explored {
     return withTraps(() => {
       const kept = this.#taken.slice(0, step + 1);

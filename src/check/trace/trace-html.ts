@@ -124,7 +124,7 @@ function hashOf(text: string): string {
   return `sha256-${createHash("sha256").update(text).digest("base64")}`;
 }
 
-/** Text as a part of an HTML page, also within an attribute. */
+/** Escapes text for an HTML page, also within an attribute. */
 function htmlText(text: string): string {
   return text.replaceAll(/[&<>"']/g, (character) => entities[character]!);
 }

@@ -24,8 +24,8 @@ export function traceAsMermaid(counterexample: Counterexample): string {
       lines.push(`  ${client(step.client)}->>${node(step.node)}: ${at} ${escaped(step.what)}`);
     else lines.push(`  Note over ${node(step.node)}: ${at} ${escaped(step.what)}`);
     if (step.threw !== undefined) lines.push(`  Note over ${node(step.node)}: threw ${escaped(step.threw)}`);
-    for (const { client: told, what: answer } of step.answered)
-      lines.push(`  ${node(step.node)}-->>${client(told)}: ${escaped(answer)}`);
+    for (const { client: recipient, what: answer } of step.answered)
+      lines.push(`  ${node(step.node)}-->>${client(recipient)}: ${escaped(answer)}`);
     if (at === criticalAt)
       lines.push(
         `  Note over ${everywhere}: the critical transition: after it, the property can no longer become true`,

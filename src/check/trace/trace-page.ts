@@ -60,8 +60,8 @@ function past(step: number): ReadonlySet<number> {
     const direct: number[] = [];
     if (each.node !== "") direct.push(lastOn.get(each.node) ?? 0);
     if (each.sentBy !== undefined) direct.push(each.sentBy);
-    const told = each.client === undefined ? undefined : lastOf.get(each.client);
-    if (told !== undefined) direct.push(told);
+    const previous = each.client === undefined ? undefined : lastOf.get(each.client);
+    if (previous !== undefined) direct.push(previous);
     before.push(direct);
     if (each.node !== "") lastOn.set(each.node, at);
     for (const { client } of each.answered) lastOf.set(client, at);

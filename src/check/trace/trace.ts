@@ -124,7 +124,7 @@ function stateText(state: NodeState): string {
 }
 
 /**
- * A hash that is the same on every machine for the same parts in the same order. 48 bits are enough, because it only
+ * A hash that is the same on every machine for the same pieces in the same order. 48 bits are enough, because it only
  * has to reveal accidental differences.
  */
 function digestOf(...pieces: readonly (readonly (string | Uint8Array)[])[]): string {

@@ -1,7 +1,7 @@
 /**
- * The one place that decides what a verdict may say. A *gap* is something that the program uses and the search has not
- * covered. The tables at the end have a row for everything that a program or a world can use, and the compiler demands one
- * for each new feature.
+ * The one file that decides what a verdict may say. A *gap* is something that the program uses and the search has not
+ * covered. The tables at the end have a row for everything that a program or a world can use, and the compiler demands
+ * one for each new feature.
  */
 import type { EffectOptions } from "../../service/effect.ts";
 import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
@@ -40,7 +40,7 @@ export type GapKind =
 export interface CheckGap {
   /** Which kind of thing it is. */
   readonly kind: GapKind;
-  /** What was left out, in words. */
+  /** A description of what was left out. */
   readonly what: string;
   /** Lines of the program that use it, such as `shop.ts:12`. */
   readonly places: readonly string[];
@@ -151,7 +151,7 @@ const rules: Readonly<Record<GapKind, GapRule>> = {
 
 export const gapKinds = Object.keys(rules) as readonly GapKind[];
 
-/** Names or places beyond this number are only counted. */
+/** Names or locations beyond this number are only counted. */
 const maxListed = 6;
 
 export function gapOf(kind: GapKind, names: Iterable<string>, places: Iterable<string>): CheckGap {

@@ -27,8 +27,8 @@ function isOwn(file: string): boolean {
 }
 
 /**
- * The known places, by position in the running code. Formatting a stack reads source maps, so it is done once for each
- * position.
+ * The known source locations, by position in the running code. Formatting a stack reads source maps, so it is done once
+ * for each position.
  */
 const known = new Map<string, SourceLocation | undefined>();
 
@@ -112,7 +112,7 @@ export function sourceOf({ file }: SourceLocation): readonly string[] {
   return lines;
 }
 
-/** The first line of the place's file, from line `from` on, for which `isIt` is true. */
+/** The first line of the location's file, from line `from` on, for which `isIt` is true. */
 export function locationInFile(
   location: SourceLocation,
   from: number,

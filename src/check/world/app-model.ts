@@ -107,7 +107,7 @@ export class AppModel implements Model {
   wasQuiet = false;
   readonly askingForQuiet = new Map<string, string | undefined>();
   readonly #turn: CheckedTurn;
-  /** The place that counts the firings of each bounded timer, by its name. */
+  /** The position in a state that counts the firings of each bounded timer, by its name. */
   readonly #bounded: ReadonlyMap<string, number>;
   readonly #firings: number;
   /** Whether the last call of `#whatMayHappen` has left out a timer. */
@@ -322,9 +322,10 @@ export class AppModel implements Model {
   }
 
   /**
-   * Fills `open` with the events that may happen next, except faults, always in the same order. Each has five integers: node,
-   * event, source, the place in the state of the queue whose head it consumes or of the client that calls, and the place that
-   * counts its firings (-1 for no place). Returns how many integers there are. `blocked` is filled like `Successors.fairness`.
+   * Fills `open` with the events that may happen next, except faults, always in the same order. Each has five integers:
+   * node, event, source, the position in the state of the queue whose head it consumes or of the client that calls, and
+   * the position that counts its firings (-1 for none). Returns how many integers there are. `blocked` is filled like
+   * `Successors.fairness`.
    */
   #whatMayHappen(state: Int32Array, open: number[], blocked?: number[]): number {
     const { nodes, messages, clients, layout } = this;
@@ -369,7 +370,7 @@ export class AppModel implements Model {
     return count;
   }
 
-  /** The place that counts the firings of a periodic timer; -1 if it is not bounded. */
+  /** The position that counts the firings of a periodic timer; -1 if it is not bounded. */
   counterOf(timer: string | undefined): number {
     return timer === undefined || this.#bounded.size === 0 ? -1 : (this.#bounded.get(timer) ?? -1);
   }

@@ -16,12 +16,12 @@ export type ReadScope = (typeof readScopes)[keyof typeof readScopes];
 
 export class AppView implements WorldView {
   /** The highest level that was read since this field was last set to `services`. */
-  looked: ReadScope = readScopes.services;
+  readScope: ReadScope = readScopes.services;
   /** The name of the property that is reading, for a verdict that has to name it. */
   reader = "";
   /** While this flag is set, `isQuiet` is false. */
   isRestless = false;
-  /** The places of a state that predicates have ever read, unless they had found the world quiet. */
+  /** The positions of a state that predicates have ever read, unless they had found the world quiet. */
   readonly read = new Set<number>();
   #hasReportedQuiet = false;
   readonly nodes: readonly string[];
@@ -41,7 +41,7 @@ export class AppView implements WorldView {
     this.#members = [...model.members.keys()];
   }
 
-  /** The places in a state that belong to nodes, and those that belong to clients. */
+  /** The positions in a state that belong to nodes, and those that belong to clients. */
   get positions(): { readonly nodes: readonly number[]; readonly clients: readonly number[] } {
     return {
       nodes: this.#members.map((_, node) => node),
@@ -81,12 +81,12 @@ export class AppView implements WorldView {
   }
 
   #reads(position: number): void {
-    if (this.#model.symmetry !== undefined && !(this.#hasReportedQuiet && this.looked === readScopes.all))
+    if (this.#model.symmetry !== undefined && !(this.#hasReportedQuiet && this.readScope === readScopes.all))
       this.read.add(position);
   }
 
   get messages(): readonly MessageView[] {
-    this.looked = readScopes.all;
+    this.readScope = readScopes.all;
     const model = this.#model;
     const nodes = model.nodes.length;
     const found: MessageView[] = [];
@@ -116,7 +116,7 @@ export class AppView implements WorldView {
   }
 
   answers(client: string): readonly Outcome<unknown>[] {
-    if (this.looked < readScopes.answers) this.looked = readScopes.answers;
+    if (this.readScope < readScopes.answers) this.readScope = readScopes.answers;
     this.#names.requireClient(client);
     const number = this.#model.clients.names.indexOf(client);
     this.#reads(this.#model.layout.client(number));
@@ -124,7 +124,7 @@ export class AppView implements WorldView {
   }
 
   get isQuiet(): boolean {
-    this.looked = readScopes.all;
+    this.readScope = readScopes.all;
     const { askingForQuiet } = this.#model;
     if (this.reader !== "" && !askingForQuiet.has(this.reader))
       askingForQuiet.set(this.reader, programLocation()?.name);

@@ -1,6 +1,6 @@
 /**
  * The clients of a model: which call each makes next, and how an answer changes the state of the world. The
- * `linearizable` properties are judged here, because they look at answers only.
+ * `linearizable` properties are judged here, because they depend on answers only.
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { ClientCall, WorldDefinition } from "../../sim/world/world-definition.ts";
@@ -25,7 +25,7 @@ interface NumberedCall {
 export class ModelClients {
   readonly names: readonly string[];
   readonly states: ClientStates;
-  /** The `linearizable` properties, each with a place in every state. */
+  /** The `linearizable` properties, each with a position in every state. */
   readonly linear: readonly LinearStates[];
   readonly #definition: WorldDefinition;
   readonly #layout: StateLayout;
@@ -47,7 +47,7 @@ export class ModelClients {
     this.#calls = this.names.map(() => []);
   }
 
-  /** Fills in the places of clients and properties in an initial state. */
+  /** Fills in the positions of clients and properties in an initial state. */
   begin(state: Int32Array): void {
     for (const client of this.names.keys()) state[this.#layout.client(client)] = this.states.first;
     for (const [property, { first }] of this.linear.entries()) state[this.#layout.linear(property)] = first;

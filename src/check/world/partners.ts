@@ -10,8 +10,8 @@ import type { Swap } from "./swaps.ts";
 export class Partners {
   readonly swap: Swap;
   /**
-   * For each place in a state, the place to which the swap moves its value. It is -1 for the count of a timer whose
-   * partner is not counted.
+   * For each position in a state, the position to which the swap moves its value. It is -1 for the count of a timer
+   * whose partner is not counted.
    */
   readonly positions: readonly number[];
   /** The partner of each state of each node. */
@@ -40,7 +40,7 @@ export class Partners {
     this.positions = positions;
   }
 
-  /** The partner of the value that a state has at this place. */
+  /** The partner of the value that a state has at this position. */
   ofValue(position: number, value: number): number {
     const { nodes, layout } = this.#model;
     if (position < nodes.length) return known(this.states[position]![value]);

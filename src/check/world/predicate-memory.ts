@@ -12,11 +12,11 @@ import { hashLow } from "../tables/model.ts";
 const entries = 1 << 15;
 const verdicts = { nothing: 0, true: 1, otherwise: 2 } as const;
 
-/** Results of predicates, by the values that a state has at some of its places. */
+/** Results of predicates, by the values that a state has at some of its positions. */
 class Remembered {
   readonly #positions: readonly number[];
   readonly #predicates: number;
-  /** The key of each entry: the values at these places, each plus 1. */
+  /** The key of each entry: the values at these positions, each plus 1. */
   readonly #keys: Int32Array;
   /** The result of each predicate in each entry. */
   readonly said: Uint8Array;
@@ -84,11 +84,11 @@ export class PredicateMemory {
     const known = memory.said[at]!;
     if (known !== verdicts.nothing) return known === verdicts.true;
     const view = this.#view;
-    view.looked = readScopes.services;
+    view.readScope = readScopes.services;
     const holds = predicate(view) === true;
-    if (view.looked === readScopes.services || (view.looked === readScopes.answers && memory === this.#answers))
+    if (view.readScope === readScopes.services || (view.readScope === readScopes.answers && memory === this.#answers))
       memory.said[at] = holds ? verdicts.true : verdicts.otherwise;
-    else if (view.looked === readScopes.answers) this.#readsAnswers[index] = true;
+    else if (view.readScope === readScopes.answers) this.#readsAnswers[index] = true;
     return holds;
   }
 

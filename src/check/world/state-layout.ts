@@ -1,21 +1,21 @@
 /**
  * Where things are in a state of a world, which is a vector of integers. In this order: the state of each node, the
- * queue from each node to each other, the state of each client and of each `linearizable` property, and a few places
- * for the world as a whole. The place of a node is its number.
+ * queue from each node to each other, the state of each client and of each `linearizable` property, and a few positions
+ * for the world as a whole. The position of a node is its number.
  */
 export class StateLayout {
   readonly width: number;
   readonly hasBackup: boolean;
   /**
-   * The place of the one backup that can exist at a time. It holds 0 for none, or 1 + node + state * nodes, and exists
-   * only with `hasBackup`.
+   * The position of the one backup that can exist at a time. It holds 0 for none, or 1 + node + state * nodes, and
+   * exists only with `hasBackup`.
    */
   readonly backup: number;
-  /** The first of the places that count how often each bounded timer has fired. */
+  /** The first of the positions that count how often each bounded timer has fired. */
   readonly firings: number;
-  /** The place that counts how often nodes have lost their data. */
+  /** The position that counts how often nodes have lost their data. */
   readonly losses: number;
-  /** The place that holds the number of the error that a handler has thrown, or 0. */
+  /** The position that holds the number of the error that a handler has thrown, or 0. */
   readonly failure: number;
   readonly #nodes: number;
   readonly #clients: number;

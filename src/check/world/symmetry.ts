@@ -19,7 +19,7 @@ const maxPassed = 100_000;
 
 /** An exchange is a permutation that is composed of swaps. */
 interface Exchange {
-  /** For each place in a state, the place to which the exchange moves its value. */
+  /** For each position in a state, the position to which the exchange moves its value. */
   readonly positions: readonly number[];
   /** For each swap, the exchange that results from applying it after this one. */
   readonly next: number[];
@@ -33,20 +33,20 @@ export class Symmetry implements ModelSymmetry {
   /** The first exchange is the identity. */
   readonly #exchanges: Exchange[];
   /**
-   * The number of the row for each pair (place, value). A row has the image of the value under each exchange. The two
-   * halves of the change that each image makes to a fingerprint, compared with a value of 0, follow.
+   * The number of the row for each pair (position, value). A row has the image of the value under each exchange. The
+   * two halves of the change that each image makes to a fingerprint, compared with a value of 0, follow.
    */
   readonly #rowNumbers = new PairTable();
   readonly #rows: Int32Array[] = [];
   readonly #nothing: Int32Array;
-  /** The state that is being expanded, at first -1 in each place, and the fingerprints of its images. */
+  /** The state that is being expanded, at first -1 in each position, and the fingerprints of its images. */
   readonly #expanded: Int32Array;
   readonly #expandedPrints: Int32Array;
   /** The fingerprints of the images of the state whose fingerprint was computed last. */
   readonly #prints: Int32Array;
   readonly #image: Int32Array;
   /**
-   * A cache for `everyImage`: the places that have been read with all their partners, and the values there that have
+   * A cache for `everyImage`: the positions that have been read with all their partners, and the values there that have
    * passed the test.
    */
   #read = { count: 0, positions: [] as readonly number[] };
@@ -130,9 +130,9 @@ export class Symmetry implements ModelSymmetry {
   }
 
   /**
-   * Whether `test` is true of all other images of the state whose fingerprint was computed last. Each image overwrites the one
-   * before. `read` is given if the test depends only on these places, and it adds to them. Then it is not repeated for states
-   * that agree there.
+   * Whether `test` is true of all other images of the state whose fingerprint was computed last. Each image overwrites
+   * the one before. `read` is given if the test depends only on these positions, and it adds to them. Then it is not
+   * repeated for states that agree there.
    */
   everyImage(state: Int32Array, test: (image: Int32Array) => boolean, read: ReadonlySet<number> | undefined): boolean {
     if (this.proof.failure !== undefined || (read !== undefined && this.#passed.has(this.#keyOf(state, read))))
@@ -155,7 +155,7 @@ export class Symmetry implements ModelSymmetry {
     return true;
   }
 
-  /** The values that images of the state have at these places. */
+  /** The values that images of the state have at these positions. */
   #keyOf(state: Int32Array, read: ReadonlySet<number>): string {
     if (this.#read.count !== read.size) {
       const positions = new Set(read);

@@ -18,7 +18,7 @@ import { admit, type Applicant } from "./admission.ts";
 import { MachineNotes } from "./machines-notes.ts";
 
 const heartbeatMs = 500;
-/** The heartbeat interval while parts are moving. */
+/** The heartbeat interval while parts are being handed over. */
 const busyHeartbeatMs = 150;
 /** The heartbeat interval while a deployment has paused parts, because requests wait for each round. */
 const pausedHeartbeatMs = 25;

@@ -103,7 +103,7 @@ export class SharedPorts {
     const takers = this.#takers();
     const mayWait = takers.length > 0 || (!this.#isClosed && this.#expectsOwner);
     for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
-      if (next.state === "queued" && !this.#place(next, takers, mayWait)) {
+      if (next.state === "queued" && !this.#assign(next, takers, mayWait)) {
         this.#timer = setTimeout(() => this.distribute(), next.untilMs - performance.now());
         return;
       }
@@ -112,7 +112,7 @@ export class SharedPorts {
   }
 
   /** Returns false if the connection has to wait. */
-  #place(waiting: Waiting, takers: readonly PartChild[], mayWait: boolean): boolean {
+  #assign(waiting: Waiting, takers: readonly PartChild[], mayWait: boolean): boolean {
     const isLate = performance.now() >= waiting.untilMs;
     const child = isLate ? undefined : this.#nextOf(takers);
     const elsewhere = takers.length === 0 ? this.elsewhere : undefined;

@@ -341,7 +341,7 @@ class AsyncModule {
   }
 }
 
-/** The place after the closing parenthesis of a method's parameters. */
+/** The offset after the closing parenthesis of a method's parameters. */
 function afterParameters(code: string, fn: Node): number {
   let at = (fn["params"] as Node[]).at(-1)?.end ?? fn.start + 1;
   while (code[at] !== ")") {

@@ -139,8 +139,8 @@ export interface KernelLimits {
   readonly maxSuspended: number;
   /**
    * Limits for dead letters of the node: how many, and how many bytes they take together. When one is reached, an input
-   * that would become a letter keeps its place and is tried again. Dead letters of lost peers, and of inputs that end
-   * the process, are exempt.
+   * that would become a letter stays in its queue and is tried again. Dead letters of lost peers, and of inputs that
+   * end the process, are exempt.
    */
   readonly maxDeadLetters: number;
   readonly maxDeadLetterBytes: number;

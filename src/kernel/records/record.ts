@@ -181,14 +181,14 @@ interface HeadBeginning extends Pick<RecordHead, "format" | "turn" | "elapsedMs"
 
 export function readHeadBeginning(reader: Reader): HeadBeginning {
   const flags = reader.uint();
-  // An unknown flag means that the record has a part that this version cannot read.
+  // An unknown flag means that the record has a field that this version cannot read.
   const format = (flags & flag.format) !== 0 ? reader.uint() : undefined;
   if (format !== undefined) requireKnownRecordFormat(format);
   else if ((flags & ~allFlags) !== 0) requireKnownRecordFormat(newestFormat + 1);
   return { flags, format, turn: reader.uint(), elapsedMs: reader.uint() };
 }
 
-/** Reads a head, which is the last part of its record. Payloads are views of the reader's bytes. */
+/** Reads a head, which is the last section of its record. Payloads are views of the reader's bytes. */
 function readRecordHead(reader: Reader, names: RecordNames): RecordHead {
   const { flags, format, turn, elapsedMs } = readHeadBeginning(reader);
   const lastId = (flags & flag.lastId) === 0 ? undefined : reader.uint();

@@ -63,7 +63,7 @@ export function* upgradeNotes(
 export function* changedConstantNotes(constants: readonly Constant[]): Iterable<Note> {
   let last = "";
   for (const { name, isStatic } of constants.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
-    // The parts of a constant change with it.
+    // The components of a constant change with it.
     if (name === last || name.startsWith(`${last}.`)) continue;
     last = name;
     yield isStatic

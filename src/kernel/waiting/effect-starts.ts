@@ -34,7 +34,7 @@ export class EffectStarts {
   readonly #backlog = new Queue<string>();
   /** The backlog waits until this turn is durable. */
   #waitsFor = 0;
-  #passedInStep = 0;
+  #startedInStep = 0;
 
   constructor(kernel: EffectStartPorts, emit: (effect: KernelEffect) => void) {
     this.#kernel = kernel;
@@ -51,11 +51,11 @@ export class EffectStarts {
 
   /** Starts or queues an effect whose turn has become durable. */
   add(key: string): void {
-    if (this.#backlog.length === 0 && this.#passedInStep < maxPerStep) this.#pass(key);
+    if (this.#backlog.length === 0 && this.#startedInStep < maxPerStep) this.#start(key);
     else this.#backlog.push(key);
   }
 
-  /** Whether effects of the backlog could be passed. */
+  /** Whether effects of the backlog are ready to be handed to the driver. */
   get hasReady(): boolean {
     const kernel = this.#kernel;
     return this.#backlog.length > 0 && kernel.durable >= this.#waitsFor && !kernel.memory.verdict.isPaused;
@@ -63,15 +63,15 @@ export class EffectStarts {
 
   /** Passes effects of the backlog to the driver. Call it once in each step. */
   advance(): void {
-    while (this.hasReady && this.#passedInStep < maxPerStep) this.#pass(this.#backlog.shift()!);
-    this.#passedInStep = 0;
+    while (this.hasReady && this.#startedInStep < maxPerStep) this.#start(this.#backlog.shift()!);
+    this.#startedInStep = 0;
   }
 
-  #pass(key: string): void {
+  #start(key: string): void {
     const { state, ledger, limits, counters, options, queue } = this.#kernel;
     const effect = state.effects.get(key);
     if (effect === undefined) return;
-    this.#passedInStep++;
+    this.#startedInStep++;
     const { name, args, givenKey, trace } = effect;
     const context = contextOf(effect);
     const attempt = runOf(effect);

@@ -279,7 +279,7 @@ export class TurnQueue {
     if (lane === this.#laneOf.request) {
       waiting = this.#postponed.add(this.#ports.requests.queue.shift()!, this.#ports.now());
     } else if (channel !== undefined && input.kind === "system") {
-      // The message cannot step aside, because the state cannot hold it: it keeps its place in the channel.
+      // The message cannot step aside, because the state cannot hold it: it stays at the head of the channel.
       this.#aside.dropExpected();
     } else if (!this.#postponed.has(lane) && !this.#aside.has(lane) && lane.attempts === 0) {
       // A peer's message follows as soon as its channel has its next turn.

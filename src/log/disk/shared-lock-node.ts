@@ -3,8 +3,8 @@
  * that can write there can find it, in any network name space, and a connection shows whether the owner is alive,
  * suspended or not.
  *
- * Each process creates its own file first and then looks for others. So if two processes start at once, at least one of
- * them sees the other, and no process ever has to take over a dead owner's file. The lock does not work between
+ * Each process creates its own file first and then checks for others. So if two processes start at once, at least one
+ * of them sees the other, and no process ever has to take over a dead owner's file. The lock does not work between
  * machines or virtual machines, nor on Windows, where sockets have no files.
  */
 import { performance } from "node:perf_hooks";

@@ -27,7 +27,7 @@ export interface FrameHeader {
   readonly payloadBytes: number;
 }
 
-/** Frames begin at multiples of eight bytes, which makes looking for one cheap. */
+/** Frames begin at multiples of eight bytes, which makes searching for one cheap. */
 export function alignFrame(offset: number): number {
   return offset + 7 - ((offset + 7) % 8);
 }

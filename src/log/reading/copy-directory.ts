@@ -47,7 +47,7 @@ export function copyDirectory(disk: Disk, { from, to, salt, also, manifest }: Co
   const { segments, snapshots, answers } = listLogFiles(disk, from);
   // The newest segment first: the older ones are complete by then, and segments that are begun later are left out.
   for (const { name, number } of segments.toReversed()) bytes += copySegment(disk, from, to, name, number, salt);
-  // Look for answer files again: each was durable before the records that name it, which have just been copied. A file
+  // List the answer files again: each was durable before the records that name it, which have just been copied. A file
   // that vanishes during the copy is no longer needed by the node, because it has installed a newer snapshot.
   const answersNow = [...answers, ...listLogFiles(disk, from).answers].map(({ name }) => name);
   const names = [...also, ...new Set(answersNow)];
