@@ -28,7 +28,7 @@ export function lineOf(node: string, beganMs: number, incarnation: string): Arch
   return { folder: `${node}-${time}-${short}`, node, beganMs, incarnation: short };
 }
 
-/** The lines among these folders, in the order in which they were begun. */
+/** Returns the lines among these folders, in the order in which they began. */
 export function linesIn(folders: readonly string[]): ArchiveLine[] {
   const form = /^(.+)-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d{3})Z-([0-9a-f]+)$/;
   return folders
@@ -57,7 +57,7 @@ export interface SnapshotObject extends Moment, StoredObject {
   readonly first: number;
 }
 
-/** A file of answers that was archived before the log up to group `last`. */
+/** A file of long answers that are kept for idempotency keys. It was archived before the log up to group `last`. */
 export interface AnswersObject extends StoredObject {
   readonly last: number;
   readonly number: number;

@@ -1,8 +1,8 @@
 /**
  * Archives the log of a running node, step by step. All its state is in the archive and in the log, so the process may
- * die at any moment and the next one resumes (K8). It continues a line only if the log still has the last archived
- * group, with the same content. Otherwise it begins a new line, and the archive has a gap. Polling and backoff are in
- * archive-thread.ts.
+ * die at any moment and the next one resumes (K8). A *line* is a folder of the archive with a gapless sequence of
+ * turns. The writer continues a line only if the log still has the last archived group, with the same content.
+ * Otherwise it begins a new line, and the archive has a gap. Polling and backoff are in archive-thread.ts.
  */
 import { MaceKenError } from "../base/error.ts";
 import { readManifest } from "../log/disk/data-directory.ts";
@@ -133,6 +133,7 @@ export class ArchiveWriter {
       if (first === undefined) return 0;
       const header = new Uint8Array(frameHeaderBytes);
       withFile(disk, pathIn(directory, first.name), "read", (file) => disk.read(file, 0, header));
+      // This is the offset of the group number in a frame's header (log/format/group-format.ts).
       return getU48(header, 24);
     });
   }

@@ -1,4 +1,6 @@
-/** Reads pieces of the log in an archive: whole frames, as the node wrote them, one after another. */
+/**
+ * Reads a *piece* of the log from an archive: an object with consecutive whole frames, exactly as the node wrote them.
+ */
 import type { Disk } from "../log/disk/disk.ts";
 import { frameHeaderBytes, getU32 } from "../log/format/group-format.ts";
 import { type Frame, SegmentWalk } from "../log/format/segment-walk.ts";
@@ -9,7 +11,7 @@ export interface PieceFrame {
   readonly walk: SegmentWalk;
 }
 
-/** Errors: MK_ARCHIVE_DAMAGED if there is anything else in the piece. */
+/** Yields the frames of a piece. Errors: MK_ARCHIVE_DAMAGED if it contains anything else. */
 export function* framesOfPiece(disk: Disk, salt: number, name: string, bytes: Uint8Array): Generator<PieceFrame, void> {
   const text = { bytes, length: bytes.length, sizeBytes: bytes.length };
   for (let at = 0; at < bytes.length; ) {

@@ -18,9 +18,9 @@ export interface ObjectStore {
   makeFolder(folder: string): Promise<void>;
   /** Objects whose names begin with `prefix` and come after `after`, in the order of their names. */
   list(folder: string, prefix: string, after?: string): Promise<StoredObject[]>;
-  /** Durable when it resolves. An object of the same name is replaced. */
+  /** The object is durable when the promise resolves. An object of the same name is replaced. */
   put(folder: string, name: string, bytes: Uint8Array): Promise<void>;
-  /** Undefined if there is no such object. */
+  /** Returns undefined if there is no such object. */
   get(folder: string, name: string): Promise<Uint8Array | undefined>;
   /** Returns "hidden" if a versioned store keeps the object as an old version, which still takes space. */
   remove(folder: string, name: string): Promise<"hidden" | void>;

@@ -1,7 +1,7 @@
 /**
- * The line of an archive to which a running node's log is being added. Tails the log and stores its durable groups in
- * batches, called pieces. Each piece is stored after the files of answers that it names. From time to time a snapshot
- * is copied too.
+ * The open *line* of an archive: the folder, with a gapless sequence of turns, to which a running node's log is being
+ * added. Tails the log and stores its durable groups in batches, called pieces. Each piece is stored after the files of
+ * answers that it names. From time to time a snapshot is copied too.
  */
 import { statSync } from "node:fs";
 import { MaceKenError } from "../base/error.ts";
@@ -61,7 +61,7 @@ const betweenSnapshotsFactor = 4;
 /** A restore takes as long for a small piece as for one of this size. */
 const minPieceBytes = 32 * 1024;
 
-/** What a piece of the log costs a restore, in bytes. */
+/** The cost of a piece of the log for a restore, in bytes. */
 export function costOf(pieceBytes: number): number {
   return Math.max(minPieceBytes, pieceBytes);
 }

@@ -1,7 +1,7 @@
 /**
- * Finds out which stretches of a node's parts belong together. A restore gives each part a new incarnation. Growing to
- * more parts does that too, except for part 0, whose next stretch says that the node has grown. Only names are read, no
- * objects.
+ * Finds out which stretches of a node's parts belong together. A *stretch* is a range of turns that the archive can
+ * restore (stretches.ts). A restore gives each part a new incarnation. Growing to more parts does that too, except for
+ * part 0, whose next stretch says that the node has grown. Only names are read, no objects.
  */
 import { maxParts, nameOfPart } from "../base/part.ts";
 import { isSameIncarnation, type Stretch } from "./stretches.ts";

@@ -1,7 +1,8 @@
 /**
  * The retention policy: finds the objects that are not needed to restore any moment since a given time. These are whole
- * lines that ended before that time, and in the other lines everything before the last snapshot that is old enough. The
- * newest line keeps its newest snapshot and the log after it, however old they are.
+ * lines (folders with a gapless sequence of turns) that ended before that time, and in the other lines everything
+ * before the last snapshot that is old enough. The newest line keeps its newest snapshot and the log after it, however
+ * old they are.
  */
 import { answersName } from "../log/disk/file-names.ts";
 import { answersObjectOf, linesIn, logPieceOf, snapshotObjectOf, turnOfChunk } from "./archive-names.ts";

@@ -103,7 +103,7 @@ export class BoundedRequest {
     this.#timer = setTimeout(() => this.#end(`the store has not answered for ${ms / 1_000} s`, true), ms);
   }
 
-  /** The options for `send`. */
+  /** The options to pass to the client's `send`. */
   get options(): { readonly abortSignal: AbortSignal } {
     return { abortSignal: this.#controller.signal };
   }

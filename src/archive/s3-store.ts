@@ -13,7 +13,7 @@ const maxPages = 100_000;
 export class S3Store implements ObjectStore {
   readonly shown: string;
   readonly #bucket: string;
-  /** Ends in a slash, unless it is empty. */
+  /** The common prefix of all keys. It ends in a slash, unless it is empty. */
   readonly #prefix: string;
   /** A directory bucket (S3 Express) lists only whole folders, in no particular order, and does not support MD5. */
   readonly #isDirectoryBucket: boolean;
@@ -47,7 +47,7 @@ export class S3Store implements ObjectStore {
     const found: StoredObject[] = [];
     for await (const { Contents = [] } of this.#pages(input))
       for (const { Key, Size = 0 } of Contents) {
-        // A copy, because a slice would keep the text of the whole page in memory.
+        // Copy the name, because a slice would keep the text of the whole page in memory.
         const name = Buffer.from(Key!.slice(start.length)).toString();
         if (name.startsWith(prefix) && name > after) found.push({ name, bytes: Size });
       }

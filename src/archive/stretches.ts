@@ -18,7 +18,7 @@ import type { ObjectStore } from "./object-store.ts";
 export interface Stretch extends ArchiveLine {
   readonly from: Moment;
   readonly to: Moment;
-  /** The oldest first. */
+  /** The snapshots, oldest first. */
   readonly snapshots: readonly SnapshotObject[];
   /** The pieces of the log. They have no gap, but may overlap. */
   readonly pieces: readonly LogPiece[];
@@ -100,7 +100,7 @@ export function wholeNodeOf(name: string, names: readonly string[]): string {
   return node !== undefined && names.includes(node) && names.includes(`${node}.1`) ? node : name;
 }
 
-/** A turn, a time, or the last turn. */
+/** The moment to restore: a turn, a time, or undefined for the last turn. */
 export type Wanted = { readonly turn: number } | { readonly ms: number } | undefined;
 
 /**

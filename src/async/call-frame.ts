@@ -1,5 +1,5 @@
 /**
- * One call of a durable async function, as an object of the heap: where it continues, what it waits for, and the
+ * One call of a durable async function, as an object of the heap: where it resumes, what it waits for, and the
  * variables that it still needs, each a property of its own name. The compiler makes a class of frames for each
  * function (compiled-functions.ts), named after the function and a hash of its text. So the log stores the names of
  * functions and variables once, in the shape, and a frame holds only values.
@@ -16,7 +16,10 @@ import { notePassage } from "./passages.ts";
 import { enqueue, noteThrown, type Waiter } from "./ready-jobs.ts";
 import { unwindingOf } from "./unwinding.ts";
 
-/** A step returns this when the function waits. Any other value is what the function returned. */
+/**
+ * A step (the compiled code between two awaits) returns this symbol when the function suspends. Any other value is the
+ * function's result.
+ */
 const waiting: unique symbol = Symbol("waiting");
 
 /**
@@ -28,7 +31,7 @@ export type Step = (this: unknown, frame: CallFrame, value: unknown, failed: boo
 /** What the compiler says about a function; the same for all its frames. */
 export interface FunctionFacts {
   readonly step: Step;
-  /** For people: `Bank.transfer`. */
+  /** The function's name in messages, such as `Bank.transfer`. */
   readonly title: string;
   /** The line of each await in the original file, counted from one. The index is the frame's `$at`. */
   readonly lines: readonly number[];
@@ -52,10 +55,10 @@ export abstract class CallFrame implements Waiter {
   declare $at: number;
   /** The promise that the caller got. */
   declare readonly $result: DurablePromise;
-  /** Null while a plain value is awaited. */
+  /** The promise that the function waits for; null while a plain value is awaited. */
   declare $awaits: DurablePromise | null;
   declare readonly $this: unknown;
-  /** On the prototype of each function's class. */
+  /** The compiler's description of the function, which is on the prototype of its frame class. */
   declare readonly $facts: FunctionFacts;
 
   /** Error messages about a value that cannot persist name the function that needs it. */

@@ -12,7 +12,7 @@ import { enqueue, type Waiter } from "./ready-jobs.ts";
 
 type Method = "entries" | "keys" | "values";
 
-/** For arrays and typed arrays. */
+/** The iterator for arrays and typed arrays. */
 class ListCursor {
   readonly list: ArrayLike<unknown> | null;
   readonly method: Method;
@@ -35,7 +35,7 @@ class ListCursor {
   }
 }
 
-/** For the characters of a string. */
+/** The iterator for the characters of a string. */
 class TextCursor {
   readonly text: string;
   at = 0;
@@ -53,7 +53,7 @@ class TextCursor {
   }
 }
 
-/** For `for … in`: keys that are deleted before the loop reaches them are left out. */
+/** The iterator for `for … in`. Keys that are deleted before the loop reaches them are skipped. */
 class KeyCursor {
   readonly object: object;
   readonly keys: readonly string[];

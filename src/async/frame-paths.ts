@@ -1,4 +1,9 @@
-/** Names a value in a suspended function as the programmer has written it, and never by a variable of the compiler. */
+/**
+ * Makes error messages name a value in a suspended function as the programmer wrote it, never by a variable that the
+ * compiler generated. Generated names (compile/awaits/async-names.ts) begin with `$`, or with a prefix such as `$0_`.
+ * `$1` is an object with variables that inner functions share, `$t1` is a temporary, and `name$1` is a variable that
+ * was renamed to avoid a clash.
+ */
 import type { AwaitDetails } from "../base/frame-class.ts";
 import type { NamedPath } from "../codec/value-path.ts";
 

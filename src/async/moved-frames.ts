@@ -69,6 +69,7 @@ interface Field {
   readonly isUnused: boolean;
 }
 
+/** Parses `name`, `name=content`, or either after `~` for an unused variable (compile/awaits/await-sites.ts). */
 function parseField(field: string): Field {
   const isUnused = field.startsWith("~");
   const [name, content = name] = field.slice(isUnused ? 1 : 0).split("=") as [string, string?];
@@ -81,7 +82,10 @@ function sharedIn(content: string): readonly string[] | undefined {
   return content.length === 2 ? [] : content.slice(1, -1).split(",");
 }
 
-/** The property that holds a shared variable. */
+/**
+ * The property that holds a shared variable. This strips the markers `?` (no value yet) and `^` (rank among equal
+ * names) from its description.
+ */
 function propertyOf(variable: string): string {
   return variable.replace(/[?^].*/, "");
 }

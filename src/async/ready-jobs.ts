@@ -21,7 +21,9 @@ export interface Waiter {
   readonly passesTo?: DurablePromise | undefined;
 }
 
-/** Four entries for each job: an object for each would cost as much as the rest of an await. */
+/**
+ * The ready jobs, as four consecutive entries each. An object for each job would cost as much as the rest of an await.
+ */
 let queue: unknown[] = [];
 let next = 0;
 /** The turn that the queue belongs to. */

@@ -1,6 +1,6 @@
 /**
- * Finds the await of a function's new text that is the same as one of a stored text, or says why there is none. An await
- * is the same if its expression and the blocks around it are, or if only the arguments of its call differ.
+ * Finds the await in a function's new code that corresponds to an await of a stored frame, or says why there is none.
+ * An await is the same if its expression and the blocks around it are, or if only the arguments of its call differ.
  */
 import { type AwaitCall, type AwaitSite, awaitsInNotes, frameClassEnding } from "../base/frame-class.ts";
 import { classesWithoutEnding, classOfInstance, StandInRecord } from "../heap/classes/class-registry.ts";
@@ -10,7 +10,7 @@ import { CallFrame } from "./call-frame.ts";
 export interface SameSite {
   readonly before: AwaitSite;
   readonly now: AwaitSite;
-  /** The class of frames of the new text. */
+  /** The frame class of the new code. */
   readonly type: unknown;
   readonly hasOtherArguments: boolean;
 }

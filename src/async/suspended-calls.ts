@@ -142,7 +142,7 @@ function isEmpty(list: Iterable<unknown>): boolean {
 }
 
 export interface SuspendedFunction {
-  /** For people: `Bank.transfer`; the names of inner functions end in a number. */
+  /** The function's name in messages, such as `Bank.transfer`. The names of inner functions end in a number. */
   readonly title: string;
   /** The file that contains it; empty when the program does not have the function any more. */
   readonly file: string;
@@ -165,7 +165,11 @@ export function describeFrame(frame: object): SuspendedFunction {
   return { title: splitClassName(name)[1].replace(/@.*/, ""), file: "", line: 0, locals };
 }
 
-/** Variables that inner functions share are in separate objects, whose names are numbers. */
+/**
+ * Returns the frame's variables under their source names. Variables that inner functions share are in separate objects
+ * named `$1`, `$2` and so on. Temporaries (`$t1`) are left out, and the suffix of a renamed variable (`name$1`) is
+ * removed.
+ */
 function localsOf(frame: object): Record<string, unknown> {
   const locals: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(frame)) {

@@ -21,7 +21,7 @@ export class UsingScope {
   hasFailed = false;
   error: unknown = undefined;
 
-  /** The block's own error. */
+  /** Compiled code assigns the error that the block itself has thrown. */
   set e(reason: unknown) {
     const written = touch(this);
     written.hasFailed = true;

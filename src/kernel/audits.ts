@@ -3,7 +3,10 @@ import type { Heap } from "../heap/heap.ts";
 import { noteSharedObjects } from "../heap/module-writes.ts";
 import type { Note } from "./contract/kernel-effect.ts";
 
-/** The audit "rolling" checks some objects, and reports each write. Returns whether objects are left in this round. */
+/**
+ * The "rolling" audit checks some objects, and reports each missed write. Returns whether objects are left in this
+ * round.
+ */
 export function auditSlice(heap: Heap, maxObjects: number, report: (note: Note) => void): boolean {
   const audit = heap.audit!;
   audit.slice(maxObjects);
@@ -15,7 +18,7 @@ export function auditSlice(heap: Heap, maxObjects: number, report: (note: Note) 
   return !audit.isDone;
 }
 
-/** The audit "full" checks all objects, and a write that it finds ends the node. */
+/** The "full" audit checks all objects, and ends the node if it finds a missed write. */
 export function auditEverything(heap: Heap): void {
   const audit = heap.audit!;
   audit.everything();

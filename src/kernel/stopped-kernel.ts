@@ -1,8 +1,8 @@
 /**
  * Runs operators' commands (operations.ts) on a node that is stopped. They are the same system turns as in a running
  * node and write the same records, but run no code of the program. Work that they make ready waits in the node's tables
- * for the next start. Until then the node's time stands still, so the next start knows as before how long the node was
- * down.
+ * for the next start. Until then the node's time stands still, so that the next start can still work out how long the
+ * node was down.
  */
 import { assert } from "../base/assert.ts";
 import { activeTurn } from "../turn/running/active-turn.ts";
@@ -18,7 +18,7 @@ import type { SystemInput } from "../turn/running/turn-input.ts";
 
 export class StoppedKernel {
   readonly #kernel: KernelCore;
-  /** This event goes into the first record. */
+  /** The event for the crash-loop ledger (records/run-ledger.ts) that goes into the first record. */
   #event: RunEvent | undefined;
 
   /** The loader must have run `finishForInspection`. */
@@ -29,8 +29,9 @@ export class StoppedKernel {
     kernel.clock.skew = recorded.skew;
     kernel.recorder.resume({ ...recorded, lastId: kernel.lastId });
     declareTables(kernel.heap, kernel.state);
-    // Any other record would say that the process has survived the input that it was trying when it ended. Versions up to
-    // 0.2.0 also tried several, with their names one per line, for which other records mean nothing.
+    // If the last process died during an input, the first record must be a "began" event: any other record would mean
+    // that the process survived that input, and would clear its count of crashes. Versions up to 0.2.0 also recorded
+    // several inputs at once, one per line. Other records do not affect those.
     const { attempt } = kernel.ledger;
     if (attempt?.input.includes("\n") === false) this.#event = { kind: "began", counts: false };
   }

@@ -1,7 +1,9 @@
 /**
  * Makes async functions durable: async methods of classes, and functions that the module wraps in `durable(…)`. Each
- * function keeps its text and also gets steps. Every call decides which of the two runs. This happens before the write
- * barrier is added, which then sees ordinary functions. docs/internals/durable-await.md shows the result.
+ * function keeps its text, and also gets a *step*: a state machine that runs it from one await to the next, with its
+ * variables in a frame on the heap. A call inside a turn runs the step, and any other call runs the original text. This
+ * happens before the write barrier is added, which then sees ordinary functions. docs/internals/durable-await.md shows
+ * the result.
  */
 import { AwaitWarnings, type Wait } from "./await-warnings.ts";
 import { ModuleNames } from "./module-names.ts";

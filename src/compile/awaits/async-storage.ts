@@ -1,7 +1,7 @@
 /**
- * Decides where each variable of an async function is kept once the function is cut into steps: in the step itself, in
- * an object that inner functions share, or where it was written, if its statement stays whole. Also decides which
- * functions are created again instead of being stored.
+ * Decides where each variable of an async function is kept once the function is compiled into a step (the state machine
+ * that runs it from one await to the next): in the step itself, in an object that inner functions share, or where it
+ * was written, if its statement stays whole. Also decides which functions are created again instead of being stored.
  */
 import { isFunction, isLoop, type Node } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";

@@ -1,8 +1,9 @@
 /**
- * Cuts expressions at their awaits. The operands before an await are evaluated first and their values are kept; the
- * operands after it remain an expression. So everything is evaluated in the order in which it is written. Two things
- * are read late, because functions cannot be stored: methods, as in `o.m(await x)` or `f(this.m, await x)`, and
- * constants of the module, which are never kept.
+ * Compiles the expressions of an async function into the instructions of its state machine (step-writer.ts), cutting
+ * them at their awaits. The operands before an await are evaluated first and their values are kept; the operands after
+ * it remain an expression. So everything is evaluated in the order in which it is written. Two things are read late,
+ * because functions cannot be stored: methods, as in `o.m(await x)` or `f(this.m, await x)`, and constants of the
+ * module, which are never kept.
  */
 import { bare, chainNext, keyName, type Node } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";

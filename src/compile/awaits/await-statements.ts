@@ -1,7 +1,8 @@
 /**
- * Cuts statements at their awaits. A statement without an await stays whole and uses the engine's own loops and `try`
- * blocks. A statement with an await becomes labels and jumps, but only its outer structure: the inner statements
- * without an await stay whole.
+ * Compiles the statements of an async function into the instructions of its state machine (step-writer.ts), cutting
+ * them at their awaits. A statement without an await stays whole and uses the engine's own loops and `try` blocks. A
+ * statement with an await becomes labels and jumps, but only its outer structure: the inner statements without an await
+ * stay whole.
  */
 import { bare, namesIn, type Node } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";

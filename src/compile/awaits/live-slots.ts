@@ -1,7 +1,8 @@
 /**
- * Liveness analysis: finds the variables that a step still needs after each wait. Of the other variables, the frame
- * keeps only values that are certain to persist (async/unused-values.ts). The analysis goes backwards through the
- * instructions until it reaches a fixed point. Sets of slots are the bits of a bigint.
+ * Liveness analysis: finds the variables that a compiled async function still needs after each await. Of the other
+ * variables, the frame keeps only values that are certain to persist (async/unused-values.ts). The analysis goes
+ * backwards through the instructions until it reaches a fixed point. Sets of slots (the function's variables and
+ * temporaries) are the bits of a bigint.
  */
 import { type Instruction, type Label, labelsOf, type Slot, slotsOf } from "./step-text.ts";
 

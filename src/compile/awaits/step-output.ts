@@ -1,7 +1,7 @@
 /**
- * Turns a function's instructions into the text of its step: a `switch` over its jump targets and resume points. Where
- * needed, the `switch` is inside a loop that performs the jumps, and a `try` that dispatches errors to their handlers.
- * Also writes the class of the function's frames.
+ * Turns a function's instructions into the text of its step, the state machine that runs it from one await to the next.
+ * That is a `switch` over its jump targets and resume points. Where needed, the `switch` is inside a loop that performs
+ * the jumps, and a `try` that dispatches errors to their handlers. Also writes the class of the function's frames.
  */
 import { type AwaitCall, type AwaitDetails, type AwaitSite, unusedValuesField } from "../../base/frame-class.ts";
 import type { Wait } from "./await-warnings.ts";

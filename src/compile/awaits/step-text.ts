@@ -1,6 +1,7 @@
 /**
- * The data from which a step's text is made. Pieces are generated text, ranges of the source, and uses of the step's
- * own variables and labels. Instructions are pieces together with what control flow does there. Makes no decisions.
+ * The intermediate representation of a *step*: the state machine that runs an async function from one await to the
+ * next. Pieces are generated text, ranges of the source, and uses of the step's own variables and labels. An
+ * instruction is a list of pieces with its effect on control flow.
  */
 import type { Node, TextRange } from "../text/ast.ts";
 import type { Scope, Variable } from "../text/scopes.ts";
@@ -56,9 +57,12 @@ export type Piece = string | TextRange | SlotUse | LabelUse;
 
 export interface Instruction {
   /**
-   * code: a statement. branch: jumps to `to` if `text` is true. jump: jumps to `to`. wait: waits for the value of
-   * `text` and continues at `to`. end: `text` leaves the function or throws. label: control may arrive at `to` from
-   * elsewhere.
+   * - code: `text` is a statement.
+   * - branch: jumps to `to` if `text` is true.
+   * - jump: jumps to `to`.
+   * - wait: awaits the value of `text`, and resumes at `to`.
+   * - end: `text` returns or throws.
+   * - label: control may arrive at `to` from elsewhere.
    */
   readonly kind: "code" | "branch" | "jump" | "wait" | "end" | "label";
   readonly text: readonly Piece[];
@@ -69,7 +73,7 @@ export interface Instruction {
   /** For `wait`: the `await` or `for await`, or the loop whose iterator is being closed. */
   readonly awaits: Node | undefined;
   readonly isClosing: boolean;
-  /** In a `catch` or `finally` block. */
+  /** Whether the instruction is inside a `catch` or `finally` block. */
   readonly isInBlock: boolean;
 }
 

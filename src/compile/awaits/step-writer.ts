@@ -1,7 +1,8 @@
 /**
- * One async function while it is compiled into a step: its slots, the variables that it captures from the functions
- * around it, and its instructions so far. await-statements.ts and await-expressions.ts cut statements and expressions
- * into instructions; step-output.ts makes the step's text from them.
+ * One async function while it is compiled into a step, the state machine that runs it from one await to the next. Holds
+ * its slots (variables and temporaries), the variables that it captures from the functions around it, and its
+ * instructions so far. await-statements.ts and await-expressions.ts cut statements and expressions into instructions;
+ * step-output.ts makes the step's text from them.
  */
 import { assert } from "../../base/assert.ts";
 import type { Node } from "../text/ast.ts";
@@ -76,7 +77,7 @@ export class StepWriter {
   readonly jumps = new Map<Node, JumpLabels>();
   readonly finals: Finally[] = [];
   handler: Label | undefined;
-  /** `catch` blocks so far. */
+  /** The number of `catch` blocks so far. */
   catches = 0;
   /** How many `catch` and `finally` blocks are open. */
   blocks = 0;

@@ -1,6 +1,6 @@
 /**
  * Finds variables that stand for a function of `this.turn`, as in `const { sleep } = this.turn`. A function cannot be
- * stored, so steps read it from `this.turn` again wherever the variable is used.
+ * stored, so compiled async functions read it from `this.turn` again wherever the variable is used.
  */
 import { bare, keyName, type Node } from "../text/ast.ts";
 import type { Variable } from "../text/scopes.ts";

@@ -1,7 +1,7 @@
 /**
- * Writes the text of a statement or expression that stays whole within a step. The text stays as it was written, except
- * for names of variables that are now kept elsewhere, jumps to statements that the step has cut up, inner async
- * functions, and `Promise`.
+ * Writes the text of a statement or expression that has no await, and so stays whole when its async function is cut
+ * into a state machine. The text stays as it was written, except for names of variables that are now kept elsewhere,
+ * jumps to statements that the step has cut up, inner async functions, and `Promise`.
  */
 import { bare, forEachChild, isFunction, namesIn, type Node, type TextRange } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";

@@ -7,7 +7,7 @@ import { bare, chainNext, isFunction, keyName, type Node } from "../text/ast.ts"
 import type { ModuleNames } from "./module-names.ts";
 
 export interface Unstorable {
-  /** Such as "a function". */
+  /** The kind of value for a message, such as "a function". */
   readonly what: string;
   /** The name of a class that the program may make storable with `persistent`. */
   readonly unlessPersistent?: string;
@@ -16,7 +16,7 @@ export interface Unstorable {
 const globalClasses =
   /^(?:Weak(?:Map|Set|Ref)|FinalizationRegistry|Proxy|Text(?:En|De)coder|Abort(?:Controller|Signal)|Headers|Request|Response|Blob|File|FormData|EventTarget|\w+Stream|URL|URLSearchParams)$/;
 const schemaPackages = /^(?:zod|valibot|arktype|yup|joi|superstruct|@sinclair\/typebox)(?:\/|$)/;
-/** Functions of these packages that return data and not a schema. */
+/** Matches the functions of these packages that return data and not a schema. */
 const parsers = /parse|valid|assert|check|cast|decode|encode|format|flatten|prettify|treeify|json|^is|^allows$/i;
 /** Methods of a date or decimal that certainly return another one. */
 const chained = /^(?:now|utc|local|from\w*|plus|minus|times|div|add|subtract|set|startOf|endOf|update|clone)$/;
@@ -138,7 +138,7 @@ export class ValueOrigins {
   }
 }
 
-/** `a.b.c`, if the node is written so. */
+/** Returns `a.b.c` if the node is such a chain of names, and otherwise undefined. */
 export function dottedNameOf(written: Node): string | undefined {
   const node = bare(written);
   if (node.type === "Identifier") return node["name"];

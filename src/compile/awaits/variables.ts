@@ -1,13 +1,13 @@
 /**
  * What the compiler must know about one outermost async function, with everything inside: where each variable is used
- * and assigned, where `break` and `continue` lead, and which nodes wait. Refuses syntax that steps cannot have. Does not
- * decide how anything is compiled.
+ * and assigned, where `break` and `continue` lead, and which nodes wait. Refuses syntax that a durable function cannot
+ * have. Does not decide how anything is compiled.
  */
 import { isClass, isFunction, isLoop, namesIn, type Node } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
 import { type Scope, Scopes } from "../text/scopes.ts";
 
-/** Here, `meaning` also has the identifiers that use a variable. */
+/** In this subclass, `meaning` also maps the identifiers that use a variable, and not only those that declare it. */
 export class Variables extends Scopes {
   readonly parents = new Map<Node, Node>();
   /** For each `break` or `continue`, the statement that it leaves or continues. */

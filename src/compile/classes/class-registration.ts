@@ -51,7 +51,7 @@ export class ClassRegistration {
   readonly #flatText: FlatText;
   /** The module's constants. Undefined for a library, whose constructors do not matter. */
   readonly #constants: ReadonlyMap<string, Node> | undefined;
-  /** Calls of `volatile` that were handled already: they mark a field, or are known not to. */
+  /** Calls of `volatile` that have already been handled: they mark a field, or are known not to. */
   readonly #judged = new Set<Node>();
   #names: ReadonlyMap<Node, ClassName> | undefined;
 

@@ -48,7 +48,7 @@ export function constructorWrites(definition: Node, constants: ReadonlyMap<strin
 interface Write {
   value: Node | null;
   count: number;
-  /** How many expressions came before. */
+  /** The position of the write, counted in expressions. */
   at: number;
 }
 
@@ -57,7 +57,7 @@ class WriteReader {
   readonly calls = new Set<string>();
   /** How often a field is mentioned, writes included. */
   readonly mentions = new Map<string, number>();
-  /** When the object was last given to other code, which may write to it. */
+  /** The position at which the object was last given to other code, which may write to it. */
   escapedAt = -1;
   #at = 0;
   /** Variables that hold `this`. */
@@ -74,7 +74,7 @@ class WriteReader {
     }
   }
 
-  /** An expression that each run evaluates. */
+  /** Reads an expression that every run evaluates. */
   #always(expression: Node): void {
     const node = bare(expression);
     if (node.type === "SequenceExpression") for (const each of node["expressions"] as Node[]) this.#always(each);
@@ -119,7 +119,9 @@ class WriteReader {
     for (const [name, value, isCertain] of entries.toReversed()) this.#note(name, isCertain ? value : null);
   }
 
-  /** Code that may run, perhaps several times. `isTarget`: it is a pattern whose members are written. */
+  /**
+   * Reads code that may run any number of times. `isTarget` means that the node is a pattern whose members are written.
+   */
   code(node: Node, isTarget = false): void {
     this.#at++;
     if (isTarget && node.type === "MemberExpression") this.#write(node, null);

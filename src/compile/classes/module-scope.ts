@@ -81,7 +81,7 @@ function objectsIn(program: Node): Map<string, string> {
   return found;
 }
 
-/** What a node is inside of. */
+/** The context of a node: its scope, and the kind of function that contains it. */
 interface Surrounding {
   readonly scope: Scope | undefined;
   readonly isInFunction: boolean;
@@ -213,7 +213,7 @@ class ScopeReader implements ModuleScope {
   }
 }
 
-/** `Order`, `this` in a static method, `this.constructor`. */
+/** Whether the expression may be a class: `Order`, `this` in a static method, or `this.constructor`. */
 function isMaybeClass(object: Node, { isStatic }: Surrounding): boolean {
   if (object.type === "Identifier") return /^[A-Z]/.test(object["name"]);
   if (object.type === "ThisExpression") return isStatic;
@@ -234,7 +234,7 @@ function missingIn(test: Node): string | undefined {
   return isNothing(right) ? left["name"] : undefined;
 }
 
-/** `undefined` or `null`. */
+/** Whether the node is `undefined` or `null`. */
 function isNothing(node: Node): boolean {
   return node["name"] === "undefined" || (node.type === "Literal" && node["value"] === null);
 }

@@ -41,7 +41,7 @@ export interface SideTable {
   readonly isHidden: boolean;
   /** Whether the values are in cells. */
   readonly hasCells: boolean;
-  /** What every object has in it, if that is no state: accessors, or a method. */
+  /** The entry that every object has in the table, if it is accessors or a method rather than state. */
   readonly constant: Node | undefined;
   /** Whether an object may be without entry, as in a table that the program itself writes. */
   readonly isOptional: boolean;

@@ -49,7 +49,7 @@ export class CompileCache {
     this.#isReadOnly = directory === undefined;
   }
 
-  /** `key` is a file name. */
+  /** Returns the entry if it is intact and was compiled from `source`. `key` is a file name. */
   read(key: string, source: string): CacheEntry | undefined {
     const bytes = this.readBytes(key);
     if (bytes === undefined) return undefined;

@@ -29,7 +29,10 @@ interface CommonJsModule {
 
 /** The stand-in calls the function of this name. */
 const startScript = Symbol.for("maceken.startScript");
-/** The checksum and the kind of start. V8 copies data that do not begin at a multiple of eight. */
+/**
+ * The size of an entry's header, with the checksum and the kind of start. V8 would copy data that do not begin at a
+ * multiple of eight.
+ */
 const headBytes = 8;
 const kinds: readonly StartKind[] = ["birth", "recovery"];
 

@@ -8,7 +8,9 @@ import type { Edits } from "../text/edits.ts";
 
 export const optionalMark = "/*?*/";
 
-/** An optional parameter, or an optional element of a tuple. Most modules have none, and are not parsed again. */
+/**
+ * Matches an optional parameter, or an optional element of a tuple. Most modules have none, and are not parsed again.
+ */
 const mayHaveOptional = /(?:[(,[]|\*\/|\/\/.*\n)\s*(?:[\w$]+|\{[^{}]*\})\s*\?\s*[:,)]|\?\s*,?\s*\]|\?\s*,/;
 
 /** `source`: the module with its types. `program`: the tree of the text that `edits` changes. */
@@ -53,7 +55,7 @@ function flattened(parameters: readonly Node[]): readonly (Node | null)[] {
   return [...parameters, ...((parameters[0]?.["elements"] as (Node | null)[] | undefined) ?? [])];
 }
 
-/** In the order of `flattened`. */
+/** Says which parameters are optional, in the order of `flattened`. */
 function optionalFlags(parameters: readonly Node[]): boolean[] {
   const isOptional = (node: Node | undefined): boolean =>
     node?.["optional"] === true || node?.type === "TSOptionalType";

@@ -134,12 +134,15 @@ export function afterDirectives(statements: readonly Node[], bodyStart: number):
   return at;
 }
 
-/** `a` of `a.b.c`; the expression itself if it is no path. */
+/** Returns `a` for `a.b.c`, and the expression itself if it is not such a path. */
 export function rootOf(path: Node): Node {
   return path.type === "MemberExpression" && path["computed"] !== true ? rootOf(path["object"]) : path;
 }
 
-/** `slots`, `tables_1.slots`: something that names the same table wherever it is evaluated. */
+/**
+ * Whether the node is a plain path such as `slots` or `tables_1.slots`, which names the same table wherever it is
+ * evaluated.
+ */
 export function isPath(node: Node): boolean {
   const { type, name } = rootOf(node);
   return type === "Identifier" && name !== "undefined" && name !== "arguments";

@@ -37,7 +37,7 @@ function isTurnVariable(code: string, name: string): boolean {
 export interface Continuation {
   /** The function as it is written. */
   readonly node: Node;
-  /** Such as `schedule`. */
+  /** The method of `this.turn` that takes the continuation, such as `schedule`. */
   readonly taker: string;
   /** The text that names the service: usually `this`. */
   readonly service: string;
@@ -46,11 +46,11 @@ export interface Continuation {
 }
 
 export interface MethodCall {
-  /** `this.onReply` */
+  /** The method that the continuation calls, such as `this.onReply`. */
   readonly method: Node;
   /** The arguments that follow the function's own. */
   readonly added: readonly Node[];
-  /** The same as code on one line. */
+  /** The added arguments as code on one line. */
   readonly addedText: string;
   /** Why the method will not get the arguments that the text shows. */
   readonly flaw?: string;
@@ -145,7 +145,7 @@ function callIn(code: string, written: Node, { service, given, taker }: Continua
   return bare(written["body"]).type === "CallExpression" && written["async"] !== true ? { ...call, flaw } : flaw;
 }
 
-/** `id`, or `...all`. Undefined for anything else. */
+/** Returns `id` for a plain name, `...all` for a rest or spread, and undefined for anything else. */
 function nameIn(node: Node | undefined, spread: "RestElement" | "SpreadElement"): string | undefined {
   if (node?.type === "Identifier") return node["name"];
   return node?.type === spread && node["argument"].type === "Identifier" ? `...${node["argument"].name}` : undefined;

@@ -23,7 +23,7 @@ interface CompilerOptions {
 
 const byFolder = new Map<string, Decorators | undefined>();
 
-/** Undefined if the file has no legacy decorators. */
+/** Returns undefined if the file has no legacy decorators. */
 export function decoratorsOf(filename: string, code: string): Decorators | undefined {
   return isTypeScript(filename) && code.includes("@") ? decoratorsIn(dirname(filename)) : undefined;
 }

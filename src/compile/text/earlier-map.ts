@@ -40,7 +40,7 @@ export function mapChecksum(filename: string, code: string): number | undefined 
   }
 }
 
-/** Empty if there is none. */
+/** The URL in the last `sourceMappingURL` comment; empty if there is none. */
 function linkIn(code: string): string {
   const at = code.lastIndexOf("# sourceMappingURL=");
   return at < 0 ? "" : (/^# sourceMappingURL=([^\s*'"]+)/.exec(code.slice(at))?.[1] ?? "");

@@ -6,7 +6,7 @@
 import { isClass, keyName, type Node } from "./ast.ts";
 import type { Declarations } from "./declarations.ts";
 
-/** Types may contain themselves. */
+/** A limit on nesting, because types may be recursive. */
 const maxDepth = 5;
 
 export class ExampleArguments {

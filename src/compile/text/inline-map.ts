@@ -17,7 +17,10 @@ export function inlineMap(code: string, map: SourceMapV3 | null, filename: strin
   return `${text}\n//# sourceMappingURL=data:application/json;base64,${Buffer.from(data, "utf8").toString("base64")}`;
 }
 
-/** Undefined if the earlier map is damaged. The sources are URLs relative to the compiled file. */
+/**
+ * Composes the two maps. Returns undefined if the earlier one is damaged. The sources are URLs relative to the compiled
+ * file.
+ */
 function joinMaps(map: SourceMapV3, earlier: EarlierMap): SourceMapV3 | undefined {
   try {
     const joined = remapping([map as SourceMapInput, JSON.parse(earlier.text) as SourceMapInput], () => null);

@@ -104,7 +104,7 @@ export interface BarrierRuntime {
    */
   m(name: string, object?: unknown): boolean;
 
-  /** The same for `key` of `type`, which may be a class: then the key is a static field. */
+  /** Like `m`, before a function changes `key` of `type`. If `type` is a class, the key is a static field. */
   s(type: unknown, key: string): boolean;
 
   /** Called as a module begins, for each function of Node that it mentions and that can fill or transfer bytes. */
@@ -127,7 +127,7 @@ export interface ClassInfo {
    * private fields, whose names include the "#", assign the value themselves.
    */
   readonly volatiles?: Readonly<Record<string, (this: object) => unknown>>;
-  /** Reads and writes the private ones that are not in a side table. */
+  /** Reads and writes the private volatile fields that are not in a side table. */
   readonly volatilePrivates?: Readonly<
     Record<string, { get(object: object): unknown; set(object: object, value: unknown): void }>
   >;

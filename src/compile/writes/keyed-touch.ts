@@ -2,6 +2,8 @@
  * Announces to the heap which keys or range of an object will change, where the text shows it: `a[i] = v` becomes
  * `k(a,i)[i] = v`, and `list.splice(at, 1)` becomes `a(list,"splice",at,1).splice(at, 1)`. Large arrays, dictionaries
  * and buffers are undone and logged by such ranges. The heap notices the write itself even without this information.
+ * The barrier's functions `k` (keyed write), `a` (array mutation) and `w` (plain write) are described in
+ * barrier-contract.ts.
  */
 import { bare, type Node } from "../text/ast.ts";
 import type { ModuleState } from "./module-state.ts";

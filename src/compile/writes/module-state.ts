@@ -1,7 +1,7 @@
 /**
  * The state of one module while the barrier is written into it: names, the functions around the current node, optional
- * chains, edits. Also the few kinds of rewriting that all writes share. module/barrier.ts and the files here decide which nodes are
- * rewritten.
+ * chains, edits. Also has the few kinds of rewriting that all writes share. To *touch* an object is to call the write
+ * barrier for it before a write. module/barrier.ts and the files here decide which nodes are rewritten.
  */
 import { assert } from "../../base/assert.ts";
 import { bare, chainNext, isClass, isFunction, type Node, suspends } from "../text/ast.ts";

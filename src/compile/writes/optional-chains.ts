@@ -1,7 +1,8 @@
 /**
- * Touches an object in the middle of an optional chain. `a?.b.push(x)` cannot become `a(a?.b).push(x)`, because
- * `.push(x)` would then run even if the chain ended early. So the chain is cut at its last optional link before that
- * object: `((t=a)==null?void 0:a(t.b).push(x))`. This evaluates the same things, once and in the same order.
+ * Calls the write barrier for an object in the middle of an optional chain, here its function `a`
+ * (barrier-contract.ts). `a?.b.push(x)` cannot become `a(a?.b).push(x)`, because `.push(x)` would then run even if the
+ * chain ended early. So the chain is cut at its last optional link before that object:
+ * `((t=a)==null?void 0:a(t.b).push(x))`. This evaluates the same things, once and in the same order.
  */
 import { assert } from "../../base/assert.ts";
 import { lastOptionalLink, type Node } from "../text/ast.ts";

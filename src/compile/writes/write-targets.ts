@@ -1,7 +1,7 @@
 /**
  * Adds the barrier wherever the language writes a property: `o.x` as the target of an assignment, an update, a delete,
- * a loop or a destructuring pattern becomes `w(o).x`. Calls are not writes (see mutator-calls.ts). Neither are the
- * fields of classes, which define properties.
+ * a loop or a destructuring pattern becomes `w(o).x` (barrier-contract.ts). Such a call is a *touch*. Calls are not
+ * writes (see mutator-calls.ts). Neither are the fields of classes, which define properties.
  */
 import { bare, lastOptionalLink, type Node } from "../text/ast.ts";
 import { touchKeyed } from "./keyed-touch.ts";

@@ -4,7 +4,7 @@
  * Only a process that follows an unclean stop writes anything.
  */
 
-/** `input` names one input or effect, in one line; `handler` is what runs, for people. */
+/** `input` names one input or effect, in one line; `handler` names the code that runs, for messages. */
 export interface Attempt {
   readonly input: string;
   readonly handler: string;

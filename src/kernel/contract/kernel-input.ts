@@ -59,7 +59,7 @@ export interface ExternalRequest {
   /** With a key, the request runs exactly once. */
   readonly key?: string | undefined;
   readonly repetition?: Repetition | undefined;
-  /** The session of a client. `number` takes the place of a key; answers up to `acknowledged` may be forgotten. */
+  /** The session of a client. `number` serves as the idempotency key; answers up to `acknowledged` may be forgotten. */
   readonly session?: { readonly id: string; readonly number: number; readonly acknowledged: number } | undefined;
   /** The caller, if the program has authenticated it. */
   readonly caller?: Caller | undefined;

@@ -63,7 +63,7 @@ export class ChannelRestarts {
   learnIncarnation(peer: string, before: string, incarnation: string): void {
     const { channels, executed, state } = this.#kernel;
     const channel = channels.getOrCreate(peer);
-    // Another greeting was first and has changed the channel. The peer's next greeting will be judged by the new state.
+    // Another greeting has changed the channel first. The peer's next greeting will be judged by the new state.
     if (channel.incarnation !== before || this.isUnderWay(channel)) return;
     if (before === "") {
       // Messages that were sent before the two met keep their numbers.

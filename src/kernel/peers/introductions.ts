@@ -235,7 +235,7 @@ export class Introductions {
   }
 
   /**
-   * A greeting may look older than it is, because something said on another connection was faster. The next greeting
+   * A greeting may look older than it is, because a message on another connection has overtaken it. The next greeting
    * was written after that, so the peer is refused only if that one looks old as well.
    */
   #judge(peer: string, channel: Channel, hello: Hello, wasPostponed: boolean): Judgement | "doubt" {

@@ -68,7 +68,8 @@ export class UnsyncedTurns<Output> {
     this.#newest = { turn, bytes, marks, outputs: this.#outputs };
     this.#steps.push(this.#newest);
     this.#bytes += bytes;
-    this.#channels = this.#outputs = none;
+    this.#channels = none;
+    this.#outputs = none;
   }
 
   /** Called when everything up to this turn is durable: releases, in order, everything that waited for it. */

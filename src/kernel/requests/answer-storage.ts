@@ -121,7 +121,7 @@ export class AnswerStorage {
   /** Called when a turn has given a long answer. */
   kept(key: string): void {
     const { keys } = this.#ports.state();
-    // Sessions of clients forget most of their answers soon.
+    // Most answers in a client's session are soon acknowledged and dropped.
     for (let next = this.#inMemory.peek(); next !== undefined && !keys.has(next); next = this.#inMemory.peek())
       this.#inMemory.shift();
     this.#inMemory.push(key);

@@ -118,8 +118,8 @@ export class ClientRequests {
   }
 
   /**
-   * Whether a request whose key its caller does not have may be the call of another user. `stored` is the request's
-   * `keyOf`.
+   * Whether a request whose key is unknown for its caller may be the repeated call of another user. `stored` is the
+   * request's `keyOf`.
    */
   #isOfOtherUser({ key, caller, repetition }: ExternalRequest, stored: string, state: NodeState): boolean {
     if (repetition?.mustBeKnown === true) return true;

@@ -39,7 +39,7 @@ export interface AppFit {
   readonly stuck: readonly string[];
 }
 
-/** The data, as far as they are checked. */
+/** The stored data that the check examines. */
 export interface StoredData {
   readonly state: NodeState;
   /** Classes in the log that the program does not have. */
@@ -110,7 +110,7 @@ function addHeld(fates: Map<object, FrameFate>, state: NodeState): string[] {
   return stuck;
 }
 
-/** Checks that the data belong to `part`, as which they were opened. Errors: MK_PARTS_DIFFER. */
+/** Checks that the data belong to the part as which they were opened. Errors: MK_PARTS_DIFFER. */
 export function requireSamePart({ part: stored }: NodeState, name: string, part: NodePart | undefined): void {
   if (stored?.count !== part?.count) throw partsDiffer(part?.node ?? name, stored?.count ?? 1, part?.count ?? 1);
   if (stored?.index !== part?.index)

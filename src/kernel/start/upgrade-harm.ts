@@ -32,8 +32,8 @@ function distinct(warnings: readonly UpgradeWarning[]): UpgradeWarning[] {
 }
 
 /**
- * A loader also has the objects that the state has lost since the last snapshot, and `upgraded` may have replaced others.
- * The search ends when each risk has been seen in one object.
+ * Only reachable objects count: a loader also has those that became garbage since the last snapshot, and `upgraded` may
+ * have replaced others. The search ends when each risk has been seen in one object.
  */
 function reachableRisks(state: NodeState, found: readonly FoundRisk[]): FieldRisk[] {
   if (found.length === 0) return [];

@@ -57,7 +57,7 @@ export function awayFor(
   const isSameRun = stored !== undefined && machine?.boot === stored.boot;
   if (isSameRun) {
     const byUptimeMs = machine.uptimeMs - stored.uptimeMs - ranMs;
-    // Otherwise this is the uptime of a container, which was restarted.
+    // If this does not hold, the uptime is that of a container that was restarted.
     if (byUptimeMs > -grainMs) {
       // The wall clock is more precise, and counts the time of a suspended machine to the millisecond.
       const isWallRight = byWallMs < byUptimeMs + grainMs && byWallMs > byUptimeMs - apartMs;

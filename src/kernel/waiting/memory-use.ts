@@ -1,6 +1,6 @@
 /**
- * What a kernel knows about memory: how much its turns have added to the log for a start to load, and whether work has
- * to wait. The kernel measures nothing itself. It polls its gauge after a certain amount of work
+ * What a kernel knows about memory: how much memory a restart would need to load the records of its turns, and whether
+ * work has to wait. The kernel measures nothing itself. It polls its gauge after a certain amount of work
  * (driver/memory-guard.ts).
  */
 import { enoughMemory, type MemoryGauge, type MemoryVerdict } from "../contract/kernel-options.ts";

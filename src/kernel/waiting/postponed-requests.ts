@@ -15,12 +15,12 @@ const timeoutMs = 10_000;
 interface Group {
   readonly lane: Lane;
   readonly requests: Queue<ExternalRequest>;
-  /** Node time at which the first of them was postponed. */
+  /** Node time at which the first request of the lane was postponed. */
   readonly since: number;
 }
 
 export class PostponedRequests {
-  /** By the service, as the callers wrote it. */
+  /** The lanes by service, under the name that the callers used. */
   readonly #groups = new Map<string, Group>();
   readonly #byLane = new WeakMap<Lane, Group>();
   readonly #admit: (requests: Queue<ExternalRequest>) => TurnInput | undefined;

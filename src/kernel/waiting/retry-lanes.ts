@@ -27,7 +27,8 @@ import { makeLane, type Lane } from "./lanes.ts";
 type AsideInput = Exclude<TurnInput, { kind: "request" | "outcome" | "system" | "unusable" }>;
 
 /**
- * The maximum number of a node's inputs that may be aside. When there are more, peers' messages stay in their channels.
+ * The maximum number of a node's inputs that may wait in retry lanes. When there are more, peers' messages stay in
+ * their channels.
  */
 const maxInputsAside = 10_000;
 
@@ -38,7 +39,7 @@ export interface RetryPorts {
   guardHolds(request: { readonly service: string; readonly method: string }): boolean;
   /** Called when a group has no inputs left, so that the messages behind it may run. */
   emptied(): void;
-  /** The maximum size of the peers' messages that are aside. */
+  /** The maximum size of the peers' messages that wait in retry lanes. */
   readonly maxBytes: number;
 }
 
@@ -182,7 +183,7 @@ function groupOfMessage(input: TurnInput, state: NodeState, sender = ""): string
   return service === null ? `call ${call}` : `${sender} to ${serviceName(service, state)}`;
 }
 
-/** The peer that sent this message, if it has stepped aside; undefined for the node's own messages. */
+/** The peer that sent this message, if it has moved to a retry lane; undefined for the node's own messages. */
 export function keptFor(message: LocalMessage): string | undefined {
   if (!("request" in message)) return message.from;
   const { origin } = message.request;

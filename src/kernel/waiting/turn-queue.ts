@@ -343,8 +343,8 @@ export class TurnQueue {
   }
 
   /**
-   * A message behind one that has failed steps aside as well, so that the messages for other services go on. While the
-   * messages aside are running, it waits for them in its channel.
+   * A message behind one that has failed moves to the retry lane as well, so that messages for other services go on.
+   * While the messages in that lane are running, it waits for them in its channel.
    */
   #unlessBehind(channel: Channel, input: TurnInput): TurnInput | undefined {
     const lane = this.#aside.laneFor(input, channel.peer);

@@ -55,7 +55,7 @@ export interface HyParViewApi {
   join(known: string): void;
   /** Leaves for good. */
   depart(): void;
-  /** "Be my neighbour". The other node replies with the same message, or with `unlink`. */
+  /** Asks the receiver to become a neighbour. It replies with the same message, or with `unlink`. */
   link(need: Need): void;
   /** The caller is not a neighbour any more; `departs` if it leaves for good. */
   unlink(departs: boolean): void;

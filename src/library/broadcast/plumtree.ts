@@ -114,7 +114,7 @@ export class Plumtree extends Service implements Broadcast, MembershipUser, Plum
   readonly eager = new Set<Ref<PlumtreeApi>>();
   /** Neighbours to which messages are only announced. */
   readonly lazy = new Set<Ref<PlumtreeApi>>();
-  /** By origin. This is all that is remembered of messages that are not kept any more. */
+  /** The progress of each origin. This is all that is remembered of messages that are not kept any more. */
   readonly progress = new Map<Ref<PlumtreeApi>, Progress>();
   /**
    * The newest messages, in the order in which they arrived here. The counter is in this object, not in the service: so

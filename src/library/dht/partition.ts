@@ -18,10 +18,12 @@ export function epochAfter(epoch: Epoch, owner: Key): Epoch {
   return (Number.parseInt(epoch.slice(0, epochDigits) || "0", 16) + 1).toString(16).padStart(epochDigits, "0") + owner;
 }
 
-/** How far a copy is: its last change, and the epoch in which that was made. Equal positions mean equal contents. */
+/**
+ * The version of a copy: its last change, and the epoch in which that was made. Equal positions mean equal contents.
+ */
 export interface Position {
   readonly epoch: Epoch;
-  /** 0: nothing was ever changed. */
+  /** The number of the change; 0 if nothing was ever changed. */
   readonly number: number;
 }
 
@@ -50,7 +52,8 @@ export interface Asked {
 const placesCache = new Map<number, readonly Key[]>();
 
 /**
- * The middle of each of `count` ranges. The node that is responsible for the middle is responsible for the whole range.
+ * Returns the key in the middle of each of `count` ranges of the ring. The node that is responsible for the middle is
+ * responsible for the whole range.
  */
 export function placesOf(count: number): readonly Key[] {
   const known = placesCache.get(count);
@@ -65,24 +68,24 @@ export function placesOf(count: number): readonly Key[] {
   return made;
 }
 
-/** Messages between the nodes that own, copy or look for a partition. A partition is identified by its number. */
+/** Messages between the nodes that own, copy or search for a partition. A partition is identified by its number. */
 export interface PartitionApi {
   serve(request: Request, passed?: number): unknown;
   /**
-   * "I am responsible for it now, and these are my neighbours." Returns the owner if that is the receiver, or if the
-   * receiver becomes it; otherwise null.
+   * Sent by the node that is now responsible for the partition (`heir`), with its neighbours (`known`). Returns the
+   * receiver if it is the owner or becomes it, and otherwise null.
    */
   claim(index: number, heir: Ref<PartitionApi>, known: readonly Ref<PartitionApi>[]): Ref<PartitionApi> | null;
-  /** "I do not own it any more, and could not give it to you." */
+  /** Tells the responsible node that the sender no longer owns the partition, and could not hand it over. */
   searchAgain(index: number): void;
-  /** "I own it, and you keep a copy." Returns whether the receiver has the same contents already. */
+  /** The owner asks the receiver to keep a copy. Returns whether the receiver already has the same contents. */
   follow(index: number, epoch: Epoch, owner: Ref<PartitionApi>, last: Position): boolean;
   /** Sends one chunk of the contents. The last chunk comes with the position of the whole copy. */
   fill(index: number, epoch: Epoch, contents: Contents, end: End | null): void;
   change(index: number, epoch: Epoch, number: number, request: Request): void;
-  /** "You own it now; these have copies." */
+  /** Hands ownership to the receiver. `replicas` are the nodes that have copies. */
   own(index: number, epoch: Epoch, replicas: readonly Ref<PartitionApi>[]): void;
-  /** "Your copy is not needed any more." */
+  /** Tells the receiver that its copy is not needed any more. */
   drop(index: number, epoch: Epoch): void;
 }
 
@@ -93,7 +96,7 @@ interface Done {
 }
 
 export type Contents = readonly (readonly [string, unknown])[];
-/** What a copy has to know besides the entries. */
+/** The data that complete a copy besides its entries. */
 export interface End {
   readonly last: Position;
   readonly done: readonly (readonly [string, Done])[];
@@ -127,7 +130,7 @@ export class Ownership {
   /** The nodes that should have copies. Null until the partition is first used: an empty partition needs no copies. */
   wanted: readonly Ref<PartitionApi>[] | null = null;
   isEstablished = false;
-  /** No other node can have become the owner before this time, or within `leaseMs` after it. */
+  /** The lease: no other node can have become the owner before this time, or within `leaseMs` after it. */
   confirmedAt = Number.NEGATIVE_INFINITY;
   /** The node that is responsible now, and waits for the partition. */
   heir: Ref<PartitionApi> | null = null;
@@ -176,6 +179,7 @@ export class Copy {
 
 export class Partition {
   readonly index: number;
+  /** The key in the middle of the partition's range. */
   readonly place: Key;
   epoch: Epoch = "";
   /** The owner, as far as this node knows. */

@@ -48,7 +48,7 @@ export class Silence<Node> {
   /** How often to call `tick`. */
   readonly intervalMs: number;
   /**
-   * In ticks. One more than the timeout needs, because the first tick ends an interval that began before the silence.
+   * The timeout in ticks. It has one extra tick, because the first tick ends an interval that began before the silence.
    */
   readonly #goneAfter: number;
   /** How many ticks there have been since a node was last heard. */

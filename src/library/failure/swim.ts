@@ -131,7 +131,9 @@ export class Swim extends Service implements FailureDetector, SwimApi {
     leave: true,
     declareGone: true,
   };
-  /** By name, this node included. Nodes that are gone are kept, so that old news does not bring them back. */
+  /**
+   * The members by name, this node included. Nodes that are gone are kept, so that old news does not bring them back.
+   */
   readonly #members = new Map<string, Member>();
   readonly #own: Member;
   /** This service's name, which is the same on every node. */

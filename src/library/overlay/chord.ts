@@ -95,7 +95,7 @@ export class Chord extends OverlayNode<ChordApi> implements ChordApi {
   predecessor: Place<ChordApi> | null = null;
   /** The predecessor is gone, and no other node has taken its place yet. */
   #isPredecessorGone = false;
-  /** The nearest first. */
+  /** The next nodes on the ring, the nearest first. */
   successors: readonly Place<ChordApi>[] = [];
   /**
    * By exponent: the node that is responsible for the key 2^exponent after this node's own. Small exponents, for which

@@ -22,9 +22,9 @@ export class LeafSet<T = unknown> {
   readonly own: Place<T>;
   /** The largest number of nodes on each side. */
   readonly side: number;
-  /** Counter-clockwise, the nearest first. In a ring of few nodes, a node may be on both sides. */
+  /** The nodes counter-clockwise, the nearest first. In a ring of few nodes, a node may be on both sides. */
   before: readonly Place<T>[] = [];
-  /** Clockwise, the nearest first. */
+  /** The nodes clockwise, the nearest first. */
   after: readonly Place<T>[] = [];
 
   constructor(own: Place<T>, side: number) {
@@ -57,7 +57,7 @@ export class LeafSet<T = unknown> {
     return this.before.some((place) => place.key === key) || this.after.some((place) => place.key === key);
   }
 
-  /** Each node once, without this one. */
+  /** All nodes of the set, each once, without this one. */
   get members(): readonly Place<T>[] {
     return [...this.before, ...this.after.filter(({ key }) => !this.before.some((place) => place.key === key))];
   }

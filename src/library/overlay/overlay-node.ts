@@ -31,7 +31,7 @@ export interface Hop<Api> {
   readonly stage: Stage;
 }
 
-/** Far more than any ring of nodes with good tables needs. */
+/** The limit for a route. It is far more than any ring of nodes with good tables needs. */
 const maxHops = 200;
 /** A node that could not join tries again after this time. */
 const rejoinMs = 5_000;

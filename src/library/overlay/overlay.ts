@@ -121,7 +121,7 @@ export interface OverlayApi {
   depart(): void;
   /** Between nodes: a message on its way. */
   carry(user: string, key: Key, message: unknown, from: Place, hops: number, stage: Stage): void;
-  /** The same for `ask`, with an answer. */
+  /** Between nodes: like `carry`, for a message of `ask`, which has an answer. */
   inquire(user: string, key: Key, message: unknown, from: Place, hops: number, stage: Stage): unknown;
 }
 

@@ -205,7 +205,7 @@ export class Pastry extends OverlayNode<PastryApi> implements PastryApi {
 
   // ---- knowing other nodes
 
-  /** Each node once. */
+  /** All nodes that this one knows, each once. */
   get #known(): readonly Place<PastryApi>[] {
     return [...this.leaves.members, ...this.table.places.filter(({ key }) => !this.leaves.has(key))];
   }

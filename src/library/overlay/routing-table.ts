@@ -18,7 +18,7 @@ const digits = [..."0123456789abcdef"];
 export class RoutingTable<T = unknown> {
   /** The key of the node to which the table belongs. */
   readonly own: Key;
-  /** By the beginning of their keys: the digits in common with this node's key, and the first that differs. */
+  /** The nodes by the prefix of their keys: the digits in common with this node's key, and the first that differs. */
   readonly #entries = new Map<string, Place<T>>();
 
   constructor(own: Key) {

@@ -55,9 +55,9 @@ type Ending = "committed" | "aborted";
  * @group Supporting types
  */
 export interface Undecided {
-  /** Its name, for `decide`. */
+  /** The transaction's name, for `decide`. */
   readonly transaction: string;
-  /** By the clock of the node that has agreed. */
+  /** When the node agreed, by its own clock. */
   readonly sinceMs: number;
 }
 
@@ -66,7 +66,10 @@ export interface Undecided {
  * @group Supporting types
  */
 export interface TwoPhaseCommitApi {
-  /** `settled`: all of the coordinator's transactions below this number are over everywhere. */
+  /**
+   * From the coordinator: asks for this node's vote. `settled` says that all of the coordinator's transactions below
+   * this number are over everywhere.
+   */
   prepare(
     transaction: string,
     requests: readonly Request[],
@@ -74,9 +77,9 @@ export interface TwoPhaseCommitApi {
     waits: boolean,
     settled: number,
   ): readonly unknown[];
-  /** From the coordinator: the transaction happens. */
+  /** From the coordinator: the transaction is committed. */
   commit(transaction: string): void;
-  /** From the coordinator: it does not. */
+  /** From the coordinator: the transaction is aborted. */
   abort(transaction: string): void;
   /**
    * Asks this node for the outcome of a transaction. If it has not agreed yet, it never will, and the outcome is
@@ -97,9 +100,9 @@ interface Wanted {
   readonly parts: readonly Part[];
   readonly nodes: readonly string[];
   readonly answer: Deferred<readonly unknown[]>;
-  /** By node. */
+  /** The results of `prepare`, by node. */
   readonly results: Map<string, readonly unknown[]>;
-  /** Changes when the transaction is tried again; 0 once it is decided. */
+  /** The number of the current try; 0 once the transaction is decided. */
   number: number;
   waits: boolean;
   limit: Timer | null;
@@ -110,7 +113,7 @@ interface Held {
   readonly requests: readonly Request[];
   readonly nodes: readonly string[];
   readonly sinceMs: number;
-  /** False while it waits for locks. */
+  /** False while the transaction waits for locks. */
   isPrepared: boolean;
   /** The answer to the coordinator, while this node waits for locks. */
   answer: Deferred<readonly unknown[]> | null;
@@ -289,7 +292,7 @@ export class TwoPhaseCommit extends Service implements Transactions, FailureUser
 
   // ---- taking part
 
-  /** From the coordinator: whether this node can do its parts. */
+  /** From the coordinator: prepares this node's parts, and thereby votes. */
   prepare(
     transaction: string,
     requests: readonly Request[],
@@ -331,12 +334,12 @@ export class TwoPhaseCommit extends Service implements Transactions, FailureUser
     if (!outcome.ok) this.#end(transaction, "aborted");
   }
 
-  /** From the coordinator: the transaction happens. */
+  /** From the coordinator: the transaction is committed. */
   commit(transaction: string) {
     this.#hear(transaction, "committed");
   }
 
-  /** From the coordinator: it does not. */
+  /** From the coordinator: the transaction is aborted. */
   abort(transaction: string) {
     this.#hear(transaction, "aborted");
   }

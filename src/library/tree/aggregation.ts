@@ -184,7 +184,7 @@ export function summaryOf(number: number): Summary {
  *   );
  */
 export class Summaries extends Aggregation<Summary> {
-  /** Of two summaries, that of all their numbers. */
+  /** Combines two summaries into the summary of all their numbers. */
   protected combine(a: Summary, b: Summary): Summary {
     return { count: a.count + b.count, sum: a.sum + b.sum, min: Math.min(a.min, b.min), max: Math.max(a.max, b.max) };
   }

@@ -101,7 +101,7 @@ export class Group implements History {
     return [];
   }
 
-  /** This node has left the tree. */
+  /** Called when this node has left the tree. */
   forget() {
     this.seen = new Map();
     this.recent = [];

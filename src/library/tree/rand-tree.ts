@@ -39,11 +39,11 @@ export interface RandTreeApi extends WatchApi {
   passDown(from: Ref<RandTreeApi>, child: Ref<RandTreeApi>, link: number): void;
   /** Returns a `passDown` to a node that is not the parent any more. That node was notified of this before. */
   handBack(child: Ref<RandTreeApi>, link: number): void;
-  /** From the new parent. */
+  /** From the new parent: it has accepted the link. */
   adopted(parent: Ref<RandTreeApi>, link: number): void;
-  /** From the child. */
+  /** From the child: it gives the link back. */
   left(child: Ref<RandTreeApi>, link: number): void;
-  /** From the parent. */
+  /** From the parent: this node is not its child any more. */
   dropped(parent: Ref<RandTreeApi>, link: number): void;
   /** `node` leaves for good. */
   departed(node: Ref<RandTreeApi>): void;
@@ -204,7 +204,7 @@ export class RandTree extends WatchingNode<RandTreeApi> implements Tree, RandTre
 
   // ---- the two ends of a link
 
-  /** From the new parent. */
+  /** From the new parent: it has accepted the link. */
   adopted(parent: Ref<RandTreeApi>, link: number) {
     const node = nodeOf(parent);
     if (this.hasDeparted || link <= this.#outdated || this.isGone(node) || !this.#place.accept(node, link))

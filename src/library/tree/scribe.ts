@@ -70,7 +70,7 @@ export interface Adoption extends History {
  * @group Supporting types
  */
 export interface ScribeApi extends WatchApi {
-  /** From the new parent. */
+  /** From the new parent: it has accepted the link. */
   adopted(group: string, adoption: Adoption): void;
   /** From the parent: the nodes above the receiver have changed. */
   moved(group: string, parent: Ref<ScribeApi>, above: readonly Ref<ScribeApi>[]): void;
@@ -297,7 +297,7 @@ export class Scribe extends WatchingNode<ScribeApi> implements OverlayUser, Scri
     }
   }
 
-  /** This node has left the overlay for good. */
+  /** Called when this node has left the overlay for good. */
   #quit(group: Group) {
     for (const child of group.place.children) this.#drop(group, child);
     group.members.clear();
@@ -378,7 +378,7 @@ export class Scribe extends WatchingNode<ScribeApi> implements OverlayUser, Scri
 
   // ---- the two ends of a link
 
-  /** From the new parent. */
+  /** From the new parent: it has accepted the link. */
   adopted(name: string, { parent, link, above, seekers, ...history }: Adoption) {
     const group = this.#group(name);
     const node = nodeOf(parent);

@@ -95,7 +95,7 @@ export class TreePlace implements Tree {
     return link;
   }
 
-  /** Returns the same as `detach`. */
+  /** Makes this node the root. Returns the link that ends, as `detach` does. */
   becomeRoot(): Link | null {
     const { link } = this;
     if (!this.isRoot) this.#turnTo(true, null);

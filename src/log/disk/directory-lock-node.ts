@@ -61,7 +61,7 @@ export async function lockDirectory(directory: string, as: "node" | "tool" = "to
     throw locked(directory, shared);
   }
   const { missing, release } = shared;
-  // Replace the process id of an owner that died: another process has that id by now, or will get it.
+  // Replace the process id of an owner that has died, because another process may have that id by now.
   if (as === "node" && existsSync(join(directory, ownerName))) announce(directory);
   return {
     gap: missing === undefined ? undefined : gapOf(directory, missing),
@@ -86,8 +86,8 @@ export async function lockOwner(directory: string): Promise<LockOwner | undefine
 }
 
 /**
- * "taken" if another process has the lock; undefined if another user's file is in the way, which says nothing about
- * this directory.
+ * Returns "taken" if another process has the lock, and undefined if another user's socket file is in the way, which
+ * says nothing about this directory.
  */
 async function takeMachineLock(path: string): Promise<Server | "taken" | undefined> {
   try {
@@ -109,7 +109,7 @@ async function takeMachineLock(path: string): Promise<Server | "taken" | undefin
   }
 }
 
-/** Throws the system's error when there is no such directory. */
+/** The address of the machine lock's socket. Throws the system's error if there is no such directory. */
 function lockPath(directory: string): string {
   const { dev, ino } = statSync(directory, { bigint: true });
   if (process.platform === "linux") return `\0maceken-${dev}-${ino}`;
@@ -158,7 +158,7 @@ function exists(pid: number): boolean {
   }
 }
 
-/** Such as `process 4711` or `a process in another container`. */
+/** Describes the owner, as in `process 4711` or `a process in another container`. */
 export function nameOfOwner({ pid, where }: LockOwner, unknown = "a process"): string {
   return pid !== null ? `process ${pid}` : where !== undefined ? `a process ${where}` : unknown;
 }

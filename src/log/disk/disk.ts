@@ -80,7 +80,7 @@ export interface Disk {
   unlinkLater(path: string, callback: DiskCallback): void;
   /** The names in a directory, sorted by code unit. */
   list(path: string): string[];
-  /** null when nothing is there. */
+  /** Returns null if the path does not exist. */
   kind(path: string): "file" | "directory" | "other" | null;
   /** Makes the directory and its missing parents. */
   makeDirectory(path: string): void;

@@ -16,7 +16,7 @@ export interface LogFiles {
   readonly snapshots: NumberedFile[];
   /** Snapshots that were not finished. */
   readonly unfinished: NumberedFile[];
-  /** outbox-0000000001 …: blocks of messages that wait for peers. */
+  /** outbox-0000000001 …: blocks of outbox messages that peers have not acknowledged. */
   readonly blocks: NumberedFile[];
   /** answers-0000000001 …: long answers that are kept for idempotency keys. */
   readonly answers: NumberedFile[];

@@ -29,7 +29,7 @@ export interface Manifest {
 
 const title = "maceken data directory";
 const crcDigits = 8;
-/** "crc " + digits + newline */
+/** The length of the last line: "crc ", the digits, and a newline. */
 const crcLineBytes = 4 + crcDigits + 1;
 
 export function encodeManifest(disk: Disk, manifest: Manifest): Uint8Array {

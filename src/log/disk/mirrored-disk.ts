@@ -14,7 +14,7 @@ export type FileChange =
   | { readonly kind: "rename"; readonly name: string; readonly to: string }
   | { readonly kind: "remove"; readonly name: string };
 
-/** Keeps the files of a node for its one owner. */
+/** The remote store, which keeps the files of a node for one owner at a time. */
 export interface FileStore {
   /**
    * Makes the changes durable atomically, after all earlier ones. Only one commit is in flight at a time, and it waits

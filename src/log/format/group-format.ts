@@ -1,8 +1,9 @@
 /**
  * The bytes of a frame in a segment: a group of appends, or a mark, which has none. The layout is specified in
- * docs/internals/log.md. The header's checksum covers the segment's use number, the group number and the
- * recovery epoch. So a group that is left over in a recycled segment, or that a recovery has cut off, never counts as a
- * current one, wherever it lies (K1). Does no I/O; uses the disk only for its checksum function.
+ * docs/internals/log.md. The header's checksum covers the segment's *use number* (the sequence number in its file name,
+ * which is never given twice), the group number and the recovery epoch. So a group that is left over in a recycled
+ * segment, or that a recovery has cut off, never counts as a current one, wherever it lies (K1). Does no I/O; uses the
+ * disk only for its checksum function.
  */
 import { assert } from "../../base/assert.ts";
 import type { Disk } from "../disk/disk.ts";

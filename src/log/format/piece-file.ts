@@ -1,6 +1,7 @@
 /**
- * A file with a single piece (snapshot-format.ts): a block of messages, or long answers. When such a file is synced and
- * removed is decided by writing/outbox-blocks.ts and writing/answer-files.ts.
+ * Writes and reads a file with a single checksummed record, a *piece* (snapshot-format.ts). It holds a block of
+ * messages for a peer, or long answers to requests. When such a file is synced and removed is decided by
+ * writing/outbox-blocks.ts and writing/answer-files.ts.
  */
 import { closeFile, pathIn, type Disk, type DiskFile, withFile } from "../disk/disk.ts";
 import type { DiskWork } from "../disk/disk-work.ts";

@@ -1,6 +1,6 @@
 /**
- * Reads all segments for the first time: passes every frame to a chain, and keeps for each segment the facts that the
- * rest of recovery needs. Changes nothing.
+ * Reads all segments for the first time: passes every frame to the `Chain` that orders groups (chain.ts), and keeps for
+ * each segment the facts that the rest of recovery needs. Changes nothing.
  */
 import { pathIn, type Disk, type DiskFile, withFile } from "../disk/disk.ts";
 import type { Chain } from "./chain.ts";

@@ -1,8 +1,8 @@
 /**
  * Walks through the frames of one segment in memory, and finds the next frame after bytes that belong to no frame. A
- * frame counts only if it has the segment's own use number and a correct header checksum. Whether its payload is
- * correct too is reported separately, because the header of a torn group still proves what was durable before it. Which
- * groups belong to the log is decided in chain.ts.
+ * frame counts only if it has the segment's own use number (the sequence number in its file name) and a correct header
+ * checksum. Whether its payload is correct too is reported separately, because the header of a torn group still proves
+ * what was durable before it. Which groups belong to the log is decided in chain.ts.
  */
 import { DecodeError, Reader } from "../../codec/reader.ts";
 import type { Disk } from "../disk/disk.ts";

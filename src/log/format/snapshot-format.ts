@@ -7,7 +7,7 @@
 import type { Disk } from "../disk/disk.ts";
 import { getU32, getU48, putU32, putU48 } from "./group-format.ts";
 
-/** "MKS1" */
+/** The bytes "MKS1". */
 export const pieceMagic = 0x31534b4d;
 export const pieceHeaderBytes = 24;
 export const beginBytes = 16;

@@ -127,7 +127,7 @@ function copySegment(disk: Disk, from: string, to: string, name: string, use: nu
   let length = 0;
   for (let frame = walk.next(); frame !== null; frame = walk.next())
     length = Math.max(length, frame.whole ? frame.end : frame.offset + frameHeaderBytes);
-  // The next segment, just created and still empty.
+  // This is the next segment, which was just created and is still empty.
   if (walk.length === 0) return 0;
   // No frames: a segment in reserve, with zeros or what was deleted long ago, or an unknown layout. Keep the first
   // header, so that the check of the copy can name an unknown layout as the reason.

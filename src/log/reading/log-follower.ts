@@ -23,7 +23,7 @@ export interface FollowedGroup {
 
 /** Where to begin in a log with its history. */
 export interface EarlierStart {
-  /** Null for the node's birth. */
+  /** The snapshot to begin with; null to begin at the node's birth. */
   readonly snapshot: SnapshotReader | null;
   segments(): readonly NumberedFile[];
 }

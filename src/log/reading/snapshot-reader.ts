@@ -36,14 +36,14 @@ export function newestSnapshot(
 }
 
 export class SnapshotReader {
-  /** The number in its name. */
+  /** The number in the snapshot's file name. */
   readonly sequence: number;
   readonly position: SnapshotPosition;
   readonly end: SnapshotEnd;
   readonly sizeBytes: number;
-  /** The blocks of messages that it needs. */
+  /** The blocks of messages that the snapshot needs. */
   readonly blocks: readonly number[];
-  /** Where its chunks end. */
+  /** The offset at which the chunks end. */
   readonly #chunksEnd: number;
   readonly #disk: Disk;
   readonly #path: string;

@@ -25,7 +25,7 @@ export interface FileReport {
   marks: number;
   /** Appends in a segment, chunks in a snapshot. */
   records: number;
-  /** The last turn in it; null when there is none. */
+  /** The last turn in the file; null if there is none. */
   lastTurn: number | null;
   /**
    * The first thing that is wrong or unfinished in this file. It need not be damage: see `problem` of the whole report.
@@ -60,7 +60,7 @@ export interface GroupReport extends Frame {
  */
 const maxTries = 10;
 
-/** `born`: as in the manifest. */
+/** Verifies the log. `born` is the manifest's flag: with it, an empty log counts as damage. */
 export function verifyLog(disk: Disk, directory: string, salt = 0, born = false): LogReport {
   for (let tries = 1; ; tries++) {
     const before = namesIn(disk, directory);

@@ -1,7 +1,8 @@
 /**
- * The writing half of recovery. Begins a segment with a new use number and epoch, makes its name durable, copies into
- * it the one group that nothing proves durable, and syncs it. Only then does it remove old files (K8); on a full disk
- * it first removes data that no recovery reads. Whether the log is damaged has been decided before (chain.ts).
+ * The writing half of recovery. Begins a segment with a new use number (the sequence number in its name and frames) and
+ * a new recovery epoch, makes its name durable, copies into it the one group that nothing proves durable, and syncs it.
+ * Only then does it remove old files (K8); on a full disk it first removes data that no recovery reads. Whether the log
+ * is damaged has been decided before (chain.ts).
  */
 import { assert } from "../../base/assert.ts";
 import { closeFile, pathIn, type Disk, type DiskFile, withFile } from "../disk/disk.ts";
@@ -14,7 +15,7 @@ import type { Frame } from "../format/segment-walk.ts";
 import type { ClosedSegment, CurrentSegment, BegunSegment } from "./segments.ts";
 import { defaultFirstSegmentBytes, defaultSegmentBytes, type TurnLogOptions } from "./turn-log-options.ts";
 
-/** `superfluous`: files that no recovery reads; they are removed. */
+/** Begins the segment in which the log continues. `superfluous` are files that no recovery reads; they are removed. */
 export function beginSegment(
   disk: Disk,
   options: TurnLogOptions,

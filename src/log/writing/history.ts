@@ -40,7 +40,7 @@ const weightOf = ({ sizeBytes }: KeptFile): number => Math.max(minFileBytes, siz
 export class History {
   readonly #disk: Disk;
   readonly #ports: HistoryPorts;
-  /** In the order of the log. */
+  /** The files of the history, in the order of the log. */
   readonly #files: KeptFile[] = [];
 
   constructor(disk: Disk, ports: HistoryPorts) {

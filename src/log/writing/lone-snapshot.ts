@@ -16,7 +16,7 @@ import {
 export interface LoneSnapshot {
   readonly turn: number;
   readonly chunks: Iterable<Uint8Array>;
-  /** The blocks of messages that it needs; complete after the last chunk. */
+  /** The blocks of messages that the snapshot needs. The set is complete after the last chunk. */
   readonly blocks: ReadonlySet<number>;
 }
 

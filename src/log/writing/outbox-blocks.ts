@@ -89,15 +89,15 @@ export class OutboxBlocks {
       kept.isSyncing = false;
       if (error === null) {
         kept.isDurable = true;
-        this.#isUnsynced(block, null);
+        this.#setSyncError(block, null);
         this.#becameDurable();
       } else if (!mayPass(error)) this.#options.onFailed(error);
-      else if (this.#kept.get(block) === kept) this.#isUnsynced(block, error);
+      else if (this.#kept.get(block) === kept) this.#setSyncError(block, error);
     });
     this.#work.close(file);
   }
 
-  #isUnsynced(block: number, error: DiskError | null): void {
+  #setSyncError(block: number, error: DiskError | null): void {
     if (error !== null) this.#unsynced.set(block, error);
     else if (!this.#unsynced.delete(block)) return;
     for (const first of this.#unsynced.values()) return this.#options.onShortage(first);
@@ -153,7 +153,7 @@ export class OutboxBlocks {
   #remove(block: number, kept: Kept): void {
     if (this.#frozen) return;
     this.#kept.delete(block);
-    this.#isUnsynced(block, null);
+    this.#setSyncError(block, null);
     this.droppedBytes -= kept.bytes;
     this.#work.retire(this.#path(block));
   }

@@ -55,7 +55,9 @@ export class SegmentReserve {
     this.#free.push(path);
   }
 
-  /** Begins to prepare the segment with this use number, unless one is being prepared. */
+  /**
+   * Begins to prepare the segment with this use number (the sequence number in its name), unless one is being prepared.
+   */
   prepare(use: number): void {
     if (this.#next !== null || this.#stopped) return;
     let next: NextSegment;

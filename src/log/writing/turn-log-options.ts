@@ -39,10 +39,10 @@ export interface TurnLogOptions {
 
 export interface TurnLogCounters {
   groups: number;
-  /** Syncs of groups. */
+  /** The number of syncs of groups. */
   syncs: number;
   blockingSyncs: number;
-  /** Appends. */
+  /** The number of appends. */
   records: number;
   marks: number;
   /** Bytes of groups and marks, headers included. */
