@@ -1,6 +1,7 @@
 /**
  * Describes a path through a world as a trace: which turn ran on which node, and what it consumed, sent, answered and
- * changed.
+ * changed. The model keeps a turn's outputs as flat lists of pairs of numbers: (receiver, message) in `sent`, and
+ * (caller, outcome) in `answered`.
  */
 import { createHash } from "node:crypto";
 import type { AppModel, Action } from "../world/app-model.ts";

@@ -1,7 +1,8 @@
 /**
- * Turns each successive view of one machine into its steps. The stepper decides whether a view can be trusted, measures
- * how long things have stayed the same, and applies placement-rules.ts to each part. It performs no I/O and reads no
- * clock.
+ * Decides which parts one machine of a cluster starts, deploys, stops or gives away next: its *steps*. Each machine
+ * publishes its state as a row in the database, and a *view* is one reading of all rows. The stepper decides whether a
+ * view can be trusted, measures how long things have stayed the same, and applies placement-rules.ts to each part. It
+ * performs no I/O and reads no clock.
  */
 import { isDeepStrictEqual } from "node:util";
 import { lostMs, type Machine, type MachineState, type Published } from "../../node/discovery/machines-table.ts";
@@ -22,7 +23,10 @@ export interface MachinesView extends Published {
   readonly own: MachineState;
   /** The parts whose processes on this machine are being stopped. */
   readonly stopping: readonly number[];
-  /** For parts that no machine owns, a text that changes as long as a process has their log. */
+  /**
+   * For each part that no machine owns, a sign of life: a text that keeps changing as long as a process has the part's
+   * log.
+   */
   readonly signs: ReadonlyMap<number, string>;
 }
 
@@ -77,7 +81,7 @@ export class Stepper {
     const actions = parts.map((part) => placementAction(own, stopping, part, timings[part.index]!));
     const having = (action: PlacementAction): number[] => [...actions.keys()].filter((at) => actions[at] === action);
     const ready = having("give").map((index) => parts[index]!);
-    // A machine that leaves has little time. Any other moves one part at a time.
+    // A machine that is leaving has little time, so it gives all its parts away at once. Any other gives one at a time.
     const give = own.isLeaving ? ready : ready.slice(0, this.#isMoving(view, parts, timings) ? 0 : 1);
     this.#given = give[0]?.index ?? this.#given;
     return { parts, machines, start: having("start"), deploy: having("deploy"), stop: having("stop"), give };

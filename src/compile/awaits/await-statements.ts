@@ -2,7 +2,7 @@
  * Compiles the statements of an async function into the instructions of its state machine (step-writer.ts), cutting
  * them at their awaits. A statement without an await stays whole and uses the engine's own loops and `try` blocks. A
  * statement with an await becomes labels and jumps, but only its outer structure: the inner statements without an await
- * stay whole.
+ * stay whole. async-contract.ts describes the one-letter functions of `runtime`.
  */
 import { bare, namesIn, type Node } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
@@ -268,7 +268,8 @@ function switchStatement(writer: StepWriter, node: Node): void {
 
 /**
  * Compiles `body`, the inside of `node`, so that every way out of it leads to the code that follows. Errors arrive at
- * `onThrow`.
+ * `onThrow`. The slot `how` records the way out: 0 for the normal end, 1 for an error, 2 for `return`, and 3 or more
+ * for a `break` or `continue`.
  */
 function withFinally(writer: StepWriter, node: Node, onThrow: Label, body: () => void): Finally {
   const how = writer.temporary(node, "way");

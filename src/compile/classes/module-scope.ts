@@ -21,7 +21,10 @@ export type ModuleOwner = "program" | "library" | "unknown";
 export interface ModuleScope {
   /** The variables that may hold objects and are never reassigned, each with the expression that reads it. */
   readonly constants: ReadonlyMap<string, string>;
-  /** By the expression that can include a check: the assignment of a variable, or the object that is changed. */
+  /**
+   * The writes, by the expression to which a run-time check can be added: the assignment of a variable, or the object
+   * that is changed.
+   */
   readonly writes: ReadonlyMap<Node, readonly ModuleWrite[]>;
 }
 

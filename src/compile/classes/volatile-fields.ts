@@ -12,7 +12,7 @@ import type { LoweredModule } from "./lowered-module.ts";
 import type { SideTable, SideTables } from "./side-tables.ts";
 
 export interface VolatileField {
-  /** Includes the "#" of private names. */
+  /** The field's name, with the "#" if it is private. */
   readonly key: string;
   /** The call of `volatile`. */
   readonly value: Node;
@@ -75,8 +75,8 @@ export function volatileFields(
 function localUse(makers: readonly Node[], owner: Node): string | undefined {
   const local = localNames(owner);
   for (const maker of makers.map(bare)) {
-    // Neither `make` nor `this.make` nor `Cache.make`: a value that was computed before the call. It cannot be computed
-    // again outside.
+    // A maker must be a function, or a path such as `make`, `this.make` or `Cache.make`. Anything else is a value that
+    // was computed before the call, and cannot be computed again outside.
     if (!isFunction(maker) && !/^(?:Identifier|ThisExpression)$/.test(rootOf(maker).type)) return "a value";
     if (mentionsSuper(maker)) return "`super`";
     for (const name of freeNames(maker)) if (local.has(name)) return `\`${name}\``;

@@ -71,7 +71,7 @@ function filesOf(specifier: string, from: string): string[] {
       found.push(require.resolve(each));
       break;
     } catch {
-      // Not installed, or only for `import`.
+      // The package is not installed, or offers this file only to `import`.
     }
   }
   if (!specifier.startsWith(".") && !specifier.startsWith("/")) found.push(...exportedFiles(specifier, from));

@@ -62,7 +62,9 @@ export function continuationArgument(code: string, call: Node): Node | undefined
   return first === undefined ? undefined : call["arguments"][positions.get(first.taker)!.at];
 }
 
-/** What a call passes as a continuation; several if a condition chooses. None for other calls. */
+/**
+ * Returns the continuations that a call passes: several if a condition chooses among them, and none for other calls.
+ */
 export function continuationsIn(code: string, call: Node): Continuation[] {
   const callee = bare(call["callee"]);
   if (callee.type !== "MemberExpression" || callee["computed"]) return [];
@@ -141,7 +143,7 @@ function callIn(code: string, written: Node, { service, given, taker }: Continua
     taker === "when" && params.length === 0
       ? "the method gets the outcome as its first argument, so the function must pass that on"
       : "it must pass on exactly the arguments that it is called with";
-  // Programs that were written for 0.2.0 run with this form.
+  // This flawed form is only a warning, because programs written for 0.2.0 use it.
   return bare(written["body"]).type === "CallExpression" && written["async"] !== true ? { ...call, flaw } : flaw;
 }
 

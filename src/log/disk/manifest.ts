@@ -15,7 +15,7 @@ export const unfinishedName = "maceken.unfinished";
 export interface Manifest {
   readonly format: number;
   readonly name: string;
-  /** A random number that only this directory has, for TurnLogOptions.salt. */
+  /** A random number that only this directory has. It seeds every checksum of the log. */
   readonly salt: number;
   /** The node's first record is durable: from then on, an empty log counts as damage. */
   readonly born: boolean;
@@ -49,7 +49,7 @@ export function encodeManifest(disk: Disk, manifest: Manifest): Uint8Array {
   return ascii(`${fromAscii(body)}crc ${crc}\n`);
 }
 
-/** Reads a manifest. Of another format only the number is known: then `manifest` is null. */
+/** Reads a manifest. If it has another format, only the format's number is returned, and `manifest` is null. */
 export function decodeManifest(disk: Disk, bytes: Uint8Array): { format: number; manifest: Manifest | null } {
   const bodyBytes = Math.max(0, bytes.length - crcLineBytes);
   const body = fromAscii(bytes.subarray(0, bodyBytes));

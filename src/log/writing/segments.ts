@@ -1,7 +1,7 @@
 /**
- * The segments of one log: the current one with the position of its next frame, the closed ones until a snapshot frees
- * them, and the next one in reserve. Does not sync the current segment (turn-log.ts does) and reads nothing (recovery
- * does).
+ * The segment files of one log, each named by a *use number* that is never given twice: the current one with the
+ * position of its next frame, the closed ones until a snapshot frees them, and the next one in reserve. Does not sync
+ * the current segment (turn-log.ts does) and reads nothing (recovery does).
  */
 import { assert } from "../../base/assert.ts";
 import type { KeptForArchive } from "../disk/kept-for-archive.ts";
