@@ -53,15 +53,6 @@ test("services of a node change together", async () => {
   assert.deepEqual([system.read("demo/orders").placed, system.read("demo/stock").left], [2, 0]);
 });
 
-test("each key has a service of its own, until it ends", async () => {
-  await using system = await startSystem({ carts: await appOf("carts") });
-  const anna = system.client("carts/anna");
-  await anna.add("tea");
-  await system.client("carts/ben").add("milk");
-  assert.deepEqual(await anna.order(), ["tea"]);
-  assert.deepEqual(await anna.order(), []);
-});
-
 test("a long job lets others have their turn", async () => {
   const { Sales } = (await import(pathToFileURL(join(folder, "import.ts")).href)) as { Sales: new () => Service };
   const demo = app({ version: 1 }).service("sales", () => new Sales());

@@ -52,7 +52,9 @@ const server = createServer(({ url = "" }, response) => {
 });
 after(() => server.close());
 
-test("the search finds an option, an error code and a function, on a phone and below any path", { skip }, async () => {
+test("the search finds an option, an error code, a function and a topic, on a phone and below any path", {
+  skip,
+}, async () => {
   await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
   const at = `http://127.0.0.1:${(server.address() as AddressInfo).port}/some/path/`;
   const browser = await Browser.start(findBrowser()!, { width: 390, height: 800 });
@@ -83,6 +85,9 @@ test("the search finds an option, an error code and a function, on a phone and b
     assert.ok((await first("--keep-answers")).includes("./docs/reference/commands.html#maceken-run"));
     assert.equal((await first("mk_log_damaged"))[0], "./docs/errors/MK_LOG_DAMAGED.html");
     assert.equal((await first("startNode"))[0], "./api/maceken/startNode.html");
+    assert.equal((await first("multi-tenant"))[0], "./docs/guide/kinds.html#owners-a-multi-tenant-app");
+    assert.equal((await first("delete a customer"))[0], "./docs/guide/kinds.html#delete-a-customer");
+    assert.equal((await first("pagination"))[0], "./docs/guide/lists.html#pagination-ranges-and-counts");
     assert.deepEqual(
       browser.requests.filter((url) => !url.startsWith(at) && !url.startsWith("data:")),
       [],

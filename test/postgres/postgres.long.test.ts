@@ -307,6 +307,47 @@ describe("beside PostgreSQL", { skip: !isHere && "PostgreSQL is not installed" }
     await own.end();
   });
 
+  test("a copy of keys answers a join with a sum and a search, and a late copy does not bring a customer back", async () => {
+    const page = readDocument("docs/recipes/joins-sums-search.md");
+    const [tables, question] = codeBlocks(page).filter(({ language }) => language === "sql");
+    await pool.query(tables!.text);
+    const { effects, pool: own, default: desk } = await recipe(page, "desk.ts");
+    const requested: { name: string; args: unknown[] }[] = [];
+    const fakes = Object.fromEntries(
+      Object.keys(effects).map((name) => [name, (...args: unknown[]) => void requested.push({ name, args })]),
+    );
+    let runs = 0;
+    const run = ({ name, args }: (typeof requested)[number]) => effects[name]!(args, contextOf(`copy ${runs++}`, name));
+    // The types of the program are in the page's text.
+    await using system: any = await startSystem({ a: desk }, { effects: { a: fakes } });
+    const org = system.client("a/orgs");
+    const ticket = system.client("a/tickets");
+    await org("acme").signUp("gold");
+    await org("other").signUp("free");
+    for (const effect of requested.splice(0)) await run(effect);
+
+    await org("acme").open("1", "The printer is on fire");
+    await org("acme").open("2", "No sound");
+    await org("other").open("1", "Two printers");
+    await ticket("acme", "1").work(10);
+    system.crash("a");
+    await system.advance("1 s");
+    await ticket("acme", "1").work(5);
+    await ticket("acme", "2").work(30);
+    const copies = requested.splice(0);
+    for (const effect of copies.toReversed()) await run(effect);
+    assert.deepEqual(await rowsOf(question!.text), [
+      ["free", 0],
+      ["gold", 15],
+    ]);
+
+    await org("acme").leave();
+    for (const effect of requested.splice(0)) await run(effect);
+    await assert.rejects(run(copies.at(-1)!), /foreign key/);
+    assert.deepEqual(await rowsOf("SELECT org FROM tickets"), ["other"]);
+    await own.end();
+  });
+
   test("the recipes move orders to a table once, and rows of an old outbox to the new one in their order", async () => {
     const page = readDocument("docs/recipes/archive.md");
     await pool.query(sqlOf(page));

@@ -1,0 +1,87 @@
+/** Goal: the programs on the guide's pages about kinds and lists do what the pages say. Method: their code, as it stands there, in simulated nodes. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { app } from "maceken";
+import { startSystem } from "maceken/testing";
+import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { modules, readDocument } from "../lib/markdown.ts";
+
+const folder = temporaryDirectory("kinds-and-lists");
+after(() => removeDirectory(folder));
+writeFiles(folder, { "package.json": '{ "type": "module" }' });
+for (const page of ["kinds", "lists"])
+  for (const [name, { text }] of modules(readDocument(`docs/guide/${page}.md`)))
+    writeFiles(folder, { [join(page, name)]: text });
+
+/** The types of these programs are in the pages' text. */
+type Untyped = any;
+
+function moduleOf(path: string): Promise<Untyped> {
+  return import(pathToFileURL(join(folder, `${path}.ts`)).href);
+}
+
+async function start(path: string, parts = 1): Promise<Untyped> {
+  const { default: desk } = await moduleOf(path);
+  return startSystem({ desk }, { parts: { desk: parts } } as Untyped);
+}
+
+// The page has a test of its own.
+await moduleOf("kinds/desk.test");
+
+test("one rule keeps each user within a tenant, by whichever URL a key is called", async () => {
+  const { users } = await moduleOf("kinds/guarded");
+  users.set("ann", { id: "ann", org: "acme" });
+  users.set("ben", { id: "ben", org: "other" });
+  await using system = await start("kinds/guarded");
+  const post = (user: string, path: string, ...args: unknown[]): Promise<Response> => {
+    const headers = { authorization: user, "content-type": "application/json" };
+    return system.fetch(
+      "desk",
+      new Request(`http://desk${path}`, { method: "POST", headers, body: JSON.stringify(args) }),
+    );
+  };
+  assert.equal((await post("ann", "/orgs/acme/open", "No sound")).status, 404);
+  assert.equal((await post("ann", "/orgs/acme/signUp")).status, 200);
+  assert.equal(await (await post("ann", "/orgs/acme/open", "No sound")).json(), "1");
+  for (const path of ["/orgs/acme/tickets/1/get", "/tickets/acme/1/get", "/orgs.--acme.--tickets.--1/get"]) {
+    for (const stranger of ["ben", "nobody"]) assert.equal((await post(stranger, path)).status, 401, path);
+    assert.deepEqual(await (await post("ann", path)).json(), { path: "acme/1", title: "No sound", isOpen: true });
+  }
+  assert.equal((await post("ann", "/orgs/acme/tickets/2/create", "Not through its owner")).ok, false);
+});
+
+test("keys without a kind keep their data when they get one", async () => {
+  const { Cart, default: withKind } = await moduleOf("kinds/carts");
+  await using before = await startSystem({
+    shop: app({ version: 1 }).keyed((customer) => new Cart(customer)),
+  } as Untyped);
+  await (before as Untyped).client("shop/ann").add("tea");
+  const system: Untyped = await before.upgrade("shop", withKind);
+  assert.equal(await system.client("shop/carts")("ann").add("milk"), 2);
+});
+
+test("pages, a visit of a range and a global list agree with the keys, in parts", async () => {
+  await using system = await start("lists/desk", 2);
+  const org = system.client("desk/orgs");
+  const acme = org("acme");
+  for (let number = 1; number <= 30; number++) {
+    await acme.open(`ticket ${number}`);
+    await system.advance("1 s");
+  }
+  await org("other").open("not of acme");
+  const ids = ({ rows }: { rows: { id: string }[] }): string[] => rows.map(({ id }) => id);
+  const first = await acme.tickets("open");
+  assert.deepEqual([first.total, first.rows.length, first.rows[0]], [30, 25, { id: "30", title: "ticket 30" }]);
+
+  await acme.open("shifts no page");
+  const second = await acme.tickets("open", first.next);
+  assert.deepEqual([ids(second), second.next], [["5", "4", "3", "2", "1"], undefined]);
+  const forged = await system.fetch("desk", new Request('http://desk/orgs/acme/tickets?args=["open","x"]'));
+  assert.equal(forged.status, 400);
+
+  await acme.closeOlder(system.read("desk/tickets")("acme", "4").openedAt);
+  assert.deepEqual(ids(await acme.tickets("closed")), ["3", "2", "1"]);
+  assert.deepEqual(await system.client("desk/admin").orgs(), { rows: ["acme", "other"] });
+});
