@@ -209,7 +209,7 @@ export class AppDefinition {
 
   /** Whether the name stands for a key, and not for a service that the app names. */
   isKeyed(name: string): boolean {
-    if (!this.hasKeys || this.factories.has(name)) return false;
+    if (!this.hasKeys || this.factories.has(name) || name === upkeepService) return false;
     return this.hasUnnamedKeys || this.kinds.keyOf(name) !== undefined;
   }
 

@@ -67,6 +67,9 @@ export class Kinds {
   readonly lists: ReadonlyMap<string, DeclaredList>;
   /** The names of the app's named services, which no key can have. */
   readonly #named: ReadonlySet<string>;
+  /** The last result of `keyOf`, because a turn asks for its key several times, and parsing a path takes a microsecond. */
+  #lastName: string | undefined;
+  #lastKey: KindKey | undefined;
 
   constructor(kinds: readonly KindDefinition[] = [], named: Iterable<string> = []) {
     this.#named = new Set(named);
@@ -142,6 +145,15 @@ export class Kinds {
    * parameters, such as `tickets.--acme.--17`: callers that have only the types of an app know neither owners nor `wasUnnamed`.
    */
   keyOf(name: string): KindKey | undefined {
+    if (this.all.size === 0) return undefined;
+    if (name !== this.#lastName) {
+      this.#lastKey = this.#parse(name);
+      this.#lastName = name;
+    }
+    return this.#lastKey;
+  }
+
+  #parse(name: string): KindKey | undefined {
     if (!isPathName(name)) {
       const key = this.unnamed === undefined || this.#named.has(name) ? undefined : keyOfName(name);
       return key === undefined ? undefined : { kind: this.unnamed!, params: [key] };
@@ -165,6 +177,12 @@ export class Kinds {
   /** The stored name of the key's owner; undefined if it has none. */
   ownerName({ kind, params }: KindKey): string | undefined {
     return kind.owner && this.nameOf({ kind: kind.owner, params: [params[0]!] });
+  }
+
+  /** Like `ownerName`, for the key that a name stands for. */
+  ownerOf(name: string): string | undefined {
+    const key = this.keyOf(name);
+    return key && this.ownerName(key);
   }
 
   /** The kinds whose keys lie below those of `owner`. */

@@ -22,6 +22,8 @@ import { allServices } from "./state/service-table.ts";
 import { validateService } from "./running/service-check.ts";
 import type { KeyedServices } from "./keys/keyed-services.ts";
 import { beginKeys, rebuildAfterChanges, runAsKey } from "./keys/keys-at-start.ts";
+import { isBeingErased } from "./state/erasures.ts";
+import { ownerOfFrame } from "./keys/promise-owners.ts";
 import { formatName } from "../base/service-key.ts";
 
 /** Errors: MK_START_FAILED, with what the program threw as cause. */
@@ -91,7 +93,9 @@ export function runRestart(
   work.adoptIncarnation();
   if (state.incarnation !== incarnation) touch(state).restoredAt = turn.now;
   if (state.restoredWith?.lastId === Infinity) takeArrivals(turn, state.restoredWith);
-  for (const { park } of work.lost) park(turn);
+  // No code may run in a key that is being erased, and its work goes with it anyway.
+  const isErased = (owner: object | undefined): boolean => isBeingErased(state, app.kinds, owner);
+  for (const { park, owner } of work.lost) if (!isErased(owner)) park(turn);
   if (state.returned !== undefined) delete touch(state).returned;
   let stayed = [...state.services];
   if (from !== app.version) {
@@ -114,7 +118,7 @@ export function runRestart(
     if (isWayBack) touch(state).takenBack = Math.max(from, state.takenBack ?? 0);
     else if (state.takenBack !== undefined && state.takenBack <= app.version) delete touch(state).takenBack;
   }
-  for (const { frame, method } of work.resumed)
+  for (const { frame, method } of work.resumed.filter(({ frame }) => !isErased(ownerOfFrame(state, frame))))
     asPartOf("MK_UPGRADE_FAILED", `${method}, which goes on for a suspended call,`, () =>
       resumeElsewhere(frame, method),
     );
@@ -140,7 +144,8 @@ function callUpgraded(turn: ActiveTurn, keys: KeyedServices | undefined, from: n
   if (keys !== undefined) rebuildAfterChanges(turn, keys, "upgraded");
   for (const [name, service] of turn.state.services) upgrade(name, service);
   for (const [name, service] of turn.state.keyed ?? [])
-    if (methodOf(service, "upgraded") !== undefined) runAsKey(turn, keys!, service, () => upgrade(name, service));
+    if (methodOf(service, "upgraded") !== undefined && !keys!.isBelowErased(turn, name))
+      runAsKey(turn, keys!, service, () => upgrade(name, service));
 }
 
 /** In the first turn of a restored part: only now can the values in these messages be decoded. */
@@ -173,6 +178,6 @@ function construct(turn: ActiveTurn, app: AppDefinition, name: string): void {
   turn.constructing = name;
   const service = app.factories.get(name)!(Object.fromEntries(services));
   turn.constructing = undefined;
-  validateService(name, service, app);
+  validateService(() => name, service, app);
   services.set(name, service);
 }

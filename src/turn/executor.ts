@@ -48,7 +48,7 @@ import { publicError } from "./state/payload.ts";
 import { endObsoleteEffects } from "./failures/obsolete-effects.ts";
 import { refusedLetter } from "./failures/refused-letters.ts";
 import { ActiveTurn, activeTurn, type TurnHost } from "./running/active-turn.ts";
-import { findService } from "./state/service-table.ts";
+import { findService, isNamed } from "./state/service-table.ts";
 import type { TurnOutputs } from "./running/turn-outputs.ts";
 import { Routes } from "./running/routes.ts";
 import { WaitingReplies } from "./running/waiting-replies.ts";
@@ -308,7 +308,7 @@ export class TurnExecutor {
     const reply = this.replies.to(settledCall);
     const awaited = this.replies.promiseSettledBy(input);
     const holds = letter?.holds === true;
-    const owner = this.state.ended && ownerOfInput(this.state, input, reply, awaited);
+    const owner = this.#keyed && ownerOfInput(this.state, input, reply);
     // Functions that wait for this input will not get it: they end with the error, and none of their code runs.
     const lost =
       awaited === undefined || holds
@@ -320,6 +320,7 @@ export class TurnExecutor {
           };
     const turn = this.#begin(this.state, this.#senderOf(input), clock, lost);
     try {
+      if (owner !== undefined && !isNamed(this.state, owner)) this.#keyed!.owner = owner;
       if (lost !== undefined) {
         turn.work.endLost();
         turn.work.run();
@@ -341,7 +342,7 @@ export class TurnExecutor {
       } else if (reply !== undefined && reply.forward !== null)
         turn.answer(reply.forward, mayHaveRun(outcome), reply.what);
       turn.settleSends();
-      this.#keyed?.settleEnded(turn, owner);
+      this.#keyed?.settleOwnerIfEnded(turn);
       return this.#commit(turn, writer, options.mustRecord, settledCall);
     } finally {
       this.#end();

@@ -19,10 +19,13 @@ import { PutOff } from "./running/async-turn.ts";
 import { callHandler, type HandlerResult, refuseThenable } from "./running/call-handler.ts";
 import { consume } from "./running/consume.ts";
 import { findMethod } from "./running/continuation.ts";
-import { requireReadable, dispatch, guarded, isUnknown, type Dispatch } from "./running/dispatch.ts";
+import { requireReadable, dispatch, formatRequest, guarded, isUnknown, type Dispatch } from "./running/dispatch.ts";
 import { lockGroup } from "./running/exclusive.ts";
 import { hasFailed, keepFailedEffect } from "./failures/failed-effects.ts";
 import type { KeyedServices } from "./keys/keyed-services.ts";
+import { eraseInput } from "./keys/erasing.ts";
+import { ownerOfInput } from "./keys/key-work.ts";
+import { mustWait } from "./running/postponing.ts";
 import { isUpkeep, runUpkeep } from "./keys/upkeep.ts";
 import {
   claim,
@@ -76,6 +79,7 @@ export class InputRunner {
    * handler.
    */
   run(turn: ActiveTurn, input: TurnInput, settledCall: number): Rejection | MaceKenError | undefined {
+    if (turn.state.erasing !== undefined && this.#erases(turn, input, settledCall)) return undefined;
     switch (input.kind) {
       case "request":
         turn.accepts = input.accepts;
@@ -101,6 +105,14 @@ export class InputRunner {
     }
   }
 
+  /** Work of a key that is being erased does not run. Returns whether the input was such work, and is gone now. */
+  #erases(turn: ActiveTurn, input: TurnInput, settledCall: number): boolean {
+    const owner = ownerOfInput(turn.state, input, this.#replies.to(settledCall));
+    if (!eraseInput(turn, this.#keyed!.indexes, input, owner)) return false;
+    consume(turn, input, settledCall);
+    return true;
+  }
+
   #local(
     turn: ActiveTurn,
     input: TurnInput & { kind: "local" },
@@ -108,8 +120,7 @@ export class InputRunner {
   ): Rejection | MaceKenError | undefined {
     const message = turn.state.local.get(input.id);
     if (message === undefined || !("request" in message)) return this.#settle(turn, input, settledCall);
-    const refusal = this.#keyed?.refusalOfErased(turn, message);
-    return refusal ?? this.#request(turn, consume(turn, input, settledCall)!, undefined, message.target);
+    return this.#request(turn, consume(turn, input, settledCall)!, undefined, message.target);
   }
 
   #settle(turn: ActiveTurn, input: TurnInput, settledCall: number): Rejection | MaceKenError | undefined {
@@ -145,9 +156,10 @@ export class InputRunner {
     this.#ports.watch?.begins(request.service, request.method);
     let dispatched;
     try {
-      dispatched = this.#dispatch(turn, request, deferredId !== undefined, target);
+      dispatched = this.#dispatch(turn, request, target);
     } catch (error) {
-      if (!(error instanceof MaceKenError)) throw error;
+      // The `born()` or `restarted()` of a key may meet a full outbox, which is no reason to refuse the message.
+      if (!(error instanceof MaceKenError) || mustWait(error)) throw error;
       if (isUnknown(error)) this.#ports.watch?.unknown?.();
       return error;
     }
@@ -157,11 +169,12 @@ export class InputRunner {
     if (this.#ports.keepsSpares !== false) keepUnusedValues(request.args);
     const { handler, service, args, isReadOnly } = dispatched;
     const { dirtyCount } = this.#heap;
-    if (turn.mustRead && !isReadOnly) return new MaceKenError("MK_HTTP_METHOD", `${what} is not declared readOnly`);
+    if (turn.mustRead && !isReadOnly)
+      return new MaceKenError("MK_HTTP_METHOD", `${formatRequest(request)} is not declared readOnly`);
     const run = (): HandlerResult => callHandler(turn, handler, service, args);
     const result = isReadOnly ? whileReading(what, run) : run();
     if (isReadOnly && keyed?.hasChangedNewborn === true)
-      throw new MaceKenError("MK_READ_ONLY", `${what} is declared readOnly, and changed its service`);
+      throw new MaceKenError("MK_READ_ONLY", `${formatRequest(request)} is declared readOnly, and changed its service`);
     if ("rejection" in result) return result.rejection;
     if (result.value instanceof DurablePromise) {
       if (this.#ports.drains === true && !isOwn(request)) return this.#putOff(request);
@@ -185,7 +198,7 @@ export class InputRunner {
     if (turn.mustRead !== "live")
       return dispatched.kind === "drop" ? undefined : this.#defer(turn, request, deferredId);
     return "isLocked" in dispatched
-      ? new MaceKenError("MK_HELD_BACK", `${request.service}.${request.method} waits for an exclusive call`)
+      ? new MaceKenError("MK_HELD_BACK", `${formatRequest(request)} waits for an exclusive call`)
       : guarded(request);
   }
 
@@ -228,9 +241,10 @@ export class InputRunner {
    * A message sent with `this.turn.send(this.method)` may name any method of the service; one sent through a ref to a
    * service of this node, only a method in `messages`.
    */
-  #dispatch(turn: ActiveTurn, request: RequestMessage, wasDeferred: boolean, target: object | undefined): Dispatch {
+  #dispatch(turn: ActiveTurn, request: RequestMessage, target: object | undefined): Dispatch {
     const { service: name, method, args, sender, origin } = request;
-    const service = turn.state.services.get(name) ?? this.#keyed?.getOrCreate(turn, request, wasDeferred, target);
+    this.#keyed?.enterOwner(turn, target);
+    const service = target ?? turn.state.services.get(name) ?? this.#keyed?.getOrCreate(turn, request);
     if (service !== undefined && sender.kind === "self" && origin.kind === "local" && sender.name) {
       const { messages = {} } = classOfService(service);
       const handler = Object.hasOwn(messages, method) ? undefined : findMethod(service, method);
@@ -324,7 +338,8 @@ export class InputRunner {
       return undefined;
     }
     if (reply.promise !== undefined) {
-      if (this.#keyed?.enterWaiting(turn, reply.promise) !== false) turn.work.resume(reply.promise, outcome, holds);
+      this.#keyed?.enterWaiting(turn, reply.promise);
+      turn.work.resume(reply.promise, outcome, holds);
       return undefined;
     }
     if (reply.forward !== null) {
@@ -344,7 +359,8 @@ export class InputRunner {
   #fire(turn: ActiveTurn, timer: TimerState): Rejection | MaceKenError | undefined {
     const { service } = timer;
     if (service instanceof TimedPromise) {
-      if (this.#keyed?.enterWaiting(turn, service) !== false) turn.work.resume(service);
+      this.#keyed?.enterWaiting(turn, service);
+      turn.work.resume(service);
       return undefined;
     }
     if (this.#keyed !== undefined && nameOfService(turn.state, service) === undefined) {
@@ -370,7 +386,7 @@ export class InputRunner {
   ): Rejection | undefined {
     const name = serviceName(service, turn.state);
     this.#ports.watch?.begins(name, method);
-    if (this.#keyed?.enter(turn, service) === false) return undefined;
+    this.#keyed?.enter(turn, service);
     const result = callHandler(turn, handler, service, args);
     if ("rejection" in result) return result.rejection;
     if (result.value instanceof DurablePromise) {

@@ -84,7 +84,7 @@ function putBack(turn: ActiveTurn, id: number, letter: DeadLetter): void {
   }
   takeOutcome(state, id);
   state.local.delete(id);
-  putLetter(state, turn.nextId(), new DeadLetter(letter.at, letter.input, letter.error, letter.attempts));
+  putLetter(state, turn.nextId(), new DeadLetter(letter.at, letter.input, letter.error, letter.attempts, letter.key));
 }
 
 function endCancelled({ state }: ActiveTurn, id: number, frame: object): void {

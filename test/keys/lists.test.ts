@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import fc from "fast-check";
-import { app, list, type Messages, Service } from "#maceken/index.js";
+import { app, list, type Messages, ref, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { encodeSortable } from "#maceken/turn/lists/sortable.js";
 import { outcomeOf, startDesk } from "./desk.ts";
@@ -147,11 +147,20 @@ class Item extends Service {
     reads: () => ({ row: Item.lists.odd().count() }),
     date: () => ({ order: new Date(0), row: 1 }),
     large: () => ({ row: "x".repeat(5_000) }),
+    sortsNew: (item) => ({ row: item.fresh.sort().length }),
+    sends: (item) => ({ row: ref(item).set("fine") }),
+    restored: (item) => ({ row: item.turn.restoredAt }),
+    erases: (item) => item.turn.erase(),
+    holes: () => new Array(2),
+    nan: () => ({ order: Number.NaN, row: 1 }),
+    bigint: () => ({ group: [1n], row: 1 }),
+    promise: () => Promise.resolve({ row: 1 }),
     bare: () => "row",
     service: (item) => ({ row: item }),
   };
   mode = "fine";
   count = 0;
+  fresh: number[] = [];
   seen = new Set();
   readonly id: string;
   constructor(id: string) {
@@ -161,6 +170,7 @@ class Item extends Service {
   set(mode: string) {
     this.mode = mode;
     this.seen.add(2);
+    this.fresh = [2, 1];
   }
 }
 
@@ -178,4 +188,52 @@ test("a function that throws, writes or returns no row fails its turn, and the e
       );
   const { mode, count } = system.read("shop/items")("old")!;
   assert.deepEqual([mode, count, system.read("shop/items")("new")], ["fine", 0, undefined]);
+});
+
+class Box extends Service {
+  static readonly messages: Messages<Box> = { put: true };
+  static readonly lists = { all: list((box: Box) => ({ row: box.value })) };
+  value: unknown;
+  constructor(_id: string) {
+    super();
+  }
+  put(value: unknown) {
+    this.value = value;
+  }
+}
+
+class Shelf extends Service {
+  static readonly messages: Messages<Shelf> = { read: { readOnly: true } };
+  read(bounds?: object) {
+    return Box.lists.all().page(bounds).rows;
+  }
+}
+
+test("a row can be any value of a message, and a wrong bound is refused", async () => {
+  const shop = app({ version: 1 })
+    .service("shelf", () => new Shelf())
+    .keyed("boxes/:id", Box);
+  await using system = await startSystem({ shop });
+  const values = [
+    Uint8Array.of(1, 255),
+    Uint8Array.of(2, 0),
+    Number.NaN,
+    -0,
+    new Date(5),
+    2n ** 70n,
+    undefined,
+    "\ud800",
+    new Set([null]),
+  ];
+  for (const [at, value] of values.entries())
+    await system
+      .client("shop/boxes")(`${at}`)
+      .put(value ?? 0);
+  await system.client("shop/boxes")("6").put(undefined);
+  system.crash("shop", { downMs: 0 });
+  const shelf = system.client("shop/shelf");
+  assert.deepEqual(await shelf.read(), values);
+  const limits = [0, -1, 1.5, Number.NaN, Infinity, "5", 5n].map((limit) => ({ limit }));
+  for (const bounds of [...limits, { from: new Date(0) }, { below: {} }, { offset: 1 }])
+    assert.equal(await outcomeOf(shelf.read(bounds)), "MK_USAGE");
 });

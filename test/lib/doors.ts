@@ -24,6 +24,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
   heap: [
     "bare-instances",
     "barrier",
+    "children",
     "class-record",
     "class-registry",
     "constants",
@@ -119,6 +120,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "parked-inputs",
     "payload",
     "postponing",
+    "promise-owners",
     "request-keys",
     "resume-entries",
     "returned-work",

@@ -13,6 +13,7 @@ import { childrenOfObject } from "../../heap/heap.ts";
 import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { namedServices } from "../../turn/birth-and-restart.ts";
+import { ownerOfFrame } from "../../turn/keys/promise-owners.ts";
 import { findLostWork, lostFrame, type LostWork } from "../../turn/failures/lost-work.ts";
 import { outdatedHeldFrames } from "../../turn/failures/held-calls.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
@@ -24,7 +25,7 @@ import {
   isSuspended,
   type ResumedFrame,
 } from "../../turn/failures/outdated-frames.ts";
-import { allServices } from "../../turn/state/service-table.ts";
+import { allServices, indexServiceNames } from "../../turn/state/service-table.ts";
 import { TimedPromise } from "../../turn/state/timed-promises.ts";
 import { checkKeyed } from "./check-keys.ts";
 
@@ -57,6 +58,7 @@ export function checkApp({ state, missing, changes }: StoredData, app: AppDefini
   const isWayBack = app.version < state.version;
   checkServices(state, app, isWayBack);
   if (isWayBack) checkFields(state, app, changes);
+  indexServiceNames(state);
   const staying = new Set(state.keyed?.values());
   for (const [name, service] of state.services) if (app.factories.has(name)) staying.add(service);
   const outdated = missing.length > 0 ? checkClasses(state, staying, missing) : [];
@@ -70,7 +72,8 @@ export function checkApp({ state, missing, changes }: StoredData, app: AppDefini
   );
   for (const [frame, fate] of fates) {
     if ("method" in fate) resumed.push({ frame, method: fate.method });
-    else if ("why" in fate && !again.lost.has(frame)) lostFrames.push(lostFrame(frame, fate.why));
+    else if ("why" in fate && !again.lost.has(frame))
+      lostFrames.push(lostFrame(frame, fate.why, ownerOfFrame(state, frame)));
   }
   for (const frame of again.stay) fates.delete(frame);
   const isParked = app.missingMethods === "dead-letters";

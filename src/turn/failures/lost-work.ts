@@ -11,7 +11,7 @@ import { findMethod } from "../running/continuation.ts";
 import type { NodeState, ReplyState, RequestMessage, TimerState } from "../state/node-state.ts";
 import { failFrame, formatCallFrame } from "./outdated-frames.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { findService, isNamed } from "../state/service-table.ts";
+import { findService, isNamed, lastNameOf } from "../state/service-table.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { serviceName } from "../running/turn-input.ts";
@@ -23,6 +23,8 @@ export interface LostWork {
   readonly isOfRemoved: boolean;
   /** The number of the timer, the call or the message to itself. */
   readonly id?: number;
+  /** The service of a timer, a continuation or a suspended function. */
+  readonly owner?: object | undefined;
   /** Removes the work from its table and sends an error to the caller that waits for it. Only in a turn. */
   park(turn: ActiveTurn): void;
 }
@@ -52,10 +54,11 @@ export function findLostWork(state: NodeState, staying: ReadonlySet<object>): Lo
     missed: Missing | undefined,
     what: (where: string) => string,
     park: (turn: ActiveTurn, where: string) => void,
+    owner?: object,
   ): void => {
     if (missed === undefined) return;
     const { where, isOfRemoved } = missed;
-    lost.push({ id, what: what(where), isOfRemoved, park: (turn) => park(turn, where) });
+    lost.push({ id, what: what(where), isOfRemoved, owner, park: (turn) => park(turn, where) });
   };
   for (const timer of state.timers.values()) {
     // The first turn drops the timers that an earlier release has kept for ended keys.
@@ -67,6 +70,7 @@ export function findLostWork(state: NodeState, staying: ReadonlySet<object>): Lo
       missed,
       (where) => `timer ${where}`,
       (turn, where) => parkTimer(turn, timer, where),
+      timer.service,
     );
   }
   for (const reply of state.calls.values()) {
@@ -76,6 +80,7 @@ export function findLostWork(state: NodeState, staying: ReadonlySet<object>): Lo
       missed,
       (where) => `callback ${where} of ${reply.what}`,
       (turn, where) => parkContinuation(turn, reply, where),
+      reply.service ?? undefined,
     );
   }
   const missingOf = (request: RequestMessage): Missing | undefined => {
@@ -115,14 +120,15 @@ export function findLostWork(state: NodeState, staying: ReadonlySet<object>): Lo
   return lost;
 }
 
-/** A suspended function that cannot go on: `why` says the reason. Its callers get an error. */
-export function lostFrame(frame: object, why: string): LostWork {
+/** A suspended function that cannot go on: `why` says the reason. Its callers get an error. `owner`: its keyed service. */
+export function lostFrame(frame: object, why: string, owner: object | undefined): LostWork {
   const where = formatCallFrame(frame);
   return {
     what: `${where}: ${why}`,
     isOfRemoved: false,
+    owner,
     park(turn) {
-      addLetter(turn, { kind: "frame", ...describeFrame(frame) }, `the code of ${where}`);
+      addLetter(turn, { kind: "frame", ...describeFrame(frame) }, `the code of ${where}`, owner);
       failFrame(
         frame,
         new MaceKenError("MK_PARKED", `the code of ${where}, no longer exists since an upgrade of the node`),
@@ -144,18 +150,18 @@ function parkCall(turn: ActiveTurn, { promise, what }: SuspendedCall): void {
 function parkTimer(turn: ActiveTurn, timer: TimerState, where: string): void {
   const { id, method, args, periodMs } = timer;
   turn.state.timers.delete(id);
-  addLetter(turn, { kind: "timer", id, method, args, periodMs }, `the method ${where} of a timer`);
+  addLetter(turn, { kind: "timer", id, method, args, periodMs }, `the method ${where} of a timer`, timer.service);
 }
 
 /** When the outcome arrives, nothing waits for it any more. */
 function parkContinuation(turn: ActiveTurn, reply: ReplyState, where: string): void {
-  const { call, what, method, context } = reply;
+  const { call, what, method, context, service } = reply;
   turn.state.calls.delete(call);
   const unclaimed = touch(reply);
   unclaimed.service = null;
   unclaimed.method = "";
   unclaimed.context = [];
-  addLetter(turn, { kind: "continuation", call, what, method, context }, `the callback ${where} of ${what}`);
+  addLetter(turn, { kind: "continuation", call, what, method, context }, `the callback ${where} of ${what}`, service!);
 }
 
 function parkRequest(
@@ -178,6 +184,11 @@ function parkRequest(
   );
 }
 
-function addLetter(turn: ActiveTurn, input: unknown, what: string): void {
-  turn.addLetter(input, `MK_METHOD_MISSING: ${what} does not exist any more since the upgrade`, 0);
+function addLetter(turn: ActiveTurn, input: unknown, what: string, owner?: object): void {
+  turn.addLetter(
+    input,
+    `MK_METHOD_MISSING: ${what} does not exist any more since the upgrade`,
+    0,
+    owner && lastNameOf(owner),
+  );
 }

@@ -28,8 +28,9 @@ function drop(turn: ActiveTurn, effects: Outside, promise: DurablePromise, dropp
   if (waitersOf(promise).findLast(isWanted) !== undefined) return;
   dropped.add(promise);
   const { source } = promise;
-  if (source instanceof ReplyState) end(turn, effects, promise, source.call);
-  else if (source !== null)
+  if (source instanceof ReplyState) {
+    if (source.what.startsWith("outside ")) end(turn, effects, promise, source.call);
+  } else if (source !== null)
     for (const child of childrenOf(source)) if (child !== null) drop(turn, effects, child, dropped);
 }
 

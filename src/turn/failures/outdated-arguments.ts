@@ -6,6 +6,7 @@
 import { shortName } from "../../heap/classes/class-record.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import type { AppDefinition } from "../../service/app.ts";
+import type { KindDefinition } from "../../service/kinds.ts";
 import {
   maxArguments,
   minArguments,
@@ -57,7 +58,7 @@ export function findOutdatedArguments(state: NodeState, app: AppDefinition, last
     string,
     { found: Omit<OutdatedArguments, "remains">; keys: unknown[]; call: StoredCall } | null
   >();
-  for (const call of storedCalls(state)) {
+  for (const call of storedCalls(state, serviceFinder(state, app))) {
     const { work, service, name, args } = call;
     const id = `${work} ${service && classOfInstance(service)?.number} ${name} ${args.length} ${countGiven(args)}`;
     if (!groups.has(id)) {
@@ -128,17 +129,35 @@ function schemasFill({ how, service, name, args }: StoredCall, needed: number): 
   });
 }
 
-function* storedCalls(state: NodeState): Iterable<StoredCall> {
+type ServiceFinder = (name: string) => object | undefined;
+
+/** The service of a key may not exist yet. Then another key of its kind stands for it, which has the same class. */
+function serviceFinder(state: NodeState, app: AppDefinition): ServiceFinder {
+  const examples = new Map<KindDefinition | undefined, object | undefined>();
+  const firstOf = (kind: KindDefinition | undefined): object | undefined => {
+    for (const [name, service] of state.keyed ?? []) if (app.kinds.keyOf(name)?.kind === kind) return service;
+    return undefined;
+  };
+  return (name) => {
+    const found = findService(state, app.kinds.storedName(name));
+    if (found !== undefined || !app.isKeyed(name)) return found;
+    const kind = app.kinds.keyOf(name)?.kind;
+    if (!examples.has(kind)) examples.set(kind, firstOf(kind));
+    return examples.get(kind);
+  };
+}
+
+function* storedCalls(state: NodeState, find: ServiceFinder): Iterable<StoredCall> {
   const { timers, calls, deferred, local, effects, dead } = state;
   for (const [key, { service, method: name, args }] of timers)
     if (!(service instanceof TimedPromise)) yield { work: "a timer", table: timers, key, service, name, args };
   for (const [key, { service, method: name, context: args }] of calls)
     if (service !== null) yield { work: "a callback", table: calls, key, service, name, args, how: "callback" };
   for (const [key, request] of deferred)
-    yield* byName(state, request, { work: "a deferred message", table: deferred, key, how: "message" });
+    yield* byName(find, request, { work: "a deferred message", table: deferred, key, how: "message" });
   for (const [key, message] of local)
     if ("request" in message)
-      yield* byName(state, message.request, { work: "a queued message", table: local, key, how: "message" });
+      yield* byName(find, message.request, { work: "a queued message", table: local, key, how: "message" });
   for (const [key, { name, args }] of effects)
     yield { work: "a waiting effect", table: effects, key, service: undefined, name, args };
   for (const [key, letter] of dead) {
@@ -149,11 +168,11 @@ function* storedCalls(state: NodeState): Iterable<StoredCall> {
       yield { ...position, work: "a failed effect", service: undefined, name: effect.name, args: effect.args };
     else if (input.kind === "request") {
       const work = input.origin === undefined ? "a dead letter" : "a held call";
-      yield* byName(state, input, { ...position, work, how: "message" });
-    } else if (input.kind === "timer") yield* byName(state, input, { ...position, work: "a timer's dead letter" });
+      yield* byName(find, input, { ...position, work, how: "message" });
+    } else if (input.kind === "timer") yield* byName(find, input, { ...position, work: "a timer's dead letter" });
     else if ("context" in input && input.kind === "outcome")
       yield* byName(
-        state,
+        find,
         { ...input, args: input.context },
         { ...position, work: "a callback's dead letter", how: "callback" },
       );
@@ -162,7 +181,7 @@ function* storedCalls(state: NodeState): Iterable<StoredCall> {
 
 /** The stored call of work that refers to its service by name. */
 function byName(
-  state: NodeState,
+  find: ServiceFinder,
   {
     service: serviceName,
     method,
@@ -172,7 +191,6 @@ function byName(
 ): StoredCall[] {
   // A message in part 0 may be on its way to another node.
   if (serviceName === undefined || serviceName.includes("/")) return [];
-  // The service of a key may not exist yet. Another key has the same class.
-  const service: object | undefined = findService(state, serviceName) ?? state.keyed?.values().next().value;
+  const service = find(serviceName);
   return service === undefined ? [] : [{ ...position, service, name: method, args }];
 }

@@ -9,43 +9,68 @@ import { touch } from "../../heap/changes/barrier.ts";
 import { Service } from "../../service/service.ts";
 import { isHeldLetter } from "../failures/held-calls.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { EventState, type NodeState } from "../state/node-state.ts";
+import { DeferredState, EventState, type NodeState } from "../state/node-state.ts";
 import { findService, nameOfService } from "../state/service-table.ts";
 import { callsAbove } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { dropSuspended } from "./erasing.ts";
+import type { KeyIndexes } from "./key-indexes.ts";
 import { type KeyWork, ownerOfLetter, ownerOfReply, ownerOfTimer, serviceIn } from "./key-work.ts";
-import { dropReply, findOpenAnswers } from "./open-answers.ts";
-import { isAwaited } from "./promise-owners.ts";
+import { objectsOfKey, type OpenAnswer, openAnswersAmong } from "./open-answers.ts";
+import { isAwaited, reachableFrom } from "./promise-owners.ts";
 
 /** At the end of the turn in which the key has ended, and of each turn that has changed its work since. */
-export function settleEnded(turn: ActiveTurn, work: KeyWork, name: string, service: object, dropped: number[]): void {
+export function settleEnded(turn: ActiveTurn, indexes: KeyIndexes, name: string, service: object): void {
   const { state } = turn;
-  const timers = work.timers.of(name).filter(([, timer]) => ownerOfTimer(state, timer) === service);
-  for (const [id, timer] of timers) if (timer.service === service) state.timers.delete(id);
+  const { work } = indexes;
+  dropTimers(turn, work, name, service);
   const entry = state.ended?.get(service);
-  if (canStillRun(state, work, name, service)) {
-    if (entry !== undefined) return;
+  const canRun = canStillRun(state, work, name, service);
+  if (canRun && entry !== undefined) return;
+  const answers = openAnswersAmong(objectsOfKey(state, work, name, service), service);
+  if (canRun) {
     noteEnded(state, service, name, false);
-    noteOpenAnswers(turn, work, name, service);
+    if (answers.some(hasCaller)) noteWaitingCaller(turn, name);
     return;
   }
-  const { events, deferredReplies } = findOpenAnswers(turn.state, work, name, service);
-  const error = new MaceKenError("MK_CANCELLED", `the key ${formatName(name)} has ended, so it can no longer answer`, {
-    remedy: "Resolve or reject the events and deferred replies of a key before it calls this.turn.end().",
-  });
-  for (const reply of deferredReplies) reply.reject(error);
-  // A loop that catches the error and waits for a new event would otherwise run for ever.
+  const events = answers.filter((answer) => answer instanceof EventState);
+  for (const answer of answers) if (answer instanceof DeferredState) answer.reject(endedError(name));
+  // Events are rejected only once, because a loop that catches the error and waits for a new event would run for ever.
   if (events.length > 0 && entry?.hasRejected !== true) {
-    for (const event of events) event.reject(error);
+    for (const event of events) event.reject(endedError(name));
     noteEnded(state, service, name, true);
     return;
   }
-  for (const event of events) if (event.promise !== undefined) dropSuspended(turn, callsAbove(event.promise), error);
-  for (const [id] of timers) state.timers.delete(id);
-  for (const [call, reply] of work.calls.of(name))
-    if (ownerOfReply(state, reply) === service) dropReply(state, call, dropped);
+  for (const event of events) {
+    if (event.promise !== undefined) dropSuspended(turn, callsAbove(event.promise), endedError(name));
+    else if (event.forward !== null) event.reject(endedError(name));
+  }
+  // What is left wakes no code, such as the timer that has lost a race, but would keep the service's data.
+  for (const [id, timer] of work.timers.of(name)) if (ownerOfTimer(state, timer) === service) state.timers.delete(id);
+  for (const [call, reply] of work.calls.of(name)) if (ownerOfReply(state, reply) === service) indexes.dropReply(call);
   state.ended?.delete(service);
+}
+
+/** Drops the timers that would call the service's methods, and rejects the answers that only their arguments held. */
+function dropTimers(turn: ActiveTurn, work: KeyWork, name: string, service: object): void {
+  const { state } = turn;
+  const args: object[] = [];
+  for (const [id, timer] of work.timers.of(name)) {
+    if (timer.service !== service) continue;
+    state.timers.delete(id);
+    args.push(timer.args);
+  }
+  const answers = openAnswersAmong(reachableFrom(state, args), service);
+  if (answers.length === 0) return;
+  const kept = objectsOfKey(state, work, name, service);
+  for (const answer of answers) if (!kept.has(answer)) answer.reject(endedError(name));
+  work.addUncommitted();
+}
+
+function endedError(name: string): MaceKenError {
+  return new MaceKenError("MK_CANCELLED", `the key ${formatName(name)} has ended, so it can no longer answer`, {
+    remedy: "Resolve or reject the events and deferred replies of a key before it calls this.turn.end().",
+  });
 }
 
 function noteEnded(state: NodeState, service: object, name: string, hasRejected: boolean): void {
@@ -69,11 +94,13 @@ function canStillRun(state: NodeState, work: KeyWork, name: string, service: obj
   return work.dead.of(name).some(([, { input }]) => isHeldLetter(input) && ownerOfLetter(state, input) === service);
 }
 
-function noteOpenAnswers(turn: ActiveTurn, work: KeyWork, name: string, service: object): void {
-  const { events, deferredReplies } = findOpenAnswers(turn.state, work, name, service);
-  const hasCaller = events.some(({ promise }) => promise !== undefined && callsAbove(promise).length > 0);
-  if (!hasCaller && deferredReplies.length === 0) return;
-  turn.outputs.note({
+function hasCaller(answer: OpenAnswer): boolean {
+  if (answer instanceof DeferredState || answer.forward !== null) return true;
+  return answer.promise !== undefined && callsAbove(answer.promise).length > 0;
+}
+
+function noteWaitingCaller({ outputs }: ActiveTurn, name: string): void {
+  outputs.note({
     level: "info",
     message: `the key ${formatName(name)} has ended while a caller waits for it. Its other calls go on, and may still answer; when they are over, the caller gets MK_CANCELLED`,
     fields: undefined,

@@ -3,146 +3,217 @@
  * `catch` and `finally` blocks, and their callers get MK_ERASED.
  *
  * The erasing turn removes the key itself and a first batch of those below. If more are left, the state lists the key in `erasing`, and
- * later turns remove a batch each (upkeep.ts). So a crash is only a delay. Until then, inputs for the keys below run no code.
+ * later turns remove a batch each (upkeep.ts). So a crash is only a delay. A key whose work comes due before its batch is removed then.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { formatName } from "../../base/service-key.ts";
 import { appended } from "../../base/short-list.ts";
 import { touch } from "../../heap/changes/barrier.ts";
+import { isPersistent } from "../../heap/objects/mark.ts";
 import { type Kinds, prefixBelow } from "../../service/kinds.ts";
-import type { Lists } from "../lists/lists.ts";
+import { batchCost, costOfKey } from "../lists/batches.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
+import { erasureOf } from "../state/erasures.ts";
 import { removeLetter } from "../state/dead-letters.ts";
 import {
+  DeferredState,
   type LocalMessage,
   type NodeState,
   type Origin,
+  type ReplyState,
   releaseGroup,
   type RequestMessage,
 } from "../state/node-state.ts";
+import { lastNameOf } from "../state/service-table.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
-import { type KeyWork, senderWithin } from "./key-work.ts";
-import { dropReply, findOpenAnswers } from "./open-answers.ts";
+import type { TurnInput } from "../running/turn-input.ts";
+import type { KeyIndexes } from "./key-indexes.ts";
+import { senderWithin } from "./key-work.ts";
+import { objectsOfKey, openAnswersAmong } from "./open-answers.ts";
 
-const keysPerTurn = 200;
-
-export interface ErasingPorts {
-  readonly kinds: Kinds;
-  readonly work: KeyWork;
-  readonly lists: Lists;
-  /** The calls whose replies the turn has dropped. */
-  readonly dropped: number[];
-}
-
-/** The error for callers of an erased key. */
-export function erasedError(name: string): MaceKenError {
-  return new MaceKenError("MK_ERASED", `the key ${formatName(name)} was erased`);
-}
-
-/** The key whose erasure is still under way and includes this name; undefined if there is none. */
-export function erasureOf({ erasing }: NodeState, kinds: Kinds, name: string): string | undefined {
-  if (erasing === undefined) return undefined;
-  if (erasing.has(name)) return name;
-  const owner = ownerNameOf(kinds, name);
-  return owner !== undefined && erasing.has(owner) ? owner : undefined;
-}
-
-function ownerNameOf(kinds: Kinds, name: string): string | undefined {
-  const key = kinds.keyOf(name);
-  return key && kinds.ownerName(key);
-}
-
-/** Whether a key at or below `root` has sent the message within its path. */
-export function isSentWithin(kinds: Kinds, message: LocalMessage, root: string): boolean {
-  const sender = senderWithin(message);
-  return sender !== undefined && (sender === root || ownerNameOf(kinds, sender) === root);
-}
+/** Searching this many objects of a key takes as long as removing one entry from a table. */
+const objectsPerEntry = 4;
 
 /** At the end of the turn that has called `erase()`. */
-export function beginErasure(turn: ActiveTurn, ports: ErasingPorts, name: string): void {
-  eraseKey(turn, ports, name, name);
-  if (eraseBelow(turn, ports, name)) return;
+export function beginErasure(turn: ActiveTurn, indexes: KeyIndexes, root: string): void {
+  new KeyErasure(turn, indexes, root, root).run();
+  if (eraseBatch(turn, indexes, root)) return;
   const { state } = turn;
   if (state.erasing === undefined) touch(state).erasing = new Set();
-  state.erasing!.add(name);
+  state.erasing!.add(root);
 }
 
-/** Does one turn's share of the oldest erasure. */
-export function continueErasure(turn: ActiveTurn, ports: ErasingPorts): void {
-  const { state } = turn;
-  const [name] = state.erasing!;
-  const isDone = eraseBelow(turn, ports, name!);
-  state.erasing!.delete(name!);
+/** Does one turn's share of the oldest erasure, if there is one. */
+export function continueErasure(turn: ActiveTurn, indexes: KeyIndexes): void {
+  const { erasing } = turn.state;
+  const [root] = erasing ?? [];
+  if (erasing === undefined || root === undefined) return;
+  erasing.delete(root);
   // An erasure that is not done goes to the end, so that a large one does not hold up the small ones.
-  if (isDone) turn.outputs.endsPostponement = true;
-  else state.erasing!.add(name!);
-  if (state.erasing!.size === 0) delete touch(state).erasing;
+  if (eraseBatch(turn, indexes, root)) turn.outputs.endsPostponement = true;
+  else erasing.add(root);
+  if (erasing.size === 0) delete touch(turn.state).erasing;
 }
 
-/** Erases a batch of the keys below `root`. Returns whether none is left. */
-function eraseBelow(turn: ActiveTurn, ports: ErasingPorts, root: string): boolean {
-  const { kinds, work, lists } = ports;
-  const key = kinds.keyOf(root);
-  const below = key === undefined ? [] : kinds.below(key.kind);
-  let room = keysPerTurn;
-  for (const kind of below) {
-    const names = lists.stored.names.page(kind, room, prefixBelow(kind, key!.params[0]!));
-    for (const name of names) eraseKey(turn, ports, name, root);
-    room -= names.length;
-    if (room === 0) return false;
-  }
-  for (const kind of below)
-    for (const name of work.orphansBelow(prefixBelow(kind, key!.params[0]!))) eraseKey(turn, ports, name, root);
+/**
+ * If the input is work of a key that is being erased, erases that key now, with the input, and returns true. `owner`: the service whose
+ * timer or call the input continues.
+ */
+export function eraseInput(
+  turn: ActiveTurn,
+  indexes: KeyIndexes,
+  input: TurnInput,
+  owner: object | undefined,
+): boolean {
+  const { state } = turn;
+  const { kinds } = indexes;
+  const message = input.kind === "local" ? state.local.get(input.id) : undefined;
+  const sent = message !== undefined && "request" in message ? message.request : undefined;
+  const request = input.kind === "deferred" ? input.request : sent;
+  const name = request === undefined ? owner && lastNameOf(owner) : kinds.storedName(request.service);
+  const root = name === undefined ? undefined : erasureOf(state, kinds, name);
+  if (root === undefined || (sent !== undefined && !isSentWithin(kinds, message!, root))) return false;
+  new KeyErasure(turn, indexes, name!, root).run();
   return true;
 }
 
-function eraseKey(turn: ActiveTurn, ports: ErasingPorts, name: string, root: string): void {
-  const { state, outputs } = turn;
-  const { work, lists, kinds, dropped } = ports;
-  // Most keys have no callers, and making an error costs more than erasing them.
-  let error: MaceKenError | undefined;
-  const failure = (): MaceKenError => (error ??= erasedError(name));
-  const refuse = (origin: Origin, what: string): void => turn.answer(origin, { ok: false, error: failure() }, what);
-  const refuseRequest = ({ origin, method }: RequestMessage): void => refuse(origin, `${name}.${method}`);
+/** Erases some of the keys below `root`. Returns whether none is left. */
+function eraseBatch(turn: ActiveTurn, indexes: KeyIndexes, root: string): boolean {
+  let cost = 0;
+  for (const name of namesBelow(indexes, root)) {
+    if (cost >= batchCost) return false;
+    const entries = new KeyErasure(turn, indexes, name, root).run();
+    if (entries > 0) cost += costOfKey(entries);
+  }
+  return true;
+}
 
-  const live = state.keyed!.get(name);
-  const ended = work.ended.of(name).map(([service]) => service);
-  for (const service of live === undefined ? ended : [live, ...ended]) {
-    const { events, deferredReplies } = findOpenAnswers(state, work, name, service);
-    for (const reply of deferredReplies) reply.reject(failure());
-    for (const { forward, call, what } of events) {
-      dropReply(state, call, dropped);
-      if (forward !== null) refuse(forward, what);
+/** The indexes change only after the commit, so the turn may erase while it reads them. */
+function* namesBelow({ kinds, names, work }: KeyIndexes, root: string): Iterable<string> {
+  const key = kinds.keyOf(root);
+  const below = key === undefined ? [] : kinds.below(key.kind);
+  for (const kind of below) yield* work.namesWith(prefixBelow(kind, key!.params[0]!));
+  for (const kind of below) yield* names.withPrefix(kind, prefixBelow(kind, key!.params[0]!));
+}
+
+/** Whether a key at or below `root` has sent the message within its path. */
+function isSentWithin(kinds: Kinds, message: LocalMessage, root: string): boolean {
+  const sender = senderWithin(message);
+  return sender !== undefined && (sender === root || kinds.ownerOf(sender) === root);
+}
+
+/** Removes one key and its work. */
+class KeyErasure {
+  readonly #turn: ActiveTurn;
+  readonly #state: NodeState;
+  readonly #indexes: KeyIndexes;
+  readonly #name: string;
+  readonly #root: string;
+  #entries = 0;
+  #error: MaceKenError | undefined;
+
+  /** `root`: the key that has called `erase()`. */
+  constructor(turn: ActiveTurn, indexes: KeyIndexes, name: string, root: string) {
+    this.#turn = turn;
+    this.#state = turn.state;
+    this.#indexes = indexes;
+    this.#name = name;
+    this.#root = root;
+  }
+
+  /** Returns how many entries it has removed from tables, as a measure of its time. */
+  run(): number {
+    const { work, lists } = this.#indexes;
+    const name = this.#name;
+    const state = this.#state;
+    const live = state.keyed!.get(name);
+    // Keys of this name that have ended may still have calls.
+    const ended = this.#counted(work.ended.of(name)).map(([service]) => service);
+    const suspended = this.#counted(work.suspended.of(name)).map(([call]) => call);
+    for (const service of live === undefined ? ended : [live, ...ended]) this.#refuseOpenAnswers(service, suspended);
+    if (suspended.length > 0) dropSuspended(this.#turn, suspended, this.#failure());
+    for (const [id] of this.#counted(work.timers.of(name))) state.timers.delete(id);
+    for (const [call] of this.#counted(work.calls.of(name))) this.#indexes.dropReply(call);
+    this.#abortEffects();
+    this.#refuseMessages();
+    for (const service of ended) state.ended!.delete(service);
+    if (state.keyed!.delete(name)) this.#entries += lists.remove(this.#turn, name);
+    return this.#entries;
+  }
+
+  #counted<T>(entries: T[]): T[] {
+    this.#entries += entries.length;
+    return entries;
+  }
+
+  #refuseOpenAnswers(service: object, suspended: readonly SuspendedCall[]): void {
+    const objects = objectsOfKey(this.#state, this.#indexes.work, this.#name, service);
+    this.#entries += Math.ceil(objects.size / objectsPerEntry);
+    const answers = openAnswersAmong(objects, service);
+    if (answers.length === 0) return;
+    // A handler may defer its reply and then wait. Its caller gets one answer.
+    const origins = new Set(suspended.map(({ origin }) => origin));
+    for (const answer of answers) {
+      if (!(answer instanceof DeferredState)) this.#drop(answer.call, answer);
+      else if (!origins.has(answer.origin)) answer.reject(this.#failure());
     }
   }
-  const suspended = work.suspended.of(name).map(([call]) => call);
-  if (suspended.length > 0) dropSuspended(turn, suspended, failure());
-  for (const [id] of work.timers.of(name)) state.timers.delete(id);
-  for (const [call] of work.calls.of(name)) dropReply(state, call, dropped);
-  for (const [key, effect] of work.effects.of(name)) {
-    // The effects of the erasing turn itself still run.
-    if (turn.effects.some((pending) => pending.state === effect)) continue;
-    state.effects.delete(key);
-    outputs.abandonedKeys = appended(outputs.abandonedKeys, key);
+
+  #abortEffects(): void {
+    const { outputs } = this.#turn;
+    // The effects that the erasing turn itself has asked for still run.
+    const earlier = this.#indexes.work.effects.of(this.#name).filter(([, effect]) => isPersistent(effect));
+    for (const [key, { call }] of this.#counted(earlier).sort(([, a], [, b]) => a.call - b.call)) {
+      this.#state.effects.delete(key);
+      outputs.abandonedKeys = appended(outputs.abandonedKeys, key);
+      this.#drop(call, this.#state.calls.get(call));
+    }
   }
-  for (const [id, request] of byId(work.deferred.of(name))) {
-    state.deferred.delete(id);
-    refuseRequest(request);
+
+  /** Drops a reply that will never come. If a handler has returned it, that handler's caller waits for it. */
+  #drop(call: number, reply: ReplyState | undefined): void {
+    this.#indexes.dropReply(call);
+    if (reply !== undefined && reply.forward !== null) this.#refuse(reply.forward, reply.what);
   }
-  // A message within the path could make a key again, with data of the erased one.
-  for (const [id, message] of byId(work.local.of(name))) {
-    if (!("request" in message) || !isSentWithin(kinds, message, root)) continue;
-    state.local.delete(id);
-    refuseRequest(message.request);
+
+  #refuseMessages(): void {
+    const { work, kinds } = this.#indexes;
+    const name = this.#name;
+    const state = this.#state;
+    const { outputs } = this.#turn;
+    const deferred = this.#counted(byId(work.deferred.of(name)));
+    if (deferred.length > 0) outputs.unlocked = appended(outputs.unlocked, name);
+    for (const [id, request] of deferred) {
+      state.deferred.delete(id);
+      this.#refuseRequest(request);
+    }
+    // A message within the path could make a key again, with data of the erased one.
+    const within = work.local.of(name).filter(([, message]) => isSentWithin(kinds, message, this.#root));
+    for (const [id, message] of this.#counted(byId(within))) {
+      state.local.delete(id);
+      if ("request" in message) this.#refuseRequest(message.request);
+    }
+    for (const [id, { input }] of this.#counted(byId(work.dead.of(name)))) {
+      removeLetter(state, id);
+      const held = input as Partial<RequestMessage>;
+      if (held.origin !== undefined) this.#refuseRequest(held as RequestMessage);
+    }
   }
-  for (const [id, { input }] of byId(work.dead.of(name))) {
-    removeLetter(state, id);
-    const held = input as Partial<RequestMessage>;
-    if (held.origin !== undefined) refuseRequest(held as RequestMessage);
+
+  #refuseRequest({ origin, method }: RequestMessage): void {
+    this.#refuse(origin, `${this.#name}.${method}`);
   }
-  for (const service of ended) state.ended!.delete(service);
-  state.keyed!.delete(name);
-  lists.remove(turn, name);
+
+  #refuse(origin: Origin, what: string): void {
+    if (origin.kind === "local" && !this.#turn.isAnswered(origin)) return;
+    this.#turn.answer(origin, { ok: false, error: this.#failure() }, what);
+  }
+
+  /** Made on first use: most keys have no callers, and making an error costs more than erasing them. */
+  #failure(): MaceKenError {
+    this.#error ??= new MaceKenError("MK_ERASED", `the key ${formatName(this.#name)} was erased`);
+    return this.#error;
+  }
 }
 
 /** The order of the index depends on restarts, and the order of answers must not. */
@@ -157,6 +228,6 @@ export function dropSuspended(turn: ActiveTurn, calls: readonly SuspendedCall[],
   for (const call of calls.toSorted((a, b) => a.since - b.since || numberOf(a) - numberOf(b))) {
     if (!turn.state.suspended!.delete(call)) continue;
     releaseGroup(turn.state, call, turn.outputs);
-    if (call.origin !== null) turn.answer(call.origin, { ok: false, error }, call.what, true);
+    if (turn.isAnswered(call.origin)) turn.answer(call.origin!, { ok: false, error }, call.what, true);
   }
 }

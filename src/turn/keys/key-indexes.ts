@@ -6,19 +6,19 @@ import { KeyNames } from "../state/key-names.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { indexServiceNames } from "../state/service-table.ts";
 import { TableWatcher } from "../state/table-watcher.ts";
-import type { ErasingPorts } from "./erasing.ts";
 import { KeyWork } from "./key-work.ts";
 
-export class KeyIndexes implements ErasingPorts {
+export class KeyIndexes {
   readonly kinds: Kinds;
   readonly names: KeyNames;
   readonly work: KeyWork;
   readonly lists: Lists;
   readonly watcher: TableWatcher;
-  readonly dropped: number[] = [];
   /** False on a standby, whose state changes without turns. Its indexes stay empty. */
   readonly isLive: boolean;
   readonly #heap: Heap;
+  /** The calls whose replies the open turn has dropped. */
+  readonly #dropped: number[] = [];
 
   constructor(heap: Heap, kinds: Kinds, isLive: boolean) {
     this.#heap = heap;
@@ -34,10 +34,29 @@ export class KeyIndexes implements ErasingPorts {
   watch(): void {
     const state = this.#heap.root as NodeState;
     const { keyed } = state;
-    if (keyed === undefined) return;
     indexServiceNames(state);
-    if (this.kinds.all.size > 0 && this.watcher.indexOf(keyed) === undefined) this.watcher.watch(keyed, this.names);
     this.work.watch();
+    if (keyed === undefined) return;
+    if (this.kinds.all.size > 0 && this.watcher.indexOf(keyed) === undefined) this.watcher.watch(keyed, this.names);
     this.lists.stored.indexAll(state);
+  }
+
+  /** Removes a reply from the table, if it is there. An answer that comes later is ignored. */
+  dropReply(call: number): void {
+    (this.#heap.root as NodeState).calls.delete(call);
+    this.#dropped.push(call);
+  }
+
+  /** `forget` is called for each call whose reply the turn has dropped. */
+  didCommit(forget: (call: number) => void): void {
+    this.watcher.didCommit();
+    for (const call of this.#dropped) forget(call);
+    if (this.isLive) this.watch();
+  }
+
+  /** Call it when a turn is over, however it has ended. */
+  forgetTurn(): void {
+    if (this.#dropped.length > 0) this.#dropped.length = 0;
+    this.work.forgetUncommitted();
   }
 }

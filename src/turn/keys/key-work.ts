@@ -3,7 +3,9 @@
  * With it, ending or erasing a key costs what the key has, and not what the node has.
  */
 import { DurablePromise } from "../../async/durable-promise.ts";
+import { upkeepService } from "../../base/service-key.ts";
 import type { Kinds } from "../../service/kinds.ts";
+import type { TurnInput } from "../running/turn-input.ts";
 import type { EndedKey } from "../state/key-tables.ts";
 import type {
   DeadLetter,
@@ -14,99 +16,43 @@ import type {
   RequestMessage,
   TimerState,
 } from "../state/node-state.ts";
-import { lastNameOf } from "../state/service-table.ts";
+import { lastNameOf, nameOfService } from "../state/service-table.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
-import type { WatchedTable, TableIndex, TableWatcher } from "../state/table-watcher.ts";
+import type { TableWatcher } from "../state/table-watcher.ts";
 import { ownerOf } from "./promise-owners.ts";
-import type { TurnInput } from "../running/turn-input.ts";
+import { WorkTable } from "./work-table.ts";
 
-/** The entries of one table, by the name of their key. It may also have entries of undone turns, so `of` checks each against the table. */
-class WorkTable<K, V> implements TableIndex<K, V> {
-  /** Most keys have one entry, which needs no Set. No table has Sets as its keys. */
-  readonly #byName = new Map<string, K | Set<K>>();
-  readonly #table: () => WatchedTable<K, V> | undefined;
-  readonly #nameOf: (value: V) => string | undefined;
-
-  constructor(table: () => WatchedTable<K, V> | undefined, nameOf: (value: V) => string | undefined) {
-    this.#table = table;
-    this.#nameOf = nameOf;
-  }
-
-  add(key: K, value: V): void {
-    const name = this.#nameOf(value);
-    if (name === undefined) return;
-    const known = this.#byName.get(name);
-    if (known instanceof Set) known.add(key);
-    else if (known === undefined) this.#byName.set(name, key);
-    else if (known !== key) this.#byName.set(name, new Set([known, key]));
-  }
-
-  remove(key: K, value: V): void {
-    const name = this.#nameOf(value);
-    if (name === undefined) return;
-    const known = this.#byName.get(name);
-    if (known instanceof Set) known.delete(key);
-    if (known === key || (known instanceof Set && known.size === 0)) this.#byName.delete(name);
-  }
-
-  /** The entries of a key that are in the table now. */
-  of(name: string): [key: K, value: V][] {
-    const known = this.#byName.get(name);
-    if (known === undefined) return [];
-    const entries: [K, V][] = [];
-    for (const key of known instanceof Set ? known : [known]) {
-      const value = this.#get(key);
-      if (value !== undefined && this.#nameOf(value) === name) entries.push([key, value]);
-    }
-    return entries;
-  }
-
-  #get(key: K): V | undefined {
-    const table = this.#table();
-    if (table instanceof Set) return table.has(key) ? (key as unknown as V) : undefined;
-    return (table as ReadonlyMap<K, V> | undefined)?.get(key);
-  }
-
-  names(): Iterable<string> {
-    return this.#byName.keys();
-  }
-
-  watch(watcher: TableWatcher): void {
-    const table = this.#table();
-    if (table !== undefined && watcher.indexOf(table) === undefined) watcher.watch(table, this);
-  }
-
-  /** Adds the entries that the open turn has made. */
-  addNew(watcher: TableWatcher): void {
-    const table = this.#table();
-    for (const key of table === undefined ? [] : watcher.changedKeys(table)) {
-      const value = this.#get(key);
-      if (value !== undefined) this.add(key, value);
-    }
-  }
-}
+type AnyTable = Pick<WorkTable<unknown, unknown>, "watch" | "addUncommitted" | "forgetUncommitted" | "namesWith">;
 
 export class KeyWork {
+  /** Also has the timers with a name that named services have set. */
   readonly timers: WorkTable<number, TimerState>;
   readonly calls: WorkTable<number, ReplyState>;
   readonly suspended: WorkTable<SuspendedCall, SuspendedCall>;
   readonly effects: WorkTable<string, EffectState>;
   readonly deferred: WorkTable<number, RequestMessage>;
-  /** Only the messages that a key has sent to itself, or within its path. */
+  /** Only the messages that a key has sent to itself or within its path, by their receiver, and those for background work (upkeep.ts). */
   readonly local: WorkTable<number, LocalMessage>;
   readonly dead: WorkTable<number, DeadLetter>;
   readonly ended: WorkTable<object, EndedKey>;
-  readonly #all: readonly Pick<WorkTable<unknown, unknown>, "watch" | "addNew">[];
+  /** Effects come first, because an erasure goes by this order, and they would otherwise go on in the outside world. */
+  readonly #all: readonly AnyTable[];
   readonly #watcher: TableWatcher;
+  #hasUncommitted = false;
 
   constructor(state: () => NodeState, kinds: Kinds, watcher: TableWatcher) {
     const nameOf = (service: object | undefined): string | undefined => service && lastNameOf(service);
     const ifKeyed = (name: string | undefined): string | undefined =>
       name === undefined || state().services.has(name) ? undefined : kinds.storedName(name);
+    // These tables can have work for a name that has no service.
+    const ordered = { isOrdered: true };
     this.#watcher = watcher;
     this.timers = new WorkTable(
       () => state().timers,
-      (timer) => nameOf(ownerOfTimer(state(), timer)),
+      (timer) =>
+        timer.timetable?.name === undefined
+          ? nameOf(ownerOfTimer(state(), timer))
+          : (nameOf(timer.service) ?? nameOfService(state(), timer.service)),
     );
     this.calls = new WorkTable(
       () => state().calls,
@@ -119,33 +65,30 @@ export class KeyWork {
     this.effects = new WorkTable(
       () => state().effects,
       ({ service }) => ifKeyed(service),
+      ordered,
     );
     this.deferred = new WorkTable(
       () => state().deferred,
       ({ service }) => ifKeyed(service),
+      ordered,
     );
     this.local = new WorkTable(
       () => state().local,
-      (message) => ifKeyed(receiverWithin(message)),
+      (message) => ifKeyed(indexedReceiver(message)),
+      ordered,
     );
     this.dead = new WorkTable(
       () => state().dead,
-      ({ input }) => nameOf(ownerOfLetter(state(), input)) ?? ifKeyed(serviceOfLetter(input)),
+      (letter) => nameOf(ownerOfLetter(state(), letter.input)) ?? ifKeyed(nameOfLetter(letter)),
+      ordered,
     );
     this.ended = new WorkTable(
       () => state().ended,
       ({ name }) => name,
+      ordered,
     );
-    this.#all = [
-      this.timers,
-      this.calls,
-      this.suspended,
-      this.effects,
-      this.deferred,
-      this.local,
-      this.dead,
-      this.ended,
-    ];
+    const { effects, deferred, local, dead, ended, timers, calls, suspended } = this;
+    this.#all = [effects, deferred, local, dead, ended, timers, calls, suspended];
   }
 
   /** Indexes the tables that are not indexed yet. Some are made on first use. */
@@ -153,17 +96,21 @@ export class KeyWork {
     for (const table of this.#all) table.watch(this.#watcher);
   }
 
-  /** Call it before the entries of a key are read at the end of a turn. */
-  addNew(): void {
-    for (const table of this.#all) table.addNew(this.#watcher);
+  /** Makes the index include what the open turn has added so far, until `forgetUncommitted`. */
+  addUncommitted(): void {
+    this.#hasUncommitted = true;
+    for (const table of this.#all) table.addUncommitted(this.#watcher);
   }
 
-  /** The names with this prefix that have work although they have no service. Timers and calls of such a name belong to an ended key. */
-  orphansBelow(prefix: string): string[] {
-    const names = new Set<string>();
-    for (const table of [this.effects, this.deferred, this.local, this.dead, this.ended])
-      for (const name of table.names()) if (name.startsWith(prefix)) names.add(name);
-    return [...names].sort();
+  forgetUncommitted(): void {
+    if (!this.#hasUncommitted) return;
+    this.#hasUncommitted = false;
+    for (const table of this.#all) table.forgetUncommitted();
+  }
+
+  /** The paths with this prefix that have effects, messages or dead letters, or have ended. A name may come several times. */
+  *namesWith(prefix: string): Iterable<string> {
+    for (const table of this.#all) yield* table.namesWith(prefix);
   }
 }
 
@@ -175,16 +122,13 @@ export function ownerOfReply(state: NodeState, { service, promise }: ReplyState)
   return service ?? (promise && ownerOf(state, promise));
 }
 
-/** The keyed service whose continuation, waiting call or message to itself an input is for. `reply` and `awaited`: what the input settles. */
-export function ownerOfInput(
-  state: NodeState,
-  input: TurnInput,
-  reply: ReplyState | undefined,
-  awaited: DurablePromise | undefined,
-): object | undefined {
-  if (awaited !== undefined) return ownerOf(state, awaited);
+/** The service whose timer, continuation, waiting call or message to itself an input is for. `reply`: the one that the input settles. */
+export function ownerOfInput(state: NodeState, input: TurnInput, reply: ReplyState | undefined): object | undefined {
+  if (reply !== undefined) return ownerOfReply(state, reply);
+  const timer = input.kind === "timer" ? state.timers.get(input.id) : undefined;
+  if (timer !== undefined) return ownerOfTimer(state, timer);
   const message = input.kind === "local" ? state.local.get(input.id) : undefined;
-  return reply?.service ?? (message !== undefined && "request" in message ? message.target : undefined);
+  return message !== undefined && "request" in message ? message.target : undefined;
 }
 
 /** The service of a held call. */
@@ -193,7 +137,12 @@ export function ownerOfLetter(state: NodeState, input: unknown): object | undefi
   return promise && ownerOf(state, promise);
 }
 
-/** The name of the service that the input of a dead letter was for. */
+/** The name of the service that a dead letter belongs to. */
+export function nameOfLetter({ key, input }: DeadLetter): string | undefined {
+  return key ?? serviceOfLetter(input);
+}
+
+/** The name of the service that the input of a dead letter was for, if the input says so. */
 export function serviceOfLetter(input: unknown): string | undefined {
   const { kind, service, what, effect } = input as {
     readonly kind: string;
@@ -211,8 +160,11 @@ export function senderWithin(message: LocalMessage): string | undefined {
   return message.sentBy ?? (sender.kind === "self" ? sender.name : undefined);
 }
 
-function receiverWithin(message: LocalMessage): string | undefined {
-  return "request" in message && senderWithin(message) !== undefined ? message.request.service : undefined;
+function indexedReceiver(message: LocalMessage): string | undefined {
+  if (!("request" in message)) return undefined;
+  const { service, method } = message.request;
+  if (service === upkeepService) return `${service}.${method}`;
+  return senderWithin(message) === undefined ? undefined : service;
 }
 
 /** `ann` of `ann.add`. Names of services may have dots, names of methods do not. */

@@ -6,10 +6,10 @@ import { methodOf } from "../../service/service-class.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import type { StoredKind } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
-import { adoptEndedOfOldReleases } from "./ending.ts";
+import { adoptEndedOfOldReleases, settleEnded } from "./ending.ts";
 import type { KeyedServices } from "./keyed-services.ts";
 import { adoptPromises } from "./promise-owners.ts";
-import { hasUpkeep, isUpkeepScheduled, scheduleUpkeep } from "./upkeep.ts";
+import { scheduleErasure, scheduleRebuild } from "./upkeep.ts";
 
 /** Before any code of the program runs. */
 export function beginKeys(turn: ActiveTurn, keys: KeyedServices, isBirth: boolean): void {
@@ -54,9 +54,13 @@ export function runAsKey(turn: ActiveTurn, keys: KeyedServices, service: object,
 /** After the turn's messages were put into the tables. Errors: MK_LIST_FAILED. */
 export function finishKeys(turn: ActiveTurn, keys: KeyedServices): void {
   const { state } = turn;
+  const { indexes } = keys;
   adoptPromises(state);
   keys.finish(turn);
-  keys.settleAllEnded(turn);
+  // An earlier release may have run in between, and have finished the calls of ended keys.
+  if (state.ended !== undefined) indexes.work.addUncommitted();
+  for (const [service, { name }] of [...(state.ended ?? [])]) settleEnded(turn, indexes, name, service);
   keys.lists.rebuild.checkSamples(turn);
-  if (hasUpkeep(state, keys.indexes) && !isUpkeepScheduled(state)) scheduleUpkeep(turn);
+  scheduleErasure(turn, indexes);
+  scheduleRebuild(turn, indexes);
 }

@@ -6,31 +6,28 @@ import { DeferredState, EventState, type NodeState } from "../state/node-state.t
 import type { KeyWork } from "./key-work.ts";
 import { isAwaited, reachableFrom } from "./promise-owners.ts";
 
-export interface OpenAnswers {
-  readonly events: readonly EventState[];
-  readonly deferredReplies: readonly DeferredState[];
+export type OpenAnswer = EventState | DeferredState;
+
+/** The objects from which all that a key holds can be reached: the variables of its calls and the arguments of its timers are not in its fields. */
+export function objectsOfKey(state: NodeState, work: KeyWork, name: string, service: object): ReadonlySet<object> {
+  const roots = [service];
+  for (const [call] of work.suspended.of(name)) roots.push(call.promise);
+  for (const [, reply] of work.calls.of(name)) roots.push(reply);
+  for (const [, timer] of work.timers.of(name)) roots.push(timer);
+  for (const [, letter] of work.dead.of(name)) roots.push(letter);
+  return reachableFrom(state, roots, service);
 }
 
-export function findOpenAnswers(state: NodeState, work: KeyWork, name: string, service: object): OpenAnswers {
-  // An event in a local variable is reached through the call that waits for it.
-  const calls = work.suspended.of(name).map(([call]) => call.promise);
-  const replies = work.calls.of(name).map(([, reply]) => reply);
+export function openAnswersAmong(objects: Iterable<object>, service: object): OpenAnswer[] {
   // An object that keys share may hold the events of other keys. Data of earlier releases do not say whose they are.
   const isOwn = (owner: object | null | undefined): boolean => owner === undefined || owner === service;
-  const events: EventState[] = [];
-  const deferredReplies: DeferredState[] = [];
-  for (const object of reachableFrom(state, [service, ...calls, ...replies], service)) {
-    if (object instanceof DeferredState && !object.settled && isOwn(object.owner)) deferredReplies.push(object);
+  const answers: OpenAnswer[] = [];
+  for (const object of objects) {
+    if (object instanceof DeferredState && !object.settled && isOwn(object.owner)) answers.push(object);
     if (!(object instanceof EventState) || !object.claimed || !object.isOpen) continue;
     const { promise } = object;
     if (promise === undefined ? isOwn(object.service ?? undefined) : isOwn(promise.owner) && isAwaited(promise))
-      events.push(object);
+      answers.push(object);
   }
-  return { events, deferredReplies };
-}
-
-/** Removes a reply from the table, if it is there. The executor forgets the calls in `dropped` after the commit. */
-export function dropReply({ calls }: NodeState, call: number, dropped: number[]): void {
-  calls.delete(call);
-  dropped.push(call);
+  return answers;
 }

@@ -7,8 +7,8 @@
 import { DurablePromise, pending, waitersOf } from "../../async/durable-promise.ts";
 import type { Waiter } from "../../async/ready-jobs.ts";
 import { childrenOf } from "../../async/suspended-calls.ts";
-import { refAddress } from "../../codec/ref-value.ts";
-import { childrenOfObject } from "../../heap/heap.ts";
+import { visitChildren, canHaveChildren } from "../../heap/children.ts";
+import { shapeIn } from "../../heap/objects/mark.ts";
 import { Service } from "../../service/service.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { allServices, findService, isNamed, lastNameOf } from "../state/service-table.ts";
@@ -36,6 +36,11 @@ export function ownerOfCall(state: NodeState, call: DurablePromise): object | un
     for (const each of awaited) promises.add(each);
   }
   return undefined;
+}
+
+/** The keyed service of a suspended function. */
+export function ownerOfFrame(state: NodeState, frame: object): object | undefined {
+  return ownerOfCall(state, (frame as { readonly $result: DurablePromise }).$result);
 }
 
 /** All waiters that learn of the promise's outcome, directly or through other promises that are still pending. */
@@ -105,14 +110,15 @@ function* storedPromises({ timers, calls, dead }: NodeState): Iterable<DurablePr
   }
 }
 
-/** The roots, and the objects that they reach. Services other than `own` are listed, but not entered. */
+/** The roots, and the objects that they reach. Services other than `own`, and constants of the program, are listed but not entered. */
 export function reachableFrom(state: NodeState, roots: readonly object[], own?: object): ReadonlySet<object> {
   const objects = new Set(roots);
+  const add = (child: unknown): void => {
+    if (canHaveChildren(child)) objects.add(child);
+  };
   // The loop also visits the objects that it adds.
-  for (const object of objects) {
-    if (object !== own && isService(state, object)) continue;
-    for (const [, child] of childrenOfObject(object))
-      if (typeof child === "object" && child !== null && refAddress(child) === undefined) objects.add(child);
-  }
+  for (const object of objects)
+    if (object === own || !(isService(state, object) || shapeIn(object)?.constant !== undefined))
+      visitChildren(object, add);
   return objects;
 }

@@ -1,50 +1,54 @@
 /**
  * Background work on keys: erasures and rebuilds of lists that are too large for one turn, and the rows that parts send each other. It is
  * driven by messages of the node to itself, so it is durable, takes turns with all other inputs, and needs nothing of the kernel.
+ *
+ * Erasing and rebuilding each have their own message. So neither waits for the other, and a list function that crashes the process until its
+ * message is a dead letter stops no erasure.
  */
 import { upkeepService } from "../../base/service-key.ts";
 import { type CopyMessage, receiveCopy } from "../lists/global-rows.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import type { LocalMessage, NodeState, RequestMessage } from "../state/node-state.ts";
-import { continueErasure, type ErasingPorts } from "./erasing.ts";
+import type { RequestMessage } from "../state/node-state.ts";
+import { continueErasure } from "./erasing.ts";
+import type { KeyIndexes } from "./key-indexes.ts";
 
 /** Only the node itself, and its other parts, can send these. To anybody else there is no such service. */
 export function isUpkeep({ service, sender }: RequestMessage): boolean {
   return service === upkeepService && sender.kind === "self";
 }
 
-export function hasUpkeep(state: NodeState, { lists }: ErasingPorts): boolean {
-  return state.erasing !== undefined || lists.rebuild.hasWork(state);
-}
-
-/** Sends the message for the next batch. One is under way whenever there is work. */
-export function scheduleUpkeep(turn: ActiveTurn): void {
-  const origin = { kind: "local", call: 0 } as const;
-  turn.addLocal({ request: { service: upkeepService, method: "next", args: [], origin, sender: { kind: "self" } } });
-}
-
-export function isUpkeepScheduled({ local }: NodeState): boolean {
-  const isNext = (message: LocalMessage): boolean =>
-    "request" in message && isUpkeep(message.request) && message.request.method === "next";
-  for (const message of local.values()) if (isNext(message)) return true;
-  return false;
-}
-
-export function runUpkeep(turn: ActiveTurn, ports: ErasingPorts, { method, args }: RequestMessage): void {
-  const { state } = turn;
-  if (method === "next") {
-    if (state.erasing !== undefined) continueErasure(turn, ports);
-    else ports.lists.rebuild.step(turn);
-    if (hasUpkeep(state, ports)) scheduleUpkeep(turn);
-  } else if (method === "resend") beginRebuild(turn, ports, args[0] as string, "part 0 needs its rows");
+export function runUpkeep(turn: ActiveTurn, indexes: KeyIndexes, { method, args }: RequestMessage): void {
+  if (method === "erase") {
+    turn.ports.watch?.begins(upkeepService, method);
+    continueErasure(turn, indexes);
+    scheduleErasure(turn, indexes);
+  } else if (method === "rebuild") {
+    indexes.lists.rebuild.step(turn);
+    scheduleRebuild(turn, indexes);
+  } else if (method === "resend") beginRebuild(turn, indexes, args[0] as string, "part 0 needs its rows");
   else receiveCopy(turn, [method, ...args] as unknown as CopyMessage);
 }
 
 /** Does nothing if the app has no such list. */
-export function beginRebuild(turn: ActiveTurn, ports: ErasingPorts, id: string, reason: string): void {
-  const list = ports.kinds.lists.get(id);
+export function beginRebuild(turn: ActiveTurn, indexes: KeyIndexes, id: string, reason: string): void {
+  const list = indexes.kinds.lists.get(id);
   if (list === undefined) return;
-  const wasScheduled = hasUpkeep(turn.state, ports);
-  ports.lists.rebuild.begin(turn, list, reason);
-  if (!wasScheduled && hasUpkeep(turn.state, ports)) scheduleUpkeep(turn);
+  indexes.lists.rebuild.begin(turn, list, reason);
+  scheduleRebuild(turn, indexes);
+}
+
+export function scheduleErasure(turn: ActiveTurn, indexes: KeyIndexes): void {
+  if (turn.state.erasing !== undefined) schedule(turn, indexes, "erase");
+}
+
+export function scheduleRebuild(turn: ActiveTurn, indexes: KeyIndexes): void {
+  if (indexes.lists.rebuild.hasWork(turn.state)) schedule(turn, indexes, "rebuild");
+}
+
+/** Sends the message for the next batch, unless one is under way. */
+function schedule(turn: ActiveTurn, { work }: KeyIndexes, method: "erase" | "rebuild"): void {
+  work.addUncommitted();
+  if (work.local.of(`${upkeepService}.${method}`).length > 0) return;
+  const origin = { kind: "local", call: 0 } as const;
+  turn.addLocal({ request: { service: upkeepService, method, args: [], origin, sender: { kind: "self" } } });
 }

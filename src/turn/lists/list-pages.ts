@@ -34,7 +34,8 @@ export function rangeOf(id: string, bounds: Bounds<unknown> | undefined): Range 
   const { from, below, reverse, after, limit, ...others } = bounds ?? {};
   for (const name in others) throw refuse(`the unknown option ${JSON.stringify(name)}`);
   const size = limit ?? defaultLimit;
-  if (!Number.isInteger(size) || size < 1 || size > maxLimit) throw refuse(`the limit ${JSON.stringify(size)}`);
+  if (!Number.isInteger(size) || size < 1 || size > maxLimit)
+    throw refuse(typeof size === "number" ? `the limit ${size}` : "a limit that is not a number");
   // JSON turns an argument that was left out into null, so null means no bound.
   const range: Range = {
     from: from === undefined || from === null ? "" : encodeOrder(from, refuse),

@@ -5,18 +5,21 @@
  */
 import { MaceKenError, stackOf } from "../../base/error.ts";
 import { hash53 } from "../../base/hash.ts";
+import { upkeepService } from "../../base/service-key.ts";
 import { Writer } from "../../codec/writer.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import type { DeclaredList } from "../../service/kinds.ts";
+import { type DeclaredList, prefixBelow } from "../../service/kinds.ts";
+import type { ListDefinition } from "../../service/list.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import type { Rebuild, StoredList, StoredRows } from "../state/key-tables.ts";
+import { mustWait } from "../running/postponing.ts";
+import type { Rebuild, StoredList } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { afterAll } from "../state/sorted-texts.ts";
 import { isReplicated, planRequests, sendRequests, sendToFirstPart, startWithEmptyCopies } from "./global-rows.ts";
-import { areSameRows, computeRows } from "./row-format.ts";
+import { batchCost, costOfKey } from "./batches.ts";
+import { areSameRows, computeRows, type ListedKey, rowsIn } from "./row-format.ts";
 import { storedList, type StoredLists } from "./stored-lists.ts";
 
-const keysPerTurn = 200;
 /** At each start, the rows of this many keys of each list are compared with the function, whose helpers may have changed. */
 const sampleSize = 1_000;
 
@@ -45,7 +48,7 @@ export class ListRebuild {
     const lists = state.lists!;
     for (const id of [...lists.keys()]) if (!declared.has(id)) lists.delete(id);
     for (const list of declared.values()) {
-      const source = sourceOf(list);
+      const source = hashOfFunction(list.definition);
       const stored = lists.get(list.id);
       // The groups of a global list could be taken for those of an owner, so its rows never stay when that changes.
       if (stored?.isGlobal !== list.isGlobal) {
@@ -68,15 +71,13 @@ export class ListRebuild {
 
   /** At the end of that turn. Errors: MK_LIST_FAILED if a function that is new in this process throws. */
   checkSamples(turn: ActiveTurn): void {
-    for (const list of this.#lists.kinds.lists.values()) {
-      const differs = this.#sampleDiffers(turn, list);
-      if (differs && storedList(turn.state, list.id).rebuild === undefined)
-        this.begin(turn, list, "its function returns other rows than are stored");
-    }
+    for (const list of this.#lists.kinds.lists.values())
+      if (this.#sampleDiffers(turn, list)) this.begin(turn, list, "its function returns other rows than are stored");
   }
 
+  /** During a rebuild only the keys count that it has already done, because it will not come back to them. */
   #sampleDiffers(turn: ActiveTurn, list: DeclaredList): boolean {
-    const { rows } = storedList(turn.state, list.id);
+    const { rows, rebuild } = storedList(turn.state, list.id);
     const { names } = this.#lists;
     const stride = Math.ceil(names.count(list.kind) / sampleSize);
     let differs = false;
@@ -84,13 +85,14 @@ export class ListRebuild {
     for (const name of names.all(list.kind)) {
       const key = at++ % stride === 0 ? this.#lists.keyOf(turn.state, name) : undefined;
       if (key === undefined) continue;
+      const isDone = rebuild === undefined || name <= rebuild.after || isDoneAhead(list, rebuild, key);
       try {
         const computed = computeRows(turn, list, key);
-        differs ||= !areSameRows(computed, rows.get(name));
+        differs ||= isDone && !areSameRows(computed, rows.get(name));
       } catch (error) {
         if (!(error instanceof MaceKenError) || this.#edited.has(list)) throw error;
         // The rebuild reports the key. A function that has been running before must not keep the node from starting.
-        return true;
+        differs ||= isDone;
       }
     }
     return differs;
@@ -114,14 +116,15 @@ export class ListRebuild {
     const { rebuild } = storedList(state, list.id);
     if (rebuild === undefined) return true;
     if (prefix === "") return false;
-    if (this.#nextKeys(list, rebuild, prefix, 1).length === 0) return true;
+    const [next] = this.#keysLeft(list, rebuild, prefix);
+    if (next === undefined) return true;
     this.#wanted.set(list, (this.#wanted.get(list) ?? new Set<string>()).add(prefix));
     return false;
   }
 
-  #nextKeys(list: DeclaredList, { after, ahead }: Rebuild, prefix: string, limit: number): string[] {
+  #keysLeft(list: DeclaredList, { after, ahead }: Rebuild, prefix: string): Iterable<string> {
     const afterOfOwner = ahead.get(prefix) ?? "";
-    return this.#lists.names.page(list.kind, limit, prefix, afterOfOwner > after ? afterOfOwner : after);
+    return this.#lists.names.withPrefix(list.kind, prefix, afterOfOwner > after ? afterOfOwner : after);
   }
 
   hasWork({ lists }: NodeState): boolean {
@@ -147,14 +150,12 @@ export class ListRebuild {
   }
 
   #stepOfOwner(turn: ActiveTurn, list: DeclaredList, rebuild: Rebuild, prefix: string): void {
-    const names = this.#nextKeys(list, rebuild, prefix, keysPerTurn);
-    this.#rebuildKeys(turn, list, names);
-    const isDone = names.length < keysPerTurn;
-    rebuild.ahead.set(prefix, isDone ? afterAll : names.at(-1)!);
+    const last = this.#rebuildBatch(turn, list, this.#keysLeft(list, rebuild, prefix));
+    rebuild.ahead.set(prefix, last ?? afterAll);
     // An owner that is not done goes to the end, so that a large one does not hold up the small ones.
     const prefixes = this.#wanted.get(list)!;
     prefixes.delete(prefix);
-    if (isDone) turn.outputs.endsPostponement = true;
+    if (last === undefined) turn.outputs.endsPostponement = true;
     else prefixes.add(prefix);
   }
 
@@ -163,10 +164,9 @@ export class ListRebuild {
     const stored = storedList(state, list.id);
     const part = isReplicated(state, stored) ? state.part!.index : undefined;
     if (part !== undefined && rebuild.after === "") sendToFirstPart(turn, ["begin", list.id, part, stored.source]);
-    const names = this.#nextKeys(list, rebuild, "", keysPerTurn);
-    this.#rebuildKeys(turn, list, names);
-    if (names.length === keysPerTurn) {
-      touch(rebuild).after = names.at(-1)!;
+    const last = this.#rebuildBatch(turn, list, this.#keysLeft(list, rebuild, ""));
+    if (last !== undefined) {
+      touch(rebuild).after = last;
       return;
     }
     delete touch(stored).rebuild;
@@ -174,34 +174,56 @@ export class ListRebuild {
     if (part !== undefined) sendToFirstPart(turn, ["end", list.id, part]);
   }
 
-  /** A key for which the function fails gets no rows, so that one key does not keep the whole list from its readers. */
-  #rebuildKeys(turn: ActiveTurn, list: DeclaredList, names: readonly string[]): void {
+  /** Writes the rows of the first of these keys. Returns the name of the last one that it has done, or undefined if none is left. */
+  #rebuildBatch(turn: ActiveTurn, list: DeclaredList, names: Iterable<string>): string | undefined {
+    turn.ports.watch?.begins(upkeepService, `rebuild ${list.id}`);
     const failures: MaceKenError[] = [];
+    let cost = 0;
+    let last: string | undefined;
     for (const name of names) {
-      let rows: StoredRows | undefined;
-      try {
-        rows = computeRows(turn, list, this.#lists.keyOf(turn.state, name)!);
-      } catch (error) {
-        if (!(error instanceof MaceKenError)) throw error;
-        failures.push(error);
-      }
-      this.#lists.write(turn, list, name, rows, true);
+      cost += costOfKey(this.#rebuildKey(turn, list, name, failures));
+      if (cost < batchCost) continue;
+      last = name;
+      break;
     }
-    const [first] = failures;
-    if (first === undefined) return;
-    touch(storedList(turn.state, list.id)).hasFailed = true;
-    const missing = failures.length === 1 ? "This key is" : `This key and ${failures.length - 1} more are`;
-    turn.outputs.note({
-      level: "error",
-      message: `${String(first)}. ${missing} missing from the list until the function is repaired`,
-      fields: { stack: stackOf(first) },
-    });
+    if (failures.length > 0) noteFailures(turn, list, failures);
+    return last;
+  }
+
+  /** Returns the number of rows. A key for which the function fails gets none, so that one key does not keep the whole list from its readers. */
+  #rebuildKey(turn: ActiveTurn, list: DeclaredList, name: string, failures: MaceKenError[]): number {
+    try {
+      const key = this.#lists.keyOf(turn.state, name);
+      const rows = key && computeRows(turn, list, key);
+      this.#lists.write(turn, list, name, rows, true);
+      return rowsIn(rows).length;
+    } catch (error) {
+      if (!(error instanceof MaceKenError) || mustWait(error)) throw error;
+      failures.push(error);
+      this.#lists.write(turn, list, name, undefined);
+      return 0;
+    }
   }
 }
 
-/** White space does not count, so that a formatter starts no rebuild. */
-function sourceOf({ definition }: DeclaredList): string {
+/** Whether a reader has moved the key's owner to the front, and the rebuild has come past the key there. */
+function isDoneAhead({ kind, isGlobal }: DeclaredList, { ahead }: Rebuild, { name, params }: ListedKey): boolean {
+  return !isGlobal && name <= (ahead.get(prefixBelow(kind, params[0]!)) ?? "");
+}
+
+function noteFailures({ state, outputs }: ActiveTurn, list: DeclaredList, failures: readonly MaceKenError[]): void {
+  touch(storedList(state, list.id)).hasFailed = true;
+  const missing = failures.length === 1 ? "This key is" : `This key and ${failures.length - 1} more are`;
+  outputs.note({
+    level: "error",
+    message: `${String(failures[0])}. ${missing} missing from the list until the function is repaired`,
+    fields: { stack: stackOf(failures[0]) },
+  });
+}
+
+/** A hash of the text of a list's function. White space does not count, so that a formatter starts no rebuild. */
+export function hashOfFunction({ entry }: ListDefinition): string {
   const writer = new Writer();
-  writer.string(Function.prototype.toString.call(definition.entry).replace(/\s+/g, ""));
+  writer.string(Function.prototype.toString.call(entry).replace(/\s+/g, ""));
   return hash53(writer.view()).toString(36);
 }

@@ -13,8 +13,8 @@ import type { KeyNames } from "../state/key-names.ts";
 import type { TableWatcher } from "../state/table-watcher.ts";
 import { incompletePart } from "./global-rows.ts";
 import { ListGroup } from "./list-group.ts";
-import { ListRebuild } from "./list-rebuild.ts";
-import { areSameRows, computeRows, encodeGroup, type ListedKey } from "./row-format.ts";
+import { ListRebuild, hashOfFunction } from "./list-rebuild.ts";
+import { areSameRows, computeRows, encodeGroup, type ListedKey, rowsIn } from "./row-format.ts";
 import { RowIndex } from "./row-index.ts";
 import { storedList, StoredLists } from "./stored-lists.ts";
 
@@ -41,9 +41,14 @@ export class Lists implements TurnLists<ActiveTurn> {
     this.stored.write(turn, list, key.name, computeRows(turn, list, key));
   }
 
-  remove(turn: ActiveTurn, name: string): void {
-    if (this.#kinds.lists.size === 0) return;
-    for (const list of this.#kinds.keyOf(name)?.kind.lists ?? []) this.stored.write(turn, list, name, undefined);
+  /** Returns how many rows the key had. */
+  remove(turn: ActiveTurn, name: string): number {
+    let count = 0;
+    for (const list of this.#kinds.keyOf(name)?.kind.lists ?? []) {
+      count += rowsIn(storedList(turn.state, list.id).rows.get(name)).length;
+      this.stored.write(turn, list, name, undefined);
+    }
+    return count;
   }
 
   /** Describes the first key whose stored rows are not what the function returns now, in lists that are not being rebuilt. */
@@ -52,6 +57,7 @@ export class Lists implements TurnLists<ActiveTurn> {
       const { rows, rebuild, hasFailed } = storedList(turn.state, list.id);
       if (rebuild !== undefined || hasFailed === true) continue;
       for (const name of new Set([...this.stored.names.all(list.kind), ...rows.keys()])) {
+        if (this.stored.isBeingErased(turn.state, name)) continue;
         const key = this.stored.keyOf(turn.state, name);
         if (areSameRows(key && computeRows(turn, list, key), rows.get(name))) continue;
         return `the list ${list.id} has other rows for ${formatName(name)} than its function returns`;
@@ -82,7 +88,7 @@ export class Lists implements TurnLists<ActiveTurn> {
 
   /** Subclasses inherit lists, so several kinds may have the same one. */
   #listFor(definition: ListDefinition, reader: Reader): DeclaredList {
-    const declared = [...this.#kinds.lists.values()].filter((list) => list.definition === definition);
+    const declared = this.#declaredAs(definition);
     const readable = declared.filter((list) => mayRead(reader, list));
     if (readable.length === 1) return readable[0]!;
     if (readable.length > 1)
@@ -102,6 +108,17 @@ export class Lists implements TurnLists<ActiveTurn> {
     throw refused(
       `${who} cannot read the list ${list.id}, which belongs to each key of ${list.kind.owner!.path}`,
       "Call the owner, or declare a second list with { global: true } and read that in a named service.",
+    );
+  }
+
+  /** A retired module has its own copy of a list, which stands for the declared one while their functions have the same text. */
+  #declaredAs(definition: ListDefinition): DeclaredList[] {
+    const all = [...this.#kinds.lists.values()];
+    const exact = all.filter((list) => list.definition === definition);
+    if (exact.length > 0) return exact;
+    const source = hashOfFunction(definition);
+    return all.filter(
+      (list) => list.definition.isGlobal === definition.isGlobal && hashOfFunction(list.definition) === source,
     );
   }
 
@@ -132,8 +149,10 @@ export class Lists implements TurnLists<ActiveTurn> {
     const known = computed.get(`${list.id} ${prefix}`);
     if (known !== undefined) return known;
     const index = new RowIndex();
-    for (const name of this.stored.names.page(list.kind, Infinity, prefix))
-      index.add(name, computeRows(turn, list, this.stored.keyOf(turn.state, name)!) ?? []);
+    for (const name of this.stored.names.withPrefix(list.kind, prefix)) {
+      const key = this.stored.keyOf(turn.state, name);
+      if (key !== undefined) index.add(name, computeRows(turn, list, key) ?? []);
+    }
     computed.set(`${list.id} ${prefix}`, index);
     return index;
   }

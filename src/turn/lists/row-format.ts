@@ -85,7 +85,8 @@ function encodeRows(list: DeclaredList, params: readonly string[], returned: unk
   const keyText = encodeAll(list.isGlobal ? params : params.slice(1));
   // Rows of one key with the same group and order are numbered, so that each has a position of its own.
   const duplicates = listed.length > 1 ? new Map<string, number>() : undefined;
-  const rows = listed.map((each) => {
+  // Unlike `map`, this also visits the holes of an array.
+  const rows = Array.from(listed, (each) => {
     const { group, order, row } = checkedRow(each);
     const sortText = encodeGroup(owner, group, invalidSortable) + encodeOrder(order, invalidSortable);
     if (sortText.length > maxSortLength + (owner?.length ?? 0))

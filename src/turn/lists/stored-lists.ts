@@ -1,6 +1,7 @@
 /** The stored rows of a node's lists: writes those of a key, and has the indexes from which they are read. */
 import type { DeclaredList, Kinds } from "../../service/kinds.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
+import { erasureOf } from "../state/erasures.ts";
 import type { KeyNames } from "../state/key-names.ts";
 import type { RowTable, StoredList, StoredRows } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
@@ -37,9 +38,13 @@ export class StoredLists {
     return index;
   }
 
-  /** Undefined if the key no longer exists. */
-  keyOf({ keyed }: NodeState, name: string): ListedKey | undefined {
-    const service = keyed!.get(name);
+  isBeingErased(state: NodeState, name: string): boolean {
+    return erasureOf(state, this.kinds, name) !== undefined;
+  }
+
+  /** Undefined if the key no longer exists, or is being erased. */
+  keyOf(state: NodeState, name: string): ListedKey | undefined {
+    const service = this.isBeingErased(state, name) ? undefined : state.keyed!.get(name);
     return service && { name, params: this.kinds.keyOf(name)!.params, service };
   }
 

@@ -7,6 +7,7 @@ import { DurablePromise, settle } from "../../async/durable-promise.ts";
 import type { Address, MethodAddress } from "../../base/address.ts";
 import { type AsyncContext, contextToKeep, keepContext } from "../../base/async-context.ts";
 import { appended, none } from "../../base/short-list.ts";
+import { formatHandler } from "../../base/service-key.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome, Rejection } from "../../base/rejection.ts";
 import { readArguments } from "../../codec/message-reader.ts";
@@ -54,7 +55,8 @@ import {
   shortError,
 } from "../state/payload.ts";
 import { mayHaveRun } from "../state/outcome-bytes.ts";
-import { nameOfService } from "../state/service-table.ts";
+import { isNamed, lastNameOf, nameOfService } from "../state/service-table.ts";
+import type { Timetable } from "../state/timetable.ts";
 import type { Routes } from "./routes.ts";
 import { TurnFacade, WatchedFacade } from "./turn-facade.ts";
 import { TurnOutputs, type OutgoingMessage } from "./turn-outputs.ts";
@@ -164,6 +166,8 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   /** The input keeps its place if the turn fails, and comes again. False for starts, commands and new requests. */
   comesAgain = false;
   #effectIndex = 0;
+  /** The timers with a name that this turn has set, by service. */
+  #namedTimers: Map<object, readonly TimerState[]> | undefined;
   readonly #host: TurnHost;
   #work: TurnWork | undefined;
   #cleanCalls: CleanCalls | undefined;
@@ -247,6 +251,9 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   }
 
   knownName(service: object): string | undefined {
+    // On a standby, `nameOfService` would search all keys for the one that is being made.
+    const isBeingMade = this.constructing !== undefined && lastNameOf(service) === undefined;
+    if (isBeingMade && !isNamed(this.state, service)) return this.constructing;
     return nameOfService(this.state, service) ?? this.state.ended?.get(service)?.name ?? this.constructing;
   }
 
@@ -377,10 +384,22 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     return reply as unknown as Reply<unknown>;
   }
 
-  startTimer(service: object, method: string, args: readonly unknown[], dueAt: number, periodMs: number): TimerState {
+  startTimer(
+    service: object,
+    method: string,
+    args: readonly unknown[],
+    dueAt: number,
+    periodMs: number,
+    timetable?: Timetable,
+  ): TimerState {
     requireWritingTurn("set a timer");
     const timer = new TimerState(this.nextId(), service, method, args, Math.min(dueAt, latestDate), periodMs);
     if (periodMs === 0) this.#traced(timer);
+    if (timetable !== undefined) timer.timetable = timetable;
+    if (timetable?.name !== undefined) {
+      this.#namedTimers ??= new Map();
+      this.#namedTimers.set(service, [...(this.#namedTimers.get(service) ?? []), timer]);
+    }
     if (service instanceof DurablePromise) this.keys?.assignOwner(service);
     this.state.timers.set(timer.id, timer);
     this.outputs.timers = appended(this.outputs.timers, timer);
@@ -388,9 +407,12 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   }
 
   namedTimer(service: object, name: string): TimerState | undefined {
-    for (const timer of this.state.timers.values())
-      if (timer.service === service && timer.timetable?.name === name) return timer;
-    return undefined;
+    const { timers } = this.state;
+    const isMeant = (timer: TimerState): boolean =>
+      timer.service === service && timer.timetable?.name === name && timers.get(timer.id) === timer;
+    const committed = this.keys?.timersOf(this.knownName(service) ?? "") ?? timers.values();
+    for (const timer of committed) if (isMeant(timer)) return timer;
+    return this.#namedTimers?.get(service)?.find(isMeant);
   }
 
   // ---- answers
@@ -474,7 +496,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
         else if (!outcome.ok)
           this.outputs.note({
             level: "warn",
-            message: `${what} failed, and no caller waits for the answer: ${outcome.error.message}`,
+            message: `${formatHandler(what)} failed, and no caller waits for the answer: ${outcome.error.message}`,
             fields: undefined,
           });
         return;
@@ -562,8 +584,8 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   }
 
   /** Stores an input that cannot run as a dead letter, for an operator. */
-  addLetter(input: unknown, error: string, attempts: number): void {
-    putLetter(this.state, this.nextId(), new DeadLetter(this.now, input, error, attempts));
+  addLetter(input: unknown, error: string, attempts: number, key = this.keys?.ownerName): void {
+    putLetter(this.state, this.nextId(), new DeadLetter(this.now, input, error, attempts, key));
   }
 
   /** `id`: given for a request that keeps its place among the deferred ones. */

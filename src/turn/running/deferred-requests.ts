@@ -1,11 +1,12 @@
 /**
  * Requests that have to wait because their guard, or `exclusive`, said "later". The requests themselves are durable, in
  * a table of the node's state; this file only keeps the order in which to try them. Guards see nothing but state, so
- * they are asked only after a turn that wrote, once per method. Requests behind a lock are skipped until it is released.
- * The oldest request for a method runs first.
+ * they are asked only after a turn that wrote, once per method. Requests behind a lock are skipped until it is released,
+ * and those of a kind's key until that key has had a turn, so that a turn does not ask the guards of all keys. The oldest request for a method runs first.
  */
 import { runIn } from "../../base/async-context.ts";
 import { Queue } from "../../base/queue.ts";
+import { isPathName } from "../../base/service-key.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { entryOf } from "./dispatch.ts";
 import { isLockedOut } from "./exclusive.ts";
@@ -22,7 +23,7 @@ interface Target {
 export class DeferredRequests {
   /** Behind its first entry, a queue may still contain requests that are gone. */
   readonly #byMethod = new Map<string, Queue<number>>();
-  /** The queues that wait for the lock of their service, by that service and by method. They are not in `#byMethod`. */
+  /** The queues that are not asked until `unlock`, by service and by method. They are not in `#byMethod`. */
   readonly #lockedOut = new Map<string, Map<string, Queue<number>>>();
   readonly #watch: TurnWatch | undefined;
   readonly #isPutOff: (method: string) => boolean;
@@ -58,18 +59,25 @@ export class DeferredRequests {
   ready(state: NodeState): TurnInput | undefined {
     let oldest: number | undefined;
     for (const [method, ids] of this.#byMethod) {
-      // An upgrade may have turned some of them into dead letters.
+      // An upgrade may have turned some of them into dead letters, or their key was erased.
       while (ids.length > 0 && !state.deferred.has(ids.peek()!)) ids.shift();
       const id = ids.peek();
-      if (id === undefined) this.#byMethod.delete(method);
-      else if (isBehindLock(state, state.deferred.get(id)!))
-        this.#putBehindLock(state.deferred.get(id)!.service, method, ids);
-      else if ((oldest === undefined || id < oldest) && this.#mayRun(state, method)) oldest = id;
+      if (id === undefined) {
+        this.#byMethod.delete(method);
+        continue;
+      }
+      const request = state.deferred.get(id)!;
+      if (isBehindLock(state, request)) this.#lockOut(request.service, method, ids);
+      else if ((oldest === undefined || id < oldest) && !this.#isPutOff(method)) {
+        if (this.#guardHolds(state, method)) oldest = id;
+        // The guard of a key without a kind is asked after every write, because programs may have it read objects that keys share.
+        else if (isPathName(request.service)) this.#lockOut(request.service, method, ids);
+      }
     }
     return oldest === undefined ? undefined : { kind: "deferred", id: oldest, request: state.deferred.get(oldest)! };
   }
 
-  #putBehindLock(service: string, method: string, ids: Queue<number>): void {
+  #lockOut(service: string, method: string, ids: Queue<number>): void {
     this.#byMethod.delete(method);
     this.#lockedOut.set(service, (this.#lockedOut.get(service) ?? new Map<string, Queue<number>>()).set(method, ids));
   }
@@ -81,11 +89,8 @@ export class DeferredRequests {
 
   /** Whether a deferred request for this method may run now. */
   mayRun(state: NodeState, { service, method }: Target): boolean {
-    return this.#mayRun(state, `${service}.${method}`);
-  }
-
-  #mayRun(state: NodeState, method: string): boolean {
-    return !this.#isPutOff(method) && this.#guardHolds(state, method);
+    const handler = `${service}.${method}`;
+    return !this.#isPutOff(handler) && this.#guardHolds(state, handler);
   }
 
   #guardHolds(state: NodeState, method: string): boolean {

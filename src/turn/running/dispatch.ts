@@ -52,19 +52,30 @@ export function dispatch(state: NodeState, heap: Heap, request: RequestMessage, 
 /** Errors: MK_ARGUMENTS_INVALID. */
 export function requireReadable({ service, method, refused }: RequestMessage): void {
   if (refused !== undefined)
-    throw new MaceKenError("MK_ARGUMENTS_INVALID", `the arguments of ${service}.${method} contain ${refused}`);
+    throw new MaceKenError(
+      "MK_ARGUMENTS_INVALID",
+      `the arguments of ${formatName(service)}.${method} contain ${refused}`,
+    );
 }
 
 type Addressed = Pick<RequestMessage, "service" | "method" | "sender">;
 
+/** `ann@example.org.add`, for people. */
+export function formatRequest({ service, method }: Pick<RequestMessage, "service" | "method">): string {
+  return `${formatName(service)}.${method}`;
+}
+
 export function guarded({ service, method }: Addressed): MaceKenError {
-  return new MaceKenError("MK_GUARDED", `${service}.${method} is not accepted in the service's current state`);
+  return new MaceKenError(
+    "MK_GUARDED",
+    `${formatName(service)}.${method} is not accepted in the service's current state`,
+  );
 }
 
 /** The entry of the message that somebody asks for. Throws MaceKenError if there is none for this sender. */
 export function requireMessageEntry(request: Addressed, service: object | undefined): MessageEntry {
   if (service === undefined)
-    throw new MaceKenError("MK_SERVICE_UNKNOWN", `there is no service ${request.service} on this node`);
+    throw new MaceKenError("MK_SERVICE_UNKNOWN", `there is no service ${formatName(request.service)} on this node`);
   return requireEntry(request, classOfService(service));
 }
 
@@ -110,18 +121,17 @@ function requireAllowedOrigin(entry: MessageEntry, request: Addressed): void {
   if ((from === "peers") !== isPeer)
     throw new MaceKenError(
       "MK_ORIGIN_REFUSED",
-      `${request.service}.${request.method} does not accept callers of the kind "${request.sender.kind}"`,
+      `${formatRequest(request)} does not accept callers of the kind "${request.sender.kind}"`,
     );
 }
 
 function validate(entry: MessageEntry, request: RequestMessage): readonly unknown[] {
   const schemas = entry.args;
   if (schemas === undefined) return request.args;
-  const what = `${request.service}.${request.method}`;
   if (request.args.length > schemas.length) {
     throw new MaceKenError(
       "MK_ARGUMENTS_INVALID",
-      `${what} takes ${schemas.length} arguments, not ${request.args.length}`,
+      `${formatRequest(request)} takes ${schemas.length} arguments, not ${request.args.length}`,
     );
   }
   const args: unknown[] = [];
@@ -132,10 +142,10 @@ function validate(entry: MessageEntry, request: RequestMessage): readonly unknow
       result.then(undefined, () => {});
       throw new MaceKenError(
         "MK_SCHEMA_ASYNC",
-        `the schema of argument ${i + 1} of ${what} returned a promise: it threw an error for this value, or validates asynchronously`,
+        `the schema of argument ${i + 1} of ${formatRequest(request)} returned a promise: it threw an error for this value, or validates asynchronously`,
       );
     }
-    if (result.issues !== undefined) throw invalid(what, i, result.issues);
+    if (result.issues !== undefined) throw invalid(formatRequest(request), i, result.issues);
     args.push(result.value);
   }
   // Trailing arguments that were not given stay absent, so that default values apply.

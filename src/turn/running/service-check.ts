@@ -7,15 +7,15 @@ import { classOfService } from "../../service/service-class.ts";
 import { notAService, Service } from "../../service/service.ts";
 import { checkExclusive } from "./exclusive.ts";
 
-/** Errors: MK_SERVICE_INVALID, MK_NOT_COMPILED. */
-export function validateService(name: string, service: unknown, app: AppDefinition): asserts service is object {
+/** `nameOf` names the service in an error. Errors: MK_SERVICE_INVALID, MK_NOT_COMPILED. */
+export function validateService(nameOf: () => string, service: unknown, app: AppDefinition): asserts service is object {
   if (typeof service !== "object" || service === null)
-    throw new MaceKenError("MK_SERVICE_INVALID", `the factory of ${name} did not return a service`);
-  if (!((service as object) instanceof Service)) throw notAService(name, service);
+    throw new MaceKenError("MK_SERVICE_INVALID", `the factory of ${nameOf()} did not return a service`);
+  if (!((service as object) instanceof Service)) throw notAService(nameOf(), service);
   if (classOf(classOfService(service)) === undefined) {
     throw new MaceKenError(
       "MK_NOT_COMPILED",
-      `the class ${classOfService(service).name} of the service ${name} was not compiled by MaceKen`,
+      `the class ${classOfService(service).name} of the service ${nameOf()} was not compiled by MaceKen`,
       { remedy: compileRemedy() },
     );
   }

@@ -130,7 +130,7 @@ export class TurnFacade {
   }
 
   get restoredAt(): number {
-    return live().state.restoredAt ?? 0;
+    return varying("restoredAt").state.restoredAt ?? 0;
   }
 
   get self(): Turn<Outside>["self"] {
@@ -164,9 +164,7 @@ export class TurnFacade {
     const before = timetable?.name === undefined ? undefined : turn.namedTimer(service, timetable.name);
     if (before !== undefined && before.follows(name, args, planned)) return before;
     before?.cancel();
-    const timer = turn.startTimer(service, name, args, dueAt, periodMs);
-    if (timetable !== undefined) timer.timetable = timetable;
-    return timer;
+    return turn.startTimer(service, name, args, dueAt, periodMs, timetable);
   }
 
   sleep(delay: Duration): Sleep {
@@ -200,7 +198,9 @@ export class TurnFacade {
     const service = serviceOf(this);
     const keys = keysOf(service, "erase");
     requireWritingTurn("erased its key");
-    keys.erase(live().serviceName(service));
+    const turn = live();
+    if (turn.pureCode !== undefined) throw new MaceKenError("MK_GUARD_WROTE", `${turn.pureCode} erased its key`);
+    keys.erase(turn.serviceName(service));
   }
 
   deferReply(): Deferred<unknown> {

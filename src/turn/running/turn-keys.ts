@@ -2,13 +2,14 @@
 import type { DurablePromise } from "../../async/durable-promise.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import type { ListDefinition } from "../../service/list.ts";
+import type { TimerState } from "../state/node-state.ts";
 import { MaceKenError } from "../../base/error.ts";
 
 /** The keyed service that the turn has made. The heap does not notice changes of new objects. */
 export interface NewService {
   readonly isChanged: boolean;
-  /** The service, and everything that can be reached from it. */
-  readonly content: readonly unknown[];
+  /** The service, and the new objects that can be reached from it. */
+  readonly content: readonly object[];
 }
 
 export interface Owned {
@@ -23,12 +24,16 @@ export interface TurnKeys<Turn> {
    * of any service, such as the initialisers of new fields.
    */
   readonly owner: object | null | undefined;
+  /** The name that `owner` has, or had before it ended. */
+  readonly ownerName: string | undefined;
   /** Whether the turn ends or erases a key. */
   readonly hasRemovals: boolean;
   readonly lists: TurnLists<Turn>;
   isKeyed(name: string): boolean;
   /** Stores in a new promise or deferred reply which key it belongs to. */
   assignOwner(work: Owned): void;
+  /** The committed timers of a key, or those with a name of a named service. Undefined on a standby, which has no index of them. */
+  timersOf(name: string): readonly TimerState[] | undefined;
   /** The keyed service that the turn has made, if any. */
   newService(): NewService | undefined;
   /** What a message of the node to itself must say about the key that sends it. `isOwn`: it was sent with `this.turn.send`. */

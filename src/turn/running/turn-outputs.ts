@@ -36,7 +36,7 @@ export class TurnOutputs {
   timers: readonly TimerState[] = none;
   localIds: readonly number[] = none;
   deferredIds: readonly number[] = none;
-  /** The services whose `exclusive` group this turn has released. */
+  /** The services whose deferred messages may run now: the turn has released their `exclusive` group, or has changed or removed their key. */
   unlocked: readonly string[] = none;
   effectKeys: readonly string[] = none;
   /** The keys of the effects that are over: this turn has consumed their outcome, or has abandoned them. */

@@ -33,6 +33,11 @@ export class KeyNames implements TableIndex<string, object> {
     return this.#byKind.get(kind)!;
   }
 
+  /** The names that begin with `prefix` and sort behind `after`, in order. */
+  withPrefix(kind: KindDefinition, prefix: string, after = ""): Iterable<string> {
+    return this.#byKind.get(kind)!.withPrefix(prefix, after);
+  }
+
   /** The first names that begin with `prefix` and sort behind `after`. */
   page(kind: KindDefinition, limit: number, prefix = "", after = ""): string[] {
     const from = after < prefix ? prefix : `${after}\0`;

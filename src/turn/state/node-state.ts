@@ -7,6 +7,7 @@
 import { awaited, type DurablePromise, pending } from "../../async/durable-promise.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { Rejection, type Outcome } from "../../base/rejection.ts";
+import { appended } from "../../base/short-list.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { describeAs } from "../../codec/value-path.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
@@ -149,7 +150,7 @@ export function releaseGroup(
   if (lock?.call !== call) return;
   lock.timer?.cancel();
   holds.delete(service);
-  outputs.unlocked = [...outputs.unlocked, service];
+  outputs.unlocked = appended(outputs.unlocked, service);
 }
 
 /** What a node keeps about a peer, beside the channel, once that channel was reset. */
@@ -399,12 +400,15 @@ export class DeadLetter {
   readonly attempts: number;
   /** The size of the letter, as far as it is measured (dead-letters.ts). Absent in letters of earlier versions. */
   declare bytes?: number;
+  /** The key whose turn or work has failed, so that erasing finds the letter. Absent where only `input` says it. */
+  declare key?: string;
 
-  constructor(at: number, input: unknown, error: string, attempts: number) {
+  constructor(at: number, input: unknown, error: string, attempts: number, key?: string) {
     this.at = at;
     this.input = input;
     this.error = error;
     this.attempts = attempts;
+    if (key !== undefined) this.key = key;
   }
 }
 

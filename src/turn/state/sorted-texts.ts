@@ -45,6 +45,14 @@ export class SortedTexts {
     return found;
   }
 
+  /** The texts that begin with `prefix` and sort behind `after`, in order. The set must not change while they are read. */
+  *withPrefix(prefix: string, after = ""): Iterable<string> {
+    for (const [text] of this.#tree.entries(after < prefix ? prefix : `${after}\0`, [])) {
+      if (!text.startsWith(prefix)) return;
+      yield text;
+    }
+  }
+
   [Symbol.iterator](): Iterator<string> {
     return this.#tree.keys();
   }

@@ -1,0 +1,35 @@
+/** Enumerates what an object holds, for searches through many objects. `childrenOfObject` also makes a label for each value, which costs most of its time. */
+import { refAddress } from "../codec/ref-value.ts";
+import { shownAs } from "../codec/value-codec.ts";
+import { classOfInstance } from "./classes/class-registry.ts";
+import { asRecovered } from "./classes/encoded-values.ts";
+
+/** Whether the value is an object that can hold others. A ref stands for its address. */
+export function canHaveChildren(value: unknown): value is object {
+  return typeof value === "object" && value !== null && refAddress(value) === undefined;
+}
+
+/** Calls `visit` with each name, key and value that would be stored with the object. Volatile fields are left out, and getters do not run. */
+export function visitChildren(given: object, visit: (child: unknown) => void): void {
+  const object = asRecovered(given);
+  const shown = shownAs(object);
+  if (shown !== undefined) return visit(shown.encoded);
+  if (ArrayBuffer.isView(object)) return visit(object.buffer);
+  if (Array.isArray(object)) {
+    const elements = Object.values(object);
+    // An array with holes is read like an object, with its indexes.
+    if (elements.length === object.length) return elements.forEach((element) => visit(element));
+  } else if (object instanceof Map) {
+    for (const [key, value] of Map.prototype.entries.call(object)) {
+      visit(key);
+      visit(value);
+    }
+  } else if (object instanceof Set) for (const value of Set.prototype.values.call(object)) visit(value);
+  const record = classOfInstance(object);
+  for (const name of Object.getOwnPropertyNames(object)) {
+    if (record?.volatiles.has(name) === true) continue;
+    visit(name);
+    visit(Object.getOwnPropertyDescriptor(object, name)!.value);
+  }
+  for (const { info } of record?.withPrivates ?? []) for (const value of info!.privates!.get(object)) visit(value);
+}

@@ -1,0 +1,17 @@
+/** Says which keys belong to an erasure that is still under way (keys/erasing.ts). Such keys are in the tables, but none of their code may run. */
+import type { Kinds } from "../../service/kinds.ts";
+import type { NodeState } from "./node-state.ts";
+import { lastNameOf } from "./service-table.ts";
+
+/** The erased key at or below which this name lies; undefined if there is none. */
+export function erasureOf({ erasing }: NodeState, kinds: Kinds, name: string): string | undefined {
+  if (erasing === undefined) return undefined;
+  if (erasing.has(name)) return name;
+  const owner = kinds.ownerOf(name);
+  return owner !== undefined && erasing.has(owner) ? owner : undefined;
+}
+
+export function isBeingErased(state: NodeState, kinds: Kinds, service: object | undefined): boolean {
+  const name = state.erasing && service && lastNameOf(service);
+  return name !== undefined && erasureOf(state, kinds, name) !== undefined;
+}
