@@ -1,9 +1,9 @@
 /** How much a background turn does, when it erases keys or rebuilds a list. Work is counted and not timed, so that turns stay deterministic. */
 
-/** A batch ends when the costs of its keys reach this. That is 200 ordinary keys, which take a few milliseconds. */
+/** A batch ends when the costs of its keys reach this. That is 100 ordinary keys, which take a few milliseconds. */
 export const batchCost = 1_000;
 
 /** `entries`: how many rows, timers and the like the turn has written or removed for the key. */
 export function costOfKey(entries: number): number {
-  return Math.max(5, entries);
+  return Math.max(10, entries);
 }
