@@ -5,7 +5,7 @@ import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { KeptForArchive } from "#maceken/log/disk/kept-for-archive.js";
 import { noCounts } from "#maceken/log/writing/turn-log-options.js";
-import { metricsText } from "#maceken/observe/state/metrics.js";
+import { keyMetricsText, metricsText } from "#maceken/observe/state/metrics.js";
 import { partsMetricsText } from "#maceken/observe/state/part-metrics.js";
 import { AppDefinition } from "#maceken/service/app.js";
 
@@ -29,7 +29,9 @@ export function metricsPage(): string {
   times.of("bank.open").add(1);
   const { progress: archive } = new KeptForArchive();
   const log = { counters: noCounts(), liveBytes: 0, reserved: true, syncTimes: new Histogram(), archive } as never;
-  return metricsText(kernel, {
+  const kinds = [{ name: "tickets", path: "tickets/:id", keys: 0 }];
+  const ofKeys = keyMetricsText({ kinds, lists: [{ name: "tickets.byStatus", global: true, rows: 0 }] }, 0);
+  const page = metricsText(kernel, {
     live: { listeners: 0, questions: 0, runs: 0, slowRuns: 0, turnedAway: 0, spentMs: 0, bytes: 0 },
     unanswered: 0,
     hasBackpressure: false,
@@ -40,6 +42,7 @@ export function metricsPage(): string {
     effectTries: new Map([["sendMail", { ok: 0, retried: 0, failed: 0 }]]),
     effectTimes: { ok: times, failed: times },
   });
+  return page + ofKeys;
 }
 
 /** What a node with parts adds. */

@@ -23,7 +23,7 @@ import { linkToView, ownDashboard } from "./ask.ts";
 import { Button } from "./parts.tsx";
 import { addressOfPeer, keepAddressOfPeer } from "./peer-dashboard.tsx";
 import { linkTo } from "./state-view.tsx";
-import { counted, shown } from "./format.ts";
+import { counted, shown, shownWithPaths } from "./format.ts";
 
 /** A token is kept for one address, and only while the tab is open. */
 function tokenKey(node: string, address: string): string {
@@ -172,10 +172,10 @@ function Result({ result, isOwn, again }: { readonly result: NodeResult; readonl
             <li key={i}>
               <a href={linkOf(hit)}>{hitTitle(hit)}</a>
               <div>
-                <code>{shown(hit.what)}</code>
+                <code>{shownWithPaths(hit.what)}</code>
                 {hit.about.map((line, j) => (
                   <div key={j} class="frame">
-                    {shown(line)}
+                    {shownWithPaths(line)}
                   </div>
                 ))}
               </div>

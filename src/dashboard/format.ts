@@ -1,4 +1,5 @@
 /** Formats numbers, times and untrusted text for the page. */
+import { formatNames, formatPaths } from "../observe/format/format-names.ts";
 
 const units: readonly (readonly [string, number])[] = [
   ["d", 86_400_000],
@@ -38,6 +39,16 @@ export function timeText(time: string | number): string {
 
 export function counted(count: number, one: string, many = `${one}s`): string {
   return `${count.toLocaleString("en")} ${count === 1 ? one : many}`;
+}
+
+/** Like `shown`, for a text of the node that may name keys. */
+export function shownWithKeys(text: string): string {
+  return shown(formatNames(text));
+}
+
+/** Like `shownWithKeys`, for a text with paths into the state. */
+export function shownWithPaths(text: string): string {
+  return shown(formatPaths(text));
 }
 
 /** Escapes control and format characters, with which a user's text could hide or reverse the text beside it. */

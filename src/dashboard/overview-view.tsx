@@ -1,12 +1,13 @@
 /** The first view: problems that need an operator, the current load, and the handlers that take the most time. */
 import type { Attention, Overview, TimesOf } from "../node/operators/dashboard-data.ts";
 import { linkToView } from "./ask.ts";
+import { KeyTables } from "./key-tables.tsx";
 import { MachineList, PartList } from "./node-parts.tsx";
 import { Table } from "./parts.tsx";
 import { PeerDashboard } from "./peer-dashboard.tsx";
 import { Plot } from "./plot.tsx";
 import { added, beforeLast, countOf, mean, p99, rate, together } from "./samples.ts";
-import { bytesText, counted, figure, secondsText, shown, spanText } from "./format.ts";
+import { bytesText, counted, figure, secondsText, shown, shownWithKeys, spanText } from "./format.ts";
 
 const maxHandlers = 20;
 
@@ -34,6 +35,7 @@ export function OverviewView({ samples, isOld }: { readonly samples: readonly Ov
       {machines !== undefined && <MachineList machines={machines} />}
       <Plots samples={samples} />
       <Handlers samples={samples} />
+      <KeyTables figures={last} />
       <dl class="facts">
         <dt>App</dt>
         <dd>
@@ -76,12 +78,12 @@ function Notice({
     <li class={level}>
       <h3>
         <span class="unseen">{levels[level]}: </span>
-        {shown(what)}
+        {shownWithKeys(what)}
       </h3>
       {parts !== undefined && ` in ${parts.length === 1 ? "part" : "each of the parts"} ${parts.join(", ")}`}
       {sinceMs !== undefined && ` for ${spanText(nowMs - sinceMs)}`}
       <p>
-        {shown(why)}
+        {shownWithKeys(why)}
         {see !== undefined && (
           <>
             {" "}
@@ -181,7 +183,7 @@ function Handlers({ samples }: { readonly samples: readonly Overview[] }) {
           return (
             <tr key={times.name}>
               <th scope="row">
-                <code>{shown(times.name)}</code>
+                <code>{shownWithKeys(times.name)}</code>
               </th>
               <td class="number">{live(times)}</td>
               <td class="number">{countOf(times).toLocaleString("en")}</td>

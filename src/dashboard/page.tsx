@@ -17,7 +17,7 @@ import { StateView } from "./state-view.tsx";
 import { TurnsView } from "./turns-view.tsx";
 import { updates, useAnswer, type Asked } from "./use-answer.ts";
 import { CallsView, DeadView, EffectsView, TimersView } from "./waiting-view.tsx";
-import { counted, shown, spanText } from "./format.ts";
+import { counted, shown, shownWithKeys, spanText } from "./format.ts";
 
 const everyMs = 2_000;
 /** After this time without an answer, the page reports that the node is silent. */
@@ -165,7 +165,8 @@ function useNews(answer: Overview | undefined, silence: string | undefined): voi
     const known = new Set(before.attention.map(({ what }) => what));
     const areFewer = answer.waiting.dead <= before.waiting.dead;
     const fresh = answer.attention.filter(({ what, see }) => !known.has(what) && !(see === "dead" && areFewer));
-    if (fresh.length > 0) announce(fresh.map(({ level, what }) => `${levels[level]}: ${shown(what)}`).join(". "));
+    if (fresh.length > 0)
+      announce(fresh.map(({ level, what }) => `${levels[level]}: ${shownWithKeys(what)}`).join(". "));
     else if (answer.attention.length === 0 && known.size > 0) announce("Nothing needs attention any more");
   }, [answer]);
   const isSilent = answer !== undefined && silence !== undefined;

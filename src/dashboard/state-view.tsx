@@ -4,11 +4,12 @@ import { askNode, linkToView } from "./ask.ts";
 import type { Inspection } from "../observe/state/inspect.ts";
 import type { FoundValue } from "../observe/state/search-state.ts";
 import type { ContainerView, Sized } from "../observe/format/view.ts";
+import { formatName } from "../base/service-key.ts";
 import { announce } from "./announce.ts";
 import { Button, Trouble } from "./parts.tsx";
 import { isContainer, kindText, entriesIn, previewText, Value, type ValueEntry } from "./value.tsx";
 import { useAnswer } from "./use-answer.ts";
-import { bytesText, counted, shown } from "./format.ts";
+import { bytesText, counted, shown, shownWithPaths } from "./format.ts";
 
 const atOnce = 100;
 
@@ -72,7 +73,7 @@ export function StateView({ path, turn }: StateLocation) {
         <ul class="found">
           {found.found.map(({ path: at, text }) => (
             <li key={at}>
-              <a href={linkTo({ path: at, turn })}>{shown(at)}</a> <code>{shown(text)}</code>
+              <a href={linkTo({ path: at, turn })}>{shownWithPaths(at)}</a> <code>{shown(text)}</code>
             </li>
           ))}
         </ul>
@@ -80,7 +81,7 @@ export function StateView({ path, turn }: StateLocation) {
       {path !== "" && (
         <>
           <h3 class="path">
-            <code>{shown(path)}</code>
+            <code>{shownWithPaths(path)}</code>
           </h3>
           <a class="beside" href={linkTo({ path: "", turn })}>
             All services
@@ -173,17 +174,18 @@ function Node({
   readonly isMeasured: boolean;
 }) {
   const [isOpen, setOpen] = useState(false);
+  const label = shown(location.path === "" ? formatName(name) : name);
   if (!isContainer(view) || view.size === 0 || step === undefined)
     return (
       <li>
-        <span class="name">{shown(name)}</span> <Value view={view} />
+        <span class="name">{label}</span> <Value view={view} />
       </li>
     );
   return (
     <li>
       <details onToggle={({ currentTarget }) => setOpen((currentTarget as HTMLDetailsElement).open)}>
         <summary>
-          <span class="name">{shown(name)}</span> <span class="kind">{shown(kindText(view))}</span>{" "}
+          <span class="name">{label}</span> <span class="kind">{shown(kindText(view))}</span>{" "}
           <span class="soft">{isOpen ? isMeasured && sizeText(view) : shown(previewText(view))}</span>
         </summary>
         {isOpen && <Opened path={location.path === "" ? name : location.path + step} turn={location.turn} />}

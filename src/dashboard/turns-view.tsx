@@ -6,7 +6,7 @@ import { announce, useKeptFocus } from "./announce.ts";
 import { Button, Trouble } from "./parts.tsx";
 import { linkTo } from "./state-view.tsx";
 import { useAnswer } from "./use-answer.ts";
-import { bytesText, counted, shown, timeText } from "./format.ts";
+import { bytesText, counted, shown, shownWithPaths, timeText } from "./format.ts";
 
 export function TurnsView() {
   /** The newest turn of each page that was visited; undefined for the first page, which follows the log. */
@@ -86,7 +86,8 @@ function Turn({ turn: { turn, atMs, input, changes, kept, sent, patchBytes } }: 
       <details onToggle={({ currentTarget }) => setOpen((currentTarget as HTMLDetailsElement).open)}>
         <summary>
           <span class="turn">{turn.toLocaleString("en")}</span> <time>{timeText(atMs)}</time>{" "}
-          <b>{input === "birth" ? "first start" : shown(input)}</b> <span class="soft">{pieces.join(", ")}</span>
+          <b>{input === "birth" ? "first start" : shownWithPaths(input)}</b>{" "}
+          <span class="soft">{pieces.join(", ")}</span>
         </summary>
         {isOpen && (
           <>
@@ -97,12 +98,12 @@ function Turn({ turn: { turn, atMs, input, changes, kept, sent, patchBytes } }: 
                 </li>
               ))}
               {kept.map(({ text }) => (
-                <li key={text}>{shown(text)}</li>
+                <li key={text}>{shownWithPaths(text)}</li>
               ))}
               {sent.map(({ to, text }, i) => (
                 // biome-ignore lint/suspicious/noArrayIndexKey: the same message may be sent twice
                 <li key={i}>
-                  → {shown(to)}: {shown(text)}
+                  → {shown(to)}: {shownWithPaths(text)}
                 </li>
               ))}
               {changes.length + kept.length + sent.length === 0 && <li class="soft">It changed nothing.</li>}
@@ -118,10 +119,11 @@ function Turn({ turn: { turn, atMs, input, changes, kept, sent, patchBytes } }: 
 /** `bank.balance: 1 -> 2`, with the old value and the new one in colours. */
 function ChangeText({ text, path }: { readonly text: string; readonly path: string }) {
   const arrow = text.indexOf(" -> ", path.length);
-  if (!text.startsWith(`${path}: `) || arrow < 0) return <code>{shown(text)}</code>;
+  if (!text.startsWith(`${path}: `) || arrow < 0) return <code>{shownWithPaths(text)}</code>;
   return (
     <code>
-      {shown(path)}: <del>{shown(text.slice(path.length + 2, arrow))}</del> → <ins>{shown(text.slice(arrow + 4))}</ins>
+      {shownWithPaths(path)}: <del>{shown(text.slice(path.length + 2, arrow))}</del> →{" "}
+      <ins>{shown(text.slice(arrow + 4))}</ins>
     </code>
   );
 }

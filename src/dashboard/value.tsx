@@ -1,7 +1,7 @@
 /** A part of the state as text, coloured by kind. Longer containers are opened by state-view.tsx; this shows what it is given. */
 import { fieldText } from "../observe/format/field-text.ts";
 import type { ContainerView, View } from "../observe/format/view.ts";
-import { bytesText, shown } from "./format.ts";
+import { bytesText, shown, shownWithPaths } from "./format.ts";
 
 export function isContainer(view: View): view is ContainerView {
   return typeof view === "object" && view !== null && ["array", "object", "map", "set", "error"].includes(view.$);
@@ -84,5 +84,5 @@ export function Value({ view }: { readonly view: View }) {
       </ul>
     );
   const kind = typeof view === "object" ? (view?.$ ?? "null") : typeof view;
-  return <code class={`is-${kind}`}>{shown(simpleText(view))}</code>;
+  return <code class={`is-${kind}`}>{shownWithPaths(simpleText(view))}</code>;
 }

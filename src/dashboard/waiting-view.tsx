@@ -1,6 +1,7 @@
 /** The views of pending work: suspended calls with their lines, effects, dead letters and timers, each with the operator's actions. */
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { formatName } from "../base/service-key.ts";
 import type { DeadLetterReports } from "../node/operators/dead-letters.ts";
 import type { DeferredReports } from "../observe/state/deferred.ts";
 import type { EffectReport, EffectReports } from "../observe/state/effects.ts";
@@ -11,7 +12,7 @@ import { announce, useKeptFocus } from "./announce.ts";
 import { viewed } from "./ask.ts";
 import { ActionButton, Button, Table, Trouble } from "./parts.tsx";
 import { useAnswer, type Asked } from "./use-answer.ts";
-import { shown, spanText, timeText } from "./format.ts";
+import { shown, shownWithKeys, spanText, timeText } from "./format.ts";
 import { Value } from "./value.tsx";
 
 const everyMs = 5_000;
@@ -78,7 +79,7 @@ function RetryOrDrop({
   again(): Promise<void>;
 }) {
   const { noun, warning } = retried[list];
-  const about = `${noun.toLowerCase()} ${id}, ${shown(what)}`;
+  const about = `${noun.toLowerCase()} ${id}, ${shownWithKeys(what)}`;
   const retry = { command: `${list} retry`, ids: [id] } as const;
   const drop = { command: `${list} drop`, ids: [id] } as const;
   return (
@@ -178,10 +179,10 @@ function DeferredCalls() {
           {calls.map(({ id, what, from, waitsFor }) => (
             <tr key={id}>
               <th scope="row" class="what">
-                <code>{shown(what)}</code>
+                <code>{shownWithKeys(what)}</code>
               </th>
               <td>{shown(from)}</td>
-              <td>for {shown(waitsFor)}</td>
+              <td>for {shownWithKeys(waitsFor)}</td>
             </tr>
           ))}
         </Table>
@@ -206,7 +207,7 @@ function SuspendedCalls() {
                 {idInPart(id)}
               </th>
               <td class="what">
-                <code>{what === "" ? "a call that nobody awaits" : shown(what)}</code>
+                <code>{what === "" ? "a call that nobody awaits" : shownWithKeys(what)}</code>
                 {functions.map(({ function: title, file, line, locals }, i) => (
                   // biome-ignore lint/suspicious/noArrayIndexKey: a function may call itself
                   <div key={i} class="frame">
@@ -222,14 +223,14 @@ function SuspendedCalls() {
               </td>
               <td>
                 {since !== null && <b>{spanText(Date.now() - Date.parse(since))}</b>} for{" "}
-                {shown(waitsFor.join(", ")) || "nothing"}
+                {shownWithKeys(waitsFor.join(", ")) || "nothing"}
               </td>
               <td class="actions">
                 <ActionButton
                   done={again}
                   action={{
                     label: "Cancel",
-                    about: `call ${id}, ${shown(what)}`,
+                    about: `call ${id}, ${shownWithKeys(what)}`,
                     command: { command: "frames cancel", id },
                     result: `Call ${id} is cancelled`,
                     warning:
@@ -262,9 +263,9 @@ export function EffectsView() {
                 {idInPart(id)}
               </th>
               <td class="what">
-                <code>{shown(what)}</code>
+                <code>{shownWithKeys(what)}</code>
                 <div class="soft">
-                  {service !== null && `for ${shown(service)}`}
+                  {service !== null && `for ${shown(formatName(service))}`}
                   {since !== null && ` since ${timeText(since)}`}
                 </div>
               </td>
@@ -273,7 +274,7 @@ export function EffectsView() {
                 {nextTry !== undefined && <> until {timeText(nextTry)}</>}
                 {error !== undefined && (
                   <div class="error">
-                    {shown(error)}
+                    {shownWithKeys(error)}
                     {stack.map((line) => (
                       <div key={line} class="frame">
                         {shown(line)}
@@ -301,7 +302,7 @@ export function DeadView() {
       none="There are no dead letters."
       command="dead ls"
       rowsOf={(answer: DeadLetterReports) => answer.letters}
-      news={({ id, what }) => `New letter ${id}, ${shown(what)}`}
+      news={({ id, what }) => `New letter ${id}, ${shownWithKeys(what)}`}
     >
       {(letters, again) => (
         <Table name="Dead letters" heads={["ID", "Message", "Error", " Tries", ""]}>
@@ -324,7 +325,7 @@ export function DeadView() {
                 </details>
               </td>
               <td class="error">
-                {shown(error)}
+                {shownWithKeys(error)}
                 {stack.length > 0 && <div class="frame">{shown(stack[0]!)}</div>}
               </td>
               <td class="number">{attempts}</td>
@@ -350,7 +351,7 @@ export function TimersView() {
                 {idInPart(id)}
               </th>
               <td class="what">
-                <code>{shown(what)}</code>
+                <code>{shownWithKeys(what)}</code>
                 {name !== undefined && <div class="soft">{shown(name)}</div>}
               </td>
               <td>{timeText(dueAt)}</td>

@@ -2,6 +2,9 @@
 import type { HeapView } from "../heap/heap.ts";
 import type { Channel } from "../protocol/channel.ts";
 import type { Outbox } from "../protocol/outbox.ts";
+import type { KeyIndexes } from "../turn/keys/key-indexes.ts";
+import type { RowIndex } from "../turn/lists/row-index.ts";
+import type { RowTable } from "../turn/state/key-tables.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
 import type { KernelCounters, KernelLimits, KernelOptions } from "./contract/kernel-options.ts";
 import type { Reach } from "./peers/peers.ts";
@@ -33,7 +36,7 @@ export interface KernelView {
   readonly waitingRequests: number;
   /** Why requests from outside are refused at the moment; undefined when they are accepted. */
   readonly heldBack: string | undefined;
-  /** The node is moving answers out of memory that an earlier version has kept there, and is not ready before that. */
+  /** The node is writing answers to files that an earlier version has kept in memory, and is not ready until it has finished. */
   readonly isMakingRoom: boolean;
   readonly queue: { readonly timerCount: number };
 
@@ -61,6 +64,13 @@ export interface KernelView {
 
   readonly memory: Readonly<Pick<MemoryUse, "snapshot" | "addedBytes" | "verdict">>;
   readonly heap: HeapView;
+  /** `keyIndexes` is undefined if the app has no keys. */
+  readonly executor: { readonly keyIndexes: KeyIndexesView | undefined };
+}
+
+export interface KeyIndexesView extends Pick<KeyIndexes, "kinds" | "isLive"> {
+  readonly names: Pick<KeyIndexes["names"], "count" | "page">;
+  readonly lists: { readonly stored: { indexOf(rows: RowTable): Pick<RowIndex, "size" | "first" | "last"> } };
 }
 
 export type LedgerView = Readonly<Pick<RunLedger, "ended" | "uncleanStops" | "beganAt" | "attempt">> & {

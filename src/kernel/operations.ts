@@ -1,13 +1,16 @@
 /**
  * Operations that an operator requests from a running node, as system turns: retry or drop dead letters, drop, pause or
- * resume effects, cancel a call, forget a peer.
+ * resume effects, cancel a call, forget a peer, rebuild a list.
  */
 import { cancelCall } from "../async/suspended-calls.ts";
 import { MaceKenError } from "../base/error.ts";
+import { touch } from "../heap/changes/barrier.ts";
 import type { TurnInput } from "../turn/running/turn-input.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
 import { dropEffect, pauseEffect } from "../turn/failures/failed-effects.ts";
 import { dropLetter, retryLetter } from "../turn/failures/letter-operations.ts";
+import type { KeyIndexes } from "../turn/keys/key-indexes.ts";
+import { beginRebuild } from "../turn/keys/upkeep.ts";
 import { activeTurn, type ActiveTurn } from "../turn/running/active-turn.ts";
 import { findWaitingCall } from "../turn/state/suspended-call.ts";
 import type { ChannelRestarts } from "./peers/channel-restarts.ts";
@@ -16,6 +19,7 @@ import type { Operation } from "./contract/kernel-input.ts";
 export interface OperationPorts {
   readonly state: NodeState;
   readonly restarts: Pick<ChannelRestarts, "forgetPeer">;
+  readonly executor: { readonly keyIndexes: KeyIndexes | undefined };
 }
 
 export function operationTurn(kernel: OperationPorts, operation: Operation): Extract<TurnInput, { kind: "system" }> {
@@ -53,7 +57,21 @@ export function operationTurn(kernel: OperationPorts, operation: Operation): Ext
         what: `forget ${operation.peer}`,
         run: () => kernel.restarts.forgetPeer(operation.peer),
       };
+    case "rebuildList":
+      return {
+        kind: "system",
+        what: `rebuild the list ${operation.id}`,
+        run: () => rebuildList(activeTurn("list --rebuild"), kernel.executor.keyIndexes, operation.id),
+      };
   }
+}
+
+/** A stopped node has neither its app nor indexes. It only marks the list, and the next start finds that work to do. */
+function rebuildList(turn: ActiveTurn, indexes: KeyIndexes | undefined, id: string): void {
+  const reason = "an operator has asked for it";
+  const list = turn.state.lists?.get(id);
+  if (indexes !== undefined) beginRebuild(turn, indexes, id, reason);
+  else if (list !== undefined) touch(list).rebuild = { reason, after: "", ahead: new Map() };
 }
 
 /** Throws MK_CANCELLED at the `await` of the suspended function, which may catch the error and continue. */

@@ -8,6 +8,7 @@
 import { type Address, nodeOfAddress } from "../base/address.ts";
 import { MaceKenError } from "../base/error.ts";
 import { indexOfPart, nameOfPart } from "../base/part.ts";
+import { upkeepService } from "../base/service-key.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import type { ActiveTurn } from "./running/active-turn.ts";
 import { removeLetter } from "./state/dead-letters.ts";
@@ -90,6 +91,8 @@ export class Division {
       answered.add(message.call);
       if (caller !== undefined) this.#arrivals[caller]!.push({ payload });
     } else if (message.kind === "request") {
+      // Rows of global lists and requests for them are about the old parts. Part 0 asks the new ones for all their rows.
+      if (message.service === upkeepService) return;
       // The other node may have got it after the backup.
       if (isLeaving(message) && !this.#plan.keepsPeers)
         return this.lose(to, nodeOfAddress(message.service as Address), payload);
@@ -263,6 +266,9 @@ function keepOwn(turn: ActiveTurn, whole: NodeState, owners: WorkOwners, part: n
   });
   // `grown` describes records of the old log, and refers to objects of any key.
   delete written.grown;
+  const erasing = [...(whole.erasing ?? [])].filter((name) => owners.ofName(name) === part);
+  if (erasing.length > 0) written.erasing = new Set(erasing);
+  else delete written.erasing;
   for (const key of whole.keys.keys()) if (owners.ofKey(key) !== part) forgetKey(state, key);
   for (const [id, letter] of whole.dead) if (owners.ofLetter(letter) !== part) removeLetter(state, id);
 }

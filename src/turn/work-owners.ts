@@ -6,7 +6,7 @@
 import { DurablePromise, pending } from "../async/durable-promise.ts";
 import { MaceKenError } from "../base/error.ts";
 import { partOfName } from "../base/part.ts";
-import { nameOfKey, pathOfName, upkeepService } from "../base/service-key.ts";
+import { upkeepService } from "../base/service-key.ts";
 import { childrenOfObject } from "../heap/heap.ts";
 import { idOf, shapeIn } from "../heap/objects/mark.ts";
 import { isHeldLetter } from "./failures/held-calls.ts";
@@ -21,8 +21,9 @@ import {
   type RequestMessage,
   TimerState,
 } from "./state/node-state.ts";
+import { partInTombstone, serviceInFingerprint } from "./state/request-keys.ts";
 import { allServices, findService, indexServiceNames, nameOfService } from "./state/service-table.ts";
-import { serviceIn, serviceOfLetter } from "./keys/key-work.ts";
+import { nameOfLetter, serviceIn } from "./keys/key-work.ts";
 
 export interface DivisionPlan {
   /** The name of the whole node. */
@@ -103,15 +104,17 @@ export class WorkOwners {
   ofKey(key: string): number | undefined {
     const fingerprint = this.#state.keys.get(key)?.fingerprint;
     if (fingerprint === undefined) return undefined;
-    const service = serviceIn(fingerprint.slice(0, fingerprint.lastIndexOf(" ")));
-    const isOfKind = this.#state.kinds?.has(pathOfName(service)?.[0] ?? "") === true;
-    return this.ofName(isOfKind || this.#plan.named.has(service) ? service : nameOfKey(service));
+    const erased = partInTombstone(fingerprint);
+    return erased === undefined
+      ? this.ofName(serviceInFingerprint(this.#state, fingerprint))
+      : erased % this.#plan.count;
   }
 
-  ofLetter({ input }: DeadLetter): number {
+  ofLetter(letter: DeadLetter): number {
+    const { input } = letter;
     const { promise } = input as LetterOwners;
     if (promise !== undefined && isHeldLetter(input)) return this.of(promise);
-    return this.ofName(serviceOfLetter(input));
+    return this.ofName(nameOfLetter(letter));
   }
 
   #ofCall(call: number): number | undefined {

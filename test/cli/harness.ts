@@ -18,6 +18,8 @@ const oneProcess = fileURLToPath(new URL("one-process.mjs", import.meta.url));
 /** They load no program, so that one process can run them again and again. */
 const asking = [
   "inspect",
+  "keys",
+  "list",
   "log",
   "verify",
   "status",

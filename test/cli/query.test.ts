@@ -5,7 +5,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { evaluate } from "#maceken/cli/operate/query-expression.js";
-import { csvLine, plainOf, rowsOf } from "#maceken/cli/operate/query-rows.js";
+import { csvLine, rowsOf } from "#maceken/cli/operate/query-rows.js";
+import { plainOf } from "#maceken/observe/format/plain-value.js";
 import { call, Folder } from "./harness.ts";
 
 test("query: an expression over the services, as a table, CSV and JSON; with and without the app; beside the node and without it", async () => {

@@ -6,6 +6,7 @@
 import { writeSync } from "node:fs";
 import { MaceKenError, messageOf, ownStackOf, withoutFalseCalls } from "../../base/error.ts";
 import { visibleLine, visibleText } from "../../base/visible-text.ts";
+import { formatNames } from "../../observe/format/format-names.ts";
 import { programFrames } from "../../observe/format/program-frames.ts";
 
 /** Writes to stdout immediately, because `process.stdout` is a stream that takes milliseconds to create. */
@@ -51,7 +52,7 @@ export function printError(error: unknown, json: boolean): void {
 function errorAsText(error: unknown): string {
   if (error instanceof MaceKenError) {
     const debug = process.env["DEBUG"] === undefined ? "" : `\n${error.stack ?? ""}`;
-    return `${error.code}: ${messageText(error)}${locationOf(error)}\n  remedy: ${error.remedy}${debug}`;
+    return `${error.code}: ${formatNames(messageText(error))}${locationOf(error)}\n  remedy: ${error.remedy}${debug}`;
   }
   const what = error instanceof Error ? (error.stack ?? `${error.name}: ${error.message}`) : String(error);
   return `internal error: ${what}\n  remedy: This is a bug in maceken: please report it with these lines.`;
@@ -89,7 +90,7 @@ export function errorAsJson(error: unknown): object {
 /** Rows with aligned columns; numbers to the right. A row is one line, whatever its texts contain. */
 export function table(head: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
   const all = [head, ...rows].map((row) => row.map((cell) => visibleLine(String(cell))));
-  const widths = head.map((_, i) => Math.max(...all.map((row) => row[i]!.length)));
+  const widths = head.map((_, i) => all.reduce((width, row) => Math.max(width, row[i]!.length), 0));
   const right = head.map((_, i) => rows.length > 0 && rows.every((row) => typeof row[i] === "number"));
   const line = (row: readonly string[]): string =>
     row

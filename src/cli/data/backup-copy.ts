@@ -17,6 +17,8 @@ import { listPastFiles } from "../../log/disk/file-names.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import { callControl } from "../../node/operators/control-socket.ts";
+import { delay } from "../../base/timers-node.ts";
+import type { NodeStatus } from "../../node/operators/node-status.ts";
 import { partDirectory } from "../../node/discovery/parts-directory.ts";
 import { requireDirectory, whileRunning } from "../../observe/log/read-directory.ts";
 import { identityName } from "../../transport/identity-node.ts";
@@ -31,6 +33,8 @@ export interface BackupCopy {
   readonly parts: readonly CopiedPart[];
   /** Whether the copies have a consistent cut. A single log always has one. */
   readonly fits: boolean;
+  /** The stored names of erased keys whose data may still be in the backup, because their erasure took too long. */
+  readonly erasing: readonly string[];
 }
 
 export interface CopiedPart extends Copied {
@@ -51,9 +55,11 @@ export async function backUp(command: CommandSpec, node: NodeLogs, target: strin
   if (whole !== undefined) assertNew(target);
   if (log === undefined) await mapParts(node, async (directory) => openOriginal(command, disk, directory));
   assertNew(target);
+  const erasing = await awaitErasures(await localDirectories(node));
   let snapshots = await takeSnapshots(node);
   return withPartial(disk, target, async (partial) => {
-    if (whole === undefined) return { parts: await copyParts(command, disk, node, snapshots, partial), fits: true };
+    if (whole === undefined)
+      return { parts: await copyParts(command, disk, node, snapshots, partial), fits: true, erasing };
     const directories = node.parts.map((_, index) => partDirectory(partial, index));
     for (let attempt = 1; ; attempt++) {
       clearPartialParts(disk, partial);
@@ -62,7 +68,7 @@ export async function backUp(command: CommandSpec, node: NodeLogs, target: strin
       const mayChange = log !== undefined || copies.some(({ running }) => running);
       if (fits || !mayChange || attempt === maxAttempts) {
         writePartsFile(disk, partial, whole.name, copies.length);
-        return { parts: copies.map((copy, index) => ({ ...copy, turn: turns[index]! })), fits };
+        return { parts: copies.map((copy, index) => ({ ...copy, turn: turns[index]! })), fits, erasing };
       }
       snapshots = await takeSnapshots(node);
     }
@@ -127,6 +133,32 @@ async function lockUnlessRunning(directory: string): Promise<DirectoryLock | und
     if (error instanceof MaceKenError && error.code === "MK_DIRECTORY_LOCKED") return undefined;
     throw error;
   }
+}
+
+const erasureTimeoutMs = 60_000;
+const deliveryTimeoutMs = 2_000;
+const pollMs = 100;
+
+/** Waits for the erasures that are under way in running parts, so that the backup's state has nothing of them. Returns those that did not end in time. */
+async function awaitErasures(directories: readonly string[]): Promise<readonly string[]> {
+  const askAll = async (): Promise<NodeStatus[]> => {
+    const answers = await Promise.all(directories.map((directory) => callControl(directory, { command: "status" })));
+    return answers.filter((answer) => answer !== undefined) as NodeStatus[];
+  };
+  const listErasures = async (): Promise<string[]> => (await askAll()).flatMap(({ erasing = [] }) => erasing);
+  let left = await listErasures();
+  if (left.length === 0) return left;
+  for (let waitedMs = 0; left.length > 0 && waitedMs < erasureTimeoutMs; waitedMs += pollMs) {
+    await delay(pollMs);
+    const now = await listErasures();
+    left = left.filter((name) => now.includes(name));
+  }
+  // Messages to part 0 remove the rows of global lists. A busy node always has some messages under way, hence the timeout.
+  for (let waitedMs = 0; directories.length > 1 && waitedMs < deliveryTimeoutMs; waitedMs += pollMs) {
+    if ((await askAll()).every(({ waitingMessages }) => waitingMessages === 0)) break;
+    await delay(pollMs);
+  }
+  return left;
 }
 
 /** The answers of the running parts, by their directories. */

@@ -1,5 +1,6 @@
 /** `maceken backup`: makes a complete copy of a node's data, even while the node is running. The backup contains the node's private key. */
 import { resolve } from "node:path";
+import { formatName } from "../../base/service-key.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import type { NodeLogs } from "../command/each-part.ts";
@@ -16,6 +17,7 @@ export const command: CommandSpec = {
     "verify, inspect and log can read it as it is. It has everything that was durable when the command started, and the node's",
     "private key: keep it as private as the data directory. While it is incomplete, it is called BACKUP.partial.",
     "A node that is not running cannot be started until its backup is complete.",
+    "It first waits up to a minute for the erasures that a running node has begun. The log may still have older turns of those keys.",
     "Older turns in the node's history are not copied. If there are any, the command says so (`history` with --json).",
     "The backup of a node in parts has all of them, and they fit together: no message between parts is lost or repeated.",
   ].join("\n"),
@@ -30,7 +32,8 @@ export const command: CommandSpec = {
 
 async function run(input: CommandInput, node: NodeLogs): Promise<number> {
   const target = resolve(input.arguments["BACKUP"]!);
-  const { parts, fits } = await backUp(command, node, target);
+  const copy = await backUp(command, node, target);
+  const { parts, fits, erasing } = copy;
   const total: Total = {
     name: node.whole?.name ?? parts[0]!.name,
     turn: parts.reduce((sum, part) => sum + part.turn, 0),
@@ -39,8 +42,9 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
     running: parts.some((part) => part.running),
     history: parts.some((part) => part.history),
   };
-  if (input.flags["json"] === true) await printJson({ ...total, ...(node.whole && { fits, parts }) });
-  else await print(formatBackup(total, { parts, fits }));
+  if (input.flags["json"] === true)
+    await printJson({ ...total, ...(node.whole && { fits, parts }), ...(erasing.length > 0 && { erasing }) });
+  else await print(formatBackup(total, copy));
   return exitCode.ok;
 }
 
@@ -49,7 +53,7 @@ interface Total extends CopiedPart {
   readonly backup: string;
 }
 
-function formatBackup({ name, turn, bytes, backup, history }: Total, { parts, fits }: BackupCopy): string {
+function formatBackup({ name, turn, bytes, backup, history }: Total, { parts, fits, erasing }: BackupCopy): string {
   const extent =
     parts.length === 1
       ? `up to turn ${turn}`
@@ -62,6 +66,10 @@ function formatBackup({ name, turn, bytes, backup, history }: Total, { parts, fi
   if (history)
     lines.push(
       "The node's history still has older turns, with any data that were deleted since. To purge them, restart the node with --history-quota 0 and back it up again.",
+    );
+  if (erasing.length > 0)
+    lines.push(
+      `WARNING: the backup still has data of keys that are being erased: ${erasing.map(formatName).join(", ")}.`,
     );
   if (!fits)
     lines.push(

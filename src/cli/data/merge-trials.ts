@@ -1,5 +1,5 @@
 /** Merges the results of trying an upgrade on each part of a node into one result for the node. */
-import { firstValue, minOf, merged, type MergeRules } from "../../observe/state/merged.ts";
+import { firstValue, joinedBy, minOf, merged } from "../../observe/state/merged.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
 
 /** How many examples are kept for each kind of change. */
@@ -17,6 +17,7 @@ export function mergeTrials(parts: readonly UpgradeTrial[]): UpgradeTrial {
     classes: joinedBy(({ name, storedName }) => `${name} ${storedName}`),
     suspended: joinedBy(({ count: _, ...fate }) => JSON.stringify(fate), { await: firstValue, number: firstValue }),
     resume: joinedBy((each) => `${each.class} ${each.entry}`, { others: (lists) => [...new Set(lists.flat())] }),
+    rebuiltLists: joinedBy(({ name }) => name),
     messages: joinedBy(({ to }) => to),
     refused: joinedBy(({ what }) => what),
     changed: joinedBy(({ service }) => service, { first }),
@@ -25,16 +26,4 @@ export function mergeTrials(parts: readonly UpgradeTrial[]): UpgradeTrial {
     warnings: joinedBy(({ message }) => message),
     notes: joinedBy(({ message }) => message, { fields: firstValue }),
   });
-}
-
-/** A rule for lists: entries with the same key are merged. */
-function joinedBy<T extends object>(
-  keyOf: (entry: T) => string,
-  rules?: MergeRules<T>,
-): (lists: (readonly T[])[]) => T[] {
-  return (lists) => {
-    const alike = new Map<string, T[]>();
-    for (const entry of lists.flat()) alike.set(keyOf(entry), [...(alike.get(keyOf(entry)) ?? []), entry]);
-    return Array.from(alike.values(), (entries) => merged(entries, rules));
-  };
 }

@@ -11,6 +11,8 @@ import { Kernel } from "../../kernel/kernel.ts";
 import { noPeers } from "../../kernel/contract/kernel-options.ts";
 import type { KernelEffect, Note } from "../../kernel/contract/kernel-effect.ts";
 import { headsIn, KernelLoader, type UpgradeFacts, type UpgradeWarning } from "../../kernel/kernel-loader.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
+import { keyFigures } from "../../observe/state/key-figures.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { namedServices } from "../../turn/birth-and-restart.ts";
@@ -46,6 +48,8 @@ export interface UpgradeTrial {
     readonly upgraded: readonly string[];
   };
   readonly classes: UpgradeFacts["changes"];
+  /** The lists that would be rebuilt after the start, with the number of their keys. */
+  readonly rebuiltLists: readonly { readonly name: string; readonly keys: number; readonly reason: string }[];
   readonly deadLetters: readonly string[];
   /** What becomes of the calls that are suspended in async functions. */
   readonly suspended: readonly SuspendedFate[];
@@ -163,6 +167,7 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean,
       upgraded: facts.fromVersion >= app.version ? [] : before.filter((name) => names.includes(name)),
     },
     classes: facts.changes,
+    rebuiltLists: error === null ? rebuiltLists(kernel.view) : [],
     deadLetters: facts.lost,
     suspended,
     resume,
@@ -183,6 +188,14 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean,
       effect.kind === "note" && !warned.has(effect.note.message) ? [effect.note] : [],
     ),
   };
+}
+
+function rebuiltLists(kernel: KernelView): UpgradeTrial["rebuiltLists"] {
+  const { kinds = [], lists = [] } = keyFigures(kernel);
+  return lists.flatMap(({ name, rebuilding: reason }) => {
+    const { keys } = kinds.find((kind) => name.startsWith(`${kind.name}.`))!;
+    return reason === undefined || keys === 0 ? [] : [{ name, keys, reason }];
+  });
 }
 
 /** How many messages the records send to each peer. */

@@ -2,6 +2,7 @@
  * What the first turn of another version of an app changed in the state that was there before: which services, and some of the values. Code of the
  * version before would find these changes. New fields and new objects do not count.
  */
+import { isPathName, pathSeparator } from "../../base/service-key.ts";
 import type { LogWatch, RecordHead } from "../../kernel/kernel-loader.ts";
 import { NodeState } from "../../turn/state/node-state.ts";
 import { type Change, type ChangedObjects, changeLine } from "../../observe/state/describe-patch.ts";
@@ -58,13 +59,19 @@ export function changesByService({ changes, isPart }: TurnDescription): readonly
   const found = new Map<string, { service: string; values: number; isPart: boolean; first: string[] }>();
   for (const change of changes) {
     if (change.what === "new") continue;
-    const service = /^[^.[]*/.exec(change.path)![0];
+    const service = serviceOrKind(change.path);
     const known = found.get(service) ?? { service, values: 0, isPart: isPart === true, first: [] };
     found.set(service, known);
     known.values += change.count ?? 1;
     if (known.first.length < maxExamples) known.first.push(changeLine(change, maxLineLength));
   }
   return [...found.values()];
+}
+
+/** The changes of all keys of a kind are counted together. */
+function serviceOrKind(path: string): string {
+  const [name = ""] = /^(?:[^.[]|\.-)*/.exec(path)!;
+  return isPathName(name) ? name.split(pathSeparator).at(-2)! : name.split(".", 1)[0]!;
 }
 
 /** The class with the most changed objects comes first. */

@@ -11,6 +11,7 @@ import { loadApp } from "../command/load-app.ts";
 import { print, printError, printJson, errorAsJson } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { resumeWarnings, formatSuspendedFate } from "./suspended-fates.ts";
+import { formatPaths } from "../../observe/format/format-names.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import { whileRunning } from "../../observe/log/read-directory.ts";
 import type { PendingReport } from "../../observe/state/pending.ts";
@@ -26,6 +27,7 @@ export const command: CommandSpec = {
     "Loads the data into memory, runs the first turn of APP on them, and reports what would change and whether APP would start.",
     "Nothing is written, and the node can keep running. The upgrade itself happens when `maceken run` starts APP on DIR.",
     "`changes` counts the objects that this turn would change, for instance in `upgraded`, by class, and shows the first few values.",
+    "`lists` names the lists that would be rebuilt in the background after the start, and why.",
     "`classes` also counts objects that the state has lost since the last snapshot.",
     "`warnings` names likely harm that does not prevent the start, such as a field that seems to be renamed. Use --strict in scripts.",
     "With --take-back, APP may be older than the data: this shows what `maceken run --take-back` would do.",
@@ -93,6 +95,12 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
   ]);
   section("classes", trial.classes.flatMap(classRows));
   section("changes", changedObjectRows(trial.changedObjects ?? []));
+  section(
+    "lists",
+    trial.rebuiltLists.map(
+      ({ name, keys, reason }) => `${name}  rebuilt from ${countOf(keys, "key")}, because ${reason}`,
+    ),
+  );
   if (isWayBack)
     section(
       "stays as is",
@@ -147,7 +155,7 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
     lines.push(
       `Not checked: messages on their way from ${shortList(peers)}. Those for a service or method that this version lacks will fail; if nobody waits for the answer, they become dead letters.`,
     );
-  return `${[...lines, ...secondRun(trial)].map(visibleLine).join("\n")}\n`;
+  return `${[...lines, ...secondRun(trial)].map((line) => visibleLine(formatPaths(line))).join("\n")}\n`;
 }
 
 /** This warning is printed last, where nobody overlooks it. */
@@ -251,6 +259,7 @@ function isAlreadyReported(message: string, { classes, fromVersion, toVersion }:
   return (
     message === `upgraded from version ${fromVersion} to ${toVersion}` ||
     message === `taken back from version ${fromVersion} to ${toVersion}` ||
+    /^the list \S+ is rebuilt from /.test(message) ||
     /^the service \S+ of version \d+ is deleted$/.test(message) ||
     classes.some(({ name }) => message.startsWith(`${name}: `) || message.startsWith(`${name}.`))
   );

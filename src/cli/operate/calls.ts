@@ -1,6 +1,7 @@
 /** `maceken calls`: lists or cancels calls that are suspended in async functions. `ls` also shows deferred calls. */
 import { MaceKenError } from "../../base/error.ts";
 import type { InPart } from "../../node/operators/listing.ts";
+import { formatNames } from "../../observe/format/format-names.ts";
 import { type DeferredReport, deferredText } from "../../observe/state/deferred.ts";
 import { suspendedCallText, type SuspendedCallReport } from "../../observe/state/suspended.ts";
 import { type Order, runningField } from "./ask.ts";
@@ -59,7 +60,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   if (input.flags["deferred"] === true) {
     const deferred = await deferredCalls(node, app);
     if (isJson) await printJson(deferred);
-    else await print(deferred.map(deferredText).join("") || "no deferred calls\n");
+    else await print(formatNames(deferred.map(deferredText).join("")) || "no deferred calls\n");
     return;
   }
   const shown = await suspendedCalls(node, ids, app);
@@ -68,7 +69,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   else {
     const deferred = ids.all.length > 0 ? [] : await deferredCalls(node, app).catch(noneIfUnknown);
     const texts = shown.map((call) => `${call.part === undefined ? "" : `${call.part}/`}${suspendedCallText(call)}`);
-    await print([...texts, ...deferred.map(deferredText)].join("") || "no suspended calls\n");
+    await print(formatNames([...texts, ...deferred.map(deferredText)].join("")) || "no suspended calls\n");
   }
 }
 

@@ -3,6 +3,8 @@ import type { EffectAnswer, PauseAnswer } from "../../node/operators/effect-comm
 import type { InPart } from "../../node/operators/listing.ts";
 import type { EffectReport } from "../../observe/state/effects.ts";
 import { visibleLine } from "../../base/visible-text.ts";
+import { formatName } from "../../base/service-key.ts";
+import { formatNames } from "../../observe/format/format-names.ts";
 import { merged } from "../../observe/state/merged.ts";
 import { type Order, runningField } from "./ask.ts";
 import { type AskedNode, type AskedPart, idText, onNode, type PartResult, readAllPages } from "./asked-node.ts";
@@ -131,14 +133,14 @@ function listText(effects: readonly InPart<EffectReport>[]): string {
     ["ID", "EFFECT", "SERVICE", "STATE", "SINCE", "TRIES", "NEXT TRY", "KEY", "ERROR"],
     effects.map(({ what, service, state, paused, since, tries, nextTry, key, error, ...numbered }) => [
       idText(numbered),
-      what,
-      service ?? "-",
+      formatNames(what),
+      formatName(service ?? "-"),
       paused === true && state === "waits" ? "paused" : state,
       since ?? "-",
       tries ?? "-",
       nextTry ?? "-",
       key,
-      error ?? "-",
+      formatNames(error ?? "-"),
     ]),
   );
 }
@@ -149,7 +151,7 @@ function callsText(effects: readonly InPart<EffectReport>[]): string {
     .filter(({ stack }) => stack !== undefined)
     .map(
       ({ error = "", stack, ...numbered }) =>
-        `\n${idText(numbered)}  ${[visibleLine(error), ...stack!.map(visibleLine)].join("\n      ")}\n`,
+        `\n${idText(numbered)}  ${[visibleLine(formatNames(error)), ...stack!.map(visibleLine)].join("\n      ")}\n`,
     )
     .join("");
 }

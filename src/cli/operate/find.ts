@@ -13,6 +13,7 @@ import {
   unlistedPeers,
   type NodeResult,
 } from "../../node/operators/find-client.ts";
+import { formatNames, formatPaths } from "../../observe/format/format-names.ts";
 import { validateWord } from "../../observe/format/word-match.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { devDashboardsName, readDashboards } from "../command/dashboards-file.ts";
@@ -95,9 +96,9 @@ function linesOf({ node, address, problem, remedy, hits, more, gaps }: NodeResul
   const width = Math.max(0, ...titles.map(({ length }) => length));
   return [
     hits.length === 0 ? `${node}: nothing found` : node,
-    ...hits.flatMap(({ what, about }, i) => [
-      `  ${titles[i]!.padEnd(width)}  ${what}`,
-      ...about.map((line) => `  ${"".padEnd(width)}    ${line}`),
+    ...hits.flatMap(({ kind, what, about }, i) => [
+      `  ${titles[i]!.padEnd(width)}  ${kind === "state" ? formatPaths(what) : formatNames(what)}`,
+      ...about.map((line) => `  ${"".padEnd(width)}    ${formatPaths(line)}`),
     ]),
     ...(more.length === 0 ? [] : [`  There are more hits: ${more.map((kind) => hitTitles[kind]).join(", ")}.`]),
     ...gaps.map((gap) => `  ${gap}`),

@@ -5,6 +5,8 @@ import type { CommandArgs } from "../../node/operators/command-table.ts";
 import type { Inspection } from "../../observe/state/inspect.ts";
 import { printPending } from "../../observe/state/pending.ts";
 import { printService, printView } from "../../observe/format/print-view.ts";
+import { formatNames, formatPaths } from "../../observe/format/format-names.ts";
+import { serviceTextsIn, storedNamesOf } from "../../observe/format/typed-keys.ts";
 import { deepest } from "../../observe/format/view.ts";
 import type { NodeAnswer } from "./ask.ts";
 import { type AskedNode, onNode } from "./asked-node.ts";
@@ -25,7 +27,7 @@ export const command: CommandSpec = {
     {
       name: "PATH",
       optional: true,
-      help: 'what to show, such as bank or bank.accounts["a"]; default: all services, one level deep',
+      help: 'what to show, such as bank, bank.accounts["a"] or orgs/acme/tickets/17; default: all services, one level deep',
     },
   ],
   options: {
@@ -65,8 +67,8 @@ async function askPartOfService(
   app: string | undefined,
 ): Promise<NodeAnswer<Inspection & { readonly part: number }>> {
   const request = { command: "inspect", ...args } as const;
-  const words = request.path.split("[")[0]!.split(".");
-  const names = words.map((_, i) => words.slice(0, words.length - i).join("."));
+  const texts = serviceTextsIn(request.path);
+  const names = texts.flatMap((text) => storedNamesOf(text));
   const found = new Map<number, NodeAnswer<Inspection> | MaceKenError>();
   for (const name of names)
     for (const part of [partOfName(name, parts.length), 0]) {
@@ -78,9 +80,13 @@ async function askPartOfService(
     }
   const near = [...found.values()].map((error) => detailsOf(error as MaceKenError).near).find(Boolean) ?? null;
   const hint = near === null ? "" : `; did you mean ${near}?`;
-  throw new MaceKenError("MK_PATH_UNKNOWN", `there is no service ${JSON.stringify(words[0])}${hint}`, {
-    details: { near },
-  });
+  throw new MaceKenError(
+    "MK_PATH_UNKNOWN",
+    `there is no service ${JSON.stringify(request.path.split(/\.(?!-)|\[/, 1)[0])}${hint}`,
+    {
+      details: { near },
+    },
+  );
 }
 
 function ifUnknown(part: number): (error: unknown) => MaceKenError {
@@ -97,8 +103,10 @@ function detailsOf({ details }: MaceKenError): { readonly service?: string; read
 function textOf({ path, view, measured, pending }: Inspection): string {
   const few = measured === false ? `// too much to count while the node is running: sizes cover only a part\n` : "";
   if (path !== "" || typeof view !== "object" || view === null || view.$ !== "object")
-    return `${few}${printView(view)}\n`;
-  const services = (view.fields ?? []).map(([name, service]) => printService(name, service)).join("");
+    return `${few}${formatPaths(printView(view))}\n`;
+  const services = (view.fields ?? [])
+    .map(([name, service]) => formatPaths(printService(name, service), (each) => each === name))
+    .join("");
   const more = view.more === undefined ? "" : `// ${view.more.toLocaleString("en")} more\n`;
-  return `${few}${services}${more}${pending === undefined ? "" : printPending(pending)}`;
+  return `${few}${services}${more}${pending === undefined ? "" : formatNames(printPending(pending))}`;
 }

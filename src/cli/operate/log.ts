@@ -8,6 +8,9 @@ import { partOfName } from "../../base/part.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { groupsOf, verifyLog, type GroupReport } from "../../log/reading/verify.ts";
 import type { Change } from "../../observe/state/describe-patch.ts";
+import { formatName } from "../../base/service-key.ts";
+import { formatNames, formatPaths } from "../../observe/format/format-names.ts";
+import { storedNamesOf } from "../../observe/format/typed-keys.ts";
 import { Phrase } from "../../observe/format/phrase.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import type { TurnDescription } from "../../observe/log/describe-turn.ts";
@@ -36,7 +39,7 @@ export const command: CommandSpec = {
   ].join("\n"),
   arguments: [{ name: "DIR", help: "the data directory" }],
   options: {
-    service: { type: "string", value: "NAME", help: "show only what concerns this service" },
+    service: { type: "string", value: "NAME", help: "show only what concerns this service or key, such as orgs/acme" },
     from: { type: "number", value: "TURN", help: "start with this turn" },
     last: { type: "number", value: "N", help: "show only the last N turns" },
     app: {
@@ -79,8 +82,8 @@ async function run(input: CommandInput, { parts, log, whole }: NodeLogs): Promis
   }
   if (app !== undefined) await loadApp(app);
   // Only the app knows whether a service is named, and so in part 0, or keyed.
-  const wanted =
-    service === undefined ? parts : parts.filter((_, i) => i === 0 || i === partOfName(service, parts.length));
+  const partsOfService = storedNamesOf(service ?? "").map((name) => partOfName(name, parts.length));
+  const wanted = service === undefined ? parts : parts.filter((_, i) => i === 0 || partsOfService.includes(i));
   const logs: OpenLog[] = [];
   /** The copies of all logs have to exist at once, so each is opened within the previous one. */
   const openNext = (): Promise<void> => {
@@ -108,8 +111,9 @@ async function printLogs(logs: readonly OpenLog[], wholeName: string | undefined
   const turns = byTime(logs.map(({ read, index }) => turnsAbout(read, service, index)));
   // Each log has been cut to its own last turns already.
   const shown = last === undefined || logs.length === 1 ? turns : [...turns].slice(-last);
-  if (await printTurns(shown, wholeName ?? name, json)) return;
-  if (service !== undefined && !logs.some(({ read }) => read.services().includes(service))) {
+  const format = (text: string): string => formatPaths(text, (name) => logs.some(({ read }) => read.hasService(name)));
+  if (await printTurns(shown, wholeName ?? name, json, format)) return;
+  if (service !== undefined && !logs.some(({ read }) => storedNameIn(read, service) !== undefined)) {
     if (wholeName === undefined) throw noSuchService(name, service, read.services());
     throw new MaceKenError("MK_SERVICE_UNKNOWN", `${wholeName} has no service ${JSON.stringify(service)}`, {
       remedy: "`maceken inspect DIR` lists its services.",
@@ -146,11 +150,24 @@ async function printAll(lines: Iterable<string>): Promise<void> {
   if (page.length > 0) await print(`${page.join("\n")}\n`);
 }
 
-function noSuchService(node: string, service: string, services: readonly string[]): MaceKenError {
+/** The stored name of the service that the operator has typed; undefined if the turns so far have not had it. */
+function storedNameIn({ kinds, hasService }: TurnsRead, typed: string): string | undefined {
+  return storedNamesOf(typed, kinds()).find(hasService);
+}
+
+const maxListed = 50;
+
+function noSuchService(node: string, service: string, stored: readonly string[]): MaceKenError {
+  const services = stored.map(formatName);
   return new MaceKenError(
     "MK_SERVICE_UNKNOWN",
     `${node} has no service ${JSON.stringify(service)}${suggestion(service, services, "")}`,
-    { remedy: `Its services are: ${services.join(", ") || "none"}.` },
+    {
+      remedy:
+        services.length > maxListed
+          ? "`maceken keys DIR` lists its keys."
+          : `Its services are: ${services.join(", ") || "none"}.`,
+    },
   );
 }
 
@@ -162,11 +179,14 @@ function nothingText(first: number, last: number, service: string | undefined): 
 }
 
 type ShownTurn = TurnDescription & { readonly part?: number };
-type ChangeLine = (change: Change, width: number) => string;
+type Format = (text: string) => string;
+type ChangeLine = (change: Change, width: number, format: Format) => string;
 
-function* turnsAbout({ turns }: TurnsRead, service: string | undefined, part?: number): Generator<ShownTurn> {
-  for (const whole of turns) {
-    const turn = service === undefined ? whole : narrowedTo(whole, service);
+function* turnsAbout(read: TurnsRead, service: string | undefined, part?: number): Generator<ShownTurn> {
+  let name: string | undefined;
+  for (const whole of read.turns) {
+    if (service !== undefined) name ??= storedNameIn(read, service);
+    const turn = service === undefined ? whole : narrowedTo(whole, name ?? service);
     if (turn !== undefined) yield part === undefined ? turn : { part, ...turn };
   }
 }
@@ -184,14 +204,14 @@ function* byTime(logs: readonly Generator<ShownTurn>[]): Iterable<ShownTurn> {
 }
 
 /** Returns whether there were any turns. */
-async function printTurns(turns: Iterable<ShownTurn>, node: string, json: boolean): Promise<boolean> {
+async function printTurns(turns: Iterable<ShownTurn>, node: string, json: boolean, format: Format): Promise<boolean> {
   const { changeLine } = await import("../../observe/state/describe-patch.ts");
   let isAny = false;
   function* lines(): Iterable<string> {
     for (const turn of turns) {
       isAny = true;
       if (json) yield JSON.stringify({ node, ...turn, at: new Date(turn.atMs).toISOString(), changes: turn.changes });
-      else yield* turnText(turn, changeLine);
+      else yield* turnText(turn, changeLine, format);
     }
   }
   await printAll(lines());
@@ -201,12 +221,13 @@ async function printTurns(turns: Iterable<ShownTurn>, node: string, json: boolea
 function* turnText(
   { part, turn, atMs, input, changes, kept, sent, patchBytes }: ShownTurn,
   changeLine: ChangeLine,
+  format: Format,
 ): Iterable<string> {
-  const head = `${part === undefined ? "" : `${part}/`}${turn}  ${new Date(atMs).toISOString().replace("T", " ")}  ${input === "birth" ? "first start" : input}`;
+  const head = `${part === undefined ? "" : `${part}/`}${turn}  ${new Date(atMs).toISOString().replace("T", " ")}  ${input === "birth" ? "first start" : format(input)}`;
   yield `${head}${" ".repeat(Math.max(2, 78 - head.length))}${readableBytes(patchBytes)}`;
-  for (const change of changes) yield `    ${changeLine(change, textWidth)}`;
-  for (const { text } of kept) yield `    ${new Phrase([text]).within(textWidth)}`;
-  for (const { to, text } of sent) yield `    ${new Phrase([`-> ${to}: ${text}`]).within(textWidth)}`;
+  for (const change of changes) yield `    ${changeLine(change, textWidth, format)}`;
+  for (const { text } of kept) yield `    ${new Phrase([format(text)]).within(textWidth)}`;
+  for (const { to, text } of sent) yield `    ${new Phrase([`-> ${to}: ${formatNames(text)}`]).within(textWidth)}`;
 }
 
 /** Longer lines are cut. --json prints everything, and `inspect` shows the current state. */
@@ -214,11 +235,12 @@ const textWidth = 114;
 
 /** The turn with only the changes that concern one service; undefined if nothing in it does. */
 function narrowedTo(turn: TurnDescription, service: string): TurnDescription | undefined {
-  const changes = turn.changes.filter(
-    ({ path }) => path === service || path.startsWith(`${service}.`) || path.startsWith(`${service}[`),
-  );
+  // `.-` continues a stored name, and any other dot begins a field or a method.
+  const isEnd = (rest: string): boolean => /^(?:$|\[|\.(?!-))/.test(rest);
+  const changes = turn.changes.filter(({ path }) => path.startsWith(service) && isEnd(path.slice(service.length)));
   const kept = turn.kept.filter((each) => each.service === service);
-  const about = turn.input.includes(` ${service}.`);
+  const [, ...rests] = turn.input.split(` ${service}.`);
+  const about = rests.some((rest) => isEnd(`.${rest}`));
   return changes.length + kept.length > 0 || about ? { ...turn, changes, kept } : undefined;
 }
 

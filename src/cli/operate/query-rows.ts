@@ -1,11 +1,11 @@
 /**
- * The result of a query as rows: one for each item, with a column for each field, private ones too. Also what JSON and CSV
- * show of a value: plain data, without classes. Reads, and changes nothing.
+ * The result of a query as rows: one for each item, with a column for each field, private ones too. Also writes rows
+ * as CSV. Reads, and changes nothing.
  */
-import { MaceKenError } from "../../base/error.ts";
 import { builtInOf } from "../../codec/built-in.ts";
 import { refAddress } from "../../codec/ref-value.ts";
-import { deepest, fieldsOf } from "../../observe/format/view.ts";
+import { plainOf } from "../../observe/format/plain-value.ts";
+import { fieldsOf } from "../../observe/format/view.ts";
 
 export interface QueryRows {
   readonly columns: readonly string[];
@@ -45,39 +45,6 @@ function hasFields(value: unknown): value is object {
   if (typeof value !== "object" || value === null || refAddress(value) !== undefined) return false;
   const kind = builtInOf(value);
   return kind === undefined || kind === "object" || kind === "nullObject" || value instanceof Error;
-}
-
-/**
- * What JSON shows of a value: dates, bigints and refs as texts, a Map as an object if its keys are texts and otherwise as
- * entries, a Set as a list. Errors: MK_QUERY_FAILED for an object that contains itself, or is nested too deeply.
- */
-export function plainOf(value: unknown, around: readonly object[] = []): unknown {
-  if (typeof value === "bigint" || typeof value === "symbol" || typeof value === "function") return String(value);
-  if (typeof value !== "object" || value === null) return value;
-  const address = refAddress(value);
-  if (address !== undefined) return address;
-  const kind = builtInOf(value);
-  if (kind === "date") return Number.isNaN(Number(value)) ? null : (value as Date).toISOString();
-  if (kind === "regexp") return String(value);
-  if (kind === "arrayBuffer") return [...new Uint8Array(value as ArrayBuffer)];
-  if (kind === "typedArray") return Array.from(value as Uint8Array, (each) => plainOf(each));
-  if (around.includes(value) || around.length >= deepest)
-    throw new MaceKenError(
-      "MK_QUERY_FAILED",
-      around.includes(value) ? "the result contains an object that contains itself" : "the result is nested too deeply",
-      { remedy: "Ask for single fields: `.map(({ id, state }) => ({ id, state }))`." },
-    );
-  const inside = [...around, value];
-  const plain = (each: unknown): unknown => plainOf(each, inside);
-  if (Array.isArray(value)) return value.map(plain);
-  if (value instanceof Set) return Array.from(value, plain);
-  if (value instanceof Map) {
-    const entries = Array.from(value as Map<unknown, unknown>, ([key, each]) => [key, plain(each)] as const);
-    return entries.every(([key]) => typeof key === "string")
-      ? Object.fromEntries(entries as [string, unknown][])
-      : entries.map(([key, each]) => [plain(key), each]);
-  }
-  return Object.fromEntries(fieldsOf(value).map(([name, field]) => [name, plain(field)]));
 }
 
 /** A spreadsheet takes a text that begins with one of these for a formula, and runs it. Numbers are none. */

@@ -1,5 +1,9 @@
 /** `maceken status`: prints a node's state in figures. Changes nothing. */
 import { visibleLine } from "../../base/visible-text.ts";
+import { formatName } from "../../base/service-key.ts";
+import { formatNames } from "../../observe/format/format-names.ts";
+import { formatListState } from "../../observe/format/list-state.ts";
+import type { KeyFigures } from "../../observe/state/key-figures.ts";
 import { showHostPort } from "../../transport/addresses.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { nameOfOwner } from "../../log/disk/directory-lock-node.ts";
@@ -19,7 +23,7 @@ import { print, printJson } from "../command/output.ts";
 
 export const command: CommandSpec = {
   name: "status",
-  summary: "show a node's turns, peers, queues and counters",
+  summary: "show a node's turns, keys, lists, peers, queues and counters",
   description: [
     "Asks the node if it is running; otherwise reads the directory from disk.",
     "The data id (`incarnation` in JSON) is new whenever the node starts with an empty or a restored directory.",
@@ -60,13 +64,33 @@ function printOnePiece({ answer, running, holder }: PartResult<NodeStatus>, isJs
   return print(figuresText(state, answer, running));
 }
 
+type Line = readonly [label: string, value: unknown];
+
 function figuresText(running: string, figures: object, withCounters: boolean): string {
-  const { counters, ...rest } = figures as { readonly counters: object };
-  const rows: [string, unknown][] = [["running", running], ...Object.entries(rest)];
+  const { counters, kinds, lists, erasing, ...rest } = figures as KeyFigures & { readonly counters: object };
+  const lines: Line[] = [["running", running]];
+  for (const [name, value] of Object.entries(rest)) {
+    lines.push([words(name), value]);
+    if (name === "keyedServices") lines.push(...keyLines(kinds, lists, erasing));
+  }
   if (withCounters)
-    rows.push(...Object.entries(counters).map(([name, value]): [string, unknown] => [`${name} since start`, value]));
-  const width = Math.max(...rows.map(([name]) => words(name).length));
-  return rows.map(([name, value]) => `${words(name).padEnd(width)}  ${visibleLine(show(value))}\n`).join("");
+    for (const [name, value] of Object.entries(counters)) lines.push([words(`${name} since start`), value]);
+  const width = Math.max(...lines.map(([label]) => label.length));
+  return lines.map(([label, value]) => `${label.padEnd(width)}  ${visibleLine(formatNames(show(value)))}\n`).join("");
+}
+
+function keyLines(
+  kinds: KeyFigures["kinds"] = [],
+  lists: KeyFigures["lists"] = [],
+  erasing: KeyFigures["erasing"] = [],
+): Line[] {
+  const lines = kinds.map(({ name, keys }): Line => [`kind ${name}`, `${keys} ${keys === 1 ? "key" : "keys"}`]);
+  for (const list of lists) {
+    const rows = `${list.rows} ${list.rows === 1 ? "row" : "rows"}`;
+    lines.push([`list ${list.name}`, [rows, formatListState(list) ?? []].flat()]);
+  }
+  if (erasing.length > 0) lines.push(["being erased", erasing.map(formatName)]);
+  return lines;
 }
 
 /** Turns `deadLetters` into `dead letters`. Some fields of the JSON have plainer names here. */

@@ -1,4 +1,5 @@
 /** `maceken timers`: lists the durable timers of a node. */
+import { formatNames } from "../../observe/format/format-names.ts";
 import { rhythmOf } from "../../observe/state/timers.ts";
 import { type AskedNode, idText, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
@@ -27,7 +28,13 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
     await print(
       table(
         ["ID", "DUE", "WHAT", "NAME", "AGAIN"],
-        timers.map((timer) => [idText(timer), timer.dueAt, timer.what, timer.name ?? "-", rhythmOf(timer) || "-"]),
+        timers.map((timer) => [
+          idText(timer),
+          timer.dueAt,
+          formatNames(timer.what),
+          timer.name ?? "-",
+          rhythmOf(timer) || "-",
+        ]),
       ),
     );
 }

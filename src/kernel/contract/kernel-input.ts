@@ -109,6 +109,7 @@ export type Operation =
   | { readonly kind: "dropEffect"; readonly key: string }
   | { readonly kind: "pauseEffect" | "resumeEffect"; readonly name: string }
   | { readonly kind: "forgetPeer"; readonly peer: string }
+  | { readonly kind: "rebuildList"; readonly id: string }
   /** `id` identifies the suspended call, as `maceken calls ls` shows it. */
   | { readonly kind: "cancelCall"; readonly id: number };
 

@@ -12,6 +12,7 @@ import { decodeAnswer } from "../../turn/state/kept-answers.ts";
 import { type NodeState, withTrace } from "../../turn/state/node-state.ts";
 import {
   acknowledgeSession,
+  erasedFingerprint,
   fingerprintOf,
   idempotencyKey,
   isPageKey,
@@ -102,7 +103,7 @@ export class ClientRequests {
       const why = forgetsOne(request, state) ? undefined : this.#answers.refusal(state);
       return why === undefined ? { kind: "run", input } : refuse("MK_KEYS_FULL", why);
     }
-    if (known.fingerprint !== fingerprint)
+    if (known.fingerprint !== fingerprint && known.fingerprint !== erasedFingerprint(fingerprint, service))
       return refuse("MK_KEY_REUSED", "this Idempotency-Key was used for another request");
     const { answer } = known;
     if (typeof answer === "number") {

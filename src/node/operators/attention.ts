@@ -71,6 +71,7 @@ export async function attentionOf(watched: Watched, nowMs: number): Promise<Atte
   found.push(...(await stuckCalls(kernel, nowMs)));
   found.push(...(await failingEffects(kernel, effects)));
   found.push(...pausedEffects(kernel));
+  found.push(...failedLists(kernel));
   found.push(...(await deadLetters(kernel)));
   const { untrackedWrites } = kernel.counters;
   if (untrackedWrites > 0)
@@ -329,6 +330,16 @@ function whereToLook([first = ""]: readonly string[], next: string | undefined):
   if (first.startsWith(`${reply}outside `)) return "Look at the effects: one is slow or fails.";
   if (first.startsWith(reply)) return "This node itself should answer: look at what its other calls wait for.";
   return "Look in the code for what should end the wait.";
+}
+
+function failedLists({ state }: KernelView): Attention[] {
+  const failed = [...(state.lists ?? [])].filter(([, { hasFailed }]) => hasFailed === true);
+  return failed.slice(0, maxOfKind).map(([name]) => ({
+    level: "warn",
+    what: `The list ${name} is incomplete`,
+    why: "its function threw for some keys when the list was rebuilt, so their rows are missing",
+    remedy: "The node's notes name a key and have the stack. Repair the function; the next start rebuilds the list.",
+  }));
 }
 
 /** Paused effects are reported because the operator may have forgotten to resume them. */

@@ -42,6 +42,7 @@ import {
   type PauseAnswer,
   pauseEffects,
 } from "./effect-commands.ts";
+import { keyCommands } from "./key-commands.ts";
 import { listing } from "./listing.ts";
 import { mergeInspections, mergePeers, type PeerRow } from "./merge-answers.ts";
 import { mergeStatus, statusOf } from "./node-status.ts";
@@ -72,6 +73,8 @@ export const commandTable = {
   }),
 
   snapshot: writes({ arguments: {}, answer: (node) => node.snapshot() }),
+
+  ...keyCommands,
 
   "timers ls": listing({
     field: "timers",

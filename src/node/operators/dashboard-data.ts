@@ -1,4 +1,5 @@
 /** What a node tells its dashboard (src/dashboard), beside the answers to an operator's commands. Only types. */
+import type { KeyFigures } from "../../observe/state/key-figures.ts";
 import type { PartView } from "../../observe/state/missing-parts.ts";
 import type { PeerReport } from "../../observe/state/peers.ts";
 import type { TurnDescription } from "../../observe/log/describe-turn.ts";
@@ -29,7 +30,7 @@ export interface TimesOf {
   readonly sum: number;
 }
 
-export interface Overview {
+export interface Overview extends KeyFigures {
   readonly name: string;
   readonly version: number;
   readonly services: readonly string[];

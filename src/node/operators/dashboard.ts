@@ -6,6 +6,7 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Histogram, Histograms } from "../../base/histogram.ts";
 import { wallMs } from "../../base/timers-node.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
+import { keyFigures } from "../../observe/state/key-figures.ts";
 import type { DriverFigures } from "../../observe/state/metrics.ts";
 import { isInTrouble, isOwnPart } from "../../observe/state/own-parts.ts";
 import { peerReport } from "../../observe/state/peers.ts";
@@ -100,6 +101,7 @@ async function overviewOf(options: DashboardOptions): Promise<Overview> {
     version: state.version,
     services: Array.from(state.services.keys()).slice(0, maxServices),
     keys: state.keyed?.size,
+    ...keyFigures(kernel),
     atMs,
     uptimeMs: Math.round(process.uptime() * 1_000),
     executed,

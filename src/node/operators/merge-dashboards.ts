@@ -3,6 +3,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { indexOfPart, nameOfPart, type NodePart } from "../../base/part.ts";
 import { wallMs } from "../../base/timers-node.ts";
 import { Hits } from "../../observe/state/hits.ts";
+import { keyFigureRules } from "../../observe/state/key-figures.ts";
 import { firstValue, minOf, merged } from "../../observe/state/merged.ts";
 import { causeTexts, missedParts, mixedVersions, formatPartIndexes } from "../../observe/state/missing-parts.ts";
 import type { Machine } from "../discovery/machines-table.ts";
@@ -64,6 +65,7 @@ export async function mergeOverviews(answered: readonly PartAnswer<Overview>[], 
       turnTimes: timesByName,
       syncTimes: addedTimes,
       dashboards: firstValue,
+      ...keyFigureRules,
     },
   );
   return {

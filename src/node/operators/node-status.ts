@@ -1,5 +1,6 @@
 /** The answer to the command `status`: a node's figures, and the totals of its parts. */
 import type { KernelView } from "../../kernel/kernel-view.ts";
+import { type KeyFigures, keyFigureRules, keyFigures } from "../../observe/state/key-figures.ts";
 import { firstValue, minOf, merged } from "../../observe/state/merged.ts";
 import type { PartView } from "../../observe/state/missing-parts.ts";
 import { isOwnPart } from "../../observe/state/own-parts.ts";
@@ -7,13 +8,14 @@ import { peerReports } from "../../observe/state/peers.ts";
 import type { MergedNode, PartAnswer, NodeReader } from "./command-row.ts";
 
 /** The fields of the answer that code reads; the others are only printed. A stopped node or an older one lacks some. */
-export interface NodeStatus extends Partial<PartView> {
+export interface NodeStatus extends Partial<PartView>, KeyFigures {
   readonly name?: string;
   readonly part?: number;
   readonly version?: number;
   readonly keyedServices?: number;
   readonly durable?: number;
   readonly deadLetters?: number;
+  readonly waitingMessages?: number;
   readonly heldBack?: string | null;
   readonly pid?: number;
   readonly uptimeMs?: number;
@@ -34,7 +36,14 @@ export function mergeStatus(
   { name, count }: MergedNode,
 ): NodeStatus {
   const all = answers.map(({ answer }) => answer);
-  const rules = { name: () => name, version: minOf, uptimeMs: minOf, pid: firstValue, address: firstValue };
+  const rules = {
+    name: () => name,
+    version: minOf,
+    uptimeMs: minOf,
+    pid: firstValue,
+    address: firstValue,
+    ...keyFigureRules,
+  };
   const { part: _, missingParts: __, seesOtherVersion: ___, ...totals } = merged<NodeStatus>(all, rules);
   const ofPart0 = answers.find(({ part }) => part === 0)?.answer;
   // Scripts wait for this field after a start, so it is there only when one parent has all parts.
@@ -66,6 +75,7 @@ function storedFigures(kernel: KernelView): object {
     durable: kernel.durable,
     services: [...state.services.keys()],
     ...(state.keyed === undefined ? {} : { keyedServices: state.keyed.size }),
+    ...keyFigures(kernel),
     peers:
       state.part === undefined
         ? channels.size

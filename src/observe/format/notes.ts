@@ -4,8 +4,10 @@
  * their turn is durable, and nothing depends on them.
  */
 import { styleText } from "node:util";
+import { formatName } from "../../base/service-key.ts";
 import { visibleLine, visibleText } from "../../base/visible-text.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import { formatNames } from "./format-names.ts";
 import { programFrames } from "./program-frames.ts";
 
 export interface NoteOutput {
@@ -65,7 +67,7 @@ function textLine(
   part: number | undefined,
   paint = (_: Note["level"], text: string): string => text,
 ): string {
-  let line = `${timeOfDay(now)} ${paint(level, level.padEnd(5))} ${part === undefined ? "" : `[part ${part}] `}${code === undefined ? "" : `${visibleLine(code)} `}${service === undefined ? "" : `${visibleLine(service)}: `}${visibleLine(message)}`;
+  let line = `${timeOfDay(now)} ${paint(level, level.padEnd(5))} ${part === undefined ? "" : `[part ${part}] `}${code === undefined ? "" : `${visibleLine(code)} `}${service === undefined ? "" : `${visibleLine(formatName(service))}: `}${visibleLine(formatNames(message))}`;
   let stack: string | undefined;
   let remedy: string | undefined;
   for (const [key, value] of Object.entries(fields ?? {})) {
@@ -89,7 +91,7 @@ function timeOfDay(now: Date): string {
 }
 
 function show(value: unknown): string {
-  const text = typeof value === "string" ? value : (JSON.stringify(plain(value)) ?? String(value));
+  const text = typeof value === "string" ? formatNames(value) : (JSON.stringify(plain(value)) ?? String(value));
   const short = text.length > maxValueLength ? `${text.slice(0, maxValueLength)}…` : text;
   return typeof value === "string" && /[\s"=]/.test(short) ? visibleText(JSON.stringify(short)) : visibleLine(short);
 }

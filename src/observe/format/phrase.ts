@@ -3,6 +3,7 @@
  * none of them hides another.
  */
 import { visibleLine } from "../../base/visible-text.ts";
+import { formatNames } from "./format-names.ts";
 
 /** Part of a phrase that may be cut. */
 export interface Long {
@@ -21,6 +22,13 @@ export class Phrase {
 
   get text(): string {
     return this.#pieces.map((piece) => (typeof piece === "string" ? piece : piece.long)).join("");
+  }
+
+  /** Applies `format` to the text of each piece. */
+  map(format: (text: string) => string): Phrase {
+    return new Phrase(
+      this.#pieces.map((piece) => (typeof piece === "string" ? format(piece) : long(format(piece.long)))),
+    );
   }
 
   /** The phrase in at most `width` columns. */
@@ -77,7 +85,9 @@ export function letterText(
   { what, args }: { readonly what: string; readonly args?: string | undefined },
   width: number,
 ): string {
-  const name = visibleLine(what);
+  const name = visibleLine(formatNames(what));
   if (args === undefined) return name;
-  return phrase`${name}(${long(visibleLine(args))})`.within(Math.max(width, name.length + 2 + minArgumentsLength));
+  return phrase`${name}(${long(visibleLine(formatNames(args)))})`.within(
+    Math.max(width, name.length + 2 + minArgumentsLength),
+  );
 }

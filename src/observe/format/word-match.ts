@@ -1,6 +1,7 @@
 /** Decides whether a value is what an operator searches for. Tests one value, and not the values that it contains. */
 import { MaceKenError } from "../../base/error.ts";
 import { refAddress } from "../../codec/ref-value.ts";
+import { formatNames } from "./format-names.ts";
 
 export type Matches = (value: unknown) => boolean;
 
@@ -31,17 +32,19 @@ export function matchingWord(word: string): Matches {
 }
 
 function matching(whole: string, isIn: (text: string) => boolean): Matches {
+  // The text may contain the stored name of a key, which an operator types as its caller wrote it.
+  const isInName = (text: string): boolean => isIn(text) || (text.includes(".-") && isIn(formatNames(text)));
   return (value) => {
     switch (typeof value) {
       case "string":
-        return isIn(value);
+        return isInName(value);
       case "number":
       case "bigint":
       case "boolean":
         return String(value) === whole;
       default: {
         const address = typeof value === "object" && value !== null ? refAddress(value) : undefined;
-        return address !== undefined && isIn(address);
+        return address !== undefined && isInName(address);
       }
     }
   };

@@ -21,6 +21,7 @@ import {
   type LocalMessage,
   type RequestMessage,
 } from "../../turn/state/node-state.ts";
+import { handlerInFingerprint } from "../../turn/state/request-keys.ts";
 import { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import { TimedPromise } from "../../turn/state/timed-promises.ts";
 import { allServices } from "../../turn/state/service-table.ts";
@@ -66,6 +67,7 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
   readonly #onTurn: (turn: TurnDescription) => void;
   readonly #peerAt: (index: number) => string | undefined;
   #state: NodeState | undefined;
+  #erasing: object | undefined;
 
   /** `peerAt` returns the peer of a channel that a snapshot introduced: later records do not name it. */
   constructor(
@@ -88,7 +90,8 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
     for (const { index, peer } of head.peers) this.#peers.set(index, peer);
     const born = this.#state === undefined;
     if (born) this.begin(root);
-    const system = new SystemDescriber(this.paths, root as NodeState, now);
+    const system = new SystemDescriber(this.paths, root as NodeState, now, this.#erasing);
+    this.#erasing = (root as NodeState).erasing;
     const changes = this.take((object, entries, before) => system.take(object, entries, before));
     for (const [name, service] of allServices({ services: (root as NodeState).services }))
       this.paths.name(service, name);
@@ -118,12 +121,18 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
     return this.#state === undefined ? [] : Array.from(allServices(this.#state), ([name]) => name);
   }
 
+  /** Undefined before the first turn. */
+  get state(): NodeState | undefined {
+    return this.#state;
+  }
+
   #peer(index: number): string {
     return this.#peers.get(index) ?? this.#peerAt(index) ?? `channel ${index}`;
   }
 
   #nameRoot(root: NodeState): void {
     this.#state = root;
+    this.#erasing = root.erasing;
     this.paths.name(root, "(node)");
     for (const [name, service] of allServices(root)) this.paths.name(service, name);
   }
@@ -153,7 +162,11 @@ class SystemDescriber {
 
   readonly #tables: ReadonlyMap<object, DescribeEntry>;
 
-  constructor(paths: PatchDescriber["paths"], state: NodeState, now: number) {
+  /** The table of erasures before and after the turn, because the last turn of an erasure removes it from the state. */
+  readonly #erasing: readonly (object | undefined)[];
+
+  constructor(paths: PatchDescriber["paths"], state: NodeState, now: number, erasingBefore: object | undefined) {
+    this.#erasing = [erasingBefore, state.erasing];
     this.#paths = paths;
     this.#state = state;
     this.#now = now;
@@ -173,6 +186,7 @@ class SystemDescriber {
     if (object === state.suspended || object === state.holds) return this.#callsEnded(entries);
     // The outline describes the code, so its changes are not changes of the data.
     if (object === state.outline) return true;
+    if (this.#keyTables(object, entries, before)) return true;
     // These objects only count dead letters and stored answers, which are described themselves.
     const { answers, refused } = state;
     if (refused !== undefined && [refused, ...Map.prototype.values.call(refused)].includes(object)) return true;
@@ -185,6 +199,28 @@ class SystemDescriber {
       else if (kind === operation.set) report("new", key, Map.prototype.get.call(object as Map<unknown, unknown>, key));
     }
     return true;
+  }
+
+  /** Describes a change in the tables of kinds, lists and erasures. Returns false for any other object. */
+  #keyTables(object: object, entries: Entries, before: unknown): boolean {
+    const { kinds, lists, ended } = this.#state;
+    if (object === kinds || object === lists || object === ended || this.#erasing.includes(object)) return true;
+    for (const [id, list] of lists ?? []) {
+      if (object === list) {
+        const wasRebuilding = (before as Map<string, unknown>).get("rebuild") !== undefined;
+        if (wasRebuilding !== (list.rebuild !== undefined))
+          this.#keep(list.rebuild ? `list ${id} is rebuilt, because ${list.rebuild.reason}` : `list ${id} is complete`);
+        return true;
+      }
+      const copies = [...(list.copies?.values() ?? [])];
+      if (object === list.rows || copies.some(({ rows }) => rows === object)) {
+        for (const { kind, key } of entries ?? [])
+          this.#keep(`list ${id}: rows of ${key} ${kind === operation.delete ? "removed" : "written"}`, String(key));
+        return true;
+      }
+      if ([list.rebuild, list.rebuild?.ahead, list.copies, ...copies].includes(object as never)) return true;
+    }
+    return false;
   }
 
   #tablesOf(state: NodeState): ReadonlyMap<object, DescribeEntry> {
@@ -210,8 +246,10 @@ class SystemDescriber {
       [
         keys,
         (what, key, entry: KeyState) => {
-          if (what === "new") this.keyed = `request ${methodOf(entry)} with ${keyName(key)}`;
-          else this.#keep(`${keyName(key)} forgotten`);
+          const handler = handlerInFingerprint(entry.fingerprint);
+          if (what === "gone") this.#keep(`${keyName(key)} forgotten`);
+          else if (handler === undefined) this.#keep(`${keyName(key)} is of an erased key`);
+          else this.keyed = `request ${handler} with ${keyName(key)}`;
         },
       ],
       [
@@ -353,11 +391,6 @@ function letterText({ input, error }: DeadLetter): string {
   return payload === undefined || node === undefined
     ? first
     : `${first}, for ${node}: ${describePayload(payload).text}`;
-}
-
-/** The fingerprint of an idempotency key is `SERVICE.METHOD` followed by a digest of the arguments. */
-function methodOf({ fingerprint }: KeyState): string {
-  return fingerprint.slice(0, fingerprint.lastIndexOf(" "));
 }
 
 /** Idempotency keys of clients and request numbers of sessions share one table (turn/state/request-keys.ts). */

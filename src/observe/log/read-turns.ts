@@ -7,6 +7,8 @@ import type { Kernel } from "../../kernel/kernel.ts";
 import { KernelLoader } from "../../kernel/kernel-loader.ts";
 import { followFrom } from "../../log/reading/history-start.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
+import type { Kinds } from "../../service/kinds.ts";
+import { storedKinds } from "../state/key-figures.ts";
 import { TurnDescriber, type TurnDescription } from "./describe-turn.ts";
 import { kernelWithoutApp } from "./read-directory.ts";
 
@@ -17,6 +19,10 @@ export interface TurnsRead {
   readonly turns: Iterable<TurnDescription>;
   /** The names of the services that exist after the last turn. Call it only after reading all turns. */
   services(): readonly string[];
+  /** Whether a service has had this stored name in the turns that were read so far. */
+  hasService(name: string): boolean;
+  /** The kinds of the app after the turns that were read so far. */
+  kinds(): Kinds | undefined;
 }
 
 export interface TurnsAsked {
@@ -67,5 +73,12 @@ export function describeTurns(
     loader.records(tried.record);
     yield* described;
   }
-  return { kernel, snapshotTurn: log.snapshotTurn, turns: turns(), services: () => describer.services };
+  return {
+    kernel,
+    snapshotTurn: log.snapshotTurn,
+    turns: turns(),
+    services: () => describer.services,
+    kinds: () => describer.state && storedKinds(describer.state),
+    hasService: (name) => describer.paths.hasName(name),
+  };
 }

@@ -368,8 +368,8 @@ function* entryChanges(
 const phrases = new WeakMap<Change, Phrase>();
 
 /** The change as a line of at most `width` columns. Long values are cut so that something of each one remains. */
-export function changeLine(change: Change, width: number): string {
-  return (phrases.get(change) ?? new Phrase([long(change.text)])).within(width);
+export function changeLine(change: Change, width: number, format = (text: string): string => text): string {
+  return (phrases.get(change) ?? new Phrase([long(change.text)])).map(format).within(width);
 }
 
 function changeOf(

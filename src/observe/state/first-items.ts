@@ -1,5 +1,13 @@
 /** Finds the first items of a long table in a given order, without a copy of the table: a node must list them when its heap is full. */
 
+/** Visits all items of a table. A running node lets turns run in between. */
+export type Scan = <T>(items: Iterable<T>, visit: (item: T) => void) => Promise<void>;
+
+/** Compares by UTF-16 code units, as the indexes of keys and lists do. */
+export function compareTexts(a: string, b: string): number {
+  return Number(a > b) - Number(a < b);
+}
+
 /** Collects the first `max` of the items that are added. `max` may be Infinity. */
 export class FirstItems<T> {
   /** How many items were added in all. */
@@ -7,6 +15,8 @@ export class FirstItems<T> {
   readonly #max: number;
   readonly #compare: (a: T, b: T) => number;
   #kept: T[] = [];
+  /** An item that is known not to be among the first ones. */
+  #bound: T | undefined;
 
   constructor(max: number, compare: (a: T, b: T) => number) {
     this.#max = max;
@@ -15,8 +25,17 @@ export class FirstItems<T> {
 
   add(item: T): void {
     this.count++;
+    if (!this.accepts(item)) return;
     this.#kept.push(item);
-    if (this.#kept.length > 2 * this.#max + 1_000) this.#kept = this.first;
+    if (this.#kept.length <= 2 * this.#max + 1_000) return;
+    const { first } = this;
+    this.#bound = this.#kept[this.#max];
+    this.#kept = first;
+  }
+
+  /** False if the item cannot be among the first ones, so that a caller can skip a costly test of it. */
+  accepts(item: T): boolean {
+    return this.#bound === undefined || this.#compare(item, this.#bound) < 0;
   }
 
   get first(): T[] {

@@ -23,10 +23,16 @@ const maxSteps = 24;
 export class GraphPaths {
   readonly #visits = new Map<object, Visit>();
   readonly #names = new Map<object, string>();
+  readonly #allNames = new Set<string>();
 
   /** Gives an object a name. Paths begin at named objects. */
   name(object: object, name: string): void {
     this.#names.set(object, name);
+    this.#allNames.add(name);
+  }
+
+  hasName(name: string): boolean {
+    return this.#allNames.has(name);
   }
 
   /** Notes the links below `root` breadth first, so that each object gets its shortest path. */

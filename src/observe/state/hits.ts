@@ -1,4 +1,5 @@
 /** Describes the things that `maceken find` has found, all in one form and of bounded size. */
+import { formatNames } from "../format/format-names.ts";
 import type { EffectReport } from "./effects.ts";
 import type { FoundValue } from "./search-state.ts";
 import type { SuspendedCallReport } from "./suspended.ts";
@@ -58,7 +59,9 @@ export class Hits implements Findings {
 }
 
 function cut(text: string): string {
-  return text.length > maxLineLength ? `${text.slice(0, maxLineLength)}…` : text;
+  // The stored name of a key may be many times as long as the key that is printed.
+  const max = maxLineLength + Math.max(0, text.length - formatNames(text).length);
+  return text.length > max ? `${text.slice(0, max)}…` : text;
 }
 
 export function valueHit({ path, text, within }: FoundValue): Hit {

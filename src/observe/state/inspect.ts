@@ -10,6 +10,9 @@ import { heapToMeasure } from "../../heap/heap.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { fieldText } from "../format/field-text.ts";
+import { formatName } from "../../base/service-key.ts";
+import { serviceTextsIn, storedNamesOf } from "../format/typed-keys.ts";
+import { storedKinds } from "./key-figures.ts";
 import { pendingOf, type PendingReport } from "./pending.ts";
 import { formatValue } from "../format/print-view.ts";
 import {
@@ -75,20 +78,27 @@ export function inspectState(
       ...(withPending ? { pending: pendingOf(state, all.items) } : {}),
     };
   }
-  const service = serviceIn(path, state);
-  if (state.part === undefined) return inspectService(state, service, path, all, measuring);
+  const start = serviceIn(path, state);
+  if (state.part === undefined) return inspectService(state, start, path, all, measuring);
+  const { service } = start;
   // Another part may have a service whose name fits better.
   try {
-    return { ...inspectService(state, service, path, all, measuring), service };
+    return { ...inspectService(state, start, path, all, measuring), service };
   } catch (error) {
     if (!(error instanceof MaceKenError)) throw error;
     throw new MaceKenError("MK_PATH_UNKNOWN", error.message, { details: { ...(error.details as object), service } });
   }
 }
 
+/** The beginning of a path: the stored name of a service, and the length of the text that names it. */
+interface PathStart {
+  readonly service: string;
+  readonly length: number;
+}
+
 function inspectService(
   state: NodeState,
-  service: string,
+  { service, length }: PathStart,
   path: string,
   bounds: ViewBounds,
   measuring: Measuring | undefined,
@@ -96,7 +106,7 @@ function inspectService(
   const sizes = new Map<object, Sized>();
   let value: unknown = findService(state, service);
   let at = service;
-  for (const step of parseSteps(path, service.length)) {
+  for (const step of parseSteps(path, length)) {
     const found = child(value, step.key);
     if (found === undefined) throw unknownStep(at, step, value);
     value = found.value;
@@ -124,22 +134,31 @@ interface Step {
 
 const stepPattern = /\.(#?[\p{ID_Start}$_][\p{ID_Continue}$]*)|\[(\d+)\]|\[("(?:[^"\\]|\\.)*")\]|\['([^']*)'\]/uy;
 
-/** A node may have a service for each of a million keys. */
+/** A node may have a million keys, so only this many names are compared with a mistyped one, and fewer are listed. */
 const maxNamed = 1_000;
+const maxListed = 50;
 
 /** The service that the path begins with. Names of services may contain dots, so the longest one that fits is meant. */
-function serviceIn(path: string, state: NodeState): string {
-  const fits = Array.from(allServices(state), ([name]) => name).filter(
-    (name) => path.startsWith(name) && (path.length === name.length || ".[".includes(path[name.length]!)),
-  );
-  const maxLength = fits.sort((a, b) => b.length - a.length)[0];
-  if (maxLength !== undefined) return maxLength;
-  const names = Array.from(allServices(state), ([name]) => name).slice(0, maxNamed);
-  const asked = path.split(/[.[]/)[0]!;
+function serviceIn(path: string, state: NodeState): PathStart {
+  const kinds = storedKinds(state);
+  for (const text of serviceTextsIn(path)) {
+    const service = storedNamesOf(text, kinds).find((name) => findService(state, name) !== undefined);
+    if (service !== undefined) return { service, length: text.length };
+  }
+  const names: string[] = [];
+  for (const [name] of allServices(state)) {
+    if (names.length === maxNamed) break;
+    names.push(formatName(name));
+  }
+  const asked = path.split(/\.(?!-)|\[/, 1)[0]!;
   const near = nearestName(asked, names);
+  const known =
+    names.length > maxListed
+      ? "`maceken keys DIR` lists the keys"
+      : `there ${names.length === 1 ? "is" : "are"} ${names.join(", ") || "none"}`;
   throw new MaceKenError(
     "MK_PATH_UNKNOWN",
-    `there is no service ${JSON.stringify(asked)}${didYouMean(near)}; there ${names.length === 1 ? "is" : "are"} ${names.join(", ") || "none"}`,
+    `there is no service ${JSON.stringify(asked)}${didYouMean(near)}; ${known}`,
     { details: { near: near ?? null } },
   );
 }

@@ -32,3 +32,15 @@ export function firstValue<V>(values: V[]): V {
 export function minOf(values: number[]): number {
   return Math.min(...values);
 }
+
+/** A rule for lists: entries with the same key are merged. */
+export function joinedBy<T extends object>(
+  keyOf: (entry: T) => string,
+  rules?: MergeRules<T>,
+): (lists: (readonly T[])[]) => T[] {
+  return (lists) => {
+    const alike = new Map<string, T[]>();
+    for (const entry of lists.flat()) alike.set(keyOf(entry), [...(alike.get(keyOf(entry)) ?? []), entry]);
+    return Array.from(alike.values(), (entries) => merged(entries, rules));
+  };
+}

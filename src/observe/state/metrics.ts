@@ -15,6 +15,7 @@ import type { MetricValue } from "../../service/metric-options.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { findService } from "../../turn/state/service-table.ts";
 import { programStack } from "../format/program-frames.ts";
+import { type KeyFigures, keyFigures, type ListFigures } from "./key-figures.ts";
 import { causeTexts, type PartView } from "./missing-parts.ts";
 
 /** Answers to requests over HTTP, by their status: below 400, below 500, 503, and the others. */
@@ -69,16 +70,26 @@ type Sample = readonly [labels: string, value: number];
 
 type Metric = (name: string, help: string, samples: number | readonly Sample[]) => void;
 
+function metricText(
+  type: "counter" | "gauge",
+  name: string,
+  help: string,
+  samples: number | readonly Sample[],
+): string {
+  const full = type === "counter" ? `maceken_${name}_total` : `maceken_${name}`;
+  const all = typeof samples === "number" ? [["", samples] as const] : samples;
+  const lines = all.map(([labels, value]) => `${full}${labels} ${value}\n`);
+  return `# HELP ${full} ${help}\n# TYPE ${full} ${type}\n${lines.join("")}`;
+}
+
 export function metricsText(kernel: KernelView, driver: DriverFigures): string {
   let text = "";
-  const metric = (type: "counter" | "gauge", name: string, help: string, samples: number | readonly Sample[]): void => {
-    const full = type === "counter" ? `maceken_${name}_total` : `maceken_${name}`;
-    text += `# HELP ${full} ${help}\n# TYPE ${full} ${type}\n`;
-    for (const [labels, value] of typeof samples === "number" ? [["", samples] as const] : samples)
-      text += `${full}${labels} ${value}\n`;
+  const counter: Metric = (...all) => {
+    text += metricText("counter", ...all);
   };
-  const counter: Metric = (...all) => metric("counter", ...all);
-  const gauge: Metric = (...all) => metric("gauge", ...all);
+  const gauge: Metric = (...all) => {
+    text += metricText("gauge", ...all);
+  };
   const { counters } = kernel;
   gauge("info", "The node, by name.", [[`{name=${quoted(kernel.options.name)}}`, 1]]);
   if (driver.live !== undefined) liveMetrics(counter, gauge, driver.live);
@@ -167,6 +178,8 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
     "Messages received and not yet run.",
     perPeer(kernel, (channel) => channel.inbox.length),
   );
+  if (kernel.hasState && kernel.state.keyed !== undefined)
+    text += keyMetricsText(keyFigures(kernel), kernel.state.keyed.size);
   if (driver.log) logMetrics(counter, gauge, driver.log);
   text += histogramText("turn_seconds", "How long turns took, by handler.", byLabel("handler", driver.turnTimes));
   text += histogramText("effect_seconds", "How long tries of effects took.", [
@@ -205,6 +218,31 @@ function processText(program: readonly ProgramMetric[]): string {
     .filter(([name]) => !program.some(([own]) => own === name))
     .map(([name, type, help, value]) => `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${name} ${value}\n`)
     .join("");
+}
+
+/** `keyCount` includes the keys of `keyed(make)`, which have no kind. */
+export function keyMetricsText({ kinds = [], lists = [], erasing = [] }: KeyFigures, keyCount: number): string {
+  const byKind = kinds.map(({ name, keys }): Sample => [`{kind=${quoted(name)}}`, keys]);
+  const unnamed = kinds.reduce((left, { keys }) => left - keys, keyCount);
+  if (unnamed > 0 || kinds.length === 0) byKind.push(['{kind=""}', unnamed]);
+  const byList = (valueOf: (list: ListFigures) => number | boolean): Sample[] =>
+    lists.map((list) => [`{list=${quoted(list.name)}}`, Number(valueOf(list))]);
+  const gauges: Parameters<Metric>[] = [
+    ["keys", "Keys, by kind. The kind is empty for keys of keyed(make).", byKind],
+    ["erasures", "Erased keys below which keys are still being removed.", erasing.length],
+    ["list_rows", "Rows of the list, for all owners together.", byList(({ rows }) => rows)],
+    [
+      "list_rebuilding",
+      "1 while the list is being rebuilt, or part 0 waits for the rows of another part.",
+      byList(({ rebuilding, waitsForPart }) => rebuilding !== undefined || waitsForPart !== undefined),
+    ],
+    [
+      "list_failed",
+      "1 if the function of the list threw during the last rebuild, so that rows are missing.",
+      byList(({ failed }) => failed === true),
+    ],
+  ];
+  return gauges.map((gauge) => metricText("gauge", ...gauge)).join("");
 }
 
 function liveMetrics(counter: Metric, gauge: Metric, live: LiveFigures): void {
@@ -384,7 +422,7 @@ function byKey(keyed: ReadonlyMap<string, object>, findByText: (key: string) => 
   return new Proxy({} as Record<string, object>, {
     get: (_, key) => find(key),
     has: (_, key) => find(key) !== undefined,
-    ownKeys: () => Array.from(keyed.keys(), (name) => keyOfName(name)!),
+    ownKeys: () => Array.from(keyed.keys(), (name) => keyOfName(name) ?? name),
     getOwnPropertyDescriptor: (_, key) => {
       const value = find(key);
       return value && { value, configurable: true, enumerable: true };

@@ -5,6 +5,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
+import { isErasedOutcome } from "../../turn/state/kept-answers.ts";
 import { sessionKey } from "../../turn/state/request-keys.ts";
 import { between, chance } from "../time/choices.ts";
 import { graphDifference } from "./graph-difference.ts";
@@ -188,7 +189,8 @@ export class SimulatedClient {
     if (this.#isAskingAgain) {
       this.#isAskingAgain = false;
       const difference = graphDifference(this.answers.at(-1), copy, "the answer");
-      if (difference !== undefined)
+      // An erasure deletes the answers that its keys have given.
+      if (difference !== undefined && !isErasedOutcome(outcome))
         this.#ports.violated("K10 an answer does not change", `call ${number} of ${this.name}: ${difference}`);
     } else {
       this.answers.push(copy);

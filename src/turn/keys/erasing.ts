@@ -27,6 +27,7 @@ import {
 import { lastNameOf } from "../state/service-table.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import type { TurnInput } from "../running/turn-input.ts";
+import { eraseAnswers } from "./erased-answers.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { senderWithin } from "./key-work.ts";
 import { objectsOfKey, openAnswersAmong } from "./open-answers.ts";
@@ -136,6 +137,7 @@ class KeyErasure {
     for (const [call] of this.#counted(work.calls.of(name))) this.#indexes.dropReply(call);
     this.#abortEffects();
     this.#refuseMessages();
+    this.#entries += eraseAnswers(this.#turn, work, name);
     for (const service of ended) state.ended!.delete(service);
     if (state.keyed!.delete(name)) this.#entries += lists.remove(this.#turn, name);
     return this.#entries;

@@ -10,12 +10,14 @@ import type { EndedKey } from "../state/key-tables.ts";
 import type {
   DeadLetter,
   EffectState,
+  KeyState,
   LocalMessage,
   NodeState,
   ReplyState,
   RequestMessage,
   TimerState,
 } from "../state/node-state.ts";
+import { serviceInFingerprint } from "../state/request-keys.ts";
 import { lastNameOf, nameOfService } from "../state/service-table.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import type { TableWatcher } from "../state/table-watcher.ts";
@@ -35,6 +37,7 @@ export class KeyWork {
   readonly local: WorkTable<number, LocalMessage>;
   readonly dead: WorkTable<number, DeadLetter>;
   readonly ended: WorkTable<object, EndedKey>;
+  readonly #answers: WorkTable<string, KeyState>;
   /** Effects come first, because an erasure goes by this order, and they would otherwise go on in the outside world. */
   readonly #all: readonly AnyTable[];
   readonly #watcher: TableWatcher;
@@ -87,8 +90,27 @@ export class KeyWork {
       ({ name }) => name,
       ordered,
     );
+    this.#answers = new WorkTable(
+      () => state().keys,
+      ({ fingerprint }) => {
+        const name = serviceInFingerprint(state(), fingerprint);
+        return name === undefined || state().services.has(name) ? undefined : name;
+      },
+      ordered,
+    );
+    const answers = kinds.all.size > 0 ? [this.#answers] : [];
     const { effects, deferred, local, dead, ended, timers, calls, suspended } = this;
-    this.#all = [effects, deferred, local, dead, ended, timers, calls, suspended];
+    this.#all = [effects, deferred, local, dead, ended, timers, calls, suspended, ...answers];
+  }
+
+  /** The idempotency keys of the requests to a key. An app without kinds pays for their index only from its first erasure on. */
+  answersOf(name: string): [key: string, entry: KeyState][] {
+    if (this.#all.includes(this.#answers)) return this.#answers.of(name);
+    this.#answers.watch(this.#watcher);
+    this.#answers.addUncommitted(this.#watcher);
+    const entries = this.#answers.of(name);
+    this.#answers.forgetUncommitted();
+    return entries;
   }
 
   /** Indexes the tables that are not indexed yet. Some are made on first use. */

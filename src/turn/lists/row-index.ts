@@ -9,6 +9,10 @@ export class RowIndex implements TableIndex<string, StoredRows>, RowSource {
   readonly #rows = new SortedTexts();
   readonly #counts = new Map<string, number>();
 
+  get size(): number {
+    return this.#rows.size;
+  }
+
   add(_name: string, rows: StoredRows): void {
     for (const row of rowsIn(rows)) if (this.#rows.add(row)) this.#addToCount(row, 1);
   }

@@ -32,6 +32,32 @@ function encodeNumber(value: number): string {
   return String.fromCharCode(...codes);
 }
 
+/** The values of the sequence with which the text begins. The sequence may lack its terminator. */
+export function decodeSequence(text: string): (null | boolean | number | string)[] {
+  const values: (null | boolean | number | string)[] = [];
+  let at = 0;
+  while (at < text.length && text[at] !== terminator) {
+    const next = text[at++];
+    if (next === tag.number) {
+      values.push(decodeNumber(text, at));
+      at += 8;
+    } else if (next === tag.text) {
+      const end = text.indexOf(terminator, at);
+      const pieces = text.slice(at, end).split("\x01\x01");
+      values.push(pieces.map((piece) => piece.replaceAll("\x01\x02", "\x01")).join("\0"));
+      at = end + 1;
+    } else values.push(next === tag.null ? null : next === tag.true);
+  }
+  return values;
+}
+
+function decodeNumber(text: string, start: number): number {
+  const isNegative = text.charCodeAt(start) < 0x80;
+  for (let i = 0; i < 8; i++)
+    numberBytes.setUint8(i, text.charCodeAt(start + i) ^ (isNegative ? 0xff : i === 0 ? 0x80 : 0));
+  return numberBytes.getFloat64(0);
+}
+
 /** The index behind the terminator of the sequence that begins at `start`; -1 if the text has no such sequence there. */
 export function endOfSequence(text: string, start: number): number {
   let at = start;

@@ -24,7 +24,7 @@ import { TurnWork, type LostCalls } from "./async-turn.ts";
 import { CleanCalls } from "./clean-calls.ts";
 import { withFinalMark } from "../state/final-calls.ts";
 import { putLetter } from "../state/dead-letters.ts";
-import { bindsKey, encodeAnswer, keepLongAnswer, longAnswerBytes } from "../state/kept-answers.ts";
+import { bindsKey, isErasedOutcome, encodeAnswer, keepLongAnswer, longAnswerBytes } from "../state/kept-answers.ts";
 import {
   DeadLetter,
   claim,
@@ -554,7 +554,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   /** To be called right after the outcome was copied. Returns whether the answer is a long one. */
   #bind(key: string, outcome: Outcome<unknown>, hasTraces: boolean): boolean {
     const entry = this.state.keys.get(key);
-    if (entry === undefined) return false;
+    if (entry === undefined || isErasedOutcome(entry.outcome)) return false;
     if (!hasTraces && !bindsKey(outcome)) this.state.keys.delete(key);
     else if (!needsNoCopy(outcome) && copiedLength() > longAnswerBytes) {
       keepLongAnswer(this.state, entry, encodeAnswer(outcome, copiedBytes()));

@@ -84,9 +84,18 @@ export function keepLongAnswer(state: NodeState, entry: KeyState, bytes: Uint8Ar
 
 /** In a turn: removes the key and its answer. */
 export function forgetKey(state: NodeState, key: string): void {
-  const { answers } = state;
-  const answer = answers === undefined ? undefined : state.keys.get(key)?.answer;
+  const entry = state.answers === undefined ? undefined : state.keys.get(key);
   state.keys.delete(key);
+  if (entry !== undefined) releaseAnswer(state, entry);
+}
+
+/** Whether this is the outcome of a tombstone (keys/erased-answers.ts), or of a call that an erasure has ended. */
+export function isErasedOutcome(outcome: Outcome<unknown> | null): boolean {
+  return outcome?.error instanceof MaceKenError && outcome.error.code === "MK_ERASED";
+}
+
+/** Takes the long answer of an entry that is removed or replaced out of the counts. */
+export function releaseAnswer({ answers }: NodeState, { answer }: KeyState): void {
   if (answers === undefined || answer === undefined) return;
   if (typeof answer !== "number") {
     touch(answers).memoryBytes -= answer.length;

@@ -3,6 +3,8 @@
  * request, and their expiry. kernel/requests/client-requests.ts decides with them whether a request runs.
  */
 import { hash53 } from "../../base/hash.ts";
+import { maxParts, partOfName } from "../../base/part.ts";
+import { isPathName, nameOfKey, pathSeparator } from "../../base/service-key.ts";
 import { writeArguments } from "../../codec/message-writer.ts";
 import { Writer } from "../../codec/writer.ts";
 import { touch } from "../../heap/changes/barrier.ts";
@@ -57,6 +59,33 @@ export function digestOfKey(key: string): string {
 /** Identifies the contents of a request, and its caller: nobody else gets the answers of a client's session. */
 export function fingerprintOf(request: RequestContents): string {
   return `${request.service}.${request.method} ${inDigits(hashOf(request))}`;
+}
+
+/** `SERVICE.METHOD`, with the service as `usualSpelling` writes it. Undefined in a tombstone. */
+export function handlerInFingerprint(fingerprint: string): string | undefined {
+  return partInTombstone(fingerprint) === undefined ? fingerprint.slice(0, fingerprint.lastIndexOf(" ")) : undefined;
+}
+
+/**
+ * The stored name of the service that a request with an idempotency key was for. Undefined in a tombstone. A key of `keyed(make)` stands in the
+ * fingerprint as its caller wrote it.
+ */
+export function serviceInFingerprint({ kinds, services }: NodeState, fingerprint: string): string | undefined {
+  const handler = handlerInFingerprint(fingerprint);
+  if (handler === undefined) return undefined;
+  const service = handler.slice(0, Math.max(0, handler.lastIndexOf(".")));
+  const isOfKind = isPathName(service) && kinds?.has(service.slice(0, service.indexOf(pathSeparator))) === true;
+  return isOfKind || services.has(service) ? service : nameOfKey(service);
+}
+
+/** Replaces the fingerprint of a request to the erased key `name`. It still tells requests apart, and says to which part a repetition comes. */
+export function erasedFingerprint(fingerprint: string, name: string): string {
+  return `${partOfName(name, maxParts)}#${digestOfKey(fingerprint)}`;
+}
+
+/** The part that the erased key has among `maxParts`; undefined if this is not the fingerprint of a tombstone. Only those have no space. */
+export function partInTombstone(fingerprint: string): number | undefined {
+  return fingerprint === "" || fingerprint.includes(" ") ? undefined : Number.parseInt(fingerprint, 10);
 }
 
 function hashOf({ args, caller }: RequestContents): number {

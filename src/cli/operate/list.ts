@@ -1,0 +1,117 @@
+/** `maceken list`: shows the lists of a node or the rows of one, or has lists rebuilt. */
+import { formatName } from "../../base/service-key.ts";
+import type { CommandAnswer } from "../../node/operators/command-table.ts";
+import { formatListState } from "../../observe/format/list-state.ts";
+import type { ListFigures } from "../../observe/state/key-figures.ts";
+import type { RowReport } from "../../observe/state/row-pages.ts";
+import type { Sortable } from "../../service/list.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { print, printJson, table } from "../command/output.ts";
+import { usage } from "../command/parse.ts";
+import { runningField } from "./ask.ts";
+import { type AskedNode, onNode } from "./asked-node.ts";
+import { formatFooter, limitOption, readUpToLimit } from "./paging.ts";
+
+export const command: CommandSpec = {
+  name: "list",
+  summary: "show the lists of a node or the rows of one, or rebuild lists",
+  description: [
+    "Without LIST it shows each list with its number of rows and its state. Rows are in the order of owner, group and `order`.",
+    "--rebuild computes the rows of every key again, in the background. Use it after a change in code that the function of a list calls.",
+    "Until the rows of an owner are done, its readers wait; readers of a global list wait for all rows.",
+    "All this also works when the node is not running: a rebuild then begins when it starts.",
+  ].join("\n"),
+  arguments: [
+    { name: "DIR", help: "the data directory" },
+    { name: "LIST", optional: true, help: "a kind and the name of one of its lists, such as tickets.byStatus" },
+  ],
+  options: {
+    owner: { type: "string", value: "KEY", help: "only the rows of this owner, by its parameter, such as acme" },
+    group: {
+      type: "string",
+      value: "VALUE",
+      multiple: true,
+      help: "only groups that begin with these values; numbers, true, false, null and quoted texts are read as JSON",
+    },
+    reverse: { type: "boolean", help: "begin with the last row" },
+    limit: limitOption,
+    after: { type: "string", value: "CURSOR", help: "begin after this row" },
+    rebuild: { type: "boolean", help: "rebuild LIST, or all lists" },
+    json: { type: "boolean", help: "print JSON: `lists`, or `rows` and in `next` the value of --after" },
+  },
+  example: "maceken list ./desk-data tickets.byStatus --owner acme --group open",
+  run: onNode(run),
+};
+
+async function run(input: CommandInput, node: AskedNode): Promise<void> {
+  const { values, flags, numbers, lists } = input;
+  const list = input.arguments["LIST"];
+  const isRebuild = flags["rebuild"] === true;
+  if (list !== undefined && !isRebuild) return showRows(input, node, list);
+  const choices = [values["owner"], lists["group"]![0], flags["reverse"], numbers["limit"], values["after"]];
+  if (choices.some((given) => given !== undefined))
+    throw usage(command, isRebuild ? "--rebuild takes a whole list, and no choice of rows" : "LIST is missing");
+  if (isRebuild) return rebuild(node, list, flags["json"] === true);
+  const { answer } = await node.read("lists ls", {});
+  await (flags["json"] === true ? printJson(answer) : print(formatLists(answer.lists)));
+}
+
+function formatLists(lists: readonly ListFigures[]): string {
+  if (lists.length === 0) return "no lists\n";
+  return table(
+    ["LIST", "SCOPE", "ROWS", "STATE"],
+    lists.map((list) => [list.name, list.global ? "global" : "owner", list.rows, formatListState(list) ?? "complete"]),
+  );
+}
+
+async function rebuild(node: AskedNode, list: string | undefined, isJson: boolean): Promise<void> {
+  const { result, running } = await node.write("list rebuild", (order) =>
+    order<CommandAnswer<"list rebuild">>({ command: "list rebuild", list }),
+  );
+  if (isJson) return printJson({ rebuilding: result.lists, ...runningField(running) });
+  if (result.lists.length === 0) return print("no lists\n");
+  const when = running ? "in the background; `maceken list DIR` shows when it is done" : "when the node starts";
+  await print(`rebuilding ${result.lists.join(", ")} ${when}\n`);
+}
+
+async function showRows(input: CommandInput, node: AskedNode, list: string): Promise<void> {
+  const query = {
+    list,
+    owner: input.values["owner"],
+    group: input.lists["group"]!.map(parseGroupValue),
+    reverse: input.flags["reverse"] === true || undefined,
+  } as const;
+  let figures: ListFigures | undefined;
+  const listed = await readUpToLimit<RowReport>(
+    input,
+    async (after, limit) => {
+      const { answer } = await node.read("list rows", { ...query, after, limit });
+      figures = answer.list;
+      return [answer.rows, answer.more];
+    },
+    ({ cursor }) => cursor,
+  );
+  const { entries, next } = listed;
+  if (input.flags["json"] === true) return printJson({ list: figures, rows: entries, next });
+  const rows = entries.map(({ service, group, order, row }) => [
+    formatName(service),
+    JSON.stringify(group).slice(1, -1) || "-",
+    typeof order === "number" ? order : order === null ? "-" : JSON.stringify(order),
+    JSON.stringify(row),
+  ]);
+  const state = formatListState(figures!);
+  await print(
+    (rows.length === 0 ? "" : table(["KEY", "GROUP", "ORDER", "ROW"], rows)) +
+      formatFooter(listed, "row") +
+      (state === undefined ? "" : `the list is ${state}\n`),
+  );
+}
+
+function parseGroupValue(text: string): Sortable {
+  try {
+    const value: unknown = JSON.parse(text);
+    return typeof value === "object" && value !== null ? text : (value as Sortable);
+  } catch {
+    return text;
+  }
+}

@@ -1,0 +1,39 @@
+/** The tables of kinds and lists on the overview, and the erasures that are under way. */
+import { formatName } from "../base/service-key.ts";
+import { formatListState } from "../observe/format/list-state.ts";
+import type { KeyFigures } from "../observe/state/key-figures.ts";
+import { shown } from "./format.ts";
+import { Table } from "./parts.tsx";
+
+export function KeyTables({ figures: { kinds = [], lists = [], erasing = [] } }: { readonly figures: KeyFigures }) {
+  if (kinds.length === 0) return null;
+  return (
+    <section aria-labelledby="kinds">
+      <h2 id="kinds">{lists.length === 0 ? "Kinds" : "Kinds and lists"}</h2>
+      <Table name="Kinds" heads={["Kind", " Keys"]}>
+        {kinds.map(({ path, keys }) => (
+          <tr key={path}>
+            <th scope="row">
+              <code>{shown(path)}</code>
+            </th>
+            <td class="number">{keys.toLocaleString("en")}</td>
+          </tr>
+        ))}
+      </Table>
+      {erasing.length > 0 && <p>Being erased: {shown(erasing.map(formatName).join(", "))}</p>}
+      {lists.length > 0 && (
+        <Table name="Lists" heads={["List", "State", " Rows"]}>
+          {lists.map((list) => (
+            <tr key={list.name}>
+              <th scope="row">
+                <code>{shown(list.name)}</code> {list.global && <span class="soft">global</span>}
+              </th>
+              <td>{formatListState(list) ?? "complete"}</td>
+              <td class="number">{list.rows.toLocaleString("en")}</td>
+            </tr>
+          ))}
+        </Table>
+      )}
+    </section>
+  );
+}

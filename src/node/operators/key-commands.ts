@@ -1,0 +1,94 @@
+/** The rows of the command table (command-table.ts) for keys and lists. Their pages are ordered, so the pages of parts are merge-sorted. */
+import { compareTexts } from "../../observe/state/first-items.ts";
+import { keyFigureRules, keyFigures } from "../../observe/state/key-figures.ts";
+import { keyPage } from "../../observe/state/key-pages.ts";
+import { merged } from "../../observe/state/merged.ts";
+import { compareRows, requireList, rowPage } from "../../observe/state/row-pages.ts";
+import type { Sortable } from "../../service/list.ts";
+import { type Check, exactly, listOf, naturalNumber, optional, reads, text, writes } from "./command-row.ts";
+import { inSlices } from "./slices.ts";
+
+/** The limit for one page. A row has up to 4 KB, and a running node runs no turns while it decodes them. */
+const maxPageEntries = 500;
+
+const pageLimit: Check<number> = {
+  accepts: (value): value is number => naturalNumber.accepts(value) && value >= 1,
+};
+
+const sortable: Check<Sortable> = {
+  accepts: (value): value is Sortable => value === null || ["boolean", "number", "string"].includes(typeof value),
+};
+
+export const keyCommands = {
+  "keys ls": reads({
+    arguments: { path: optional(text), after: optional(text), limit: pageLimit },
+    answer: ({ kernel, process }, args) => keyPage(kernel, process === undefined ? args : bounded(args), inSlices),
+    merge(answers, { limit }) {
+      const pages = answers.map(({ part, answer: { keys, more } }) => ({ part, entries: keys, more }));
+      const { entries, more } = mergePages(pages, limit, (a, b) => compareTexts(a.service, b.service));
+      return { keys: entries, more };
+    },
+  }),
+
+  "lists ls": reads({
+    arguments: {},
+    answer: ({ kernel }) => ({ lists: keyFigures(kernel).lists ?? [] }),
+    merge: (answers) => merged(answersIn(answers), { lists: keyFigureRules.lists }),
+  }),
+
+  "list rows": reads({
+    arguments: {
+      list: text,
+      owner: optional(text),
+      group: optional(listOf(sortable)),
+      reverse: optional(exactly(true)),
+      after: optional(text),
+      limit: pageLimit,
+    },
+    answer: ({ kernel, process }, args) => rowPage(kernel, process === undefined ? args : bounded(args), inSlices),
+    merge(answers, { limit, reverse }) {
+      const pages = answers.map(({ part, answer: { rows, more } }) => ({ part, entries: rows, more }));
+      const { entries, more } = mergePages(pages, limit, reverse ? (a, b) => compareRows(b, a) : compareRows);
+      return { list: merged(answers.map(({ answer }) => answer.list)), rows: entries, more };
+    },
+  }),
+
+  "list rebuild": writes({
+    arguments: { list: optional(text) },
+    async answer({ kernel: { state }, operate }, { list }) {
+      if (list !== undefined) requireList(state, list);
+      const lists = list === undefined ? [...(state.lists?.keys() ?? [])] : [list];
+      await Promise.all(lists.map((id) => operate({ kind: "rebuildList", id })));
+      return { lists };
+    },
+    merge: (answers) => merged(answersIn(answers)),
+    isBroadcast: true,
+  }),
+};
+
+/** A stopped node has no such limit, because its log would be read again for each page. */
+function bounded<T extends { readonly limit: number }>(args: T): T {
+  return { ...args, limit: Math.min(args.limit, maxPageEntries) };
+}
+
+function answersIn<T>(answers: readonly { readonly answer: T }[]): T[] {
+  return answers.map(({ answer }) => answer);
+}
+
+interface PartPage<T> {
+  readonly part: number;
+  readonly entries: readonly T[];
+  readonly more: boolean;
+}
+
+/** The merged page ends where the first part runs out that has more entries, because its next entry is not known. */
+function mergePages<T>(
+  pages: readonly PartPage<T>[],
+  limit: number,
+  compare: (a: T, b: T) => number,
+): Omit<PartPage<T>, "part"> {
+  const all = pages.flatMap(({ part, entries }) => entries.map((entry) => ({ ...entry, part }))).sort(compare);
+  const ends = pages.flatMap(({ entries, more }) => (more ? entries.slice(-1) : []));
+  const entries = all.filter((entry) => ends.every((end) => compare(entry, end) <= 0)).slice(0, limit);
+  return { entries, more: ends.length > 0 || entries.length < all.length };
+}

@@ -1,0 +1,17 @@
+/** Describes whether a list can be read. The dashboard's page uses this file too, so it imports nothing. */
+
+export interface ListState {
+  /** Why the list is being rebuilt; absent if it is not. */
+  readonly rebuilding?: string;
+  /** The first part whose rows have not all reached part 0; absent if there is none. */
+  readonly waitsForPart?: number;
+  /** The function threw for some keys during the last rebuild, so their rows are missing. */
+  readonly failed?: true;
+}
+
+/** Undefined for a list that is complete. */
+export function formatListState({ rebuilding, waitsForPart, failed }: ListState): string | undefined {
+  if (rebuilding !== undefined) return `being rebuilt, because ${rebuilding}`;
+  if (failed === true) return "incomplete: its function threw for some keys";
+  return waitsForPart === undefined ? undefined : `waiting for the rows of part ${waitsForPart}`;
+}

@@ -1,0 +1,66 @@
+/** Goal: keys are printed as their callers wrote them, and what is printed can be typed again. Method: tables, and random keys. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { formatName, nameOfKey, nameOfPath } from "#maceken/base/service-key.js";
+import { formatNames, formatPaths } from "#maceken/observe/format/format-names.js";
+import { notePrinter } from "#maceken/observe/format/notes.js";
+import { serviceTextsIn, storedNamesOf } from "#maceken/observe/format/typed-keys.js";
+import { matchingWord } from "#maceken/observe/format/word-match.js";
+import { decodeSequence, encodeSortable } from "#maceken/turn/lists/sortable.js";
+
+const ticket = nameOfPath(["orgs", "acme", "tickets", "17"]);
+const url = nameOfKey("https://example.org/a.html")!;
+
+test("names in a text are shown as keys, and the program's own strings stay as they are", () => {
+  for (const [text, shown] of [
+    [`${ticket}.close("${ticket}")`, `orgs/acme/tickets/17.close("${ticket}")`],
+    [`reply of desk/${ticket}.close`, "reply of desk/orgs/acme/tickets/17.close"],
+    [`${url}.visit(-1.5)`, '"https://example.org/a.html".visit(-1.5)'],
+    ["ann.-40example.org.add failed.", "ann@example.org.add failed."],
+    [`${nameOfKey("a\u001b[2J\n\u202eb")}.add`, '"a\\u001b[2J\\n\\u{202e}b".add'],
+    ["from 1.-2 to x.-zz", "from 1.-2 to x.-zz"],
+  ] as const)
+    assert.equal(formatNames(text), shown);
+  const isKnown = (name: string): boolean => name === url;
+  assert.equal(formatPaths(`${url}.a.b[0]: 1 -> 2`, isKnown), '"https://example.org/a.html".a.b[0]: 1 -> 2');
+  assert.equal(formatPaths("a.-20b.items.length"), '"a b".items.length');
+});
+
+test("a note shows keys for people, and stored names as JSON", () => {
+  const note = { level: "warn", service: ticket, message: `${ticket}.close failed` } as const;
+  const lines: string[] = [];
+  const output = { write: (line: string) => lines.push(line), writableLength: 0 };
+  for (const json of [false, true]) notePrinter(output, { json })(note);
+  assert.match(lines[0]!, / orgs\/acme\/tickets\/17: orgs\/acme\/tickets\/17\.close failed\n$/);
+  assert.equal(JSON.parse(lines[1]!).message, note.message);
+});
+
+test("a key is found by the text that its caller wrote", () => {
+  assert.ok(matchingWord("orgs/acme/tickets/17")(`${ticket}.close`));
+  assert.ok(!matchingWord("orgs/acme/tickets/1")(ticket));
+});
+
+test("every key can be typed as it is printed, also in front of a path", () => {
+  const unit = fc.oneof(fc.constantFrom(...'ab.-/"\\[ \n\u202e'), fc.string({ unit: "binary", maxLength: 1 }));
+  const text = fc.string({ unit, minLength: 1, maxLength: 12 }).filter((each) => each !== "");
+  fc.assert(
+    fc.property(text, text, (org, id) => {
+      for (const name of [nameOfKey(org)!, nameOfPath(["orgs", org]), nameOfPath(["orgs", org, "tickets", id])]) {
+        const texts = serviceTextsIn(`${formatName(name)}.tags["a.b"]`);
+        assert.ok(texts.flatMap((each) => storedNamesOf(each)).includes(name), formatName(name));
+      }
+    }),
+    { numRuns: 500 },
+  );
+});
+
+test("the groups and orders of rows are decoded to the values that were stored", () => {
+  const text = fc.string({ unit: fc.constantFrom(..."a\0\x01\x02\uffff") });
+  const number = fc.double({ noNaN: true }).map((each) => each + 0);
+  fc.assert(
+    fc.property(fc.array(fc.oneof(text, number, fc.boolean(), fc.constant(null))), (values) => {
+      assert.deepEqual(decodeSequence(values.map(encodeSortable).join("")), values);
+    }),
+  );
+});
