@@ -33,6 +33,22 @@ export class Ledger extends Service {
 export default app({ version: 1 }).service("ledger", () => new Ledger());
 `;
 
+const withList = `import { app, list, Service } from "maceken";
+export class Org extends Service {
+  static readonly messages = { name: { readOnly: true }, tickets: { readOnly: true } };
+  name() { return this.turn.self.key; }
+  tickets() { return Ticket.lists.all().page().rows; }
+}
+export class Ticket extends Service {
+  static readonly messages = { set: true, get: { readOnly: true } };
+  static readonly lists = { all: list((ticket: Ticket) => ({ row: ticket.title })) };
+  title = "";
+  set(title: string) { this.title = title; }
+  get() { return this.title; }
+}
+export default app({ version: 1 }).keyed("orgs/:org", Org).keyed("orgs/:org/tickets/:id", Ticket);
+`;
+
 export function testNodes(servers: () => PostgresPair): void {
   let pair: PostgresPair;
   const folder = new Folder();
@@ -177,6 +193,30 @@ export function testNodes(servers: () => PostgresPair): void {
     );
     await standby.kill("SIGTERM");
     await first.kill("SIGTERM");
+  });
+
+  test("a standby answers reads of keys, leaves lists to the owner, and reads them once it has taken over", async (t) => {
+    folder.write("lists.ts", withList);
+    const first = startApp("lists.ts", "a", "lists");
+    await ask(await first.url(), "/orgs/acme/tickets/1/set", "printer");
+    const [port] = await freePorts(1);
+    const standby = startApp("lists.ts", "b", "lists", "--standby-reads", "--http", String(port));
+    await standby.until(/standby: lists runs/, "stderr");
+    const url = `http://127.0.0.1:${port}`;
+    await until("the standby reads", async () => (await fetch(`${url}/readyz?standby`)).ok);
+    assert.equal(await ask(url, "/tickets/acme/1/get"), "printer");
+    assert.equal(await ask(url, "/orgs/acme/name"), "acme");
+    const refused = await call(url, "/orgs/acme/tickets");
+    assert.deepEqual([refused.status, refused.body.code], [503, "MK_HELD_BACK"]);
+    await hears(await events(t, `${url}/orgs/acme/tickets/1/get`), "printer");
+    const beginMs = performance.now();
+    const heard = await events(t, `${url}/orgs/acme/tickets`);
+    await until("the listener is sent away", () => heard.isOver);
+    assert.ok(performance.now() - beginMs < 40_000, "before the request's lifetime is over");
+    const page = listened(t, (browserClient(url) as any).orgs("acme").tickets.live());
+    await first.kill("SIGTERM");
+    await shows(page, ["printer"]);
+    await standby.kill("SIGTERM");
   });
 
   test("a page listens at a standby, sees its own writes there, and goes on when the standby takes over", async (t) => {

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
-import { browserClient } from "#maceken/browser/browser.js";
+import { browserClient, type KeptCall } from "#maceken/browser/browser.js";
 import { app, type AskedMessage, client, type Messages, Service, sharedNode } from "#maceken/index.js";
 import { dataFolder, events, hears, listened, run, serve, shows } from "../browser/live-harness.ts";
 import { until } from "../lib/until.ts";
@@ -292,6 +292,25 @@ test("in a page, a live query of a key is one object, and a service survives bei
   for (const state of [asState(), asState(null), asState(api.reports)]) assert.equal(state, api.reports);
   const messages = api.reports as unknown as Record<string, { live: unknown }>;
   for (const name of ["name", "length", "call", "prototype"]) assert.equal(typeof messages[name]!.live, "function");
+});
+
+test("the next page sends a kept call to its key", async (t) => {
+  const { node, url } = await startDesk(t);
+  const localStorage: Record<string, string> = {};
+  const page = { document: { cookie: "" }, localStorage, BroadcastChannel: undefined };
+  for (const [name, value] of Object.entries(page)) {
+    const before = Object.getOwnPropertyDescriptor(globalThis, name);
+    Object.defineProperty(globalThis, name, { value, configurable: true });
+    t.after(() =>
+      before ? Object.defineProperty(globalThis, name, before) : Reflect.deleteProperty(globalThis, name),
+    );
+  }
+  // The first page never gets as far as sending the call.
+  const headers = () => new Promise<never>(() => {});
+  void browserClient<Desk>(url, { keep: "ann", headers }).tickets("acme", "a/b").create("kept");
+  const kept = await new Promise<KeptCall>((onKept) => browserClient<Desk>(url, { keep: "ann", onKept }));
+  assert.deepEqual([kept.service, kept.params, kept.method], ["tickets", ["acme", "a/b"], "create"]);
+  assert.equal((await node.client("tickets")("acme", "a/b").get()).title, "kept");
 });
 
 test("the OpenAPI document has the paths of kinds before any key exists", async (t) => {

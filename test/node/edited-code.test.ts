@@ -86,6 +86,18 @@ describe("an edited service", { concurrency: 2 }, () => {
       await assert.rejects(orders.place(), { code: /MK_CLIENT_STOPPED|MK_HELD_BACK/ });
       assert.deepEqual(notes, []);`));
 
+  test("runs in an app that has only kinds, for clients from before", () =>
+    run(`edit('.service("orders", () => new Orders())', '.keyed("orders/:id", Orders)');
+      const node = await start();
+      const orders = node.client("orders");
+      const first = orders("a/1");
+      assert.equal(await first.place(), "1,true,true");
+      edit("+= 1", "+= 10");
+      edit("export default", "app({ version: 1 }); export default");
+      await load();
+      assert.deepEqual([await first.place(), await orders("b").place()], ["11,true,true", "10,true,true"]);
+      await node.stop();`));
+
   test("answers callers whose calls were suspended, and these hear of a stop", () =>
     run(`const node = await start();
       const orders = node.client("orders");

@@ -19,6 +19,7 @@ import {
   type ReadableSpan,
   SimpleSpanProcessor,
 } from "@opentelemetry/sdk-trace-base";
+import { deskApp } from "../keys/desk.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { appOf, Counter, script, Scripted } from "../lib/services.ts";
 import { app, type Messages, ref, Service, startNode } from "#maceken/index.js";
@@ -249,4 +250,19 @@ test("a key is an attribute, and no part of a route or of the name of a span", a
     new Set(spans.map(({ name, attributes }) => `${name} ${attributes["maceken.key"]}`)),
     new Set(["*.addLater ann@example.org", "*.add bob", "unknown message undefined"]),
   );
+});
+
+test("spans and routes name the kind of a key, and its parameters are attributes", async () => {
+  const node = await startNode({ app: deskApp(), name: "by-kind", data: join(directory, "kinds") });
+  const routes = {
+    "/orgs/acme/tickets/1/create": "/orgs/{org}/tickets/{id}/create",
+    "/tickets/acme/1/set": "/tickets/{org}/{id}/set",
+    "/tickets.--acme.--1/set": "/{key}/set",
+    "/orgs/acme/fly": "/orgs/{org}/{message}",
+  };
+  for (const [path, route] of Object.entries(routes))
+    assert.equal(await routeOf(() => node.fetch(posted(path))), route);
+  await node.stop();
+  const { attributes } = exporter.getFinishedSpans().find(({ name }) => name === "tickets.create")!;
+  assert.deepEqual([attributes["maceken.key"], attributes["maceken.params"]], ["acme", ["acme", "1"]]);
 });

@@ -20,6 +20,7 @@ import {
 
 const project = temporaryDirectory("types");
 const uses = readFileSync(join(repository, "test/types/uses.ts"), "utf8");
+const kindClients = readFileSync(join(repository, "test/types/kind-clients.ts"), "utf8");
 /** What the compiler says without any types of the platform, and with those of Node. */
 let [bare, withNode] = ["", ""];
 
@@ -35,13 +36,15 @@ before(() => {
   cpSync(join(repository, "test/types/uses.ts"), join(project, "uses.ts"));
   writeFiles(project, {
     "unmarked.ts": uses.replaceAll("@ts-expect-error", "refused:"),
+    "kind-clients.ts": kindClients,
+    "kind-mistakes.ts": kindClients.replaceAll("@ts-expect-error", "refused:"),
     "wrong.ts":
       'import { Service, type Messages } from "maceken";\nexport class Open extends Service { static readonly messages: Messages<Open> = {}; open() {} }\n',
     "signal.ts":
       'import type { EffectContext } from "maceken";\nexport const read = async ({ signal }: EffectContext) => fetch("http://localhost", { signal });\n',
   });
-  ({ output: bare } = typeCheck(project, ["uses.ts", "unmarked.ts", "wrong.ts"]));
-  ({ output: withNode } = typeCheck(project, ["uses.ts", "signal.ts"], { types: ["node"] }));
+  ({ output: bare } = typeCheck(project, ["uses.ts", "unmarked.ts", "kind-mistakes.ts", "wrong.ts"]));
+  ({ output: withNode } = typeCheck(project, ["uses.ts", "kind-clients.ts", "signal.ts"], { types: ["node"] }));
 });
 after(() => removeDirectory(project));
 
@@ -60,7 +63,7 @@ test("the package's own declarations are whole", () => {
 });
 
 test("an app's own declarations can be emitted", () => {
-  const { ok, output } = typeCheck(project, ["uses.ts"], {
+  const { ok, output } = typeCheck(project, ["uses.ts", "kind-clients.ts"], {
     noEmit: false,
     declaration: true,
     emitDeclarationOnly: true,
@@ -96,6 +99,16 @@ test("every refusal that is expected is a refusal", () => {
     marked.map((number) => number + 1),
     bare,
   );
+});
+
+test("each wrong use of a client of kinds gets a message that says what is wrong", () => {
+  const messages = bare.split(/^(?=\S)/m);
+  for (const [index, line] of kindClients.split("\n").entries()) {
+    const [, expected] = line.split("// @ts-expect-error ");
+    if (expected === undefined) continue;
+    const message = messages.find((each) => each.startsWith(`kind-mistakes.ts(${index + 2},`));
+    assert.ok(message?.includes(expected), `${expected}\n${message}`);
+  }
 });
 
 test("the check can fail", () => {
