@@ -1,4 +1,4 @@
-/** The arguments of a call or a live question as JSON. Refuses what would arrive as something else. */
+/** The arguments of a call or a live query as JSON. Refuses what would arrive as something else. */
 import { CallError } from "./call-error.ts";
 import type { Message } from "./message-path.ts";
 

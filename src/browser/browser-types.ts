@@ -37,7 +37,7 @@ type TableOf<T, C> = C extends { readonly prototype: infer P; readonly messages:
     : never
   : never;
 
-/** True among others if the entry may say `readOnly`. */
+/** Includes `true` if the entry may have `readOnly`. */
 type MayRead<Entry> = Entry extends object ? ("readOnly" extends keyof Entry ? true : false) : false;
 
 /**
@@ -68,7 +68,7 @@ export type BrowserClient<A, C = never> =
     : never;
 
 /**
- * What a page knows of a live question. It is another object after each change.
+ * What a page knows of a live query. It is another object after each change.
  * @example
  * const inWords = ({ value, error, isFresh }: LiveState<number>) =>
  *   error?.message ?? (isFresh ? `${value}` : "connecting");
@@ -76,15 +76,15 @@ export type BrowserClient<A, C = never> =
 export interface LiveState<R> {
   /** The latest answer. Undefined before the first, and while there is an error. */
   readonly value: R | undefined;
-  /** The service or the node refuses the question. It is asked again all the same. */
+  /** Set while the service or the node refuses the query. The query is still retried. */
   readonly error: CallError | undefined;
-  /** False while the node is out of reach, or nobody listens: `value` may be old. */
+  /** False while the node is unreachable, or there is no subscriber: `value` may be old. */
   readonly isFresh: boolean;
 }
 
 /**
- * A question whose answer is kept up to date while somebody listens. `for await` gives the latest answer whenever there is a new one, and throws
- * a CallError if the question is refused. In React: `useSyncExternalStore(live.subscribe, live.now, live.now)`.
+ * A query whose answer is kept up to date while somebody listens. `for await` gives the latest answer whenever there is a new one, and throws
+ * a CallError if the query is refused. In React: `useSyncExternalStore(live.subscribe, live.now, live.now)`.
  * @example
  * const show = (balance: Live<number>) =>
  *   balance.subscribe(() => console.log(balance.now().value));
@@ -103,7 +103,7 @@ export interface Live<R> extends AsyncIterable<R> {
  *   `${service}.${method} of ${new Date(at).toISOString()}`;
  */
 export interface KeptCall {
-  /** Its Idempotency-Key. */
+  /** The call's Idempotency-Key. */
   readonly key: string;
   /** The name of the service, its key, or its kind. */
   readonly service: string;
@@ -111,7 +111,7 @@ export interface KeptCall {
   readonly params?: readonly string[];
   /** The name of the message. */
   readonly method: string;
-  /** Its arguments. */
+  /** The arguments of the message. */
   readonly args: readonly unknown[];
   /** When it was made, in ms since 1970. */
   readonly at: number;

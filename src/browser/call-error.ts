@@ -1,7 +1,7 @@
 /** The error that a page gets. MaceKenError would bring the texts of all codes into the page. */
 
 /**
- * A call or a live question has failed. Unless `certainlyDidNotRun` is true, a call may have run.
+ * A call or a live query has failed. Unless `certainlyDidNotRun` is true, a call may have run.
  * @example
  * const isRejection = (error: unknown) =>
  *   error instanceof CallError && error.code === "REJECTED";

@@ -23,12 +23,12 @@ export interface Call extends KeptCall {
 }
 
 export interface Delivery {
-  /** By the wall clock, which goes on while the machine sleeps. */
+  /** The deadline by the wall clock, which also runs while the machine sleeps. */
   readonly untilMs: number;
   /** The login and the cookies with which the call may be sent if it has no tag. */
   readonly login: Login;
   readonly cookies: readonly string[];
-  /** The first try waits for this. It resolves with true if the time is over. */
+  /** The first try waits for this promise, which resolves with true if the deadline has passed. */
   readonly after?: Promise<unknown> | undefined;
   /** Only for a call of another page. */
   readonly kept?: {
@@ -70,7 +70,7 @@ export async function deliver(requests: Requests, call: Call, delivery: Delivery
     const parameters =
       (user && !isFirst ? `; maceken-user=${user}` : "") +
       (Date.now() >= reportsWaitingAtMs ? "; maceken-waiting=report" : "");
-    // In `accept`, because another origin may allow no further header.
+    // The parameters are in `accept`, because the CORS rules of another origin may allow no further header.
     const headers = { "idempotency-key": key, ...(parameters && { accept: `application/json${parameters}, */*` }) };
     const given = isFirst || !(call.user || hasOtherHeaders) ? firstHeaders : undefined;
     try {

@@ -12,14 +12,14 @@ import type { Requests } from "./requests.ts";
 export interface StoredCall extends Call {
   /** Orders the calls that a page has made in the same millisecond. */
   readonly number: number;
-  /** That of its client. Missing in calls of version 0.3.0. */
+  /** The URL of the call's client. Missing in calls of version 0.3.0. */
   readonly url?: string;
-  /** It becomes 1 when another page sends the call too. */
+  /** Becomes 1 when another page sends the call too. */
   readonly sharers?: 0 | 1;
 }
 
 export interface KeptCalls {
-  /** The name stands for the user who is logged in now. Sends the calls that are stored under it. */
+  /** Ties the name to the user who is logged in now, and sends the calls that are stored under it. */
   open(): void;
   /** Stores a call of this page, unless it may belong to another user than the name does. Throws if the storage is full. */
   store(call: StoredCall, login: Login): void;
@@ -70,7 +70,7 @@ export function keptCalls(
     queueMicrotask(() => onKept?.(call, error && forProgram(error)));
   };
 
-  /** `next` lets the next call go. */
+  /** Sends one kept call. Calls `next` early if the call waits at the node, so that later calls are not blocked. */
   const sendOne = async (call: StoredCall, isAtOpen: boolean, next: () => void): Promise<void> => {
     const item = prefix + call.key;
     const isGone = (): boolean => !storage[item];

@@ -1,6 +1,7 @@
 /**
- * The one request in which a page listens to all its live questions (node/http/http-live.ts). It is made again when the node
- * ends it, when it fails or falls silent, and when the questions change. A page that cannot keep a request open polls.
+ * The one stream of server-sent events on which a page gets the answers to all its live queries
+ * (node/http/http-live.ts). The page reconnects when the node ends the stream, when it fails or misses its heartbeats,
+ * and when the queries change. A page that cannot keep a stream open polls.
  */
 import { copiedArguments } from "./arguments.ts";
 import { CallError } from "./call-error.ts";
@@ -9,9 +10,12 @@ import { page } from "./page.ts";
 import { questionOf, type WatchedQuery } from "./question.ts";
 import { isFinal, backoffMs, ticketHeaders, type Requests } from "./requests.ts";
 
-/** The node sends something every 10 s. */
+/** The heartbeat timeout. The node sends something every 10 s. */
 const silentMs = 25_000;
-/** The node begins its answer at once. If nothing comes for so long, something on the way may collect whole answers. */
+/**
+ * The node starts its response at once. If nothing arrives for this long, a proxy is probably buffering it, and the
+ * page polls.
+ */
 const collectedMs = 4_000;
 /** A browser has six connections to a server with HTTP/1.1, for all its windows. Two are left for calls. */
 const maxStreams = 4;
@@ -36,24 +40,29 @@ export function listeningOf(requests: Requests): PageListening {
   const active = new Set<WatchedQuery>();
   /** Calls whose turns the answers have not seen. */
   const waiting = new Map<() => void, number>();
-  /** That of the present request. Undefined while no question is asked. */
+  /**
+   * Aborts the present request. Undefined while there are no active queries. An abort with the reason `restart`
+   * reconnects without backoff.
+   */
   let stop: AbortController | undefined;
   /** The latest turn that the page has heard of. A standby that is behind it waits. */
   let latest = 0;
   /** A node in parts has no turns to compare. The page makes up a number, which the next request gets back. */
   let madeUp = 1;
-  /** The present request has brought an answer to each question. */
+  /** The present request has brought an answer to each query. */
   let isComplete = false;
   let pollsUntilMs = 0;
 
   const restart = (): void => {
-    // Questions that are added together are asked together.
+    // Queries that are added together are asked together.
     if (!stop) queueMicrotask(run);
-    (stop ??= new AbortController()).abort(restart);
+    stop ??= new AbortController();
+    stop.abort(restart);
     requests.wake();
   };
 
-  // The node sends nothing if a call has changed no answer. A new request also gets its answers first.
+  // The node sends no event if a call has changed no answer. So a call that still waits after 50 ms causes a reconnect,
+  // whose first event names the turn.
   const hurry = (): unknown => waiting.size && setTimeout(() => waiting.size && isComplete && restart(), 50);
 
   const release = (turn: number): void => waiting.forEach((needed, done) => turn >= needed && done());
@@ -63,7 +72,7 @@ export function listeningOf(requests: Requests): PageListening {
     question.set({ value: undefined, error, isFresh: true });
   };
 
-  /** Returns the questions that have a ticket. */
+  /** Returns the queries that have a ticket. */
   const admitted = async (signal: AbortSignal): Promise<WatchedQuery[]> => {
     const ask = async (question: WatchedQuery): Promise<WatchedQuery[]> => {
       const [message, args] = question.asked;
@@ -94,17 +103,17 @@ export function listeningOf(requests: Requests): PageListening {
     }
     isComplete = turn > 0;
     if (isComplete) latest = turn;
-    // After the listeners have been called.
+    // Waiting calls are released last, so that they resolve after the listeners have been called.
     release(turn);
     hurry();
   };
 
-  /** One request. Returns how long to pause after it. */
+  /** Makes one request, and reads its events. Returns how long to pause after it. */
   const listen = async (mine: AbortController, isStream: boolean): Promise<number> => {
     let lastReceivedMs = Date.now();
     let timeoutMs = silentMs;
     let untilMs = Infinity;
-    // By the wall clock, which goes on while the machine sleeps.
+    // The timeouts use the wall clock, which also runs while the machine sleeps.
     const watch = setInterval(() => {
       if (Math.abs(Date.now() - lastReceivedMs) > timeoutMs) {
         if (timeoutMs === collectedMs) pollsUntilMs = Date.now() + 60_000;
@@ -113,7 +122,7 @@ export function listeningOf(requests: Requests): PageListening {
     }, 1_000);
     try {
       const asked = await admitted(mine.signal);
-      // Those that were refused are tried again: somebody may have logged in.
+      // Refused queries are tried again, because the user may have logged in since.
       if (asked.length === 0) {
         release(Infinity);
         return 5_000;
@@ -128,38 +137,41 @@ export function listeningOf(requests: Requests): PageListening {
         asked.map(entryOf),
       );
       const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
-      for (let rest = "", piece; (piece = (await reader.read()).value) !== undefined && !mine.signal.aborted; ) {
+      for (let rest = ""; ; ) {
+        const { value: piece } = await reader.read();
+        if (piece === undefined || mine.signal.aborted) break;
         lastReceivedMs = Date.now();
         timeoutMs = silentMs;
         const lines = (rest + piece).split("\n");
         rest = lines.pop()!;
         for (const line of lines) if (line.startsWith("data: ")) onMessage(asked, JSON.parse(line.slice(6)));
       }
-      if (!isComplete) throw mine;
+      if (!isComplete) throw new Error("the stream ended early");
       return isStream ? 20 : 700;
     } finally {
       clearInterval(watch);
     }
   };
 
-  /** Listens with one of the browser's places for an open request, or else polls. */
-  const inPlace = (mine: AbortController, position = 0): Promise<number> => {
+  /** Opens a stream if one of the Web Locks that limit the streams of all windows is free, and otherwise polls. */
+  const streamOrPoll = (mine: AbortController, position = 0): Promise<number> => {
     const locks = page.document && page.navigator.locks;
     const mayStream = Date.now() > pollsUntilMs && position < maxStreams;
     if (!locks || !mayStream) return listen(mine, mayStream && page.document?.hasFocus() !== false);
     return locks.request(`maceken ${position}`, { ifAvailable: true }, (lock) =>
-      lock ? listen(mine, true) : inPlace(mine, position + 1),
+      lock ? listen(mine, true) : streamOrPoll(mine, position + 1),
     );
   };
 
   const run = async (): Promise<void> => {
     for (let tries = 0; active.size > 0 && !page.document?.hidden; ) {
-      const mine = (stop = new AbortController());
+      const mine = new AbortController();
+      stop = mine;
       if (isComplete) tries = 0;
       isComplete = false;
       let ms: number;
       try {
-        ms = await inPlace(mine);
+        ms = await streamOrPoll(mine);
       } catch (error) {
         if (mine.signal.reason === restart) continue;
         for (const question of active) {
@@ -192,7 +204,7 @@ export function listeningOf(requests: Requests): PageListening {
       try {
         args = copiedArguments(message, args);
       } catch (error) {
-        // It is not thrown, because pages ask while they render.
+        // The error becomes the query's state and is not thrown, because pages create queries while they render.
         refusal = error as CallError;
       }
       const key = refusal?.message ?? JSON.stringify([message, args]);
@@ -210,7 +222,8 @@ export function listeningOf(requests: Requests): PageListening {
           resolve();
         };
         const timer = setTimeout(done, 5_000);
-        waiting.set(done, turn < 0 ? (madeUp = Math.max(madeUp, latest) + 1) : turn);
+        if (turn < 0) madeUp = Math.max(madeUp, latest) + 1;
+        waiting.set(done, turn < 0 ? madeUp : turn);
         if (isComplete) release(latest);
         else requests.wake();
         hurry();

@@ -1,4 +1,4 @@
-/** What this room uses of a browser. All of it is missing while a server renders the page, and in tests. */
+/** The browser's globals that this room uses. All of them are missing while a server renders the page, and in tests. */
 interface Page {
   readonly document?: { readonly hidden: boolean; readonly cookie: string; hasFocus(): boolean };
   readonly BroadcastChannel?: new (name: string) => WindowChannel;

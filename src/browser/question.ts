@@ -1,11 +1,11 @@
-/** A live question as the page's code sees it: its state, and who listens. */
+/** A live query as the page's code sees it: its state, and its subscribers. */
 import type { Live, LiveState } from "./browser-types.ts";
 import type { CallError } from "./call-error.ts";
 import type { Message } from "./message-path.ts";
 
 export interface WatchedQuery extends Live<unknown> {
   readonly asked: readonly [message: Message, args: readonly unknown[]];
-  /** Of the answer that the page has. */
+  /** The version of the answer that the page has. */
   version?: string | undefined;
   ticket?: string;
   /** When the page got the ticket. */
@@ -13,7 +13,10 @@ export interface WatchedQuery extends Live<unknown> {
   set(changes: Partial<LiveState<unknown>>): void;
 }
 
-/** `listened` is told when the first listener comes, and when the last one goes. A question with a `refusal` is never asked, and keeps that error. */
+/**
+ * `listened` is called when the first subscriber comes, and when the last one goes. A query with a `refusal` is never
+ * sent, and keeps that error.
+ */
 export function questionOf(
   asked: WatchedQuery["asked"],
   listened: (question: WatchedQuery, isOn: boolean) => void,
@@ -26,11 +29,13 @@ export function questionOf(
     ticketMs: 0,
     now: () => state,
     subscribe(changed) {
-      // Later, so that an error in one listener harms neither the others nor the connection.
+      // Subscribers run in a microtask, so that an error in one harms neither the others nor the connection.
       const listener = (): void => queueMicrotask(() => listeners.has(listener) && changed());
       if (listeners.add(listener).size === 1 && !refusal) listened(question, true);
       if (refusal) listener();
-      return () => void (listeners.delete(listener) && listeners.size === 0 && listened(question, false));
+      return () => {
+        if (listeners.delete(listener) && listeners.size === 0) listened(question, false);
+      };
     },
     set(changes) {
       if (refusal || Object.entries(changes).every(([name, value]) => state[name as "value"] === value)) return;
@@ -44,8 +49,10 @@ export function questionOf(
       try {
         for (;;) {
           if (state.isFresh && state.error) throw state.error;
-          if (state.isFresh && state.value !== given) yield (given = state.value);
-          else await new Promise((resolve) => (wake = resolve));
+          if (state.isFresh && state.value !== given) {
+            given = state.value;
+            yield given;
+          } else await new Promise((resolve) => (wake = resolve));
         }
       } finally {
         end();

@@ -1,4 +1,4 @@
-/** The requests of one client, and the pauses between their tries. */
+/** The HTTP requests of one client, and the backoff between their tries. */
 import type { BrowserOptions } from "./browser-types.ts";
 import { CallError } from "./call-error.ts";
 import type { Login } from "./login.ts";
@@ -7,13 +7,16 @@ type GivenHeaders = Readonly<Record<string, string>>;
 
 export interface Requests {
   readonly url: string;
-  /** It is replaced when the program says that the login has changed, and when an answer names another user. */
+  /**
+   * The present login. The object is replaced when the program calls `loginChanged`, and when an answer names another
+   * user.
+   */
   login: Login;
   /** Calls the program's function for headers. Undefined if it has none. */
   readonly askHeaders: (() => Promise<GivenHeaders>) | undefined;
   /**
-   * A POST if there is a body. `given` takes the place of the program's headers. Throws a CallError for any status but
-   * success, and what `fetch` throws.
+   * Sends a POST if there is a body, and otherwise a GET. `given` replaces the program's headers. Throws a CallError
+   * for any status but success, and the errors of `fetch`.
    */
   send(path: string, headers: object, signal: AbortSignal, body?: unknown, given?: GivenHeaders): Promise<Response>;
   /** Resolves after about this time, or with the next `wake`. */
@@ -30,7 +33,7 @@ export function requestsTo(base: string, options: BrowserOptions): Requests {
   const fetchFrom: Requests["send"] = async (path, headers, signal, body, given) =>
     fetch(`${url}/${path}`, {
       signal,
-      // The page of a login is no answer.
+      // A redirect leads to a login page, which is no answer.
       redirect: "manual",
       headers: {
         ...(given ?? (typeof ofProgram === "function" ? await ofProgram() : ofProgram)),
@@ -51,7 +54,7 @@ export function requestsTo(base: string, options: BrowserOptions): Requests {
       const response = await answered;
       const user = userIn(response);
       if (user) login.user ||= user;
-      // The request that listens to live questions never gets a tag.
+      // The request that listens to live queries never gets a tag.
       else if (response.ok && !path.startsWith("-/live?")) login.user ??= "";
       if (user && user !== login.user && login === requests.login) requests.login = { user };
       if (response.ok) return response;
@@ -68,7 +71,7 @@ export function requestsTo(base: string, options: BrowserOptions): Requests {
           clearTimeout(timer);
           resolve();
         };
-        // Not all pages at the same time.
+        // Jitter keeps pages from retrying together.
         const timer = setTimeout(end, ms * (0.5 + Math.random()));
         paused.add(end);
       }),
@@ -80,8 +83,8 @@ export function requestsTo(base: string, options: BrowserOptions): Requests {
 }
 
 /**
- * After these, this one try has not run. The node's header says "false" for them, because the node does not know whether
- * there were earlier tries.
+ * The statuses and codes that prove that one try has not run. The node's header says "false" for them, because the node
+ * does not know whether there were earlier tries.
  */
 const refusalOfNode = /^(40[0145]MK_(UNAUTH|HTTP)|41[35]MK_|422MK_KEY)/;
 const refusalOfProxy = /^4(0[01345]|1[345]|29|31)/;

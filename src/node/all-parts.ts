@@ -26,7 +26,7 @@ export async function startAllParts<S>(
   const first = await start({ ...options, part: `0/${count}` }, earlier);
   const others: MaceNode<S>[] = [];
   const stopOthers = (): Promise<unknown> => Promise.all(others.splice(0).map((each) => each.stop()));
-  // Not earlier, because requests that part 0 has passed on still get their answers.
+  // The other parts stop last, so that requests which part 0 has forwarded still get their answers.
   nodeInternals(first).closeLast(stopOthers);
   try {
     for (let index = 1; index < count; index++)

@@ -20,10 +20,10 @@ import { appOf, startOnce } from "./start-once.ts";
 
 type Methods = Record<string, (...args: readonly unknown[]) => Promise<unknown>>;
 
-/** What does not depend on a start. */
+/** The functions of a node that stay valid across restarts. */
 export type NodeCalls<S> = Pick<MaceNode<S>, "client" | "fetch" | "middleware" | "admin" | "stop">;
 
-/** Of all nodes that are starting again. */
+/** The restarts that are under way, of all nodes in the process. */
 const restarts = new Set<Promise<unknown>>();
 
 export class KeptNode<S> {
@@ -48,7 +48,7 @@ export class KeptNode<S> {
   /** Starts a node that finds the new versions of its app by itself. Errors: see startNode. */
   static async following<S>(options: NodeOptions<S>): Promise<MaceNode<S>> {
     EditedApps.claim(appOf(options));
-    // Otherwise this one could take the directory of a node that has let go of it for a moment.
+    // Wait for restarts, or this node could take the directory that another has released for a moment.
     if (restarts.size > 0) await Promise.allSettled(restarts);
     const kept = new KeptNode(options);
     const edits = new EditedApps(appOf(options), () => kept.#edited());
@@ -158,7 +158,7 @@ export class KeptNode<S> {
     };
   }
 
-  /** At once if the node runs. */
+  /** Calls `use` synchronously if the node runs, and otherwise when it has started. */
   #use<T>(use: (node: MaceNode<S>) => T): T | Promise<Awaited<T>> {
     if (this.#starting === undefined && this.#runsWith !== undefined) return use(this.#node!);
     return this.#ready().then(use) as Promise<Awaited<T>>;
@@ -210,7 +210,7 @@ export class KeptNode<S> {
   }
 }
 
-/** Where the options leave the port to the system, those who know the node's port go on using it. */
+/** Replaces port 0 by the port of the previous start, so that clients can go on using it. */
 function onSamePorts<S>(options: NodeOptions<S>, { address }: MaceNode<S>): NodeOptions<S> {
   const kept = (["listen", "http", "admin"] as const).flatMap((name) =>
     options[name] !== undefined && address[name] !== undefined && parseHostPort(options[name], name).port === 0

@@ -1,6 +1,7 @@
 /**
- * Starts a node: opens its data directory, recovers its state or begins a new one, and listens. The steps of a start are here, with the reasons for
- * their order; the work is done in their own files. What runs then is in running-node.ts.
+ * Starts a node: opens its data directory, recovers its state or begins a new one, and listens. The steps of a start
+ * are here, with the reasons for their order; the work is done in their own files. The node after its start is in
+ * running-node.ts.
  */
 import { enterEmptyContext } from "../base/async-context.ts";
 import { MaceKenError } from "../base/error.ts";
@@ -60,8 +61,8 @@ export function standFor(handle: object, node: object): void {
 }
 
 /**
- * What `opened` has is to be closed if this throws. `earlier`: earlier starts in this process, whose
- * callers still wait. Errors: see startNode.
+ * If this throws, the caller must close `opened`. `earlier` has earlier starts in this process whose callers still
+ * wait. Errors: see startNode.
  */
 export async function start<S>(
   options: CheckedOptions,
@@ -71,7 +72,7 @@ export async function start<S>(
   const { onNote, peers } = options;
   const { name, app, durable, part } = options.kernel;
 
-  // The data. Another process may still have them.
+  // Open the storage. Another process may still own it.
   const storage = await openStorage(options.storage, onNote);
   const { directory, lock, old } = storage;
   opened.closeWith(
@@ -84,7 +85,7 @@ export async function start<S>(
   const parts: OtherParts | undefined =
     part && new (await import("./parts/other-parts.ts")).OtherParts(part, () => node);
 
-  // The driver is made before what it drives, because all of that reports to it. It keeps what it hears until it begins.
+  // The driver is created first, because all other components report to it. It buffers their events until it begins.
   const watchdog = options.maxTurnMs === 0 ? undefined : new Watchdog(options.maxTurnMs, onNote);
   opened.closeWith(() => watchdog?.stop());
   const watch = new TurnStopwatch({
@@ -110,7 +111,7 @@ export async function start<S>(
   });
   storage.log?.whenLost((error) => driver.fail(error));
 
-  // The log is only read. It says with which key peers know this node.
+  // Read the log without writing. Its manifest has the key by which peers know this node.
   const lockedLog = new LockedLog(name, storage, driver, onNote);
   const readLog = (): FoundLog => lockedLog.find();
   let found = durable ? await (old === undefined ? readLog() : old.read(readLog)) : undefined;
@@ -118,7 +119,7 @@ export async function start<S>(
   const isAlone = listen === undefined && peers.size === 0;
   const { key, wire } = await openWire(storage, found?.directory, options.isPlain, !isAlone);
 
-  // What the driver drives, still without state.
+  // Create the components that the driver drives. They have no state yet.
   const tracer = Tracer.find(name, app);
   const crashNote: CrashNote = storage.log === undefined ? new CrashNoteFile(directory) : storage.log.crashNote;
   const effectWatch = new EffectWatch(crashNote);
@@ -183,8 +184,8 @@ export async function start<S>(
   });
   opened.closeWith(() => node.http.close(0));
 
-  // The state. Everything that can refuse an upgrade, or throw in it, comes before the first write. The directory then
-  // stays exactly as it was.
+  // Load the state. Everything that can refuse an upgrade, or throw in it, comes before the first write, so a failed
+  // start leaves the directory unchanged.
   let woken: KernelEffect[] | undefined;
   if (old === undefined) woken = recover(kernel, found, clock.atStart());
   else
@@ -237,18 +238,19 @@ export async function start<S>(
     driver.begin(driven, first, (failure) => (failure === undefined ? resolve() : reject(failure.error))),
   );
   found?.directory.markBorn();
-  // Standbys wait for this.
+  // Standbys wait for this flush.
   storage.log?.disk.flush(() => {});
-  // Not before the key is durable: peers pin it.
+  // Publish the address only when the key is durable, because peers pin the key.
   discovery?.publish({ ...node.address.listen!, key }, (peer) => {
     transport.giveUpDial(peer, "it has moved");
     driver.step({ kind: "moved", peer });
   });
   await node.begun();
-  // Not earlier, so that a restarted node answers soon. If a handler runs earlier, that starts the thread.
+  // The watchdog starts with a delay, so that a restarted node answers sooner. A handler that runs earlier starts it at
+  // once.
   setTimeout(() => watchdog?.start(), watchdogAfterReadyMs).unref();
 
-  // What only a running node has.
+  // Start the background work of a running node.
   storage.archive?.begin(kernel.view, directory, node.snapshot);
   watchAbsentPeers({
     peers: [...options.peering.listed].filter((peer) => !peers.has(peer) && indexOfPart(part, peer) === undefined),
@@ -283,7 +285,7 @@ async function listenAt({ options, storage, http }: RunningNode, port: HttpPort)
   return storage.old?.addressOf(port, at) ?? loaded.addresses[port] ?? loaded.listen(at, port);
 }
 
-/** For a standby. Undefined if a port is in use: when the process that has it ends, it is free. */
+/** Binds the ports of a standby. Returns undefined if a port is still in use; it becomes free when its process ends. */
 async function listenEarly(node: RunningNode): Promise<HttpAddresses | undefined> {
   const ports = ["services", "operators"] as const;
   for (const port of ports)
@@ -294,7 +296,7 @@ async function listenEarly(node: RunningNode): Promise<HttpAddresses | undefined
   return ports.every((port) => node.options.http[port] === undefined || addresses[port]) ? addresses : undefined;
 }
 
-/** Its functions may be passed on without it: they do not need `this`. */
+/** The public object of a node. Its functions do not use `this`, so programs can pass them around. */
 function maceNode<S>(running: RunningNode, key: string): MaceNode<S> {
   const { kernel, http, address } = running;
   const { name, part } = kernel.view.options;

@@ -1,6 +1,7 @@
 /**
- * The one node of a process whose framework loads a module more than once. Finds the node for a module, and decides when
- * it starts; kept-node.ts starts it. Published types lead here, so these need none of Node's.
+ * The singleton node of a process whose framework loads a module more than once. Finds the node for a module, and
+ * decides when it starts; kept-node.ts starts it. The published declarations import this file, so it must not need the
+ * types of Node.
  */
 import { createRequire } from "node:module";
 import { join, resolve } from "node:path";

@@ -1,4 +1,7 @@
-/** The public way to start a node; node.ts has the steps. Published types lead here, so these need none of Node's. */
+/**
+ * The public way to start a node; node.ts has the steps. The published declarations import this file, so it must not
+ * need the types of Node.
+ */
 import { MaceKenError } from "../base/error.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
 import { KeptNode } from "./kept-node.ts";
@@ -25,7 +28,7 @@ export async function startNode<S>(options: NodeOptions<S>): Promise<MaceNode<S>
     const follows = options.followEdits ?? isInDevelopment(appOf(options));
     return await (follows === true ? KeptNode.following(options) : startOnce(options));
   } catch (error) {
-    // The program's own line helps its author; where MaceKen noticed the mistake does not.
+    // The stack shows the program's call, which helps its author more than MaceKen's own frames.
     if (error instanceof MaceKenError) Error.captureStackTrace(error, startNode);
     throw error;
   }

@@ -1,4 +1,4 @@
-/** One start of a node, with what surrounds its steps (node.ts): the app's modules before, and cleaning up after a failure. */
+/** One start of a node: loads the app's retired modules, runs the steps of node.ts, and cleans up after a failure. */
 import { enterEmptyContext } from "../base/async-context.ts";
 import { useInstancesOf } from "../heap/classes/module-instances.ts";
 import { AppDefinition, notAnApp } from "../service/app.ts";

@@ -58,25 +58,28 @@ export class StoppedNode {
 
   /** For a log that already belongs to this process. */
   constructor(location: OwnedLocation) {
-    const { disk, directory } = (this.#location = location);
+    this.#location = location;
+    const { disk, directory } = location;
     const manifest = readManifest(disk, directory);
     if (manifest === null) throw neverStarted(directory);
-    const log = (this.#log = findLog(
+    const log = findLog(
       disk,
       { path: directory, name: manifest.name, salt: randomUint32 },
       { onDurable: (turn) => this.#durable(turn), onFailed: (error) => this.#failed(error) },
-    ));
+    );
+    this.#log = log;
     if (log.empty) throw neverStarted(directory);
     const kernel = kernelWithoutApp(manifest, newIncarnation);
     const loader = new KernelLoader(kernel);
     log.load(loader);
     loader.finishForInspection();
     log.demandAnswers(kernel.view.state.answers?.files.keys() ?? []);
-    const stopped = (this.#kernel = new StoppedKernel(kernel, loader));
+    const stopped = new StoppedKernel(kernel, loader);
+    this.#kernel = stopped;
     this.#executed = () => kernel.view.executed;
     this.answer = controlHandler({
       kernel: kernel.view,
-      // What waits runs when the node starts.
+      // No effects run here. Waiting effects run when the node starts.
       effects: { progressOf: () => undefined, hurry: () => false, resume: () => {} },
       async operate(operation) {
         stopped.operate(operation);
@@ -108,7 +111,7 @@ export class StoppedNode {
     }
   }
 
-  /** Lets others have the node. */
+  /** Releases the log, so that another process can own the node. */
   release(): Promise<void> {
     return this.#location.release();
   }

@@ -42,7 +42,8 @@ async function run(input: CommandInput): Promise<number> {
   const named = failed.find(({ filename }) => starts.includes(filename));
   if (named !== undefined) throw named.error;
   await warmUp();
-  // As that of a birth: a node that can write the cache makes a better one at its first restart.
+  // Label the cache as that of a first start, so that a node which can write it makes a better one at its first
+  // restart.
   keepCodeCache("birth");
   const others = failed.map(({ filename }) => relative(process.cwd(), filename));
   if (input.flags["json"] === true) await printJson({ directory, modules, failed: others, warnings });

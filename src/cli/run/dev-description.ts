@@ -14,7 +14,7 @@ import { classOfService } from "../../service/service-class.ts";
 export interface Ready {
   /** Lines for a shell that call the node. */
   readonly calls: readonly string[];
-  /** The code that gives new services their first values, by place, such as `stock.items`. */
+  /** The code that gives new services their first values, by its location, such as `stock.items`. */
   readonly initialisers: Readonly<Record<string, string>>;
 }
 

@@ -13,10 +13,10 @@ import { stopRequested } from "./stop-request.ts";
 
 let isReady = false;
 
-/** Any message from the parent process means that. */
+/** Resolves when the parent process orders a stop, which it does with any message. */
 const stopOrdered = new Promise<undefined>((resolve) => {
   const stop = (): void => {
-    // A start may take long, or never end. Nothing is lost.
+    // Exit at once, because a start may take long or never end. No data are lost.
     if (!isReady) process.exit();
     resolve(undefined);
   };

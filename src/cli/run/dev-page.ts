@@ -26,14 +26,14 @@ const mediaTypes: Readonly<Record<string, string>> = {
   ".jpg": "image/jpeg",
 };
 
-/** Resolves with the function that ends it, or with undefined if the port is taken. */
+/** Resolves with the function that stops the server, or with undefined if the port is taken. */
 export function servePage(
   folder: string,
   port: number,
   nodeNamed: (name: string) => PageNode | undefined,
 ): Promise<(() => void) | undefined> {
   const server = createServer((request, response) => {
-    // Another site could otherwise reach it through a name of its own that leads here.
+    // Checking Host prevents DNS rebinding by another site.
     if (!/^(?:localhost|127\.0\.0\.1)(?::\d+)?$/.test(request.headers.host ?? ""))
       return end(response, 403, "this page is only for localhost");
     const [, name, path] = /^\/nodes\/([\w.-]+)(\/.*)?$/.exec(request.url!) ?? [];
@@ -75,7 +75,7 @@ function sendFile(folder: string, { url, method }: IncomingMessage, response: Se
   if (file === undefined) return end(response, 404, "there is no such file");
   if (method !== "GET" && method !== "HEAD") return end(response, 405, "files can only be read");
   const type = mediaTypes[extname(file)] ?? "application/octet-stream";
-  // In a frame, another site could have its buttons pressed.
+  // Forbid frames of other sites, against clickjacking.
   response.writeHead(200, {
     "content-type": type,
     "cache-control": "no-store",

@@ -13,18 +13,18 @@ import { type Stats, unwatchFile, watchFile } from "node:fs";
 /** The backoff after a kill is reset when the node is ready. */
 const minBackoffMs = 100;
 const maxBackoffMs = 10_000;
-/** A node that is busy for longer is killed, which loses nothing. */
+/** A node that does not stop within this time is killed, which loses no data. */
 const stopTimeoutMs = 3_000;
 
-/** The pause after `kill`: long enough to see on a page. */
+/** The delay before the restart after `kill`. It is long enough to notice on a page. */
 const shownPauseMs = 2_000;
 
 const pollMs = 200;
-/** Several files that are saved together are one change. */
+/** The debounce interval: files that are saved together count as one change. */
 const settleMs = 50;
 
 /**
- * Notices when one of some files changes, appears or disappears. Looks at them several times a second, because the
+ * Notices when one of some files changes, appears or disappears. Polls them several times a second, because the
  * notifications of operating systems do not reach into containers and across networks.
  */
 class FileWatch {
@@ -45,7 +45,7 @@ class FileWatch {
   }
 
   readonly #onFileChange = (now: Stats, before: Stats): void => {
-    // The first look at a file that does not exist is reported, too.
+    // Node also reports the first poll of a file that does not exist.
     if (now.mtimeMs === before.mtimeMs && now.size === before.size) return;
     clearTimeout(this.#timer);
     this.#timer = setTimeout(this.#changed, settleMs);
@@ -106,14 +106,14 @@ export class DevProcess {
     this.#supervisor.start();
   }
 
-  /** One of the node's files is not what the process has read. */
+  /** Call it when one of the node's files has changed since the process read it. */
   changed(): void {
     if (this.#closed !== undefined) return;
     if (this.#supervisor.process === undefined) this.start();
     else end(this.#supervisor.process);
   }
 
-  /** As `kill -9` does, but it stays away a little longer. */
+  /** Kills the process with SIGKILL, and restarts it after a visible pause. */
   kill(): void {
     const run = this.#supervisor.process;
     if (run?.state !== "ready") return;
@@ -147,7 +147,7 @@ export class DevProcess {
   }
 
   #ready(run: DevRun, { calls, initialisers }: Ready): void {
-    // It may have been sent before the process was killed.
+    // The message may have been sent just before the process was killed.
     if (run.state !== "starting") return;
     this.#compare(initialisers);
     this.calls = calls;
@@ -156,12 +156,12 @@ export class DevProcess {
     this.#output.settled(undefined);
   }
 
-  /** Somebody who changes an initial value and sees the old one needs to know why. */
+  /** Explains why a changed initial value has no effect on a node that has stored the old one. */
   #compare(initialisers: Ready["initialisers"]): void {
-    for (const [place, code] of Object.entries(initialisers))
-      if ((this.#initialisers[place] ?? code) !== code)
+    for (const [location, code] of Object.entries(initialisers))
+      if ((this.#initialisers[location] ?? code) !== code)
         this.#output.line(
-          `${place} has changed, but the node keeps what it has stored: initial values are for new nodes. Change stored values with a message, or in upgraded()`,
+          `${location} has changed, but the node keeps what it has stored: initial values are for new nodes. Change stored values with a message, or in upgraded()`,
         );
     this.#initialisers = initialisers;
   }
@@ -179,7 +179,7 @@ export class DevProcess {
         ? "all nodes start again with other ports"
         : "it starts again when you save one of its files";
     this.#output.line(`the process has ended${how}: ${next}`);
-    // The output asks whether all nodes are settled, this one included.
+    // Release the process first, because the output checks whether all nodes are settled, including this one.
     this.#supervisor.release();
     this.#output.settled(lastCode);
     return "never";
@@ -190,6 +190,6 @@ function end(run: DevRun): void {
   const before = run.state;
   run.state = "ending";
   if (before === "ready") run.child.stop("stop", stopTimeoutMs);
-  // A start may take long, and nothing is lost.
+  // A process that is still starting is killed at once. Its start may take long, and no data are lost.
   else if (before === "starting") run.child.kill();
 }

@@ -145,7 +145,7 @@ async function startAll(
   );
   const width = Math.max(...nodes.map(({ name }) => name.length));
   const shownCalls = new Set<string>();
-  /** Then the addresses of the other nodes are soon wrong, too. */
+  /** If one node's port is taken, all nodes get new addresses, so the present ones must not be printed. */
   let isPortTaken = false;
   const processes: DevProcess[] = nodes.map(({ name, file, data, parts }, i) => {
     const peers = nodes.flatMap((peer, j) =>
@@ -204,7 +204,7 @@ const dataDoNotFit: ReadonlySet<string> = new Set([
   "MK_VERSION_LOWER",
 ]);
 
-/** All of them, because nodes remember how far they have come with each other. */
+/** The advice covers the data of all nodes, because nodes remember the sequence numbers of each other's channels. */
 function startAfresh(nodes: readonly DevNode[]): string {
   const directories = nodes.map(({ data }) => data).join(" ");
   return `\nIf you do not need what the nodes have stored: press Ctrl-C, \`rm -r ${directories}\`, and start again.\n\n`;

@@ -67,7 +67,7 @@ async function keyInLog({ values: { log }, arguments: { DIR: node } }: CommandIn
 export async function nodeKey(path: string): Promise<{ readonly key: string; readonly isNew: boolean }> {
   const given = resolve(path);
   const parts = readParts(given);
-  // A key that was made before the first start moves to part 0 then.
+  // In a node with parts, a key that was made before the first start moves to part 0 at that start.
   if (parts !== undefined) {
     claimParts(given, parts.name, parts.count);
     requireOwnFolder(given, parts.name, 0);

@@ -75,7 +75,7 @@ async function waitAsSpare({ file, json, options }: SpareOrder): Promise<RunOrde
     process.once("message", resolve);
     whenParentEnds(() => resolve(undefined));
   });
-  // Before the app: once the loader's hooks are installed, each import takes longer.
+  // Warm up before the app is loaded: once the loader's hooks are installed, each import takes longer.
   await warmUp();
   // Otherwise the first turn starts the thread, which all nodes of the process share.
   ownProcess(json);

@@ -19,7 +19,7 @@ const standbyEndTimeoutMs = 5_000;
 const codeCacheAfterMs = 1_000;
 const drainPollMs = 100;
 
-/** Whoever has started the process: an operator, or a parent. */
+/** The starter of the process: an operator, or a parent process. */
 export interface NodeCaller {
   /** Resolves when the node is to stop, with a reason if there is one to print. */
   readonly stopping: Promise<string | undefined>;
@@ -58,7 +58,7 @@ export async function runNode({ file, json, options }: RunSettings, caller: Node
     app: app as never,
     signal: ending.signal,
     followEdits: false,
-    // Not an option: everybody on the machine can read a command line.
+    // The token is not a flag, because every user of the machine can read a command line.
     adminToken: process.env["MACEKEN_ADMIN_TOKEN"],
     onNote,
     onFatal(error) {
@@ -74,7 +74,8 @@ export async function runNode({ file, json, options }: RunSettings, caller: Node
   const node = await (mayWait ? Promise.race([starting, stopping.then(() => undefined)]) : starting);
   if (node === undefined) {
     ending.abort();
-    // It may still wait for the directory. If not, it ends as if it were killed, which loses nothing.
+    // The start may still be waiting for the directory. Otherwise the process ends as if it were killed, which loses no
+    // data.
     if (options.log !== undefined)
       await Promise.race([starting.then((late) => late.stop()).catch(() => {}), delay(standbyEndTimeoutMs)]);
     return exitCode.ok;

@@ -21,7 +21,7 @@ const request = [
   "[]",
 ].join("\r\n");
 
-/** Never fails: without it, the start only takes longer. */
+/** Never fails, because without a warm-up the start only takes longer. */
 export async function warmUp(): Promise<void> {
   let data: string | undefined;
   try {

@@ -73,7 +73,10 @@ export function forCaller(thrown: unknown, call: (...args: never[]) => unknown, 
   let status = chosen ?? statusFor(thrown);
   if (status === undefined) return thrown;
   // Frameworks prefer different names, and programs set one of them.
-  const shared = { get: () => status, set: (value: number) => void (status = value), configurable: true };
+  const set = (value: number): void => {
+    status = value;
+  };
+  const shared = { get: () => status, set, configurable: true };
   const hidden = (value: unknown): PropertyDescriptor => ({ value, writable: true, configurable: true });
   return Object.defineProperties(thrown, {
     status: shared,
@@ -84,7 +87,7 @@ export function forCaller(thrown: unknown, call: (...args: never[]) => unknown, 
   });
 }
 
-/** They do not say whether the call ran, because the route may have done more than this call. */
+/** The headers do not say whether the call ran, because the route may have done more than this call. */
 function headersOf(error: CallError, status: number): Record<string, string> {
   return status === 503 && error instanceof MaceKenError ? { "retry-after": "1" } : {};
 }

@@ -23,13 +23,13 @@ const maxAnswerBytes = 64 * 1024 * 1024;
 const unknownNameMs = 2_000;
 /** If there is no connection after this long, try again: the host may have another address by now. */
 const connectMs = 5_000;
-/** So long before its deadline, the node is asked whether it is there at all. */
+/** This long before a call's deadline, the client probes whether the node is alive. */
 const probeMs = 1_000;
 
 type Try =
   /** `isForeign`: a proxy or `authenticate` has made the answer, and knows nothing of earlier tries. */
   | { readonly kind: "outcome"; readonly outcome: Outcome<unknown>; readonly isForeign?: boolean }
-  /** The failure may pass: the node is away or not ready. `afterMs`: the server asks not to come back earlier. */
+  /** A transient failure: the node is unreachable or not ready. `afterMs` is the server's Retry-After. */
   | {
       readonly kind: "again";
       readonly reason: string;
@@ -39,7 +39,7 @@ type Try =
     }
   /** The time is over. The call was sent, and the node answers other requests. */
   | { readonly kind: "waiting" }
-  /** The failure will not pass by itself. */
+  /** A permanent failure, which a retry would not fix. */
   | { readonly kind: "never"; readonly reason: string; readonly error?: unknown };
 
 type SendRequest = (options: RequestOptions, onResponse: (response: IncomingMessage) => void) => ClientRequest;
@@ -179,7 +179,8 @@ export class Exchange {
 }
 
 /**
- * Not with `import`: that reads all exports of node:http, which also loads a browser's web client (40 ms on Node 22).
+ * Loads the module with `getBuiltinModule`. An `import` reads all exports of node:http, which also loads Node's fetch
+ * client (40 ms on Node 22).
  */
 function senderOver(protocol: "node:http" | "node:https", connections: object): SendRequest {
   const { Agent, request } = process.getBuiltinModule(protocol) as typeof import("node:http");
@@ -245,7 +246,7 @@ function judge(response: IncomingMessage, body: Buffer): Try {
   return { kind: "outcome", outcome };
 }
 
-/** What a server says that is no node, or that answers in the program's own words. */
+/** The start of a body for an error message, if the answer is from another server or from the program itself. */
 function beginningOf(body: Buffer): string {
   return body.toString("utf8", 0, 200).replaceAll(/\s+/g, " ").trim();
 }

@@ -54,7 +54,10 @@ export function localClient(
 ): object {
   const key = idempotencyKey === undefined ? undefined : validateIdempotencyKey(idempotencyKey);
   const known = user === undefined ? undefined : callerOf(user);
-  /** Two rounds of promises later, the caller awaits this function, and the engine puts the caller on the stack. */
+  /**
+   * Waits two microtasks. By then the caller awaits this function, so the engine's async stack trace includes the
+   * caller.
+   */
   async function fail(error: unknown, context: AsyncContext | undefined): Promise<never> {
     await await undefined;
     throw forCaller(

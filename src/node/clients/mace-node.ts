@@ -61,7 +61,7 @@ export interface MaceNode<S> extends AsyncDisposable {
    * node; and each try of its effects, unless more than 10,000 effects are waiting.
    *
    * Everything else has an empty context: constructors, `born` and `restarted`; timers and their effects; messages of other nodes and requests
-   * to the node's own port; live questions; calls without a caller or with several; `onNote`, `onFatal`, `onTakenOver` and metrics; and all that
+   * to the node's own port; live queries; calls without a caller or with several; `onNote`, `onFatal`, `onTakenOver` and metrics; and all that
    * continues after a restart.
    */
   client<K extends keyof S & string>(service: K, options?: CallOptions<UserOf<S[K]>>): Client<S[K]>;

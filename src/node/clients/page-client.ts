@@ -1,6 +1,7 @@
 /**
- * What `maceken` is when a bundler builds for a browser: `client`, and the errors that it throws. Unlike `maceken/browser` it
- * carries every value that a message can, for which it brings the codec into the page, and it has no live answers.
+ * The entry of `maceken` for bundlers that build for a browser: `client`, and the errors that it throws. Unlike
+ * `maceken/browser` it carries every value that a message can, for which it brings the codec into the page, and it has
+ * no live queries.
  */
 import { optionMs } from "../../base/duration.ts";
 import { MaceKenError, messageOf } from "../../base/error.ts";
@@ -45,7 +46,8 @@ export function client(url: string, options: ClientOptions = {}): object {
         : { ...firstHeaders, accept: `${valueMediaType}; ${userHeader}=${userOfCall}` };
     let reason = "no time was left";
     let isRepeated = false;
-    // By the wall clock, which goes on while the machine sleeps: the node forgets keys.
+    // The deadline uses the wall clock, which also runs while the machine sleeps, because the node forgets keys by that
+    // clock.
     for (const untilMs = Date.now() + deadlineMs; Date.now() < untilMs; isRepeated = true) {
       const signal = AbortSignal.timeout(Math.ceil(Math.max(1, Math.min(untilMs - Date.now(), 60_000))));
       const request = { method: "POST", body, headers: isRepeated ? laterHeaders : firstHeaders, signal };

@@ -1,10 +1,10 @@
 /**
- * Knows which effects wait for the call that is being made: a node that is called by an effect, and needs another
- * one for its answer, can then give it the place of the first (effect-slots.ts). The keys of the effects are in the
- * context of the running function, and travel in a header, also over further nodes.
+ * Tracks which effects wait for the call that is being made. If an effect calls a node, and the answer needs another
+ * effect, that effect can borrow the slot of the first, which avoids a deadlock (effect-slots.ts). The keys of the
+ * waiting effects are in the async context of the running function, and travel in a header, also through further nodes.
  *
- * In older versions of Node.js, such a context makes every promise of the process slower. So only the first tries of each
- * effect have one, and all tries of an effect that has called a node.
+ * In older versions of Node.js, such a context makes every promise of the process slower. So only the first tries of
+ * each effect have one, and all tries of an effect that has called a node.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { subscribe } from "node:diagnostics_channel";
@@ -12,13 +12,13 @@ import { subscribe } from "node:diagnostics_channel";
 /** The keys of the effects that wait, the latest first. */
 export const effectsHeader = "maceken-effects";
 
-/** A circle that is longer than this is not recognised. */
+/** A cycle of more effects than this is not detected. */
 const maxKeys = 32;
 const maxHeaderLength = 4_000;
 
 interface EffectContext {
   readonly keys: readonly string[];
-  /** A node was called. */
+  /** Whether the effect has called a node. */
   hasAsked: boolean;
 }
 
@@ -43,7 +43,7 @@ export async function runInEffectContext<T>(
   }
 }
 
-/** The effects that wait for what is called now, as in the header; undefined if there are none. */
+/** The value of the header for a call that is made now: the effects that wait for it. Undefined if there are none. */
 export function callingEffects(): string | undefined {
   const context = effectContext.getStore();
   if (context === undefined) return undefined;
@@ -51,7 +51,7 @@ export function callingEffects(): string | undefined {
   return context.keys.join();
 }
 
-/** Reads the header. Anybody may send it: a key that is not known means nothing. */
+/** Reads the header. Any client may send it, so unknown keys are ignored later. */
 export function effectsIn(header: unknown): string | undefined {
   return typeof header === "string" && header.length <= maxHeaderLength ? header : undefined;
 }
@@ -70,7 +70,7 @@ export function callsArriveAt(port: number): () => void {
   return () => void ownPorts.delete(port);
 }
 
-/** Nobody else is told: only a request to a node of this process gets the header. */
+/** Adds the header to `fetch` requests for a node of this process. Other servers never get it. */
 function listenToFetch(): void {
   if (listens) return;
   listens = true;

@@ -1,6 +1,6 @@
 /**
- * Notes about effects that fail. Each failed try has one. An effect that cannot begin, because a database is
- * down for instance, is tried again without end, and so are all that come after it: their notes are limited.
+ * Notes about effects that fail, one for each failed try. During an outage, such as a database that is down, all
+ * waiting effects are retried without limit, so those notes are rate-limited.
  */
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
@@ -20,7 +20,10 @@ export function effectNotes(onNote: (note: Note) => void): FailedTry {
     const { code, remedy } = error instanceof MaceKenError ? error : {};
     const kind = `${effect} ${code}`;
     let rare = outages.get(kind);
-    if (rare === undefined) outages.set(kind, (rare = rareNotes(onNote, { maxIntervalMs: 10 * 60_000 })));
+    if (rare === undefined) {
+      rare = rareNotes(onNote, { maxIntervalMs: 10 * 60_000 });
+      outages.set(kind, rare);
+    }
     rare({
       level: "warn",
       ...(code === undefined ? {} : { code }),
@@ -30,13 +33,19 @@ export function effectNotes(onNote: (note: Note) => void): FailedTry {
   };
 }
 
-/** An effect calls the node, which needs the effect again: with a limit of the program, they may all wait for each other. */
+/**
+ * Reports a deadlock: an effect calls the node, which needs the same effect again, and the program's `concurrency`
+ * leaves no slot for it.
+ */
 export function circleNotes(onNote: (note: Note) => void): NonNullable<EffectPorts["circle"]> {
   const rare = new Map<string, (note: Note) => void>();
   return (names, concurrency) => {
     const circle = names.join(" → ");
     let note = rare.get(circle);
-    if (note === undefined) rare.set(circle, (note = rareNotes(onNote, { maxIntervalMs: 10 * 60_000 })));
+    if (note === undefined) {
+      note = rareNotes(onNote, { maxIntervalMs: 10 * 60_000 });
+      rare.set(circle, note);
+    }
     const which = concurrency === 1 ? "its only place is" : `all its ${concurrency} places are`;
     note({
       level: "warn",

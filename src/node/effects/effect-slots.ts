@@ -1,36 +1,39 @@
 /**
- * The places of one effect: so many of it run at once, and the others wait in a queue. An effect may call the
- * node, whose answer needs the same effect again. Then the second uses the place of the first, which only waits: so they
- * never all wait for each other, and no more of them are at work than there are places. A limit that the program has set
- * holds in any case: then a circle is reported.
+ * The concurrency limit of one effect: a semaphore with a queue. An effect may call the node, whose answer needs the
+ * same effect again. The second run then borrows the slot of the first, which only waits. So the runs cannot deadlock,
+ * and no more of them are active than there are slots. A limit that the program has set is strict: no slot is lent, and
+ * a deadlock is reported instead.
  */
 import { Queue } from "../../base/queue.ts";
 import type { EffectPolicy } from "../../service/effect.ts";
 
 export interface SlotUser {
   isAbandoned: boolean;
-  /** It waits for a place. */
+  /** Whether the run waits for a slot. */
   isQueued: boolean;
 }
 
 interface Slot {
-  /** One that is at work, and those that wait for it. */
+  /** The runs that share the slot: one that is active, and the runs that wait for it. */
   users: number;
 }
 
 interface Below<R> {
   readonly run: R;
-  /** Those of the same effect that wait for it, the latest first. */
+  /** The runs of the same effect that wait for `run`, the latest first. */
   readonly above: readonly R[];
 }
 
 export interface SlotPorts<R> {
-  /** Resolves when the run needs its place no more. */
+  /** Resolves when the run no longer needs its slot. */
   start(run: R): Promise<void>;
-  /** Then no run starts until `next` is called. */
+  /** While this returns true, no run starts. Call `next` when it has changed. */
   isStopped(): boolean;
   after(ms: number, action: () => void): object;
-  /** All places are taken by runs that wait for others of the same effect. `run`: one of these. */
+  /**
+   * Called on a deadlock: all slots are taken by runs that wait for queued runs of the same effect. `run` is one of the
+   * queued runs.
+   */
   stuck(run: R): void;
 }
 
@@ -41,7 +44,7 @@ export class EffectSlots<R extends SlotUser> {
   #below: Below<R>[] = [];
   readonly #running = new Map<R, Slot>();
   #taken = 0;
-  /** Until it ends, no other try may start. */
+  /** The timer that spaces tries. No other try may start until it has fired. */
   spacing: object | undefined;
 
   constructor(policy: EffectPolicy, ports: SlotPorts<R>) {
@@ -49,7 +52,7 @@ export class EffectSlots<R extends SlotUser> {
     this.#ports = ports;
   }
 
-  /** `above`: finds those of the same effect that wait for this one, the latest first. */
+  /** `above` returns the runs of the same effect that wait for this one, the latest first. */
   add(run: R, above: () => readonly R[]): void {
     run.isQueued = true;
     this.#waiting.push(run);
@@ -80,7 +83,7 @@ export class EffectSlots<R extends SlotUser> {
     return undefined;
   }
 
-  /** A run for which another one waits, and the place of that one, if nobody else uses it. */
+  /** Finds a queued run that can borrow the slot of a run that waits for it. */
   #lent(): { readonly run: R; readonly slot: Slot } | undefined {
     if (this.#below.length === 0) return undefined;
     this.#below = this.#below.filter(({ run }) => run.isQueued && !run.isAbandoned);
@@ -91,7 +94,7 @@ export class EffectSlots<R extends SlotUser> {
       const lender = above[at]!;
       lenders.add(lender);
       const slot = this.#running.get(lender)!;
-      // Those above wait in the same place. If it has more users, another one is at work there.
+      // The runs above this one share the slot. If the slot has further users, one of them is active.
       const waiting = above.filter((each) => this.#running.get(each) === slot).length;
       if (!this.policy.isLimited && slot.users === waiting) return { run, slot };
     }

@@ -1,8 +1,9 @@
 /**
- * Knows which effect's code is running, so that one that ends the process is found, like an input of the kernel
- * (kernel/start/poison-inputs.ts). After an unclean stop, each stretch of an effect's code is written down, down to callbacks
- * and code behind an `await`; while it only waits, nothing is, so a process that is killed for other reasons does not
- * count against it. This makes all promises of the process slower, so it ends after a minute.
+ * Tracks which effect's code is running, so that an effect that crashes the process is identified like a poison message
+ * (kernel/start/poison-inputs.ts). After an unclean stop, the crash note names the effect whenever its code runs,
+ * including callbacks and code after an `await`. While the effect only waits, the note is empty, so a process that is
+ * killed for another reason does not count against it. The async hooks slow down all promises of the process, so
+ * tracking ends after a minute.
  */
 import { AsyncLocalStorage, createHook } from "node:async_hooks";
 import { stackOf } from "../../base/error.ts";
@@ -17,14 +18,14 @@ interface EffectRun {
 export class EffectWatch implements CrashNote {
   readonly #note: CrashNote;
   readonly #context = new AsyncLocalStorage<Attempt>();
-  /** Written down as running, by a turn and by an effect. An effect may call its own node, so both can be there. */
+  /** The turn and the effect that are recorded as running. An effect may call its own node, so both can be set. */
   #turn: Attempt | undefined;
   #effect: Attempt | undefined;
   #isWatching = false;
   /** Effects under way that are watched. */
   #watched = 0;
   #end: NodeJS.Timeout | undefined;
-  /** Whose code the callbacks are that are on the stack: one may be within another, such as a turn that an effect sets going. */
+  /** The effects whose callbacks are on the stack. Callbacks can nest, as when an effect starts a turn. */
   readonly #stack: (Attempt | undefined)[] = [];
   readonly #hook = createHook({
     before: () => this.#enter(this.#context.getStore()),
@@ -39,7 +40,7 @@ export class EffectWatch implements CrashNote {
     this.#note = note;
   }
 
-  /** Known also where nobody watches, as long as the effect has not waited. */
+  /** The name of the effect whose code is running. Without tracking, it is only known until the effect's first `await`. */
   get running(): string | undefined {
     return (this.#context.getStore() ?? (this.#called && runOf(this.#called)))?.handler;
   }
@@ -52,13 +53,13 @@ export class EffectWatch implements CrashNote {
     return this.#note.found;
   }
 
-  /** The kernel's part: an input runs, or nothing does. */
+  /** Called by the kernel with the input that runs, or with undefined when none does. */
   write(running: Attempt | undefined): void {
     this.#turn = running;
     this.#note.write(running ?? this.#effect);
   }
 
-  /** The process before was not stopped: effects that begin within a minute are watched until they end. */
+  /** Call it after an unclean stop. Effects that begin within a minute are tracked until they end. */
   begin(): void {
     this.#isWatching = true;
     this.#hook.enable();
@@ -91,7 +92,7 @@ export class EffectWatch implements CrashNote {
         }
       });
     } finally {
-      // What it has left behind, such as a promise that nobody awaits, may still end the process.
+      // Work that the effect has left behind, such as a promise that nobody awaits, may still end the process.
       if (--this.#watched === 0 && !this.#isWatching) this.stop();
     }
   }
@@ -101,7 +102,7 @@ export class EffectWatch implements CrashNote {
     this.#runs(effect);
   }
 
-  /** What ran last stays written until something else runs, because most effects go on at once. */
+  /** The note keeps the last effect until other code runs, because most effects continue at once. */
   #leave(): void {
     this.#stack.pop();
     const outer = this.#stack.at(-1);
@@ -130,7 +131,7 @@ export class EffectWatch implements CrashNote {
     this.#runs(undefined);
   }
 
-  /** An error that nobody catches usually ends the process. If the program lets it go on, this is withdrawn. */
+  /** Records an uncaught error, which usually ends the process. The record is withdrawn if the process survives. */
   #dies(error: unknown): void {
     const effect = this.#context.getStore();
     if (effect === undefined) return;

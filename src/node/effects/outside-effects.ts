@@ -1,8 +1,8 @@
 /**
- * Runs effects: each at least once, in no particular order, and with the same idempotency key for each try
- * (K10). Each effect of the app has places of its own, so one that hangs holds up no other. An effect that throws, or
- * takes too long, is tried again, up to a limit; then its outcome is an error. Results must be values that a message can
- * carry.
+ * Runs effects: each at least once, in no particular order, and with the same idempotency key for each try (K10). Each
+ * effect of the app has its own concurrency limit, so one that hangs blocks no other. An effect that throws or times
+ * out is retried with backoff, up to a limit; after that its outcome is an error. Results must be values that a message
+ * can carry.
  */
 import { performance } from "node:perf_hooks";
 import { type AsyncContext, currentContext, enterContext } from "../../base/async-context.ts";
@@ -22,9 +22,9 @@ import { EffectSlots } from "./effect-slots.ts";
 import type { EffectWatch } from "./effect-watch.ts";
 import type { Watchdog } from "../watching/watchdog.ts";
 
-/** Time, as effects and the pauses between their tries need it. */
+/** The clock and timers for timeouts and backoff. */
 export interface EffectTimers {
-  /** `keepsAlive`: the process does not end before. */
+  /** With `keepsAlive`, the timer keeps the process from ending. */
   after(ms: number, action: () => void, keepsAlive?: boolean): object;
   cancel(timer: object | undefined): void;
   /** Milliseconds since 1970. */
@@ -41,11 +41,11 @@ export interface EffectPorts {
   readonly tracer?: EffectTracer | undefined;
   readonly watch?: Pick<EffectWatch, "call"> | undefined;
   readonly watchdog?: Pick<Watchdog, "effectBegins" | "effectEnds"> | undefined;
-  /** The keys of the effects that wait for this one, the latest first (turn/effects-above.ts). */
+  /** The keys of the effects that wait for this one, the latest first (turn/running/who-waits.ts). */
   above?(key: string): readonly string[];
   /** An operator has paused the effect of this name, or there is no memory for its result. */
   isPaused?(name: string): boolean;
-  /** All places of an effect are taken by tries that wait for each other, over these effects. */
+  /** Called on a deadlock: all slots of an effect are taken by tries that wait for each other through these effects. */
   circle?(names: readonly string[], concurrency: number): void;
 }
 
@@ -58,9 +58,9 @@ const nodeTimers: EffectTimers = {
   now: wallMs,
 };
 
-/** Only as many effects try as have a place, so they may do it often. */
+/** The backoff during an outage can be short, because only effects that have a slot retry. */
 const maxOutageBackoffMs = 1_000;
-/** A try that has run for so long after an outage has got past it. One that waits for rows may run for days. */
+/** An outage counts as over when a later try has run for this long. A try that waits for rows may run for days. */
 const outageOverMs = 30_000;
 
 /** `attempt`: 0 if the effect could not begin. `stack`: the program's own lines, if any are known. */
@@ -70,7 +70,7 @@ interface Run {
   readonly key: string;
   readonly name: string;
   readonly args: readonly unknown[];
-  /** What the effect gets as its idempotency key. */
+  /** The idempotency key that the effect's function gets. */
   readonly idempotencyKey: string;
   readonly trace: string | undefined;
   readonly context: AsyncContext | undefined;
@@ -82,7 +82,7 @@ interface Run {
   outageAt: number | undefined;
   /** Undefined between two tries. */
   current: Try | undefined;
-  /** The pause before the next try, and when it is over. */
+  /** The backoff timer before the next try, and when it fires. */
   pause: { readonly timer: object; readonly until: number } | undefined;
   isAbandoned: boolean;
   isQueued: boolean;
@@ -90,7 +90,7 @@ interface Run {
 
 /** One call of an effect's function, which can be ended from outside. */
 class Try {
-  /** Made when the function looks at its signal: that takes a tenth of the time of a whole effect. */
+  /** Created when the function first reads its signal, because a controller takes a tenth of the time of a whole effect. */
   #controller: AbortController | undefined;
   #ended: { readonly why: unknown } | undefined;
   #reject: ((why: unknown) => void) | undefined;
@@ -133,7 +133,7 @@ class Try {
 /** One effect of the app. */
 interface Kind {
   readonly slots: EffectSlots<Run>;
-  /** So many of its next tries are looked at: do they call a node? */
+  /** How many of its next tries run in an async context, to find out whether they call a node. */
   observed: number;
 }
 
@@ -143,14 +143,14 @@ export class OutsideEffects {
   readonly #effects: Outside;
   /** How long tries took that succeeded, and others, by effect. */
   readonly times = { ok: new Histograms(), failed: new Histograms() };
-  /** By effect. All are there from the start, or Prometheus would miss the first failures. */
+  /** By effect. All counters exist from the start, or Prometheus would miss the first failures. */
   readonly tries = new Map<string, TryCounts>();
   readonly #done: (key: string, outcome: Outcome<unknown>) => void;
   readonly #failedTry: FailedTry;
   readonly #kinds = new Map<string, Kind>();
   /** Keys of unfinished effects: recovery may request an effect again that is already running. */
   readonly #known = new Map<string, Run>();
-  /** What to call once the outcome is durable, by key. Only for effects that ask for it. */
+  /** The callbacks to run once an outcome is durable, by key. Only for effects that ask for one. */
   readonly #forget = new Map<string, () => void>();
   readonly #timers: EffectTimers;
   readonly #ports: EffectPorts;
@@ -194,7 +194,7 @@ export class OutsideEffects {
     this.#queue(run);
   }
 
-  /** The outcome is durable, or nobody waits for it any more. */
+  /** Call it when the outcome is durable, or is no longer needed. */
   abandon(key: string): void {
     this.#forget.get(key)?.();
     this.#forget.delete(key);
@@ -223,7 +223,10 @@ export class OutsideEffects {
     };
   }
 
-  /** Ends the pause of an effect whose last try failed, and gives it all its tries again. Returns whether there was one. */
+  /**
+   * Ends the backoff of an effect whose last try failed, and resets its count of tries. Returns false if the effect is
+   * not in backoff.
+   */
   hurry(key: string): boolean {
     const run = this.#known.get(key);
     if (run?.pause === undefined) return false;
@@ -270,12 +273,13 @@ export class OutsideEffects {
         after: (ms, action) => this.#timers.after(ms, action),
         stuck: (run) => this.#ports.circle?.(this.#circleOf(run), slots.policy.concurrency),
       });
-      this.#kinds.set(name, (kind = { slots, observed: this.#ports.above === undefined ? 0 : observedTries }));
+      kind = { slots, observed: this.#ports.above === undefined ? 0 : observedTries };
+      this.#kinds.set(name, kind);
     }
     return kind;
   }
 
-  /** Those that wait for this one, the latest first. */
+  /** The runs that wait for this one, the latest first. */
   #above(run: Run): Run[] {
     return (this.#ports.above?.(run.key) ?? []).flatMap((key) => this.#known.get(key) ?? []);
   }
@@ -285,7 +289,7 @@ export class OutsideEffects {
     return [...names.slice(0, names.indexOf(run.name) + 1).reverse(), run.name];
   }
 
-  /** One try. An effect that cannot begin keeps its place until it can: those behind it could not begin either. */
+  /** Runs one try. During an outage the effect keeps its slot and retries, because the queued effects would fail too. */
   async #runInSlot(run: Run, policy: EffectPolicy): Promise<void> {
     for (let outages = 1; (await this.#try(run, policy)) === "outage"; outages++) {
       await new Promise<void>((next) =>
@@ -326,7 +330,7 @@ export class OutsideEffects {
         return "outage";
       }
       this.#failedTry(run.name, run.tries, error, run.stack);
-      // Its work is done: another try would do it again.
+      // If the function has returned, its work is done, and another try would do it twice.
       const isFinal =
         hasEnded ||
         verdict === "final" ||
@@ -348,15 +352,16 @@ export class OutsideEffects {
   }
 
   /**
-   * One try, with arguments of its own, which the function may change. If it is to end early, it does not wait for a
-   * function that ignores its signal.
+   * Calls the function once, with a copy of the arguments, which it may change. A timeout or an abort does not wait for
+   * a function that ignores its signal.
    */
   async #call(of: Run, timeoutMs: number): Promise<unknown> {
     const { name, args, idempotencyKey, trace } = of;
     const { tracer, watch, watchdog } = this.#ports;
     const effect = this.#effects[name];
     if (effect === undefined) throw new MaceKenError("MK_EFFECT_UNKNOWN", `the app has no effect ${name}`);
-    const current = (of.current = new Try());
+    const current = new Try();
+    of.current = current;
     const isLate = (): void =>
       current.end(new MaceKenError("MK_TIMED_OUT", `the effect ${name} took longer than ${timeoutMs} ms`));
     const timer = timeoutMs === Infinity ? undefined : this.#timers.after(timeoutMs, isLate, true);
@@ -379,7 +384,7 @@ export class OutsideEffects {
     }
   }
 
-  /** The names of those that are being tried. */
+  /** The names of the effects that have a running try. */
   get underWay(): Iterable<string> {
     return [...this.#known.values()].filter(({ current }) => current !== undefined).map(({ name }) => name);
   }
@@ -391,7 +396,7 @@ export class OutsideEffects {
   }
 }
 
-/** Its stack is that of the last try: where the node noticed it is of no interest. */
+/** The error has the stack of the last try, because the node's own frames are of no use to the program. */
 function failed({ name, tries, stack = "" }: Run, error: unknown): MaceKenError {
   const message = messageOf(error);
   const made = new MaceKenError(
@@ -403,7 +408,7 @@ function failed({ name, tries, stack = "" }: Run, error: unknown): MaceKenError 
   return made;
 }
 
-/** The program may throw the same object again, or go on changing its details. */
+/** Copies a Rejection, because the program may throw the same object again, or change its details later. */
 function ownRejection(error: Rejection): Rejection {
   try {
     return ownCopy(error);

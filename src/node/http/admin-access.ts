@@ -1,7 +1,7 @@
 /**
- * Who may see and do everything through the dashboard: whoever has the token, or, without one, whoever uses this machine. Other
- * pages in a browser on this machine may not, whatever address they give to their own name. Only a search is also
- * answered to the pages of other nodes.
+ * Access control for the dashboard. A client with the token may see and do everything; without a token, any client on
+ * this machine may. Pages of other sites in a browser on this machine may not, even with DNS rebinding. The pages of
+ * other nodes' dashboards may only search.
  */
 import type { IncomingHttpHeaders } from "node:http";
 import { MaceKenError } from "../../base/error.ts";
@@ -30,7 +30,7 @@ export function maySearch({ origin }: IncomingHttpHeaders, access: AdminAccess):
   return !isDev(access) || Object.values(access.dashboards).includes(origin.replace("//localhost:", "//127.0.0.1:"));
 }
 
-/** Blanks and line ends around the token are no part of it. Errors: MK_USAGE for a token that is easily guessed. */
+/** Whitespace around the token is ignored. Errors: MK_USAGE for a token that is easily guessed. */
 export function accessOn({ host }: HostPort, given: string | undefined): AdminAccess {
   if (given === undefined) return isLoopback(host) ? "local" : "closed";
   const token = String(given).trim();
@@ -41,7 +41,7 @@ export function accessOn({ host }: HostPort, given: string | undefined): AdminAc
   });
 }
 
-/** The reason why a question is not answered; undefined if it is. */
+/** Returns the reason why a request of the dashboard is refused; undefined if it is allowed. */
 export function refusalOf(
   headers: IncomingHttpHeaders,
   access: AdminAccess,
@@ -56,7 +56,8 @@ export function refusalOf(
       "Start the node with MACEKEN_ADMIN_TOKEN in its environment, or with --admin on loopback, and use `ssh -L`.",
     );
   if (access === "local" || isDev(access)) {
-    // A page of another site can give its own name the address of this machine. Its browser then still sends that name.
+    // DNS rebinding: another site can point its own name at this machine, but the browser then still sends that name as
+    // Host.
     if (isLoopback(hostIn(headers.host))) return undefined;
     return refused(
       `without a token the dashboard is only for this machine, and not for ${hostIn(headers.host) || "a request without Host"}`,
@@ -67,7 +68,7 @@ export function refusalOf(
   return refused("the dashboard needs its token", "It is what the node has as MACEKEN_ADMIN_TOKEN.");
 }
 
-/** Browsers say where a request comes from, and pages cannot change it. Other programs say nothing. */
+/** Browsers send the origin of a request, and pages cannot forge it. Other programs send none. */
 export function isFromElsewhere(headers: IncomingHttpHeaders): boolean {
   const site = headers["sec-fetch-site"];
   if (site !== undefined) return site !== "same-origin";
@@ -82,7 +83,7 @@ function hostIn(header = ""): string {
     .toLowerCase();
 }
 
-/** Takes equally long whatever is wrong. */
+/** Compares in constant time. */
 function isSame(given: string, expected: string): boolean {
   const { createHash, timingSafeEqual } = process.getBuiltinModule("node:crypto");
   const digest = (text: string): Buffer => createHash("sha256").update(text).digest();

@@ -1,4 +1,4 @@
-/** What the token of a dashboard consists of. Also for the dashboard's page, so it imports nothing. */
+/** The syntax of a dashboard's token. The dashboard's page uses this file too, so it imports nothing. */
 
 const minTokenLength = 16;
 

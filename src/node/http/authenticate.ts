@@ -10,7 +10,7 @@ import { challenge } from "./http-answer.ts";
 
 export type Identified =
   | { readonly caller: Caller }
-  /** With the answer that the app has made, or else with this error. */
+  /** A refusal is either the app's own Response, or an error. */
   | { readonly refusal: HttpAnswer }
   | { readonly refusal: undefined; readonly error: MaceKenError };
 
@@ -22,7 +22,8 @@ export async function identify(
   onNote: (note: Note) => void,
 ): Promise<Identified> {
   try {
-    // Earlier versions gave the request alone: a function whose second parameter has a default goes on to get that.
+    // Earlier versions passed only the request, so a function whose second parameter has a default must keep getting
+    // that default.
     const given = authenticate.length === 1 ? [makeRequest()] : [makeRequest(), asked];
     const found: unknown = await authenticate(...(given as [Request, AskedMessage]));
     if (isResponse(found)) return { refusal: await answerOf(found) };
@@ -46,7 +47,7 @@ function refused(code: "MK_UNAUTHENTICATED" | "MK_HANDLER_FAILED", message: stri
   return { refusal: undefined, error: new MaceKenError(code, message) };
 }
 
-/** What belongs to the connection on which the program itself got the Response. */
+/** Hop-by-hop headers and the length, which belong to the connection on which the program got the Response. */
 const ofConnection: ReadonlySet<string> = new Set(["connection", "content-length", "keep-alive", "transfer-encoding"]);
 
 /** A Response that the program made, or got from another server. */

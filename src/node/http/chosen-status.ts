@@ -12,14 +12,14 @@ import { isInvalidCursor } from "./http-errors.ts";
 export type StatusChooser = (error: unknown) => number | undefined;
 
 export function statusChooser(http: HttpOptions<unknown> | undefined, onNote: (note: Note) => void): StatusChooser {
-  // Strangers can cause as many failures as they like.
+  // The notes are rate-limited, because any client can cause these failures.
   const note = rareNotes(onNote);
   return (error) => {
     if (http?.status === undefined || !(error instanceof Rejection) || isInvalidCursor(error)) return undefined;
     let status: unknown;
     let stack: string | undefined;
     try {
-      // The state keeps the answer to a key.
+      // Pass a copy if the Rejection is the stored answer to an idempotency key.
       status = http.status(isPersistent(error) ? ownCopy(error) : error);
     } catch (thrown) {
       status = thrown;

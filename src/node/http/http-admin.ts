@@ -21,7 +21,7 @@ export interface AdminOptions {
   /** Whether this process is a standby that could take over at once. */
   isStandby?(): boolean;
   metrics(): { readonly contentType: string; readonly body: string };
-  /** In a node with parts, `handle` answers with this in place of `metrics`. */
+  /** In a node with parts, `handle` answers with this instead of `metrics`. */
   readonly metricsOfParts?: (() => Promise<ReturnType<AdminOptions["metrics"]>>) | undefined;
   /** Answers a question of the dashboard's page with JSON. Errors: those that the page shows. */
   ask(question: unknown): Promise<string>;
@@ -29,7 +29,7 @@ export interface AdminOptions {
   readonly activeRoute?: ActiveRoute | undefined;
 }
 
-/** The page has a policy of its own; this is the part that a page cannot say of itself. */
+/** The page has its own content security policy. These headers add the rules that a page cannot set for itself. */
 const pageHeaders = [
   ...["content-type", "text/html; charset=utf-8", "cache-control", "no-cache"],
   ...["content-security-policy", "frame-ancestors 'none'", "x-content-type-options", "nosniff"],
@@ -94,7 +94,10 @@ export class AdminPages {
 
   answer(page: string, { method, url }: Pick<HttpExchange, "method" | "url">): HttpAnswer {
     if (method !== "GET" && method !== "HEAD") return wrongMethod({ url: page, method }, "GET, HEAD");
-    if (page === "/") return { status: 200, headers: pageHeaders, body: (this.#page ??= readPage()) };
+    if (page === "/") {
+      this.#page ??= readPage();
+      return { status: 200, headers: pageHeaders, body: this.#page };
+    }
     if (page === "/livez") return textAnswer("text/plain", "ok\n");
     if (page === "/readyz") {
       const why = this.#options.notReady();

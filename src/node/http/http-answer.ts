@@ -17,7 +17,10 @@ import { fieldText } from "../../observe/format/field-text.ts";
 const jsonHeaders = ["content-type", "application/json"];
 const valueHeaders = ["content-type", valueMediaType];
 
-/** Status 401 needs one. The program knows what it accepts; browsers show no window for this one. */
+/**
+ * Status 401 requires a challenge. Only the program knows which credentials it accepts, and for Bearer browsers show no
+ * login dialog.
+ */
 export const challenge: [string, string] = ["www-authenticate", "Bearer"];
 
 export interface AnswerOptions {
@@ -27,7 +30,7 @@ export interface AnswerOptions {
   readonly status?: number;
   /** The status that the app has chosen for a Rejection. `client()` gets it in a header, because it tries again after some statuses. */
   readonly chosen?: number;
-  /** The request is refused, and may be the repetition of one that has run: nobody has looked at its key. */
+  /** The refused request may repeat one that has run, because its idempotency key has not been checked. */
   readonly isRepeated?: boolean;
   /** The methods that the path supports, for status 405. */
   readonly allow?: string;
@@ -120,14 +123,14 @@ function shortened(error: Rejection | MaceKenError): Rejection | MaceKenError {
 }
 
 /**
- * How many steps it may take to look at an answer. An object that occurs in several places is written out in each, so a
- * few objects can be an endless text.
+ * The limit for the steps of checking one answer. JSON repeats a shared object at each occurrence, so a few objects can
+ * expand to a huge text.
  */
 const maxSteps = 50_000_000;
-/** JSON writes `null` for each empty place of an array, and a few bytes can describe billions of them. */
+/** JSON writes `null` for each hole of a sparse array, and a few bytes can describe billions of holes. */
 const maxHoles = 10_000;
 
-/** Of the value that is looked at: the objects that contain it, from the root on. Empty between calls. */
+/** The objects that contain the value being checked, from the root on. Empty between calls. */
 const ancestors: object[] = [];
 let stepsLeft = 0;
 
@@ -161,7 +164,8 @@ function lossOfObject(value: object, maxDepth: number): string | undefined {
     if (keys.length > value.length || !isIndex(keys.at(-1))) return ` has the property ${JSON.stringify(keys.at(-1))}`;
     if (value.length - keys.length > maxHoles) return ` has ${value.length - keys.length} empty places`;
   }
-  if ((stepsLeft -= keys.length + ancestors.length) < 0) return " has too many parts";
+  stepsLeft -= keys.length + ancestors.length;
+  if (stepsLeft < 0) return " has too many parts";
   ancestors.push(value);
   for (const key of keys) {
     const child = (value as Record<string, unknown>)[key];
@@ -172,7 +176,7 @@ function lossOfObject(value: object, maxDepth: number): string | undefined {
   return undefined;
 }
 
-/** Of a value that says itself what it is in JSON. */
+/** Checks a value that has its own `toJSON`. */
 function lossOfConverted(value: object, maxDepth: number): string | undefined {
   const { toJSON } = value as { toJSON?: unknown };
   if (typeof toJSON !== "function") return ` is ${nameOf(value)}, which has no method toJSON`;

@@ -35,11 +35,12 @@ export class BodyMemory {
     this.#usedBytes -= bytes;
   }
 
-  /** The part that belongs to a connection: it is free at the latest when the connection closes. */
+  /** The memory that one connection has reserved. It is released at the latest when the connection closes. */
   shareOf(socket: Socket): ConnectionShare {
     let share = this.#shares.get(socket);
     if (share === undefined) {
-      const made = (share = new ConnectionShare(this));
+      const made = new ConnectionShare(this);
+      share = made;
       this.#shares.set(socket, made);
       socket.once("close", () => made.close());
     }

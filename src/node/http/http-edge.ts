@@ -63,20 +63,23 @@ export type SubmittedRequest = Omit<ExternalRequest, "kind" | "request">;
 export interface EdgeOptions {
   /** Calls back as soon as the caller may know the outcome. Not with a promise, which costs more in a program that is traced. */
   submit(request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void): void;
-  /** What tells whether an Idempotency-Key is remembered in a spelling. Undefined if all spellings mean the same. */
+  /**
+   * Returns a function that says whether an Idempotency-Key is stored in a given spelling. Undefined if all spellings
+   * mean the same.
+   */
   knownKeys?(): ((key: string) => boolean) | undefined;
-  /** The reason why requests are answered with 503 while the node starts, stops or lacks something; undefined otherwise. */
+  /** The reason why requests get 503, while the node starts, stops or applies backpressure; undefined otherwise. */
   notReady(): string | undefined;
-  /** How old the state is from which messages that only read are answered though the node is not ready; undefined if they are not. */
+  /** On a standby that answers reads, the age of its state; undefined elsewhere. */
   ageMs?(): number | undefined;
   /**
    * Whether a service has such a message, and whether that only reads. Default: every message exists and writes. Without
    * `mayGuess`, a message counts as one that reads unless its service's class is certain.
    */
   kindOf?(route: Route, mayGuess: boolean): MessageKind;
-  /** Why there is no such message for callers over HTTP; undefined if there is, or if nobody knows yet. */
+  /** Why callers over HTTP have no such message; undefined if they do, or if that is not known yet. */
   missing?(route: Route): MaceKenError | undefined;
-  /** The trace of what asks. Absent unless the program is traced. */
+  /** Returns the trace context of a request. Absent unless the program is traced. */
   readonly traceOf?: ((headers: MessageHeaders) => string | undefined) | undefined;
   /** Absent unless the program is traced. */
   readonly activeRoute?: ActiveRoute | undefined;
@@ -84,13 +87,13 @@ export interface EdgeOptions {
   isKnown?(route: Route): boolean;
   /** The app, for its keys and kinds. Default: one without keys. */
   readonly app?: AppDefinition | undefined;
-  /** What the app says about HTTP. */
+  /** The argument of `app(…).http`. */
   readonly http?: HttpOptions<unknown> | undefined;
   /** The OpenAPI document, with this URL in front of its paths. Absent unless the app serves one. */
   readonly document?: ((server: string) => string) | undefined;
   /** The pages for operators, if they are on the port of the services. */
   readonly admin?: AdminPages | undefined;
-  /** Without it there are no live answers. */
+  /** Absent if the edge serves no live queries. */
   readonly live?: LiveNode | undefined;
   readonly loadLive?: (edge: LiveEdge) => Promise<LiveHandler>;
   /** Where answers to messages are counted. */
@@ -131,13 +134,13 @@ export class HttpEdge implements HttpHandler {
   readonly #shortText: number;
   readonly #options: EdgeOptions;
   readonly #http: HttpOptions<unknown>;
-  /** Reports failures of the app's `authenticate`. Strangers can cause as many as they like. */
+  /** Reports failures of the app's `authenticate`. Rate-limited, because any client can cause them. */
   readonly #noteAuthenticate: (note: Note) => void;
   readonly #statusOf: StatusChooser;
   readonly #app: AppDefinition;
   readonly #router: Router;
   readonly #routeNames: RouteNames | undefined;
-  /** Undefined until somebody has asked for live answers. */
+  /** Undefined until the first live query arrives. */
   #live: LiveHandler | undefined;
   #loadingLive: Promise<LiveHandler> | undefined;
 
@@ -233,7 +236,7 @@ export class HttpEdge implements HttpHandler {
     return this.#live?.figures;
   }
 
-  /** All who listen ask again, and so find the node wherever it is then. */
+  /** Ends all live streams. Their clients reconnect, and so reach the process that has the node by then. */
   endListeners(): void {
     this.#live?.endAll();
   }
@@ -242,7 +245,10 @@ export class HttpEdge implements HttpHandler {
     if (this.#live !== undefined) return use(this.#live);
     this.#loadingLive ??= this.#options.loadLive!(this.#liveEdge());
     void this.#loadingLive.then(
-      (live) => use((this.#live = live)),
+      (live) => {
+        this.#live = live;
+        use(live);
+      },
       (error: unknown) => {
         this.#loadingLive = undefined;
         this.#refuse(exchange, error, "json");
@@ -270,7 +276,7 @@ export class HttpEdge implements HttpHandler {
 
   #identifier(exchange: HttpExchange, mount: Mount | undefined): Identify | undefined {
     if (this.#http.authenticate === undefined) return undefined;
-    // It is gone when the body has been read.
+    // Keep the head now, because the exchange drops it when the body has been read.
     const { head } = exchange;
     const path = head.url.split("?", 1)[0]!;
     return (target, query) =>
@@ -373,7 +379,7 @@ export class HttpEdge implements HttpHandler {
     const accepts = isStrict ? this.#acceptsJson : undefined;
     const mustRead = exchange.method !== "POST";
     const { context } = exchange;
-    // Written out: a spread here costs a few percent of a request.
+    // The fields are listed, because a spread here costs a few percent of a request.
     const request = {
       service,
       method,
@@ -450,7 +456,7 @@ function withTurn(answer: HttpAnswer, node: LiveNode | undefined): HttpAnswer {
   return { status: answer.status, headers: [...answer.headers, turnHeader, turn], body: answer.body };
 }
 
-/** The answer to a GET. Caches may otherwise keep it for as long as they like. */
+/** Forbids caching. Caches may otherwise keep the answer to a GET for as long as they like. */
 function notKept({ headers, ...answer }: HttpAnswer): HttpAnswer {
   return { ...answer, headers: [...headers, "cache-control", "no-store"] };
 }

@@ -16,9 +16,9 @@ export interface HttpAnswer {
   readonly body: string | Buffer;
 }
 
-/** An answer that goes on until it is ended. */
+/** A streamed response, which stays open until `end` is called. */
 export interface AnswerStream {
-  /** False if the client does not keep up: then the text is in memory until `drained` is called. */
+  /** Backpressure: returns false if the client does not keep up. The text then stays in memory until `drained` is called. */
   write(text: string): boolean;
   /** If the client does not keep up, it loses what it has not read. */
   end(): void;
@@ -42,7 +42,7 @@ export class ParsedBody {
 /** "unreadable": the connection failed before the end of the body, and somebody still waits for an answer. */
 export type RefusedBody = "tooLarge" | "noMemory" | "unreadable";
 
-/** What decides how a message is read and answered. */
+/** The headers that decide how a message is read and answered. */
 export type MessageHeaders = Partial<
   Pick<
     IncomingHttpHeaders,
@@ -65,7 +65,7 @@ export interface RequestHead {
   readonly origin: string;
   /** The target as it was sent, with what a framework has removed from it. */
   readonly url: string;
-  /** A framework may have removed the beginning of `url` as well. */
+  /** A framework may have removed a prefix from `url` as well. */
   readonly isCut?: boolean;
   readonly headers: [string, string][] | Headers;
 }
@@ -77,17 +77,20 @@ export interface HeadFault {
 }
 
 export interface HttpExchange {
-  /** That of the program's own server, which has passed the request on: what it does with the answer happens there, too. */
+  /**
+   * The async context of the program's own server, which has passed the request on. The answer is delivered in this
+   * context.
+   */
   readonly context?: AsyncContext;
   /** The framework's own object for the request, for `authenticate`. */
   readonly native?: unknown;
   readonly method: string;
   /** With the query; without the part that a framework has removed. */
   readonly url: string;
-  /** With that part, if the framework tells it. */
+  /** The URL with the part that a framework has removed, if the framework provides it. */
   readonly originalUrl?: string | undefined;
   readonly headers: MessageHeaders;
-  /** The client sends the body only when it is read. */
+  /** The client has sent `Expect: 100-continue`, and sends the body only when the server asks for it. */
   readonly awaitsContinue?: boolean;
   allHeaders(): IncomingHttpHeaders;
   /** The body is a string if it is ASCII and was read as text. Calls either `done` or `refuse`, once; neither if the client has disconnected and nobody waits for an answer. */
@@ -100,13 +103,16 @@ export interface HttpExchange {
   answer(answer: HttpAnswer, isEarly?: boolean): void;
   /** Instead of `answer`, with status 200. */
   stream(headers: readonly string[], events: StreamEvents): AnswerStream;
-  /** Why nobody should understand this request, if a framework has passed it on: nobody has checked its head before. */
+  /**
+   * Why the head is ambiguous or invalid. Only for requests that a framework has passed on, because the node's own
+   * server has checked the others.
+   */
   readonly fault?: HeadFault | undefined;
-  /** For the program. Only of a request without faults. */
+  /** The head as `authenticate` sees it. Only valid for a request without faults. */
   readonly head: RequestHead;
 }
 
-/** What a server passes its requests to. */
+/** The handler to which a server passes its requests. */
 export interface HttpHandler {
   handle(exchange: HttpExchange): void;
   /** Whether the URL is that of /livez, /readyz or /metrics. These are about this process, even if the node has moved to another one. */

@@ -37,9 +37,9 @@ export interface HttpLimits {
   readonly keepAliveMs: number;
   /** Further connections are closed immediately. */
   readonly maxConnections: number;
-  /** Requests that listen to live questions. Further ones get 503, so that connections are left for calls. */
+  /** Requests that listen to live queries. Further ones get 503, so that connections are left for calls. */
   readonly maxListeners: number;
-  /** Different live questions, counted for each user. A request that would add more gets 503. */
+  /** Different live queries, counted for each user. A request that would add more gets 503. */
   readonly maxLiveQuestions: number;
 }
 

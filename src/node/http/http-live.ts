@@ -1,10 +1,10 @@
 /**
- * Recognises the requests for live answers, and says what the edge and node/live/ need of each other. That folder is loaded
- * with the first of these requests:
+ * Recognises the requests for live queries, which are answered with server-sent events, and defines the interfaces
+ * between the edge and node/live/. That folder is loaded with the first of these requests:
  *
- * - `GET /SERVICE/METHOD` that accepts only events: the answers to one question.
- * - The same that accepts a ticket: the right to name this question in the next request.
- * - `POST /-/live` that accepts only events: the answers to all questions of a page.
+ * - `GET /SERVICE/METHOD` that accepts only events: the answers to one query.
+ * - The same GET that accepts a ticket: the right to name this query in the next request.
+ * - `POST /-/live` that accepts only events: the answers to all queries of a page.
  */
 import type { Outcome } from "../../base/rejection.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
@@ -33,7 +33,7 @@ export function isLivePath({ service, method, depth = 2 }: Route): boolean {
   return service === "-" && method === "live" && depth === 2;
 }
 
-/** `no-transform`, and the header for nginx: whatever compresses or buffers must not collect events. */
+/** `no-transform` and the header for nginx keep proxies from buffering the events. */
 export const eventHeaders = [
   "content-type",
   eventStream,
@@ -43,7 +43,7 @@ export const eventHeaders = [
   "no",
 ];
 
-/** How soon an EventSource asks again. */
+/** The delay after which an EventSource reconnects. */
 export const retryField = "retry: 500\n";
 
 /** An EventSource gives up for good at any status but 200. So one that has had an answer gets a 503 as an event. */
@@ -60,7 +60,7 @@ export function lastEventId(exchange: HttpExchange): string | undefined {
   return exchange.allHeaders()["last-event-id"] as string | undefined;
 }
 
-/** What live questions need of the node. */
+/** The node, as live queries use it. */
 export interface LiveNode {
   /** Runs the request at once, if it can. */
   read(request: Omit<ExternalRequest, "kind" | "request">, answered: (outcome: Outcome<unknown>) => void): void;
@@ -75,21 +75,24 @@ export interface LiveNode {
   readonly parts?: LiveParts | undefined;
 }
 
-/** In one part of a node. Each part counts its own turns, so a client cannot compare them: it asks again after a write. */
+/**
+ * The other parts, as live queries use them. Each part counts its own turns, so a client cannot compare them, and
+ * reconnects after a write.
+ */
 export interface LiveParts {
   readonly index: number;
   /** Rises whenever another part may have a new answer. */
   changes(): number;
   /** Why there are no answers from this service now. */
   whyUnavailable(service: string): string | undefined;
-  /** Of any part; empty if it is not known. */
+  /** The secret with which a part signs tickets; empty if it is not known. */
   ticketSecretOf(index: number): string;
 }
 
 /** Authenticates a GET for this message, with this query and the headers of the page's request. */
 export type Identify = (target: Target, query: string) => Promise<Identified>;
 
-/** What live questions need of the edge. */
+/** The edge, as live queries use it. */
 export interface LiveEdge {
   readonly node: LiveNode;
   readonly limits: HttpLimits;
@@ -105,17 +108,17 @@ export interface LiveEdge {
   /** Reads a body that is an array, or refuses the request. */
   readList(exchange: HttpExchange, maxBytes: number, done: (list: readonly unknown[]) => void): void;
   answerOf(outcome: Outcome<unknown>): HttpAnswer;
-  /** Throws what is no MaceKenError. */
+  /** Returns the answer for a MaceKenError, and throws any other error again. */
   refusal(error: unknown): HttpAnswer;
   onNote(note: Note): void;
 }
 
 export interface LiveHandler {
   readonly figures: LiveFigures;
-  /** A GET, whose caller is known. */
+  /** Handles the GET of one live query, whose caller is already authenticated. */
   question(exchange: HttpExchange, target: Target, caller: Caller | undefined): void;
   /** `identify` is undefined if the app does not authenticate. */
   page(exchange: HttpExchange, identify: Identify | undefined): void;
-  /** All listeners ask again. */
+  /** Ends all streams, so that their clients reconnect. */
   endAll(): void;
 }

@@ -43,7 +43,8 @@ export async function documentAnswer(
     const found = await identify(makeRequest, asked, http.authenticate, onNote);
     if (!("caller" in found)) return found.refusal ?? errorAnswer(found.error, format);
   }
-  // A framework or a proxy may have removed the path of the mount. "." is the place of the document, wherever that is.
+  // A framework or a proxy may have removed the path of the mount. The server URL "." is relative to the document, so
+  // it is right in any case.
   const prefix = pathOf(head.url).slice(0, -documentPath.length);
   try {
     return { status: 200, headers, body: text(/^(?:\/[\w.~%-]+)+$/.test(prefix) ? prefix : ".") };

@@ -19,7 +19,7 @@ export function parseArguments(body: Buffer, maxDepth: number, what = "the body"
   return parseText(body.toString("utf8", hasByteOrderMark(body) ? byteOrderMarkBytes : 0), what);
 }
 
-/** The same for text that is short enough to be parsed without a look at its depth. */
+/** Parses text that is too short to exceed the limit of depth. Errors: those of `parseArguments`. */
 export function parseText(text: string, what = "the body"): readonly unknown[] {
   let value: unknown;
   try {
@@ -103,7 +103,7 @@ function refuseDepth(body: Buffer, maxDepth: number, what: string): void {
   }
 }
 
-/** What parsed JSON takes in memory, measured on a 64-bit system. */
+/** The memory that parsed JSON takes, measured on a 64-bit system. */
 const objectBytes = 56;
 const listBytes = 32;
 const stringBytes = 24;

@@ -30,7 +30,7 @@ export function repetitionOf({ accept }: MessageHeaders, caller: Caller | undefi
   return mustBeKnown || reportWaiting ? { mustBeKnown, reportWaiting } : undefined;
 }
 
-/** Whether a page asks only for its user's tag. A request for the ticket of a live question always has a query. */
+/** Whether a page asks only for its user's tag. A request for the ticket of a live query always has a query. */
 export function asksForUser({ method, url, headers }: HttpExchange, route: Route): boolean {
   return isLivePath(route) && method === "GET" && headers.accept === ticketType && !url.includes("?");
 }

@@ -1,6 +1,6 @@
 /**
- * The routes by which traces name requests, such as `/api/orders/place`. Viewers and metrics keep each name, so their
- * number is bounded: what a caller can choose freely has a placeholder.
+ * Sets the route by which a trace names a request, such as `/api/orders/place`. Trace viewers and metrics keep each
+ * name, so the cardinality must be bounded: everything that a caller can choose freely is replaced by a placeholder.
  */
 import type { HttpExchange } from "./http-exchange.ts";
 import { pathOf } from "./http-request.ts";
@@ -10,7 +10,10 @@ export type ActiveRoute = () =>
   | { route?: string | undefined; readonly span?: { readonly attributes?: Readonly<Record<string, unknown>> } }
   | undefined;
 
-/** A framework may have parameters in the path of a mount. Further paths, and longer ones, share one name. */
+/**
+ * The path of a mount may have parameters, as in `/:tenant`. Prefixes beyond this number, and longer ones, are all
+ * named `/*`.
+ */
 const maxPrefixes = 4;
 const maxPrefixLength = 100;
 const anyPrefix = "/*";
@@ -25,21 +28,28 @@ export class RouteNames {
     this.#basePath = basePath;
   }
 
-  /** `end`: the route below the mount. It has as many parts as that part of the path. */
+  /**
+   * Names the span of the request. `end` is the route below the mount, with one segment for each segment that it has
+   * matched.
+   */
   name(exchange: HttpExchange, end: string): void {
     const active = this.#active();
     if (active === undefined) return;
     const path = pathOf(exchange.url);
-    // Hono does not tell what it has removed from the path.
+    // Hono does not say which prefix it has removed, so the span's attributes are the next source of the whole path.
     const attributes = active.span?.attributes;
     const sent = pathOf(
       String(exchange.originalUrl ?? attributes?.["url.path"] ?? attributes?.["http.target"] ?? path),
     );
-    // Otherwise a route of the program has made a request of its own, and keeps its name.
+    // If the paths differ, a route of the program has made its own request to the node, and the span keeps that route's
+    // name.
     if (sent.endsWith(path)) active.route = this.#prefixOf(sent, path, end, active.route) + end;
   }
 
-  /** `known`: the route that the framework has found, with its parameters. */
+  /**
+   * Returns the route of the mount: the part of `sent` before the segments of `end`. `known` is the route that the
+   * framework has found, with its placeholders.
+   */
   #prefixOf(sent: string, path: string, end: string, known: string | undefined): string {
     const before = (whole: string): string =>
       whole

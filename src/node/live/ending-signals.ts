@@ -1,11 +1,11 @@
 /**
- * A framework that is asked to end waits for its open requests, and pages would keep theirs open for ever. So whoever holds
- * such requests has to hear the same signals.
+ * Graceful shutdown with open streams. A framework that gets SIGTERM waits for its open requests, and pages would keep
+ * theirs open for ever. So the node listens for the same signals, and ends the streams.
  */
 
 /** Calls `then` first when the program gets a signal that it handles itself, until the returned function is called. */
 export function onEndingSignal(then: () => void): () => void {
-  // A listener for any other would keep the signal from ending the process.
+  // A listener for a signal that the program does not handle would keep that signal from ending the process.
   const signals = (["SIGTERM", "SIGINT"] as const).filter((signal) => process.listenerCount(signal) > 0);
   const forget = (): void => {
     for (const signal of signals) process.off(signal, onSignal);

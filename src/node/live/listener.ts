@@ -1,6 +1,7 @@
 /**
- * One request that listens: its questions, which answers it has, and how they are written as events. Each answer is whole,
- * so a client that does not keep up gets nothing until it has read, and then only the latest.
+ * One stream of server-sent events: its live queries, the answers that its client has, and the format of the events.
+ * Each answer is complete, so under backpressure a slow client gets nothing until it has read, and then only the latest
+ * answers.
  */
 import { performance } from "node:perf_hooks";
 import type { AnswerStream, HttpExchange } from "../http/http-exchange.ts";
@@ -9,7 +10,10 @@ import type { LiveAnswer } from "./live-answer.ts";
 import type { LiveMemory } from "./live-memory.ts";
 import type { UserQuestion, Subscription, LiveQuestions, QuestionListener } from "./live-questions.ts";
 
-/** Then the client asks again, and is authenticated again. Not all at the same time. */
+/**
+ * The lifetime of a stream. The client then reconnects, and is authenticated again. Jitter keeps clients from
+ * reconnecting together.
+ */
 const lifeMs = (): number => 48_000 + 12_000 * Math.random();
 /** A client that hears nothing for much longer knows that the connection is dead. */
 const heartbeatMs = 10_000;
@@ -19,9 +23,12 @@ const pollMs = 10_000;
 const catchUpMs = 5_000;
 
 export interface ListenRequest {
-  /** "single": one question, for EventSource and curl. "page": events with the places of their questions. "poll": one such event. */
+  /**
+   * "single": one query, for EventSource and curl. "page": events that name queries by their positions. "poll": one
+   * such event.
+   */
   readonly kind: "single" | "page" | "poll";
-  /** With the version of the answer that the client has. A question that `authenticate` has refused has its answer instead. */
+  /** With the version of the answer that the client has. A query that `authenticate` has refused has its answer instead. */
   readonly questions: readonly {
     readonly subscription: Subscription | LiveAnswer;
     readonly version: string | undefined;
@@ -35,7 +42,7 @@ export interface ListenRequest {
 export interface ListenerPorts {
   readonly questions: LiveQuestions;
   readonly memory: LiveMemory;
-  /** There is no memory for its event now. */
+  /** Called when there is no memory for the listener's next event. */
   onShortage(): void;
   onEnd(listener: LiveListener): void;
 }
@@ -43,7 +50,7 @@ export interface ListenerPorts {
 interface Watch {
   readonly asked: Pick<UserQuestion, "answer" | "run" | "turn">;
   version: string | undefined;
-  /** The client has heard of this question in this request. */
+  /** Whether an event of this request has named the query. */
   isSent: boolean;
 }
 
@@ -133,8 +140,8 @@ export class LiveListener implements QuestionListener {
   }
 
   /**
-   * `[turn, [place, version, status, value or error], …]`, with the place alone if the client has the answer. All answers
-   * that the client has now have seen this turn; it is 0 while some are missing.
+   * Formats `[turn, [position, version, status, value or error], …]`, with the position alone if the client has the
+   * answer. All answers that the client has now have seen `turn`, which is 0 while some are missing.
    */
   #pageEvent(news: readonly Watch[]): string {
     let turn = Number.MAX_SAFE_INTEGER;
@@ -161,7 +168,7 @@ export class LiveListener implements QuestionListener {
     this.#sendSoon();
   }
 
-  /** Call it about once a second. `isShort`: others wait for memory. */
+  /** Call it about once a second. `isShort` says that other listeners wait for memory. */
   check(nowMs: number, isShort: boolean): void {
     const isBehind = this.#unreadBytes > 0;
     if (nowMs > this.#untilMs || (isShort && isBehind && nowMs - this.#sentMs > 2_000)) return this.end();
@@ -172,9 +179,11 @@ export class LiveListener implements QuestionListener {
     if (givesUp || this.#waitsForMemory) this.#sendSoon();
   }
 
-  readonly #heartbeat = (): void => void (this.#unreadBytes === 0 && this.#write(":\n\n"));
+  readonly #heartbeat = (): void => {
+    if (this.#unreadBytes === 0) this.#write(":\n\n");
+  };
 
-  /** The client asks again. */
+  /** Ends the request. The client reconnects. */
   end(): void {
     if (this.#isOver) return;
     this.#isOver = true;

@@ -1,4 +1,4 @@
-/** All who listen to a node: how many there may be, when their questions are asked again, and when their requests end. */
+/** The listeners of a node: limits their number, runs their queries again after durable turns, and ends their requests. */
 import { performance } from "node:perf_hooks";
 import { enterEmptyContext } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -13,28 +13,31 @@ import { LiveMemory } from "./live-memory.ts";
 import { LiveQuestions, type Subscription } from "./live-questions.ts";
 import { onEndingSignal } from "./ending-signals.ts";
 
-/** Changes that follow each other faster are one. */
+/** The debounce interval: all queries run again at most once in this time. */
 const betweenRoundsMs = 10;
-/** Nobody tells of a standby's new turns. */
+/** The poll interval. A standby gets no notification of new turns. */
 const tickMs = 50;
-/** For so long after a signal, nobody may listen. A program that is still there then has not meant to end. */
+/**
+ * After SIGTERM or SIGINT, listeners are refused for this long. A program that is still running by then did not mean to
+ * end.
+ */
 const endingMs = 30_000;
 const checkMs = 1_000;
 /** A node that cannot answer for so long ends the requests, so that pages know that they are out of date. */
 const unavailableTimeoutMs = 2_000;
-/** The share of the time for quick questions and for sending. It shrinks from 100 turns a second on: writes come first. */
+/** The share of the time for quick queries and for sending. It shrinks from 100 turns a second on: writes come first. */
 const shareAt = (turnsPerSecond: number): number => Math.max(0.06, Math.min(0.2, 20 / turnsPerSecond));
 
 export class Listeners {
   readonly #edge: LiveEdge;
   readonly #open = new Set<LiveListener>();
   readonly #questions: LiveQuestions;
-  /** Of questions with their latest answers; the ports have that of unread events. */
+  /** The memory of queries and their latest answers. `#ports` has the memory of unread events. */
   readonly #kept: LiveMemory;
   readonly #ports: ListenerPorts;
   readonly #noteFull: (note: Note) => void;
   #timer: NodeJS.Timeout | undefined;
-  /** The durable turn when all questions were last asked. */
+  /** The durable turn when all queries were last asked. */
   #round = { turn: 0, atMs: 0 };
   #checked = { turn: 0, atMs: 0 };
   #answeredMs = 0;
@@ -54,8 +57,12 @@ export class Listeners {
     this.#ports = {
       questions: this.#questions,
       memory: new LiveMemory(memory, limits.maxBodiesBytes / 4),
-      onShortage: () => void (this.#isShort = true),
-      onEnd: (listener) => void (this.#open.delete(listener) && this.#open.size === 0 && this.#rest()),
+      onShortage: () => {
+        this.#isShort = true;
+      },
+      onEnd: (listener) => {
+        if (this.#open.delete(listener) && this.#open.size === 0) this.#rest();
+      },
     };
   }
 
@@ -87,14 +94,14 @@ export class Listeners {
     const unavailableReason = this.#whyUnavailable(subscriptions.map(({ service }) => service));
     if (unavailableReason !== undefined) throw new MaceKenError("MK_HELD_BACK", unavailableReason);
     this.#requireCapacity(subscriptions);
-    // What begins here serves all listeners, and must not keep the context of the first.
+    // The timers that start here serve all listeners, so they must not keep the async context of the first.
     enterEmptyContext(() => {
       if (this.#open.size === 0) this.#wake();
       this.#open.add(new LiveListener(exchange, listening, this.#ports));
     });
   }
 
-  /** Why one of these services gives no answers, although this process does: its part is away. */
+  /** Why one of these services cannot answer although this process can: the service's part is unreachable. */
   #whyUnavailable(services: readonly string[]): string | undefined {
     const { parts } = this.#edge.node;
     return services
@@ -145,7 +152,7 @@ export class Listeners {
     this.#edge.node.watch(undefined);
   }
 
-  /** Asks all questions again if the node has changed, after the work that waits. */
+  /** Asks all queries again if the node has changed, after the work that waits. */
   #refresh(): void {
     const turn = this.#version();
     if (turn === this.#round.turn) return;

@@ -1,4 +1,7 @@
-/** The memory of live questions. It counts as that of bodies, but takes only a part of it, so that listeners cannot keep calls out. */
+/**
+ * The memory budget of live queries. It is a bounded share of the budget for bodies, so that listeners cannot starve
+ * calls.
+ */
 import type { BodyMemory } from "../http/http-body.ts";
 
 export class LiveMemory {

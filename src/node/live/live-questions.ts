@@ -1,7 +1,7 @@
 /**
- * Questions that are asked again whenever the node has changed: messages that only read. The kernel keeps an answer until
- * what it has read is durable (K2). One run serves all who ask the same, unless the handler looks at who asks. Slow questions
- * have a share of the time of their own, so they delay neither turns nor the quick ones for long. Sends nothing.
+ * Live queries: read-only messages that run again whenever the node has changed. The kernel holds an answer back until
+ * the state that it has read is durable (K2). One run serves all users of a query, unless the handler reads its sender.
+ * Slow queries have their own share of the time, so they delay neither turns nor quick queries for long. Sends nothing.
  */
 import { performance } from "node:perf_hooks";
 import { MaceKenError } from "../../base/error.ts";
@@ -18,19 +18,19 @@ import type { LiveMemory } from "./live-memory.ts";
 import { TokenBucketQueue, type ThrottledJob } from "./token-bucket-queue.ts";
 
 const slowMs = 20;
-/** For so long after a slow run, new questions for the same message count as slow. */
+/** For so long after a slow run, new queries for the same message count as slow. */
 const suspectMs = 60_000;
-/** A handler that throws is noted each time. It pauses as if it had run for this long. */
+/** Each failure of a handler is noted, so a failed run is charged this time, which throttles the query. */
 const failureMs = 100;
 
 export interface Subscription extends Target {
-  /** As JSON. Each run gets a copy of them and of the user, because a handler may change both. */
+  /** The arguments as JSON. Each run gets its own copy of them and of the user, because a handler may change both. */
   readonly args: string;
   readonly caller: Caller | undefined;
 }
 
 export interface QuestionListener {
-  /** The question has been asked again. */
+  /** Called after each run of the query. */
   onAnswer(asked: UserQuestion, isChanged: boolean): void;
   /** Ends the request, so that its client connects again. */
   end(): void;
@@ -43,13 +43,13 @@ interface Question {
   /** For people, such as `orders.list`. */
   readonly name: string;
   readonly users: Map<string, UserQuestion>;
-  /** In its last run, the handler may have looked at who asks. */
+  /** Whether the handler may have read its sender in its last run, so that each user needs a separate run. */
   isPersonal: boolean;
   /** How many of its last runs were slow; undefined before the first. */
   slowRuns: number | undefined;
 }
 
-/** A question of one user. */
+/** A query of one user. */
 export interface UserQuestion {
   readonly question: Question;
   /** The caller, encoded: two with the same id may have different rights. */
@@ -57,11 +57,11 @@ export interface UserQuestion {
   readonly listeners: Set<QuestionListener>;
   readonly job: ThrottledJob;
   answer: KeptAnswer | undefined;
-  /** The number of the run that has given the answer, and a turn that it has seen with all before. */
+  /** The number of the run that gave the answer, and the last turn that this run has certainly seen. */
   run: number;
   turn: number;
   isRunning: boolean;
-  /** It has to run again when this run is over. */
+  /** Whether the query must run again when the present run is over. */
   isWanted: boolean;
 }
 
@@ -87,27 +87,27 @@ export interface QuestionsOptions {
 export class LiveQuestions {
   readonly quick = new TokenBucketQueue(0.2, 50);
   readonly slow = new TokenBucketQueue(0.1, slowMs);
-  /** Different questions, counted for each user. */
+  /** Different queries, counted for each user. */
   size = 0;
   runs = 0;
   slowRuns = 0;
   readonly #options: QuestionsOptions;
   readonly #questions = new Map<string, Question>();
-  /** By the message's name. Only handlers are slow, so there are as many as the program has. */
+  /** The messages that were slow lately, by name. The program's handlers bound the size of this map. */
   readonly #slowMessages = new Map<string, { atMs: number; readonly note: (note: Note) => void }>();
-  /** The node has not taken them. */
+  /** The queries that got 503, and are retried at the next tick. */
   readonly #refused = new Set<UserQuestion>();
 
   constructor(options: QuestionsOptions) {
     this.#options = options;
   }
 
-  /** How many of these nobody asks yet. */
+  /** Counts the subscriptions that have no listener yet. */
   countNew(subscriptions: readonly Subscription[]): number {
     return subscriptions.filter((each) => this.#questions.get(keyOf(each))?.users.has(userOf(each)) !== true).length;
   }
 
-  /** The question is asked soon, also if it has an answer: that may be from before the listener's last write. */
+  /** The query is asked soon, also if it has an answer: that may be from before the listener's last write. */
   add(subscription: Subscription, listener: QuestionListener): UserQuestion {
     const key = keyOf(subscription);
     let question = this.#questions.get(key);
@@ -152,7 +152,7 @@ export class LiveQuestions {
     question.users.delete(asked.user);
     const [other] = question.users.values();
     if (other === undefined) this.#questions.delete(question.key);
-    // Its run may have been meant for all.
+    // The run of the removed user may have been meant to serve all users.
     else if (!question.isPersonal && asked === first) this.ask(other, true);
   }
 
@@ -169,7 +169,7 @@ export class LiveQuestions {
     this.#refused.clear();
   }
 
-  /** If the answer is the same for all users, it is asked for the first. */
+  /** Schedules a run. If the answer is the same for all users, the query runs as the first of them. */
   ask(wanted: UserQuestion, isUrgent = false): void {
     const { question } = wanted;
     const asked = question.isPersonal ? wanted : question.users.values().next().value!;
@@ -193,7 +193,7 @@ export class LiveQuestions {
 
   #run(asked: UserQuestion, work: TokenBucketQueue): void {
     const { question } = asked;
-    // Its message has turned out to be slow while it waited.
+    // The query's message has turned out to be slow while the job was queued.
     if (work === this.quick && this.#workFor(question) === this.slow) return this.ask(asked, asked.run === 0);
     this.#cancel(asked);
     asked.isRunning = true;
@@ -209,13 +209,16 @@ export class LiveQuestions {
         caller: asked.user === "" ? undefined : (decodeArgumentValues(Buffer.from(asked.user, "latin1"))[0] as Caller),
         via: "http",
         mustRead: "live",
-        accepts: (_, sawSender) => void (run.isPersonal = sawSender),
+        accepts: (_, sawSender) => {
+          run.isPersonal = sawSender;
+          return undefined;
+        },
       },
-      // Not at once: the answers to writes may be next.
+      // The answer is processed in a later job, so that answers to writes go first.
       (outcome) => work.add(() => this.#finish(asked, run, outcome, work), true),
     );
     run.tookMs = performance.now() - beginMs;
-    // Before the next slow question can begin.
+    // Mark the message as slow now, before another query of it starts in the quick queue.
     if (run.tookMs > slowMs) this.#suspect(question.name, run.tookMs, work);
   }
 
@@ -269,12 +272,18 @@ export class LiveQuestions {
   #keep(asked: UserQuestion, answer: KeptAnswer | undefined): void {
     const { memory } = this.#options;
     const before = asked.answer;
-    if (before !== undefined && --before.holders! === 0) memory.count(-before.text.length);
-    if (answer !== undefined && (answer.holders = (answer.holders ?? 0) + 1) === 1) memory.count(answer.text.length);
+    if (before !== undefined) {
+      before.holders!--;
+      if (before.holders === 0) memory.count(-before.text.length);
+    }
+    if (answer !== undefined) {
+      answer.holders = (answer.holders ?? 0) + 1;
+      if (answer.holders === 1) memory.count(answer.text.length);
+    }
     asked.answer = answer;
   }
 
-  /** The time counts as that of slow questions, wherever it was spent. */
+  /** Marks a message as slow, and moves the time that it took to the slow queue's budget. */
   #suspect(name: string, tookMs: number, work: TokenBucketQueue): void {
     work.charge(-tookMs);
     this.slow.charge(tookMs);
@@ -285,11 +294,14 @@ export class LiveQuestions {
 
   #judge(question: Question, tookMs: number, hasFailed: boolean): void {
     if (hasFailed) this.slow.charge(failureMs);
-    if (tookMs <= slowMs) return void (question.slowRuns = hasFailed ? 1 : 0);
+    if (tookMs <= slowMs) {
+      question.slowRuns = hasFailed ? 1 : 0;
+      return;
+    }
     const { name } = question;
     this.slowRuns++;
     question.slowRuns = (question.slowRuns ?? 0) + 1;
-    // Once, it may have been the garbage collector.
+    // A single slow run may be due to garbage collection.
     if (question.slowRuns < 2) return;
     if (!this.#slowMessages.has(name)) this.#suspect(name, 0, this.slow);
     const ms = Math.round(tookMs);

@@ -1,6 +1,6 @@
 /**
- * What the requests for live answers mean (http-live.ts lists them). Each question of a page is authenticated as the GET
- * that would ask it. Loaded with the first such request.
+ * Handles the requests for live queries (http-live.ts lists them). Each query of a page is authenticated as if it were
+ * its own GET. Loaded with the first such request.
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { LiveFigures } from "../../observe/state/metrics.ts";
@@ -23,7 +23,7 @@ import { liveAnswer, type LiveAnswer } from "./live-answer.ts";
 import { Tickets } from "./tickets.ts";
 
 const maxQuestions = 100;
-/** The body is read before anybody is authenticated. */
+/** The limit is small, because the body is read before any caller is authenticated. */
 const maxBodyBytes = 64 * 1024;
 
 interface PageQuestion extends Target {

@@ -1,6 +1,6 @@
 /**
- * A page asks all its questions in one request, but proxies and frameworks may guard each message by its path. So the page
- * first gets a ticket for each question with a GET at that path. A ticket only proves that such a request has reached the
+ * A page asks all its queries in one request, but proxies and frameworks may guard each message by its path. So the page
+ * first gets a ticket for each query with a GET at that path. A ticket only proves that such a request has reached the
  * node lately: it names no user, and does not replace `authenticate`.
  */
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
@@ -35,12 +35,16 @@ export class Tickets {
     const second = Number.parseInt(ticket, 10);
     if (!(Math.abs(nowSeconds() - second) <= validSeconds)) return false;
     const part = Number(ticket.split(".")[2]);
-    const [given, right] = [Buffer.from(ticket), Buffer.from(this.for(question, second, part))];
+    const given = Buffer.from(ticket);
+    const right = Buffer.from(this.for(question, second, part));
     return given.length === right.length && timingSafeEqual(given, right);
   }
 }
 
-/** Made of the node's key, so that a load balancer may send the two requests to different processes. Without it, only this one knows the tickets. */
+/**
+ * Derived from the node's key, so that a load balancer may send the two requests to different processes. Without a key
+ * file the secret is random, and only this process accepts its tickets.
+ */
 export function ticketSecret(keyFile: string | undefined): string {
   try {
     if (keyFile !== undefined)

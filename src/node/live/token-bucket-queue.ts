@@ -1,6 +1,7 @@
 /**
- * Work that must not delay turns: it runs in short slices between them, and gets only a share of the time. Unused time is
- * saved up to a limit, so work that comes seldom is done at once. A job cannot be interrupted: the pause after it is longer.
+ * A queue of background work, throttled by a token bucket whose tokens are milliseconds. The work runs in short slices
+ * between turns, and gets only a share of the time. Unused time is saved up to a limit, so rare work runs at once. A
+ * job cannot be interrupted, so a long job is followed by a longer pause.
  */
 import { performance } from "node:perf_hooks";
 import { enterEmptyContext } from "../../base/async-context.ts";
@@ -14,7 +15,7 @@ const sliceMs = 0.4;
 const jobsPerSlice = 32;
 
 export class TokenBucketQueue {
-  /** The part of the time that it may take. */
+  /** The fraction of the time that the jobs may take. */
   share: number;
   spentMs = 0;
   readonly #burstMs: number;
@@ -30,7 +31,7 @@ export class TokenBucketQueue {
     this.#savedMs = this.#burstMs = burstMs;
   }
 
-  /** A job that waits already keeps its place. Urgent jobs get every second place. */
+  /** A job that is already queued keeps its position. Urgent and other jobs run alternately. */
   add(job: ThrottledJob, isUrgent = false): void {
     (isUrgent ? this.#urgent : this.#usual).add(job);
     this.#schedule();
@@ -41,7 +42,7 @@ export class TokenBucketQueue {
     this.#usual.delete(job);
   }
 
-  /** Counts time that was spent elsewhere; a negative one is given back. */
+  /** Charges time that was spent outside of the queue. A negative time is refunded. */
   charge(ms: number): void {
     this.#save();
     this.#savedMs -= ms;
@@ -62,7 +63,7 @@ export class TokenBucketQueue {
     else setTimeout(this.#slice, 1 - this.#savedMs / this.share).unref();
   }
 
-  /** Jobs do not run for whoever has happened to add the first. */
+  /** Jobs run in an empty async context, and not in that of the caller who added the first job. */
   readonly #slice = (): void => enterEmptyContext(() => this.#work());
 
   #work(): void {

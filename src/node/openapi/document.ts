@@ -137,7 +137,7 @@ function pathParameter(name: string): object {
 
 class Operations {
   readonly schemas = new Schemas({ MaceKenError: errorSchema });
-  /** Those that an operation has. */
+  /** The error statuses that at least one operation uses. */
   readonly errors = new Set<ErrorStatus>();
   readonly #ids = new Set<string>();
   readonly #hasUsers: boolean;
@@ -163,7 +163,7 @@ class Operations {
       responses: this.#responses({ description: "The answer.", content: answered }, readOnly, keyErrors),
     };
     if (!readOnly) return { post };
-    // As a text: most generators would send an array as one parameter for each element.
+    // `args` is described as a string, because most generators would send an array as one parameter for each element.
     const text = { type: "string", contentMediaType: json, contentSchema: schema };
     const query = {
       name: "args",

@@ -10,7 +10,7 @@ import { firstLine, messageOf } from "../../base/error.ts";
 
 export type JsonSchema = Readonly<Record<string, unknown>>;
 
-/** What a schema is for. A Date can be an answer, because it is sent as its text. */
+/** The use of a schema. A Date can be an answer, because it is sent as its text. */
 export type Use = "argument" | "answer";
 
 const target = "draft-2020-12";
@@ -20,7 +20,7 @@ const dateTime = { type: "string", format: "date-time" };
 const notJsonKey = "x-maceken-not-json";
 const noValue = { not: {} };
 
-/** By the names that the libraries have for them. */
+/** The types that JSON cannot carry, by the names that schema libraries use for them. */
 const typesWithoutJson: ReadonlyMap<unknown, string> = new Map([
   ["date", "Date"],
   ["bigint", "bigint"],
@@ -65,7 +65,7 @@ interface ZodNode {
   };
 }
 
-/** What to say of a part instead of `said`, which is Zod's description; undefined if that is right. */
+/** Returns a correction of `said`, which is Zod's JSON Schema for one part; undefined if `said` is right. */
 function correctedForZod({ _zod: { def, bag } }: ZodNode, said: JsonSchema, use: Use): JsonSchema | undefined {
   if (use === "argument") {
     if (def.coerce === true && def.type === "date") return dateTime;
@@ -78,7 +78,7 @@ function correctedForZod({ _zod: { def, bag } }: ZodNode, said: JsonSchema, use:
   return beyondJson(isBigint ? "bigint" : (bag?.Class ?? def.type), use);
 }
 
-/** What ArkType says about a part that JSON Schema cannot express. */
+/** The object with which ArkType reports a part that JSON Schema cannot express. */
 interface ArkNode {
   readonly code: string;
   readonly base: unknown;
@@ -111,7 +111,7 @@ const lenient: Readonly<Record<string, (use: Use) => Record<string, unknown>>> =
   }),
 };
 
-/** They stay when the description of a part is replaced. */
+/** The keywords that are kept when the description of a part is replaced. */
 const annotations: ReadonlySet<string> = new Set(["id", "title", "description", "deprecated", "default", "examples"]);
 
 /** What happens to a caller over HTTP, and how to avoid it. */
@@ -141,7 +141,7 @@ function required(name: string): Record<string, (schema: object, options: object
   throw new Error(`the package ${name} is needed to describe it, and is not installed`);
 }
 
-/** Of the values that the schema accepts. Throws what the library throws. */
+/** The JSON Schema of the values that a schema accepts. Throws the library's errors. */
 function described(schema: StandardSchemaV1, use: Use): JsonSchema {
   const { vendor, jsonSchema } = schema["~standard"] as Partial<StandardJSONSchemaV1.Props> & { vendor: string };
   const libraryOptions = Object.hasOwn(lenient, vendor) ? lenient[vendor]!(use) : {};
@@ -175,12 +175,12 @@ export function unusedName(wanted: string, taken: { has(name: string): boolean }
 }
 
 const wholeSchema = "#";
-/** Their values are data, whatever they look like. */
+/** The keywords whose values are data, even if they look like schemas. */
 const ofData: ReadonlySet<string> = new Set(["const", "default", "enum", "example", "examples"]);
-/** Their keys are names, whatever they look like. */
+/** The keywords whose values have names as keys, even if these look like keywords. */
 const ofNames: ReadonlySet<string> = new Set(["properties", "patternProperties", "dependentSchemas", "$defs"]);
 
-/** A copy in which each reference is what `replace` makes of it. */
+/** Returns a copy in which each `$ref` is mapped by `replace`. */
 function withReferences(piece: unknown, replace: (reference: string) => string, hasNames = false): unknown {
   if (Array.isArray(piece)) return piece.map((each) => withReferences(each, replace));
   if (typeof piece !== "object" || piece === null) return piece;
@@ -202,7 +202,7 @@ function definitionsOf(description: JsonSchema): Definitions {
   return new Map<string, unknown>([[wholeSchema, whole], ...defined]);
 }
 
-/** The part in which a reference ends, and the way within it. */
+/** Splits a reference into the definition that it points into, and the JSON pointer within that definition. */
 function split(reference: string, definitions: Definitions): readonly [piece: string, rest: string] {
   const [, name = "", rest = ""] = /^#\/\$defs\/([^/]*)(.*)$/.exec(reference) ?? [];
   const spellings = [name, decodeURIComponent(name).replaceAll("~1", "/").replaceAll("~0", "~")];

@@ -55,7 +55,7 @@ export class ServedDocument {
     }
   }
 
-  /** The turn is over, so the caller gets the answer in any case. */
+  /** Warns if an answer does not fit its schema. The turn is over, so the caller gets the answer in any case. */
   check({ service, method }: Target, entry: MessageEntry | undefined, value: unknown): void {
     const complaint = entry?.answer && complaintOf(entry.answer, value);
     if (complaint === undefined) return;

@@ -29,7 +29,7 @@ export function classesOfApp(
 ): ServiceClasses {
   const { perKey, factories, version, effects, kinds } = app;
   const all = new Map(factories);
-  // Its constructor may ask for its own address, which needs a valid name.
+  // The example service needs a valid name, because its constructor may read its own address.
   let example = "example";
   while (all.has(example)) example += "-key";
   if (perKey !== undefined) all.set(example, () => madeFor(key, perKey));

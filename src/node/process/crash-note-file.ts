@@ -1,6 +1,7 @@
 /**
- * The crash note in a file of the data directory. A write takes some microseconds, because it ends in the page cache, which
- * outlives the process. If it cannot be written, what ends the process is only found later, or not at all.
+ * The crash note in a file of the data directory. A write takes some microseconds, because it goes only to the page
+ * cache, which outlives the process. If the file cannot be written, a poison message is identified later, or not at
+ * all.
  */
 import { closeSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
@@ -18,7 +19,7 @@ export class CrashNoteFile implements CrashNote {
     this.#path = join(directory, crashNoteName);
   }
 
-  /** Read when it is first asked for: the process before may live until then. */
+  /** Read lazily, because the previous process may still be running when this object is made. */
   get found(): Ending | undefined {
     this.#found ??= { death: takeNote(this.#path) };
     return this.#found.death;
@@ -26,7 +27,7 @@ export class CrashNoteFile implements CrashNote {
 
   write(running: Ending | undefined): void {
     if (this.#isClosed) return;
-    // A shorter text leaves the end of a longer one behind, after its own line.
+    // The file is not truncated. Readers use only its first line, and ignore the rest of a longer, earlier text.
     const text = running === undefined ? "\n" : `${JSON.stringify(running)}\n`;
     try {
       this.#file ??= openSync(this.#path, "w", 0o600);
@@ -43,7 +44,7 @@ export class CrashNoteFile implements CrashNote {
   }
 }
 
-/** Reads what the last process has written, and removes it: the present one may write nothing. */
+/** Reads and removes the note of the previous process, because this process may never overwrite it. */
 function takeNote(path: string): Ending | undefined {
   try {
     const [line = ""] = readFileSync(path, "utf8").split("\n", 1);

@@ -27,7 +27,7 @@ function sumOfOldSpaces(bytesOf: (space: HeapSpaceInfo) => number): number {
   return spaces.reduce((sum, space) => sum + (space.space_name.startsWith("new_") ? 0 : bytesOf(space)), 0);
 }
 
-/** What `programBytes` found after its last collection. */
+/** The value that `programBytes` measured after its last collection. */
 let collectedProgramBytes = 0;
 
 /**

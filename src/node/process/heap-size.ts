@@ -6,7 +6,7 @@ const mebibyte = 1024 * 1024;
 /** The young generation has three spaces of the size that `--max-semi-space-size` sets. */
 const youngSpaces = 3;
 
-/** What is known of how the process was started. */
+/** The facts about the start of the process that decide the size of its heap. */
 export interface EngineStart {
   /** `heap_size_limit` of `v8.getHeapStatistics()`. */
   readonly limitBytes: number;

@@ -7,7 +7,7 @@ import { setInterval } from "../../base/timers-node.ts";
 
 const maxDelayMs = 2 ** 31 - 1;
 
-/** Does nothing but count as work of the event loop while `awaitedNodes` is above 0. */
+/** An idle timer that keeps the event loop running while `awaitedNodes` is above 0. */
 let timer: NodeJS.Timeout | undefined;
 let awaitedNodes = 0;
 
@@ -39,7 +39,7 @@ export class KeepAlive {
     };
   }
 
-  /** The node has failed, so no answer will come. */
+  /** Ends all waits. Call it when the node has failed, because no answer will come. */
   abandon(): void {
     if (!this.#isAbandoned && this.#waits > 0) release();
     this.#isAbandoned = true;

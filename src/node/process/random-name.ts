@@ -11,7 +11,7 @@ export function randomUint32(): number {
   return process.getBuiltinModule("node:crypto").randomInt(2 ** 32);
 }
 
-/** As long as those of earlier versions, because the keys of effects begin with it. */
+/** The name has the same length as in earlier versions, because the keys of effects begin with it. */
 export function newIncarnation(): string {
   return incarnationAt(randomName("hex").slice(0, 13), wallMs());
 }

@@ -8,13 +8,13 @@ import { delay } from "../../base/timers-node.ts";
 import { type DirectoryLock, lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 
-/** Where the process that has the lock says how commands reach it (operators/control-socket.ts). */
+/** The file in which the lock's holder writes the address of its control socket (operators/control-socket.ts). */
 export const controlFileName = "maceken.control";
 
 const minBackoffMs = 20;
 const maxBackoffMs = 250;
 
-/** The lock of a directory that is taken when the node can have it, and again after a release. */
+/** The lock of a directory. It can be taken later than the start, and again after a release. */
 export class RenewableLock implements DirectoryLock {
   readonly #directory: string;
   #lock: DirectoryLock | undefined;

@@ -40,7 +40,7 @@ export interface CheckedOptions {
   readonly maxTurnMs: number;
   readonly slowTurnMs: number;
   onNote(note: Note): void;
-  /** For notes that say why a start takes long: they are printed even if others of their level are not. */
+  /** Gets the notes that say why a start takes long. They are printed even if other notes of their level are not. */
   onStartNote(note: Note): void;
   onFatal(error: unknown): void;
   onTakenOver(): void;
@@ -156,7 +156,7 @@ function partIn({ name, part: text, peers, durable }: NodeOptions<unknown>, app:
   return part;
 }
 
-/** Only other parts connect to a part above 0. Those of other machines need ports that a firewall can name. */
+/** Only other parts connect to a part above 0. Parts on other machines need fixed ports, which a firewall can allow. */
 function innerAddress(first: HostPort | undefined, { index }: NodePart, isInDatabase: boolean): HostPort | undefined {
   if (first === undefined || !isInDatabase) return undefined;
   if (first.port + index > 65_535)

@@ -1,4 +1,7 @@
-/** What a node has opened, in order. Closes it once, the last first, whoever asks: a start that failed, `stop`, or a hand-over. */
+/**
+ * The resources that a node has opened. They are closed once, in reverse order, after a failed start, a stop or a
+ * hand-over.
+ */
 export class CleanupStack {
   readonly #steps: (() => unknown)[] = [];
   #closed: Promise<void> | undefined;

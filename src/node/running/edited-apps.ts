@@ -25,7 +25,7 @@ function isRunning({ load }: ModuleInstance): boolean {
   return load !== undefined && load.hasEnded !== true;
 }
 
-/** Lets the classes of files that were renamed or deleted go. A bundle does not say where its files are. */
+/** Forgets the classes of files that were renamed or deleted. Files of a bundle have no known paths, and are kept. */
 export function forgetMissingFiles(): void {
   forgetFiles((file) =>
     file.startsWith("file:") ? !existsSync(new URL(file)) : isAbsolute(file) && !existsSync(file),
@@ -33,12 +33,12 @@ export function forgetMissingFiles(): void {
 }
 
 const all = new Set<EditedApps>();
-/** The apps that are made now are no edits. */
+/** Set while `completed` builds an app, which must not count as an edit. */
 let isCompleting = false;
 
 export class EditedApps {
   #app: AppDefinition;
-  /** Where and when the program has made it. */
+  /** The modules that were loaded when the program made the app. */
   #madeAt: AppDefinition["madeAt"];
   readonly #variant: string;
   /** The version that was taken last, and its modules that were awaiting something then. These may add more to it. */
@@ -74,7 +74,7 @@ export class EditedApps {
   #isEdit({ madeAt: { last, files }, servicesAt }: AppDefinition): boolean {
     const { count } = this.#madeAt;
     if (last === undefined || last.number < count || !this.#files.has(last.file)) return false;
-    // An app that a function makes later is for whoever has called that function.
+    // An app that a function makes after its module has loaded belongs to that function's caller.
     if (this.#reloading().length === 0) return false;
     const loaded = [...servicesAt.files.values(), ...files.values()].filter(({ number }) => number >= count);
     if (loaded.some((each) => this.#files.has(each.file) && this.#files.get(each.file) !== parametersOf(each)))
@@ -87,7 +87,7 @@ export class EditedApps {
     return servicesAt === this.#taken?.servicesAt && this.#taken.running.some(isRunning);
   }
 
-  /** Those of the node's modules that are running again just now. */
+  /** The node's modules that are being evaluated again at this moment. */
   #reloading(): ModuleInstance[] {
     const latest = Array.from(this.#files.keys(), (file) => latestInstanceOfFile(file)!);
     return latest.filter((each) => each.number >= this.#firstReload && isRunning(each));

@@ -33,7 +33,7 @@ export class LazyHttp {
   readonly #options: LazyHttpOptions;
   #loaded: Promise<NodeHttp> | undefined;
   #dashboard: Dashboard | undefined;
-  /** What this process answers by itself. In a node with parts, that is the share of one part. */
+  /** The metrics and dashboard answers of this process alone. In a node with parts, that is the share of one part. */
   #own: Pick<NodeHttpOptions, "metrics" | "ask"> | undefined;
   #isClosed = false;
 
@@ -79,13 +79,14 @@ export class LazyHttp {
       );
     const program = (): ProgramMetric[] => (!kernel.hasState ? [] : programMetrics(app, kernel.state, note));
     const answers = { ok: 0, refused: 0, unavailable: 0, failed: 0 };
-    const own = (this.#own = {
+    const own = {
       metrics: () => metricsOf(kernel, { ...figures(), answers, live: http.liveFigures, program: program() }),
       ask: async (question: unknown): Promise<string> => {
         if (loadDashboard === undefined) throw new MaceKenError("MK_HTTP_NOT_FOUND", "this node has no dashboard");
         return (this.#dashboard ?? (await this.#openDashboard(loadDashboard))).answer(question);
       },
-    });
+    };
+    this.#own = own;
     const control = async (request: unknown): Promise<unknown> => dashboard!().control(request);
     const whole =
       forParts && new forParts.WholeNode({ part: part!, log, control, ownMetrics: () => own.metrics().body });

@@ -1,12 +1,13 @@
-/** Code that a node needs long after its start, or never. */
+/** Lazy loading of code that a node needs long after its start, or never. */
 import { MaceKenError } from "../../base/error.ts";
 import { setTimeout } from "../../base/timers-node.ts";
 
 const soonMs = 1_000;
 
 /**
- * Loads it soon after the start, which need not wait for it: an upgrade of the package may remove its files while the node runs. `isWanted`: the node
- * has not been stopped meanwhile. Errors: MK_HELD_BACK if the files are gone already.
+ * Returns a function that loads a module once. The module is also prefetched soon after the start, unless `isWanted`
+ * returns false by then, because an upgrade of the package may remove its files while the node runs. Errors:
+ * MK_HELD_BACK if the files are gone already.
  */
 export function loadedSoon<T>(load: () => Promise<T>, isWanted: () => boolean): () => Promise<T> {
   let loaded: Promise<T> | undefined;
@@ -15,8 +16,10 @@ export function loadedSoon<T>(load: () => Promise<T>, isWanted: () => boolean): 
       loaded = undefined;
       throw filesAreGone(cause);
     }));
-  // Whoever needs it later gets the error.
-  setTimeout(() => void (isWanted() && get().catch(() => {})), soonMs).unref();
+  // A failure is ignored here. The caller that needs the module later gets the error.
+  setTimeout(() => {
+    if (isWanted()) get().catch(() => {});
+  }, soonMs).unref();
   return get;
 }
 

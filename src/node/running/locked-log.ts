@@ -1,6 +1,6 @@
 /**
- * The log of a node, which belongs to whoever has locked the directory, or to the owner that the database names. It is opened at the start, closed for a
- * process that takes over, and opened again if that process fails.
+ * The log of a node. Its owner is the process that has locked the directory, or that the database names. The log is
+ * opened at the start, closed for a process that takes over, and opened again if that process fails.
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Driver } from "../../driver/driver.ts";
@@ -38,7 +38,10 @@ export class LockedLog {
     this.#space = new SpaceWatch(nodeScheduler, onNote);
   }
 
-  /** Reads it, and changes nothing. `known`: what earlier calls have found. `blocks`: those with messages that a running kernel needs. */
+  /**
+   * Reads the log, and changes nothing. `known` has the segments that earlier calls have found, and `blocks` the outbox
+   * blocks that a running kernel needs.
+   */
   find(known?: KnownSegments, blocks: Iterable<number> = []): FoundLog {
     const { disk, directory, archive } = this.#storage;
     const alsoOurs = [controlFileName, crashNoteName, identityName, `${identityName}.tmp`];
@@ -56,7 +59,7 @@ export class LockedLog {
     );
   }
 
-  /** From now on it is written. `kernel` has the state that was found, if there was any. */
+  /** Opens the log for writing. `kernel` has the state that was found, if there was any. */
   begin(found: FoundLog, kernel: KernelView): TurnLog {
     this.#storage.lock.announce();
     const usual = kernel.hasState && kernel.state.keepsNoHistory === true ? 0 : "unused";
@@ -75,7 +78,7 @@ export class LockedLog {
     await new Promise<void>((done) => this.#log.close(done));
   }
 
-  /** Everything is durable, and another process gets the log. */
+  /** Closes the log and releases the lock for another process. Call it when everything is durable. */
   async letGo(): Promise<void> {
     const { log, lock } = this.#storage;
     this.#space.stop();
@@ -84,7 +87,10 @@ export class LockedLog {
     else await log.letGo();
   }
 
-  /** For the kernel that wrote it. Errors: MK_TAKE_OVER_FAILED if the other process has written a turn. */
+  /**
+   * Opens the log again for the kernel that wrote it. Errors: MK_TAKE_OVER_FAILED if the other process has written a
+   * turn.
+   */
   async takeBack(kernel: KernelView): Promise<TurnLog> {
     const { log, lock } = this.#storage;
     const find = (): FoundLog => this.find(undefined, blocksOf(kernel));

@@ -1,4 +1,4 @@
-/** What `startNode` can be told. checked-options.ts checks it. */
+/** The options of `startNode`. They are validated in checked-options.ts. */
 import type { ArchiveOptions } from "../../archive/archiving.ts";
 import type { Duration } from "../../base/duration.ts";
 import type { Part } from "../../base/part.ts";

@@ -33,7 +33,7 @@ export async function openWire(
   return { key: identity.fingerprint, wire: tlsWire(identity) };
 }
 
-/** Where peers without an address are found; undefined if this node seeks none, and none seeks it. */
+/** Opens the discovery of peers that have no configured address. Undefined if this node needs no discovery. */
 export async function openDiscovery(options: CheckedOptions, { log }: NodeStorage): Promise<Discovery | undefined> {
   const {
     storage: { data, part },
@@ -60,7 +60,7 @@ export async function openDiscovery(options: CheckedOptions, { log }: NodeStorag
   });
 }
 
-/** Peers, as the driver hears of them. */
+/** Creates the transport, and passes its events to the driver. */
 export function transportTo(driver: Driver, wire: Wire, notes: ConnectionNotes): TcpTransport {
   const transport = new TcpTransport(wire, {
     opened: (connection, peer, proved) =>

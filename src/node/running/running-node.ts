@@ -1,6 +1,7 @@
 /**
- * The node in this process, from its start to its end. Another process may have it before (new-process.ts) and after (old-process.ts): here is decided
- * who answers requests meanwhile, and why some are refused.
+ * The node in this process, from its start to its end. Another process may own the node before (new-process.ts) and
+ * after (old-process.ts). This file decides which process answers requests during a hand-over, and why some are
+ * refused.
  */
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
@@ -100,7 +101,9 @@ export class RunningNode {
         read: (request, answered) => this.#ask(request, answered, false),
         turn: () => (this.#phase === "starting" ? kernel.view.executed : kernel.view.durable),
         executed: () => kernel.view.executed,
-        watch: (changed) => void (driver.onDurable = changed),
+        watch: (changed) => {
+          driver.onDurable = changed;
+        },
         keyFile: join(storage.directory, identityName),
         parts: components,
       },
@@ -144,7 +147,7 @@ export class RunningNode {
   readonly submit = (request: SubmittedRequest): Promise<Outcome<unknown>> =>
     new Promise((resolve) => this.call(request, resolve));
 
-  /** The same without a promise. The process stays alive until the answer has come. */
+  /** Like `submit`, with a callback. The process stays alive until the answer has come. */
   readonly call = (request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void): void => {
     this.#keepAlive.begin();
     const ended = (outcome: Outcome<unknown>): void => {
@@ -274,7 +277,7 @@ export class RunningNode {
     await this.#parts.lockedLog.letGo();
   }
 
-  /** Opens all of this again. Errors: MK_TAKE_OVER_FAILED if the node has gone on elsewhere. */
+  /** Opens everything again that `letGo` has closed. Errors: MK_TAKE_OVER_FAILED if the node has gone on elsewhere. */
   async takeBack(): Promise<void> {
     const log = await this.#parts.lockedLog.takeBack(this.kernel.view);
     if (this.address.listen !== undefined) await this.#parts.transport.listen(this.address.listen);
@@ -332,7 +335,7 @@ export class RunningNode {
     // Other parts answer within this time, unless a call is suspended.
     await waitUntil(() => (driver.forwarding?.size ?? 0) === 0, 1_000, 2);
     driver.end();
-    // Then their outputs have been released.
+    // When all turns are durable, their outputs have been released.
     await waitUntil(() => kernel.view.durable >= kernel.view.executed, 2_000, 2);
     // The next start knows nothing of requests that have had no turn.
     driver.stop(keepsCallers && kernel.view.waitingRequests === 0);
@@ -368,10 +371,13 @@ function whileStarting(old: NodeStorage["old"], { kernel }: CheckedOptions): Mac
   });
 }
 
-/** Returns what closes the socket. The start does not wait for it, and a failure is only noted: a node without it is better than none. */
+/**
+ * Returns the function that closes the socket. The start does not wait for the socket, and a failure is only noted,
+ * because a node without one is better than no node.
+ */
 export async function openControl(node: RunningNode): Promise<() => Promise<void>> {
   try {
-    // Files are read for this, which fails where there are no descriptors left.
+    // The imports fail if the process has no file descriptors left.
     const [{ startControlSocket }, handle] = await Promise.all([
       import("../operators/control-socket.ts"),
       node.commands(),

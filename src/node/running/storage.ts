@@ -1,6 +1,6 @@
 /**
- * Where a node's files are: in a data directory of its own, or in a database, with a working copy on this machine. Locks
- * the directory for this process. Reads and writes nothing of the node's.
+ * Opens the storage of a node: its own data directory, or a database with a working copy on this machine. Locks the
+ * directory for this process, but does not read or write the node's data.
  */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -38,14 +38,14 @@ export interface NodeStorage {
 }
 
 export interface StorageOptions extends ArchiveOptions {
-  /** Of a part: its own name. `data` is then the directory of all parts. */
+  /** For a part, the name of the part. `data` is then the directory of all parts. */
   readonly name: string;
   readonly part?: NodePart | undefined;
   readonly data?: string | undefined;
   readonly log?: string | undefined;
   /** In bytes. Undefined if no quota was given. */
   readonly history: number | undefined;
-  /** How long to wait for another process that has the node; undefined if nobody has said. */
+  /** How long to wait for another process that has the node; undefined if the option was not given. */
   readonly waitMs: number | undefined;
   /** Whether to take the node over if another process runs it. */
   readonly takeOver: boolean;
@@ -112,7 +112,7 @@ async function ownDirectory(data: string, part: NodePart | undefined): Promise<s
   return partDirectory(data, part.index);
 }
 
-/** The node may be with another process. Then this one is its standby. */
+/** If another process owns the node, this one becomes its standby. */
 async function openDatabase(
   url: string,
   options: StorageOptions,
@@ -126,7 +126,7 @@ async function openDatabase(
     import("../handover/new-database-standby.ts"),
     import("../discovery/parts-table.ts"),
   ]);
-  // A standby that begins again does not end because the database is away just then.
+  // A standby that restarts keeps retrying while the database is unreachable.
   const goesOn = (): boolean => hasSeenOwner === true && waitMs === undefined && signal?.aborted !== true;
   const database = await findDatabase(url, name, waitMs ?? 0, goesOn, async (session, at) => {
     await claimPartsIn(session, at, part?.node ?? name, part?.count ?? 1);

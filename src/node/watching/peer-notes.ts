@@ -37,7 +37,10 @@ export class ConnectionNotes {
     // A stranger can send any text as a code.
     const kind = Object.hasOwn(errorCodes, note.code ?? "") ? note.code! : "";
     let rare = this.#rare.get(kind);
-    if (rare === undefined) this.#rare.set(kind, (rare = rareNotes(this.#onNote, { maxIntervalMs })));
+    if (rare === undefined) {
+      rare = rareNotes(this.#onNote, { maxIntervalMs });
+      this.#rare.set(kind, rare);
+    }
     rare(note);
   }
 }
@@ -45,13 +48,13 @@ export class ConnectionNotes {
 const warnAfterMs = 60_000;
 
 interface AbsentPeersOptions {
-  /** Configured without an address. */
+  /** The peers that were configured without an address. */
   readonly peers: readonly string[];
-  /** Whether they are sought in the database of the log. */
+  /** Whether their addresses are discovered through the database of the log. */
   readonly seeks?: boolean;
   /** Where peers connect, as people write it; undefined when this node does not listen. */
   readonly listen: string | undefined;
-  /** Whether the peer is neither connected nor in the pause after a connection. */
+  /** Whether the peer is neither connected nor resting after a connection. */
   isAway(peer: string): boolean;
   onNote(note: Note): void;
   /** Runs `action` after so many ms; default: a timer that does not keep the process alive. */

@@ -24,7 +24,7 @@ export function withSettingsNoted<T>(
       return value;
     },
   });
-  // Not every runtime lets it be replaced.
+  // Some runtimes do not allow `process.env` to be replaced.
   Reflect.set(process, "env", noticing);
   let born: T;
   try {
@@ -45,7 +45,7 @@ export function withSettingsNoted<T>(
   return born;
 }
 
-/** Those that are stored, private ones included. */
+/** The fields of a service that are stored, including private ones. */
 function fieldsOf(service: object): readonly [string, unknown][] {
   const volatiles = classOfInstance(service)?.volatiles;
   return Array.from(childrenOfObject(service), ([path, value]): [string, unknown] => [path.slice(1), value]).filter(

@@ -19,14 +19,17 @@ const registry = Symbol.for("opentelemetry.js.api.1");
 /** Where the instrumentation of HTTP keeps the request in a context. It names the span by its `route` when the answer is sent. */
 const rpcMetadata = Symbol.for("OpenTelemetry SDK Context Key RPC_METADATA");
 
-/** Of the enumerations SpanKind and SpanStatusCode. */
+/** Values of OpenTelemetry's enumerations SpanKind and SpanStatusCode. */
 const internal = 0;
 const consumer = 4;
 const failed = 2;
 
 const traceparent = /^00-([\da-f]{32})-([\da-f]{16})-([\da-f]{2})$/;
 
-/** As the package's own context, which copies a Map and makes three functions for each value: every turn needs one. */
+/**
+ * An immutable context as a linked list. Every turn needs a context, and OpenTelemetry's own copies a Map and creates
+ * three functions for each value.
+ */
 class Context implements Otel.Context {
   readonly #key: symbol | undefined;
   readonly #value: unknown;
@@ -60,7 +63,7 @@ export class Tracer implements TurnTracer {
   readonly #parseState: typeof Otel.createTraceState;
   readonly #node: string;
   readonly #app: AppDefinition;
-  /** Of the turn that runs. */
+  /** The span of the running turn. */
   #turn: Otel.Span | undefined;
 
   private constructor({ context, trace, createTraceState }: typeof Otel, node: string, app: AppDefinition) {

@@ -42,9 +42,9 @@ export interface StopwatchOptions {
 export class TurnStopwatch implements TurnWatch {
   /** Turns that took longer than slowTurnMs. */
   slowTurns = 0;
-  /** The latest of them, in order. */
+  /** The latest slow turns, in order. */
   readonly lately: SlowTurn[] = [];
-  /** By handler, such as `bank.open`. Only the program's own, so there is one for each. */
+  /** By handler, such as `bank.open`. The program's handlers bound the number of histograms. */
   readonly times = new Histograms(Infinity);
   readonly failing = new FailingHandlers();
   readonly #options: StopwatchOptions;
@@ -57,7 +57,7 @@ export class TurnStopwatch implements TurnWatch {
   #stepSinceMs = 0;
   #service = "";
   #method = "";
-  /** What the handler is counted under instead of its service. */
+  /** The label under which the running handler's service is counted. */
   #group = "";
   #ofHandler: Histogram | undefined;
 
@@ -117,12 +117,21 @@ export class TurnStopwatch implements TurnWatch {
     return service === "" ? service : (this.#options.labelOf?.(service) ?? service);
   }
 
-  /** Joining the names for each turn would cost more than all the rest. */
+  /**
+   * Finds the histogram through two maps, because joining the names in each turn would cost more than all other work
+   * here.
+   */
   #timesOfHandler(): Histogram {
     let methods = this.#known.get(this.#group);
-    if (methods === undefined) this.#known.set(this.#group, (methods = new Map()));
+    if (methods === undefined) {
+      methods = new Map();
+      this.#known.set(this.#group, methods);
+    }
     let times = methods.get(this.#method);
-    if (times === undefined) methods.set(this.#method, (times = this.times.of(nameOf(this.#group, this.#method))));
+    if (times === undefined) {
+      times = this.times.of(nameOf(this.#group, this.#method));
+      methods.set(this.#method, times);
+    }
     return times;
   }
 
@@ -170,7 +179,7 @@ const forgottenAfterMs = 10 * 60_000;
 export class FailingHandlers {
   readonly #all = new Map<string, FailingHandler>();
 
-  /** `group`: what it is counted under, of which there are as many as the program has handlers. */
+  /** `group` is the label under which the failure is counted. The program's handlers bound the number of groups. */
   add(handler: string, error: unknown, nowMs: number = wallMs(), group: string = handler): void {
     const known = this.#all.get(group);
     const isOver = known === undefined || known.lastMs < nowMs - forgottenAfterMs;
@@ -178,7 +187,7 @@ export class FailingHandlers {
     this.#all.set(group, { handler, count, sinceMs, lastMs: nowMs, error: messageOf(error) });
   }
 
-  /** Those that failed last come first. */
+  /** The handlers that have failed lately, the latest first. */
   lately(nowMs: number): FailingHandler[] {
     return [...this.#all.values()]
       .filter(({ lastMs }) => lastMs >= nowMs - forgottenAfterMs)

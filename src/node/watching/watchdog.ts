@@ -33,7 +33,7 @@ const nameLength = 3;
 const effects = 4;
 const headBytes = 20;
 
-/** What the main thread can say of itself while it is busy: see `describe`. */
+/** The name of the global function with which the busy main thread describes itself (see `describe`). */
 const describeName = "maceken.busy";
 
 /**
@@ -89,7 +89,7 @@ const timer = setInterval(() => {
   session.post("Runtime.evaluate", { expression: "globalThis[Symbol.for('${describeName}')]()", returnByValue: true }, (error, answer) => {
     const { effect, stack } = (answer && answer.result && answer.result.value) || {};
     clearTimeout(late);
-    // It has come to an end just now, or it is no effect: then it is none of our business.
+    // The turn has just ended, or the busy code is not an effect, so the process may go on.
     if (inTurn ? now !== Atomics.load(head, ${turns}) || Atomics.load(head, ${running}) === 0 : effect === undefined) return session.disconnect();
     tell(name || effect, stack);
     setTimeout(() => process.kill(process.pid, "SIGKILL"), ${interruptedMs});
@@ -116,15 +116,15 @@ let json = false;
 let isProcessOurs = false;
 
 /**
- * The process has nothing to do but to run nodes: whatever keeps it busy while effects are under way is one of them.
- * `json`: how the watchdog is to write its message, like the other errors of this process.
+ * Declares that the process only runs nodes, so any code that blocks it while effects are under way counts as an
+ * effect. With `asJson`, the watchdog writes its message as JSON, like the other errors of the process.
  */
 export function ownProcess(asJson: boolean): void {
   isProcessOurs = true;
   json = asJson;
 }
 
-/** For each node of the process: the effect whose code runs now, and the names of all that are under way. */
+/** The effects of one node: the one whose code runs now, and the names of all that are under way. */
 export interface EffectsUnderWay {
   running(): string | undefined;
   all(): Iterable<string>;
@@ -134,13 +134,16 @@ const nodes = new Set<EffectsUnderWay>();
 let effectsUnderWay = 0;
 let heartbeats: NodeJS.Timeout | undefined;
 
-/** Called in the main thread, in the middle of whatever it is doing. `effect`: undefined if it is none. */
+/**
+ * Runs in the main thread, which the inspector has interrupted. `effect` is undefined if the interrupted code is not an
+ * effect.
+ */
 function describe(): { readonly effect?: string; readonly stack: string } {
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 50;
   const { stack = "" } = new Error();
   Error.stackTraceLimit = stackTraceLimit;
-  // Behind the frame of the inspector's expression.
+  // The frames of the interrupted code follow the frame of the inspector's expression.
   const interrupted = stack.slice(stack.indexOf("\n", stack.indexOf("<anonymous>:1:")));
   const frames = programFrames(interrupted, "");
   const each = [...nodes];
@@ -229,7 +232,7 @@ export class Watchdog {
     if (--effectsUnderWay === 0) head[effects] = 0;
   }
 
-  /** `stop` ends it. */
+  /** Watches the effects of this node until `stop` is called. */
   watchEffects(ofNode: EffectsUnderWay): void {
     this.#ofNode = ofNode;
     nodes.add(ofNode);
