@@ -4,12 +4,14 @@
  */
 import { MaceKenError } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
+import { isPathName } from "../base/service-key.ts";
 import { readArguments, readMessageValue } from "../codec/message-reader.ts";
 import { writeArguments, writeMessageValue } from "../codec/message-writer.ts";
 import type { Reader } from "../codec/reader.ts";
 import type { Writer } from "../codec/writer.ts";
 import type { Caller, ExternalRequest, Repetition } from "../kernel/contract/kernel-input.ts";
 import { frameType, forwardedFrame } from "../protocol/frame.ts";
+import type { AppDefinition } from "../service/app.ts";
 import type { AcceptsAnswer } from "../turn/running/turn-input.ts";
 import { byteOf, outcomeFrom } from "../turn/state/outcome-bytes.ts";
 
@@ -45,9 +47,11 @@ const flag = {
   caller: 64,
   trace: 128,
   effects: 256,
-  // No bytes follow these two, so a part of version 0.3.0 ignores them.
+  // No bytes follow these three, so a part of version 0.3.0 ignores them.
   mustBeKnown: 512,
   reportWaiting: 1024,
+  /** The sender's app takes the service for the path of a kind. */
+  path: 2048,
 } as const;
 
 /** Returns where the frame begins, for `endFrame`. */
@@ -71,12 +75,13 @@ export function writePing(writer: Writer): void {
 }
 
 /** Errors: MK_VALUE_NOT_SENDABLE. */
-export function writeRequest(writer: Writer, request: OutsideRequest): void {
+export function writeRequest(writer: Writer, request: OutsideRequest, app: AppDefinition): void {
   const { service, method, args, via, key, repetition, session, caller, mustRead, accepts, trace, effects } = request;
   const kind = mustRead === "live" ? flag.live : (mustRead ? flag.read : 0) | (accepts === undefined ? 0 : flag.json);
   writer.uint(
     kind |
       (via === "client" ? flag.client : 0) |
+      (isPathIn(app, service) ? flag.path : 0) |
       (key === undefined ? 0 : flag.key) |
       (repetition?.mustBeKnown ? flag.mustBeKnown : 0) |
       (repetition?.reportWaiting ? flag.reportWaiting : 0) |
@@ -95,8 +100,26 @@ export function writeRequest(writer: Writer, request: OutsideRequest): void {
   writeArguments(writer, args, "arguments");
 }
 
+function isPathIn(app: AppDefinition, service: string): boolean {
+  return app.kinds.all.size > 0 && isPathName(service) && app.kinds.keyOf(service) !== undefined;
+}
+
+export interface ReceivedRequest {
+  readonly request: ExternalRequest;
+  /**
+   * The sender runs an app with other kinds, in which the name stands for another key: a path here is a key of `keyed(make)` there, or the
+   * reverse. The request must not run, because `authenticate` has allowed it for that other key.
+   */
+  readonly isAmbiguous: boolean;
+}
+
 /** `acceptsJson` validates the answer of a request that came as JSON. Throws DecodeError. */
-export function readRequest(reader: Reader, request: number, acceptsJson: AcceptsAnswer | undefined): ExternalRequest {
+export function readRequest(
+  reader: Reader,
+  number: number,
+  acceptsJson: AcceptsAnswer | undefined,
+  app: AppDefinition,
+): ReceivedRequest {
   const flags = reader.uint();
   const service = reader.name();
   const method = reader.name();
@@ -105,9 +128,9 @@ export function readRequest(reader: Reader, request: number, acceptsJson: Accept
   const caller = flags & flag.caller ? (readMessageValue(reader) as Caller) : undefined;
   const trace = flags & flag.trace ? reader.string() : undefined;
   const effects = flags & flag.effects ? reader.string() : undefined;
-  return {
+  const request: ExternalRequest = {
     kind: "request",
-    request,
+    request: number,
     service,
     method,
     args: readArguments(reader),
@@ -122,6 +145,7 @@ export function readRequest(reader: Reader, request: number, acceptsJson: Accept
     context: undefined,
     effects,
   };
+  return { request, isAmbiguous: ((flags & flag.path) !== 0) !== isPathIn(app, service) };
 }
 
 function repetitionIn(flags: number): Repetition | undefined {

@@ -202,7 +202,7 @@ export class ForwardedRequests {
     const at = beginFrame(output, typeof asked === "string" ? forwardedKinds.command : forwardedKinds.request, number);
     try {
       if (typeof asked === "string") output.string(asked);
-      else writeRequest(output, asked);
+      else writeRequest(output, asked, this.#ports.kernel.view.options.app);
     } catch (error) {
       if (!(error instanceof MaceKenError)) throw error;
       output.truncate(at);
@@ -287,9 +287,10 @@ export class ForwardedRequests {
   #take(line: Line, number: number, reader: Reader): void {
     const { link } = line;
     const { kernel, acceptsJson } = this.#ports;
-    const request = readRequest(reader, -(number * maxParts + link.index), acceptsJson);
-    // The other part runs a version of the app with other named services.
-    if (this.otherPartOf(request.service) !== undefined)
+    const { app } = kernel.view.options;
+    const { request, isAmbiguous } = readRequest(reader, -(number * maxParts + link.index), acceptsJson, app);
+    // The other part runs a version of the app with other named services or kinds.
+    if (isAmbiguous || this.otherPartOf(request.service) !== undefined)
       return this.#sendAnswer(line, number, backpressureOutcome(request, "the parts of the node are being upgraded"));
     if (request.mustRead === "live") {
       link.shownTurn = Math.min(link.shownTurn, kernel.view.executed);

@@ -5,25 +5,26 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { browserClient } from "#maceken/browser/browser.js";
-import { type AskedMessage, startNode } from "#maceken/index.js";
+import { app, type AskedMessage, partOf, startNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { listened, shows } from "../browser/live-harness.ts";
 import { call, Folder } from "../cli/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { upTo } from "../lib/services.ts";
 import { keyIn, scratch } from "../parts/carts.ts";
-import { deskApp } from "./desk.ts";
+import { deskApp, effects, Org } from "./desk.ts";
 
 test("each part passes calls and live queries to the part of the key's first parameter", async (t) => {
   const { data, keep } = scratch(t);
   const authenticate = (request: Request, { key = "staff" }: AskedMessage) =>
     request.headers.get("x-org") === encodeURIComponent(key) ? key : undefined;
-  const app = deskApp().http({ authenticate, openapi: { public: true } });
+  const desk = deskApp().http({ authenticate, openapi: { public: true } });
   const parts = [];
   for (const part of ["0/4", "1/4", "2/4", "3/4"] as const)
-    parts.push(keep(await startNode({ app, name: "desk", part, data, http: "127.0.0.1:0", onNote() {} })));
+    parts.push(keep(await startNode({ app: desk, name: "desk", part, data, http: "127.0.0.1:0", onNote() {} })));
   const urls = parts.map(({ address }) => `http://127.0.0.1:${address.http!.port}`);
   const pageOf = (org: string, url: string) =>
-    browserClient<typeof app>(url, { headers: { "x-org": encodeURIComponent(org) } });
+    browserClient<typeof desk>(url, { headers: { "x-org": encodeURIComponent(org) } });
   const everywhere = listened(t, pageOf("staff", urls[3]!).reports.tickets.live("open"));
   const id = "語".repeat(512);
   for (const [index, part] of parts.entries()) {
@@ -47,6 +48,30 @@ test("each part passes calls and live queries to the part of the key's first par
   const documents = await Promise.all(urls.map(async (url) => (await fetch(`${url}/openapi.json`)).text()));
   assert.equal(new Set(documents).size, 1);
   assert.match(documents[0]!, /"\/reports\/orgs".*"\/orgs\/\{org\}\/tickets\/\{id\}\/create"/);
+});
+
+test("while parts differ in their kinds, a name that is a key to one and a path to the other is not forwarded", async (t) => {
+  const { data, keep } = scratch(t);
+  const before = app({ version: 1 })
+    .keyed((key) => new Org(key))
+    .outside(effects);
+  const after = app({ version: 2 })
+    .keyed((key) => new Org(key))
+    .keyed("orgs/:org", Org)
+    .outside(effects);
+  const options = { name: "desk", data, onNote() {} };
+  const older = keep(await startNode({ ...options, app: before, part: "0/2" }));
+  const newer = keep(await startNode({ ...options, app: after, part: "1/2" }));
+  /** An organisation whose path and whose name as a key both belong to this part. */
+  const orgIn = (index: number) =>
+    upTo(100)
+      .map(String)
+      .find((org) => partOf(org, 2) === index && partOf(`orgs.--${org}`, 2) === index)!;
+  const refusal = { code: "MK_HELD_BACK", message: /being upgraded/ };
+  await newer.client("orgs")(orgIn(1)).signUp();
+  await assert.rejects(older.client(`orgs.--${orgIn(1)}`).leave(), refusal);
+  await assert.rejects(newer.client("orgs")(orgIn(0)).signUp(), refusal);
+  await older.client(orgIn(1)).signUp();
 });
 
 const shelves = `import { app, list, Service, type Messages } from "maceken";

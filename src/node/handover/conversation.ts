@@ -19,7 +19,9 @@
 import type { Outcome } from "../../base/rejection.ts";
 import { ExcessError, Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
-import { type OutsideRequest, readRequest, writeRequest } from "../../driver/forwarded-frames.ts";
+import { type OutsideRequest, type ReceivedRequest, readRequest, writeRequest } from "../../driver/forwarded-frames.ts";
+import { backpressureOutcome } from "../../kernel/contract/kernel-input.ts";
+import type { AppDefinition } from "../../service/app.ts";
 import type { AcceptsAnswer } from "../../turn/running/turn-input.ts";
 import { encodeAnswer } from "../../turn/state/kept-answers.ts";
 import { copiedBytes, copyValue, unreadable } from "../../turn/state/payload.ts";
@@ -71,25 +73,29 @@ export interface HandedRequest {
 }
 
 /** Errors: MK_VALUE_NOT_SENDABLE. */
-export function requestMessage(request: number, asked: OutsideRequest): HandedRequest {
+export function requestMessage(request: number, asked: OutsideRequest, app: AppDefinition): HandedRequest {
   const writer = new Writer(1024);
-  writeRequest(writer, asked);
+  writeRequest(writer, asked, app);
   return { say: "request", request, bytes: Buffer.from(writer.copy()).toString("base64") };
 }
 
 /** Runs a request of the old process in the new one, and resolves with the message that answers it. */
 export async function answerHanded({ request, bytes }: HandedRequest, node: RequestTaker): Promise<FromNew> {
-  let asked: OutsideRequest;
+  const { app } = node.kernel.view.options;
+  let received: ReceivedRequest;
   try {
-    asked = readRequest(new Reader(Buffer.from(bytes, "base64")), request, node.parts?.acceptsJson);
+    received = readRequest(new Reader(Buffer.from(bytes, "base64")), request, node.parts?.acceptsJson, app);
   } catch (error) {
     if (!(error instanceof ExcessError)) throw error;
     return answerMessage(request, { ok: false, error: unreadable("the request", error) });
   }
-  return answerMessage(request, await node.submit(asked));
+  if (received.isAmbiguous)
+    return answerMessage(request, backpressureOutcome(received.request, "the node is being upgraded"));
+  return answerMessage(request, await node.submit(received.request));
 }
 
 export interface RequestTaker {
+  readonly kernel: { readonly view: { readonly options: { readonly app: AppDefinition } } };
   readonly parts: { readonly acceptsJson: AcceptsAnswer } | undefined;
   submit(request: OutsideRequest): Promise<Outcome<unknown>>;
 }

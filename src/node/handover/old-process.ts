@@ -235,10 +235,10 @@ export class HandOver {
   }
 
   #handRequests(): void {
-    const { driver } = this.#node;
+    const { driver, kernel } = this.#node;
     for (const [number, request] of driver.takeForwarded()) {
       try {
-        this.#channel.send(requestMessage(number, request));
+        this.#channel.send(requestMessage(number, request, kernel.view.options.app));
       } catch (error) {
         if (!(error instanceof MaceKenError)) throw error;
         driver.answer(number, { ok: false, error });
