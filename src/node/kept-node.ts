@@ -8,7 +8,7 @@ import { MaceKenError, messageOf } from "../base/error.ts";
 import { setImmediate } from "../base/timers-node.ts";
 import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { parseHostPort, showHostPort } from "../transport/addresses.ts";
-import { type ClientTarget, clientOrKeys } from "./clients/client-target.ts";
+import { clientOrKeys } from "./clients/client-target.ts";
 import type { CallOptions } from "./clients/local-client.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
 import { methodProxy } from "./clients/method-proxy.ts";
@@ -188,7 +188,7 @@ export class KeptNode<S> {
   }
 
   readonly calls: NodeCalls<S> = {
-    client: (target: ClientTarget, options?: CallOptions) =>
+    client: (target: string, options?: CallOptions) =>
       clientOrKeys(appOf(this.#options), target, (service) => this.#client(service, options)) as never,
     fetch: (request, ...native) => this.#use((node) => node.fetch(request, ...native)),
     middleware: (request, response, next) => this.#middleware("middleware", request, response, next),

@@ -25,7 +25,7 @@ import { EffectWatch } from "./effects/effect-watch.ts";
 import { showHostPort } from "../transport/addresses.ts";
 import { loadedSoon } from "./running/loaded-soon.ts";
 import { LockedLog } from "./running/locked-log.ts";
-import { type ClientTarget, clientOrKeys } from "./clients/client-target.ts";
+import { clientOrKeys } from "./clients/client-target.ts";
 import type { CallOptions } from "./clients/local-client.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
 import { engineHeap } from "./process/engine-heap.ts";
@@ -308,7 +308,7 @@ function maceNode<S>(running: RunningNode, key: string): MaceNode<S> {
     get turn() {
       return kernel.view.durable;
     },
-    client: (target: ClientTarget, calls?: CallOptions) =>
+    client: (target: string, calls?: CallOptions) =>
       clientOrKeys(kernel.view.options.app, target, (service) => running.client(service, calls)) as never,
     fetch: async (request, ...native) => (await http.load()).fetch(request, ...native),
     middleware: (request, response, next) =>

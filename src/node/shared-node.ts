@@ -8,7 +8,7 @@ import { join, resolve } from "node:path";
 import { MaceKenError } from "../base/error.ts";
 import { warningsToStderr } from "../observe/format/notes.ts";
 import type { AppDefinition } from "../service/app.ts";
-import { type ClientTarget, clientOrKeys } from "./clients/client-target.ts";
+import { clientOrKeys } from "./clients/client-target.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
 import { methodProxy } from "./clients/method-proxy.ts";
 import { KeptNode } from "./kept-node.ts";
@@ -82,6 +82,6 @@ function duringBuild<S>(app: AppDefinition): SharedNode<S> {
       remedy: 'Use it in pages, routes and actions that run for a request: not with `dynamic = "force-static"`.',
     });
   };
-  const client = (target: ClientTarget): never => clientOrKeys(app, target, () => methodProxy(refuse)) as never;
+  const client = (target: string): never => clientOrKeys(app, target, () => methodProxy(refuse)) as never;
   return { client, fetch: refuse, middleware: refuse, admin: refuse, started: refuse, stop: async () => {} };
 }

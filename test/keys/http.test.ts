@@ -9,7 +9,7 @@ import { browserClient, type KeptCall } from "#maceken/browser/browser.js";
 import { app, type AskedMessage, client, type Messages, Service, sharedNode } from "#maceken/index.js";
 import { dataFolder, events, hears, listened, run, serve, shows } from "../browser/live-harness.ts";
 import { until } from "../lib/until.ts";
-import { deskApp, Org, outcomeOf, Ticket } from "./desk.ts";
+import { deskApp, outcomeOf, type Ticket } from "./desk.ts";
 
 type Desk = ReturnType<typeof deskApp>;
 
@@ -48,7 +48,6 @@ test("every client reaches the same key, whatever its parameters contain", async
     await api.tickets(text, text).create("by the page");
     const { title, self } = await node.client("tickets")(text, text).get();
     assert.deepEqual([title, self.params], ["by the page", { org: text, id: text }]);
-    assert.equal((await node.client(Ticket)(text, text).get()).title, title);
     assert.equal((await client<Ticket>(`${url}/${self.service}`).get()).title, title);
     if (!inUrls.includes(text)) continue;
     const encoded = encodeURIComponent(text);
@@ -64,7 +63,6 @@ test("an invalid parameter is refused by each client, with the status 400", asyn
     await assert.rejects(api.tickets("acme", id).get(), { code: "MK_ADDRESS_INVALID" });
     await shows(listened(t, api.tickets("acme", id).get.live()), "MK_ADDRESS_INVALID");
   }
-  assert.throws(() => node.client(class Other extends Org {}), /Other is not a kind/);
 });
 
 test("a shared node has clients for kinds before it starts", async (t) => {
@@ -75,7 +73,7 @@ test("a shared node has clients for kinds before it starts", async (t) => {
   assert.equal(
     (
       await node
-        .client(Ticket)("acme", await acme.open("printer"))
+        .client("tickets")("acme", await acme.open("printer"))
         .get()
     ).title,
     "printer",

@@ -2,7 +2,18 @@
  * Clients of an app with kinds: the uses that must compile and, marked, those that must not. The text after each mark is part of the
  * compiler's message. Compiled by contract.test.ts in a project that has maceken installed, and never run.
  */
-import { app, client, list, Service, sharedNode, startNode, type Client, type MaceNode, type Messages } from "maceken";
+import {
+  app,
+  client,
+  list,
+  Service,
+  sharedNode,
+  startNode,
+  type App,
+  type Client,
+  type MaceNode,
+  type Messages,
+} from "maceken";
 import { browserClient, type KeptCall } from "maceken/browser";
 
 type Same<A, B> = (<X>() => X extends A ? 1 : 2) extends <X>() => X extends B ? 1 : 2 ? true : false;
@@ -60,7 +71,7 @@ export const desk = app({ version: 1 })
 const user = { id: "ann", org: "acme" };
 export const node = await startNode({ app: desk, name: "desk", data: "data" });
 is<string>()(await node.client("orgs", { user })("acme").open("printer"));
-is<{ id: string }>()(await node.client(Ticket)("acme", "1").get());
+is<{ id: string }>()(await node.client("tickets")("acme", "1").get());
 is<number>()(await node.client("counter").add());
 is<{ id: string }>()(await sharedNode({ app: desk, name: "desk", data: "data" }).client("tickets")("acme", "1").get());
 is<{ id: string }>()(await client<Ticket>("http://127.0.0.1:8080/orgs/acme/tickets/1").get());
@@ -85,6 +96,31 @@ export const untyped = (any: MaceNode<any>, loose: MaceNode<{ bank: any }>) => [
   any.client("bank")["balance"],
   loose.client("bank")["balance"],
 ];
+const plainApp = app({ version: 1 }).service("counter", () => new Counter());
+const plain = await startNode({ app: plainApp, name: "plain", data: "data" });
+const shared = sharedNode({ app: plainApp, name: "plain", data: "data" });
+declare const anything: any;
+for (const each of [plain, shared]) {
+  each.client("other" as never) as Client<Counter>;
+  each.client(anything) as Client<Counter>;
+  is<number>()(await each.client<"counter">("counter").add());
+}
+export const fewer: MaceNode<{}> = plain;
+export const byName = (any: MaceNode<any>, all: MaceNode<Record<string, Counter>>, name: string) => [
+  any.client(name)["add"],
+  any.client(anything)["add"],
+  all.client(name).add(),
+  browserClient<App<Record<string, any>>>("/")[name]!["add"],
+];
+const { client: detached } = plain;
+is<number>()(await detached("counter").add());
+const { client: detachedWithKinds } = node;
+is<string>()(await detachedWithKinds("orgs")("acme").open("printer"));
+export const name: Parameters<typeof plain.client>[0] = "counter";
+export const faked: Pick<MaceNode<{ counter: Counter }>, "client"> = { client: (_service: string) => anything };
+export function wrapped<S>(inner: MaceNode<S>): MaceNode<S> {
+  return { ...inner, client: (service, options) => inner.client(service, options) };
+}
 export function clientOf<S, K extends keyof S & string>(of: MaceNode<S>, service: K): Client<S[K]> {
   return of.client(service);
 }
@@ -92,10 +128,10 @@ export function clientOf<S, K extends keyof S & string>(of: MaceNode<S>, service
 // @ts-expect-error Expected 2 arguments, but got 1
 node.client("tickets")("acme");
 // @ts-expect-error 'number' is not assignable to parameter of type 'string'
-node.client(Ticket)("acme", 1);
+node.client("tickets")("acme", 1);
 // @ts-expect-error Property 'close' does not exist on type 'Client<Org>'
 node.client("orgs")("acme").close();
-// @ts-expect-error Property 'open' does not exist on type '(name: string) => Client<Org>'
+// @ts-expect-error Property 'open' does not exist on type
 node.client("orgs").open("printer");
 // @ts-expect-error 'string' is not assignable to type 'User'
 node.client("orgs", { user: "ann" });

@@ -2,16 +2,13 @@
 import type { AppDefinition } from "../../service/app.ts";
 import { forCaller } from "./call-errors.ts";
 
-/** The name of a service, a key of `keyed(make)`, or the name or class of a kind. */
-export type ClientTarget = string | (new (...params: never[]) => object);
-
 /**
  * Returns the client of a service. For a kind, returns a function from the parameters of a key to its client. `clientOf` gets a name
  * that `AppDefinition.nameOf` takes. Errors: MK_ADDRESS_INVALID.
  */
-export function clientOrKeys(app: AppDefinition, target: ClientTarget, clientOf: (service: string) => object): object {
-  const kind = typeof target === "function" ? app.kinds.ofClass(target) : app.kinds.all.get(target);
-  if (kind === undefined) return clientOf(target as string);
+export function clientOrKeys(app: AppDefinition, target: string, clientOf: (service: string) => object): object {
+  const kind = app.kinds.all.get(target);
+  if (kind === undefined) return clientOf(target);
   return function clientOfKey(...params: unknown[]): object {
     let service: string;
     try {

@@ -2,9 +2,8 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Part } from "../../base/part.ts";
 import type { PlatformRequest, PlatformResponse } from "../../service/http-options.ts";
-import type { KeyIn, KindNames, KindParams, ServiceIn, UserOf } from "../../service/kind-types.ts";
+import type { KeyIn, KindNames, ServiceIn, UserOf } from "../../service/kind-types.ts";
 import type { Client } from "../../service/messages.ts";
-import type { Service } from "../../service/service.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import type { CallOptions } from "./local-client.ts";
 
@@ -25,6 +24,16 @@ type Middleware = (
 ) => void;
 
 /**
+ * What `client` returns for a kind; `unknown` for other services. Overloads would change the types of programs without kinds, such as those
+ * of a function that wraps `client`.
+ */
+type KeyClients<S, K extends keyof S> = [KindNames<S>] extends [never]
+  ? unknown
+  : [K] extends [KindNames<S>]
+    ? (...key: KeyIn<S[K]>) => Client<ServiceIn<S[K]>>
+    : unknown;
+
+/**
  * A running node.
  * @example await using node = await startNode({ app, name: "shop", data: "./data" });
  */
@@ -40,21 +49,11 @@ export interface MaceNode<S> extends AsyncDisposable {
   /** The number of the last durable turn. */
   readonly turn: number;
   /**
-   * Typed clients for the keys of a kind: `await node.client("tickets")(org, id).close()`. The function throws MK_ADDRESS_INVALID if a parameter
-   * is empty or has more than 512 characters, and MK_USAGE if an option is invalid.
-   */
-  client<N extends KindNames<S>>(
-    kind: N,
-    options?: CallOptions<UserOf<S[N]>>,
-  ): (...key: KeyIn<S[N]>) => Client<ServiceIn<S[N]>>;
-  /** The same by the class of the kind: `node.client(Ticket)(org, id)`. Throws MK_ADDRESS_INVALID unless exactly one kind has this class. */
-  client<K extends KindParams, T extends Service<any, any>>(
-    type: new (...key: K) => T,
-    options?: CallOptions<UserOf<T>>,
-  ): (...key: K) => Client<T>;
-  /**
    * A typed client for one of the node's services: `await node.client("counter").add(5)` resolves when the result is durable. Throws MK_USAGE if an
    * option is invalid.
+   *
+   * For a kind, the result is a function of the key: `await node.client("tickets")(org, id).close()`. That function throws MK_ADDRESS_INVALID if a
+   * parameter is empty or has more than 512 characters.
    *
    * Work for a caller in this process runs in that caller's `AsyncLocalStorage` context, also through `fetch` and `middleware`: `authenticate`
    * and `status`; the handler with its guards, schemas and aspects, until the caller has the answer; its continuations and messages within the
@@ -64,7 +63,7 @@ export interface MaceNode<S> extends AsyncDisposable {
    * to the node's own port; live queries; calls without a caller or with several; `onNote`, `onFatal`, `onTakenOver` and metrics; and all that
    * continues after a restart.
    */
-  client<K extends keyof S & string>(service: K, options?: CallOptions<UserOf<S[K]>>): Client<S[K]>;
+  client<K extends keyof S & string>(service: K, options?: CallOptions<UserOf<S[K]>>): Client<S[K]> & KeyClients<S, K>;
   /** The services over HTTP without a port of their own, for Hono, Next and others that use the Web's Request: `hono.mount("/api", node.fetch)`. `authenticate` gets `native`. */
   readonly fetch: (request: PlatformRequest, native?: unknown) => Promise<PlatformResponse>;
   /** The same for Express, Connect, Fastify, Nest and node:http: `express().use("/api", node.middleware)`. Other requests are passed on to `next`. */
