@@ -1,0 +1,133 @@
+/**
+ * Goal: a backup taken after an erasure holds nothing of the erased keys, and kinds and lists survive backups, growth and the way back,
+ * also in the middle of an erasure or a rebuild. Method: real nodes; backups are searched byte by byte.
+ */
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { partOf } from "#maceken/index.js";
+import { until } from "../lib/until.ts";
+import { Desk, deskApp } from "./desk-app.ts";
+
+const desk = new Desk();
+
+/** The name of an organisation in this one of four parts. */
+function orgIn(part: number, stem: string): string {
+  for (let i = 0; ; i++) if (partOf(`${stem}${i}`, 4) === part) return `${stem}${i}`;
+}
+
+/** The places where the files of a backup have the text, each with the bytes around it. */
+function occurrences(backup: string, text: string): string[] {
+  const root = join(desk.path, backup);
+  const files = readdirSync(root, { recursive: true, encoding: "utf8" }).filter((name) =>
+    statSync(join(root, name)).isFile(),
+  );
+  return files.flatMap((name) => {
+    const bytes = readFileSync(join(root, name));
+    const at = Math.max(bytes.indexOf(text), bytes.indexOf(text, 0, "utf16le"));
+    return at < 0 ? [] : [`${name}: ${JSON.stringify(bytes.toString("latin1", Math.max(0, at - 80), at + 80))}`];
+  });
+}
+
+for (const parts of ["1", "2"])
+  test(`a backup after an erasure and a restart has no byte of the erased, with ${parts} part(s)`, async () => {
+    const data = `data-${parts}`;
+    const org = orgIn(1, "Doomed");
+    const note = orgIn(3, "DoomedNote");
+    await desk.up(data, "--parts", parts);
+    await desk.fill("acme", 2, "Kept title");
+    await desk.fill(org, 1_000, "Secret title");
+    // The first ticket is erased in the erasing turn, and the other in the background.
+    for (const id of [1, 999]) {
+      const ticket = `/orgs/${org}/tickets/${id}`;
+      await desk.post(`${ticket}/busy`);
+      await desk.post(`${ticket}/quote`, [1], `short-${id}`);
+      await desk.post(`${ticket}/quote`, [100], `long-${id}`);
+    }
+    await desk.post(`/orgs/${org}/signUp`, [], "sign-up");
+    await desk.post(`/${note}/write`, ["Secret note"], "note");
+    const waiting = desk.post(`/orgs/${org}/tickets/998/wait`, ["Secret wish"], "waiting");
+    await until("all kinds of work wait", async () => {
+      const { deadLetters, suspendedCalls, deferred, effects } = await desk.json("status", data);
+      return [deadLetters, suspendedCalls, deferred, effects].join() === "2,3,2,2";
+    });
+    await desk.text("backup", data, `before-${parts}`);
+    for (const text of ["Doomed", "Secret"]) assert.notDeepEqual(occurrences(`before-${parts}`, text), []);
+
+    await desk.post(`/${note}/erase`);
+    assert.equal((await desk.post(`/orgs/${org}/leave`, [], "leave")).body, "left");
+    assert.equal((await waiting).status, 410);
+    await until("the erasure is over", async () => (await desk.json("status", data)).erasing.length === 0);
+    await until("part 0 has removed the rows", async () => (await desk.post("/reports/count")).body === 2);
+    // A backup copies whole segments of the log, and a restart begins a new one.
+    await desk.down();
+    await desk.up(data, "--parts", parts);
+    await desk.text("backup", data, `after-${parts}`);
+    for (const text of ["Doomed", "Secret"]) assert.deepEqual(occurrences(`after-${parts}`, text), []);
+    assert.notDeepEqual(occurrences(`after-${parts}`, "Kept title"), []);
+    await desk.down();
+
+    // Repeated requests do not run again, also in other parts than before.
+    await desk.text("verify", `after-${parts}`);
+    await desk.text("restore", `after-${parts}`, `grown-${parts}`, "--parts", "4");
+    await desk.up(`grown-${parts}`, "--parts", "4");
+    assert.equal((await desk.post(`/orgs/${org}/leave`, [], "leave")).body, "left");
+    assert.equal((await desk.post(`/orgs/${org}/signUp`, [], "sign-up")).status, 200);
+    assert.equal((await desk.post(`/${note}/write`, ["Secret note"], "note")).body.code, "MK_ERASED");
+    assert.equal((await desk.post(`/orgs/${org}/tickets/999/quote`, [100], "long-999")).body.code, "MK_ERASED");
+    assert.equal((await desk.post(`/orgs/${org}/tickets/999/quote`, [2], "long-999")).body.code, "MK_KEY_REUSED");
+    assert.equal((await desk.json("keys", `grown-${parts}`)).keys.length, 3);
+    assert.equal((await desk.post("/reports/count")).body, 2);
+    await desk.down();
+  });
+
+const orgs = [0, 1, 2, 3].map((part) => orgIn(part, "org"));
+
+/** Starts the node in these parts, and checks that each of `orgs` has 150 tickets and that there are no other keys. */
+async function checkGrown(data: string, ...args: string[]): Promise<void> {
+  await desk.up(data, ...args);
+  await until("the background work is done", async () => !/being|waiting for/.test(await desk.text("status", data)));
+  await until("part 0 has all rows", async () => (await desk.post("/reports/count")).body === 600);
+  for (const org of orgs) assert.equal((await desk.post(`/orgs/${org}/count`)).body, 150);
+  const { keyedServices, lists, deadLetters } = await desk.json("status", data);
+  assert.deepEqual([keyedServices, lists[0].rows, lists[1].rows, deadLetters], [604, 600, 600, 0]);
+}
+
+test("a node grows in the middle of an erasure or a rebuild, and its lists follow an upgrade and the way back", async () => {
+  const doomed = orgIn(3, "doomed");
+  await desk.up("data", "--archive", "archive");
+  for (const org of orgs) await desk.fill(org, 150, "title");
+  await desk.fill(doomed, 700, "title");
+  const beforeErasure: number = (await desk.json("status", "data")).durable;
+  await desk.post(`/orgs/${doomed}/leave`);
+  await until("the erasure is over", async () => (await desk.json("status", "data")).erasing.length === 0);
+  const beforeRebuild: number = (await desk.json("status", "data")).durable;
+  await desk.text("list", "data", "tickets.everywhere", "--rebuild");
+  await desk.post("/reports/count");
+  await desk.down();
+
+  await desk.text("restore", "archive", "erasing", "--at", String(beforeErasure + 2), "--parts", "2");
+  assert.match(await desk.text("status", "erasing"), new RegExp(`^being erased +orgs/${doomed}$`, "m"));
+  assert.match(await desk.text("keys", "erasing", `orgs/${doomed}`), /tickets \(being erased\)/);
+  await desk.text("restore", "erasing", "erasing-4", "--parts", "4");
+  await checkGrown("erasing-4", "--parts", "4");
+  await desk.down();
+
+  await desk.text("restore", "archive", "rebuilding", "--at", String(beforeRebuild + 2), "--parts", "2");
+  assert.match(await desk.text("list", "rebuilding"), /everywhere .* being rebuilt/);
+  await checkGrown("rebuilding", "--parts", "2");
+  await desk.text("list", "rebuilding", "--rebuild");
+  await desk.text("backup", "rebuilding", "copy");
+  await desk.down();
+  await desk.text("restore", "copy", "rebuilding-4", "--parts", "4");
+
+  desk.write("next.ts", deskApp(2, "t.id"));
+  const firstRow = async () => (await desk.json("list", "rebuilding-4", "tickets.everywhere")).rows[0].row;
+  await checkGrown("rebuilding-4", "next.ts", "--parts", "4");
+  assert.equal(await firstRow(), "1");
+  await desk.down();
+  await checkGrown("rebuilding-4", "--parts", "4", "--take-back");
+  assert.equal(await firstRow(), "title");
+  await desk.down();
+});
