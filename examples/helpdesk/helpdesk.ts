@@ -1,0 +1,144 @@
+// A help desk for many customers. Each customer is an organisation, and its tickets are keys below it.
+import { app, list, type Messages, ref, Service } from "maceken";
+import { z } from "zod";
+import { toCsv } from "./csv.ts";
+import { effects } from "./effects.ts";
+import { userOf } from "./login.ts";
+
+const Status = z.enum(["open", "late", "closed"]);
+const Priority = z.enum(["normal", "urgent"]);
+const Text = z.string().trim().min(1).max(200);
+const Cursor = z.string().optional();
+type Status = z.infer<typeof Status>;
+type Priority = z.infer<typeof Priority>;
+
+/** How long a ticket may stay open. The time of an urgent ticket is short, so that you can watch it escalate. */
+const timeToClose = { normal: "4 h", urgent: "10 s" } as const;
+
+export class Org extends Service<typeof effects> {
+  static readonly messages: Messages<Org> = {
+    // Only this message makes an organisation, so a late request cannot bring a deleted one back.
+    signUp: { creates: true, args: [Text, z.email().max(254)], guard: (org) => org.name === "" },
+    open: { args: [Text, Priority], guard: (org) => !org.isLeaving },
+    overview: { readOnly: true, args: [Status, Cursor] },
+    csv: { readOnly: true, args: [Cursor] },
+    escalate: { from: "peers" },
+    leave: { guard: (org) => !org.isLeaving },
+  };
+  static readonly lists = { all: list((org: Org) => ({ order: org.name, row: { id: org.id, name: org.name } })) };
+  readonly id: string;
+  name = "";
+  email = "";
+  lastTicket = 0;
+  isLeaving = false;
+
+  constructor(id: string) {
+    super();
+    this.id = id;
+  }
+
+  signUp(name: string, email: string): void {
+    this.name = name;
+    this.email = email;
+  }
+
+  /** Returns the ID of the new ticket. */
+  open(title: string, priority: Priority) {
+    this.lastTicket++;
+    return ref(Ticket, this.id, `${this.lastTicket}`).create(title, priority);
+  }
+
+  /** Everything that the page shows, in one answer, so that the rows and the counts agree. */
+  overview(status: Status, after?: string) {
+    const { byStatus } = Ticket.lists; // has only the tickets of this organisation
+    return {
+      name: this.name,
+      counts: { open: byStatus("open").count(), late: byStatus("late").count(), closed: byStatus("closed").count() },
+      ...byStatus(status).page({ reverse: true, limit: 10, after }),
+    };
+  }
+
+  /** One piece of the export. The caller asks for the next piece with `next`, until there is none. */
+  csv(after?: string) {
+    const { rows, next } = Ticket.lists.all().page({ limit: 1000, after });
+    return { text: toCsv(rows, { hasHeader: after === undefined }), next };
+  }
+
+  async escalate(id: string, title: string): Promise<void> {
+    await this.turn.outside("mail", this.email, `Ticket ${id} is late`, title);
+  }
+
+  /** Stores a last export, and then deletes the customer. After a crash, the loop continues where it was. */
+  async leave(): Promise<void> {
+    const folder = `${this.id}-${this.turn.now()}`;
+    let files = 0;
+    this.isLeaving = true;
+    try {
+      for await (const rows of Ticket.lists.all().pages({ limit: 1000 })) {
+        files++;
+        await this.turn.outside("store", folder, `${files}.csv`, toCsv(rows, { hasHeader: true }));
+      }
+    } finally {
+      this.isLeaving = false; // if the export fails, the customer stays and can try again
+    }
+    this.turn.outside("mail", this.email, "Your help desk is deleted", `Your last export is ${folder}.`);
+    this.turn.erase(); // the organisation, its tickets and their timers
+  }
+}
+
+export class Ticket extends Service {
+  static readonly messages: Messages<Ticket> = { create: { creates: true, from: "peers" }, close: true };
+  // The node stores the rows in the same turn as the ticket, so no code has to update them.
+  static readonly lists = {
+    all: list((ticket: Ticket) => ({ order: Number(ticket.id), row: rowOf(ticket) })),
+    byStatus: list((ticket: Ticket) => ({ group: [ticket.status], order: Number(ticket.id), row: rowOf(ticket) })),
+  };
+  readonly org: string;
+  readonly id: string;
+  title = "";
+  priority: Priority = "normal";
+  status: Status = "open";
+  openedAt = 0;
+
+  constructor(org: string, id: string) {
+    super();
+    this.org = org;
+    this.id = id;
+  }
+
+  create(title: string, priority: Priority): string {
+    this.title = title;
+    this.priority = priority;
+    this.openedAt = this.turn.now();
+    this.turn.schedule(this.escalateIfOpen, timeToClose[priority]);
+    return this.id;
+  }
+
+  close(): void {
+    this.status = "closed";
+  }
+
+  private escalateIfOpen(): void {
+    if (this.status !== "open") return;
+    this.status = "late";
+    ref(Org, this.org).escalate(this.id, this.title);
+  }
+}
+
+export type TicketRow = Pick<Ticket, "id" | "title" | "priority" | "status" | "openedAt">;
+
+function rowOf({ id, title, priority, status, openedAt }: Ticket): TicketRow {
+  return { id, title, priority, status, openedAt };
+}
+
+export default app({ version: 1 })
+  .keyed("orgs/:org", Org)
+  .keyed("orgs/:org/tickets/:id", Ticket)
+  .outside(effects)
+  .http({
+    authenticate(request, { key }) {
+      const user = userOf(request);
+      // `key` is the first parameter of the path, so this one check protects the organisation and its tickets.
+      return user?.org === key ? user : undefined;
+    },
+  });

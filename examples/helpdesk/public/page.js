@@ -1,0 +1,140 @@
+// The page of the help desk. Everything that users have typed is shown with `textContent`, and so stays text.
+import { browserClient } from "maceken/browser";
+
+const $ = (id) => document.getElementById(id);
+const notify = (text) => ($("notice").textContent = text);
+
+/** Returns the ID of the organisation that has this key, as login.ts computes it, and a client that sends the key. */
+async function connect(accessKey) {
+  const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(accessKey)), 0, 16);
+  const org = Array.from(hash, (byte) => byte.toString(16).padStart(2, "0")).join("");
+  /** @type {import("maceken/browser").BrowserClient<typeof import("../helpdesk.ts").default>} */
+  const api = browserClient("/nodes/helpdesk", { headers: { authorization: `Bearer ${accessKey}` } });
+  return { api, org };
+}
+
+/** Makes an event handler that disables its button while `run` waits, and shows the error if it fails. */
+const action = (run) => async (event) => {
+  event.preventDefault();
+  const button = event.submitter ?? event.currentTarget;
+  button.disabled = true;
+  notify("");
+  try {
+    await run(event.target);
+  } catch (error) {
+    notify(error.message);
+  } finally {
+    button.disabled = false;
+  }
+};
+
+function showWelcome() {
+  $("welcome").hidden = false;
+  $("sign-up").onsubmit = action(async (form) => {
+    const accessKey = crypto.randomUUID();
+    const { api, org } = await connect(accessKey);
+    await api.orgs(org).signUp(form.organisation.value, form.email.value);
+    $("access-key").textContent = accessKey;
+    $("new-key").hidden = false;
+    await showDesk(accessKey);
+  });
+  $("log-in").onsubmit = action((form) => showDesk(form.accessKey.value.trim()));
+}
+
+/** Reloads the page, so that nothing of this customer stays in it. */
+function logOut(notice = "") {
+  sessionStorage.removeItem("accessKey");
+  sessionStorage.setItem("notice", notice);
+  location.reload();
+}
+
+async function showDesk(accessKey) {
+  if (!/^[0-9a-f-]{36}$/.test(accessKey)) throw new Error("This is not an access key.");
+  sessionStorage.setItem("accessKey", accessKey);
+  const { api, org } = await connect(accessKey);
+  const tabs = document.querySelectorAll("[data-status]");
+  let stopListening = () => {};
+
+  /** Listens to one page of tickets. `cursors` has the cursor of each page after the first, up to this one. */
+  function listen(status, cursors) {
+    const live = api.orgs(org).overview.live(status, cursors.at(-1));
+    stopListening();
+    stopListening = live.subscribe(() => {
+      const { value, error, isFresh } = live.now();
+      if (error?.code === "MK_NO_SUCH_KEY")
+        return logOut($("desk").hidden ? "No help desk has this access key." : "The help desk is deleted.");
+      $("connection").textContent = error?.message ?? (isFresh ? "Live" : "Connecting…");
+      $("connection").classList.toggle("live", isFresh && error === undefined);
+      if (value === undefined) return;
+      if (value.rows.length === 0 && cursors.length > 0) return listen(status, cursors.slice(0, -1));
+      draw(value, status, cursors);
+    });
+  }
+
+  function draw({ name, counts, rows, next }, status, cursors) {
+    $("welcome").hidden = true;
+    $("desk").hidden = false;
+    $("name").textContent = name;
+    for (const tab of tabs) {
+      tab.ariaPressed = `${tab.dataset.status === status}`;
+      tab.querySelector("b").textContent = counts[tab.dataset.status].toLocaleString();
+    }
+    $("tickets").replaceChildren(...rows.map(drawTicket));
+    $("page-number").textContent = `Page ${cursors.length + 1}`;
+    $("newer").disabled = cursors.length === 0;
+    $("older").disabled = next === undefined;
+    $("newer").onclick = () => listen(status, cursors.slice(0, -1));
+    $("older").onclick = () => listen(status, [...cursors, next]);
+  }
+
+  function drawTicket({ id, title, priority, status, openedAt }) {
+    const row = $("ticket").content.cloneNode(true);
+    row.querySelector(".id").textContent = `#${id}`;
+    row.querySelector("bdi").textContent = title;
+    row.querySelector("mark").hidden = priority !== "urgent";
+    row.querySelector("time").textContent = new Date(openedAt).toLocaleString([], {
+      dateStyle: "medium",
+      timeStyle: "short",
+    });
+    row.querySelector("button").hidden = status === "closed";
+    row.querySelector("button").onclick = action(() => api.tickets(org, id).close());
+    return row;
+  }
+
+  async function download() {
+    const pieces = [await api.orgs(org).csv()];
+    while (pieces.at(-1).next !== undefined) pieces.push(await api.orgs(org).csv(pieces.at(-1).next));
+    const file = new Blob(pieces.map(({ text }) => text));
+    const link = Object.assign(document.createElement("a"), {
+      href: URL.createObjectURL(file),
+      download: "tickets.csv",
+    });
+    link.click();
+    URL.revokeObjectURL(link.href);
+  }
+
+  for (const tab of tabs) tab.onclick = () => listen(tab.dataset.status, []);
+  $("open").onsubmit = action(async (form) => {
+    const title = form.subject.value;
+    await api.orgs(org).open(title, form.priority.value);
+    if (form.subject.value === title) form.reset(); // the user may already be typing the next one
+    listen("open", []);
+  });
+  $("export").onclick = action(download);
+  $("log-out").onclick = () => logOut();
+  $("delete").onclick = () => $("confirm").showModal();
+  // The live query reports the deletion, here and in every other window.
+  $("leave").onclick = action(() =>
+    api
+      .orgs(org)
+      .leave()
+      .finally(() => $("confirm").close()),
+  );
+  listen("open", []);
+}
+
+notify(sessionStorage.getItem("notice"));
+sessionStorage.removeItem("notice");
+const savedKey = sessionStorage.getItem("accessKey");
+if (savedKey === null) showWelcome();
+else await showDesk(savedKey);

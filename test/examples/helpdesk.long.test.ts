@@ -1,0 +1,178 @@
+/**
+ * Goal: the page of examples/helpdesk works as its README says, in one piece and with `--parts 4`. Method: the example is copied out of the packed
+ * package, started with the README's command, and used in Chromium. With $MACEKEN_PICTURES, screenshots are written to that folder.
+ */
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { orgOf } from "../../examples/helpdesk/login.ts";
+import { Browser, findBrowser } from "../lib/browser.ts";
+import { installedProject, packInto, removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { freePorts } from "../lib/free-ports.ts";
+import { until } from "../lib/until.ts";
+
+const chromium = findBrowser();
+const skip = chromium === undefined && process.env["CI"] === undefined && "no browser";
+const markup = '<img src=x onerror="document.title=1"> & <b>bold</b>';
+const formula = '=HYPERLINK("http://example.test","Принтер 印刷")';
+
+async function startHelpdesk(t: TestContext, options: readonly string[]) {
+  const project = temporaryDirectory("helpdesk");
+  installedProject(project, packInto(project), ["zod"]);
+  cpSync(join(project, "node_modules/maceken/examples/helpdesk"), project, { recursive: true });
+  const [http, listen] = await freePorts(2);
+  const command = ["dev", "helpdesk.ts", "--page", "public", "--http", `${http}`, "--listen", `${listen}`, ...options];
+  // Without the variables of the test runner, because under those a node audits its whole heap after each turn.
+  const env = { PATH: process.env["PATH"] };
+  const dev = spawn(process.execPath, ["node_modules/.bin/maceken", ...command], { cwd: project, env });
+  const exited = once(dev, "exit");
+  t.after(async () => {
+    dev.kill("SIGINT");
+    await exited;
+    removeDirectory(project);
+  });
+  let output = "";
+  for (const stream of [dev.stdout, dev.stderr]) stream.setEncoding("utf8").on("data", (text) => (output += text));
+  const printed = async (pattern: RegExp): Promise<RegExpExecArray> => {
+    await until(
+      `${pattern}`,
+      () => pattern.test(output),
+      () => output,
+    );
+    return pattern.exec(output)!;
+  };
+  const [, url] = await printed(/^Open (\S+)$/m);
+  return { project, url: url!, printed, output: () => output };
+}
+
+async function openPage(t: TestContext, url: string) {
+  const browser = await Browser.start(chromium!, { width: 1000, height: 900 });
+  t.after(() => browser.close());
+  await browser.visit(url);
+  let text = "";
+  const shows = (pattern: RegExp): Promise<void> =>
+    until(
+      `${pattern}`,
+      async () => {
+        // Evaluating fails while the page reloads.
+        text = await browser.evaluate<string>("document.body.innerText").catch(() => "");
+        return pattern.test(text.replace(/\s+/g, " "));
+      },
+      () => `${text}\n${browser.errors.join("\n")}`,
+    );
+  const click = async (selector: string): Promise<void> => {
+    const element = `document.querySelector(${JSON.stringify(selector)})`;
+    await until(`${selector} is enabled`, () => browser.evaluate(`!${element}.disabled`));
+    await browser.evaluate(`${element}.click()`);
+  };
+  const submit = async (form: string, values: Readonly<Record<string, string>>): Promise<void> => {
+    for (const [name, value] of Object.entries(values))
+      await browser.evaluate(`document.forms["${form}"].${name}.value = ${JSON.stringify(value)}`);
+    await click(`#${form} button`);
+  };
+  /** Returns the new access key. */
+  const signUp = async (organisation: string, email: string): Promise<string> => {
+    await shows(/Start a help desk/);
+    await submit("sign-up", { organisation, email });
+    await shows(/Live.* Open 0 Late 0 Closed 0 Page 1/);
+    return await browser.evaluate<string>(`document.getElementById("access-key").textContent`);
+  };
+  /** Presses the export button, and returns the text of the file that the page offers. */
+  const download = (): Promise<string> =>
+    browser.evaluate(`new Promise((resolve) => {
+      document.getElementById("export").click();
+      HTMLAnchorElement.prototype.click = function () {
+        resolve(fetch(this.href).then((response) => response.text()));
+      };
+    })`);
+  const savePicture = async (name: string): Promise<void> => {
+    const folder = process.env["MACEKEN_PICTURES"];
+    if (folder !== undefined) writeFileSync(join(folder, `helpdesk-${name}.png`), await browser.picture());
+  };
+  return { browser, shows, click, submit, signUp, download, savePicture };
+}
+
+for (const options of [[], ["--parts", "4"]])
+  test(`two customers use the page ${options.length === 0 ? "in one piece" : "in four parts"}`, { skip }, async (t) => {
+    const { project, url, printed, output } = await startHelpdesk(t, options);
+    const { browser, shows, click, submit, signUp, download, savePicture } = await openPage(t, url);
+    const post = (accessKey: string, path: string, ...args: unknown[]): Promise<Response> =>
+      fetch(`${url}/nodes/helpdesk/orgs/${path}`, {
+        method: "POST",
+        headers: { authorization: `Bearer ${accessKey}`, "content-type": "application/json" },
+        body: JSON.stringify(args),
+      });
+
+    await shows(/Start a help desk/);
+    await savePicture("welcome");
+    const rivalKey = await signUp("<i>Rival</i>", "help@rival.test");
+    await submit("open", { subject: "The plan of the rival" });
+    await shows(/<i>Rival<\/i> .*#1 The plan of the rival/);
+    await click("#log-out");
+    const acmeKey = await signUp("Acme", "help@acme.test");
+    const acme = orgOf(acmeKey);
+
+    // The list follows changes that others make, and has pages.
+    for (let id = 1; id <= 11; id++)
+      await post(acmeKey, `${acme}/open`, `The printer on floor ${id} is jammed`, "normal");
+    await shows(/Open 11 Late 0 Closed 0 #11 .* #2 [^#]* Page 1/);
+    await click("#older");
+    await shows(/Closed 0 #1 [^#]* Page 2/);
+    await click("#tickets button");
+    await shows(/Open 10 Late 0 Closed 1 #11 .* Page 1/);
+    assert.equal((await post(rivalKey, `${acme}/tickets/2/close`)).status, 401);
+
+    // A title stays text, and a ticket that is opened while the node is down is opened once.
+    await submit("open", { subject: markup, priority: "urgent" });
+    await shows(/Open 10 Late 1/);
+    await printed(/"to":"help@acme.test","subject":"Ticket 12 is late"/);
+    await click("[data-status=late]");
+    await shows(new RegExp(`Closed 1 #12 ${markup} urgent [^#]* Page 1`));
+    assert.equal(await browser.evaluate(`document.querySelectorAll("#tickets img, #tickets b").length`), 0);
+    await fetch(`${url}/nodes/helpdesk`, { method: "DELETE" });
+    await shows(/Connecting/);
+    await submit("open", { subject: formula });
+    await shows(/Live .* Open 11 Late 1 Closed 1 #13 =HYPERLINK.*Принтер 印刷/);
+    await savePicture("open");
+
+    // The export has more than one piece.
+    const openMany = async (): Promise<void> => {
+      for (let count = 0; count < 50; count++) await post(acmeKey, `${acme}/open`, "More", "normal");
+    };
+    await Promise.all(Array.from({ length: 20 }, openMany));
+    await shows(/Open 1,011 Late 1/);
+    const csv = await download();
+    const lines = csv.trimEnd().split("\r\n");
+    assert.deepEqual(
+      lines.slice(1).map((line) => Number.parseInt(line, 10)),
+      Array.from({ length: 1013 }, (_, index) => index + 1),
+    );
+    assert.equal(lines[0], "id,title,priority,status,opened");
+    assert.ok(lines[13]!.startsWith(`13,"'=HYPERLINK(""http://example.test"",""Принтер 印刷"")",normal,open,`));
+
+    // Deleting stores the same export, ends the login, and leaves the other customer alone.
+    await browser.prefersDark(true);
+    await click("#delete");
+    await savePicture("delete");
+    await click("#leave");
+    await shows(/Start a help desk.*The help desk is deleted/);
+    const [folder] = readdirSync(join(project, "exports"));
+    const stored = ["1.csv", "2.csv"].map((name) => readFileSync(join(project, "exports", folder!, name), "utf8"));
+    assert.deepEqual(
+      stored.flatMap((text) => text.trimEnd().split("\r\n").slice(1)),
+      lines.slice(1),
+    );
+    await submit("log-in", { accessKey: acmeKey });
+    await shows(/No help desk has this access key/);
+    await submit("log-in", { accessKey: rivalKey });
+    await shows(/Open 1 Late 0 Closed 0 #1 The plan of the rival/);
+
+    assert.deepEqual(
+      browser.errors.filter((error) => !error.includes('"source":"network"')),
+      [],
+    );
+    assert.doesNotMatch(output(), /MK_(?!TURN_SLOW)\w+/);
+  });
