@@ -21,7 +21,8 @@ import { LoadedGrowths } from "./loading/loaded-growths.ts";
 import type { LoadedObjects } from "./loading/loaded-objects.ts";
 import type { LoaderWatch } from "./loading/loader-watch.ts";
 import { OutdatedObjects } from "./loading/outdated-objects.ts";
-import { mark } from "./objects/mark.ts";
+import { ReachableObjects } from "./loading/reachable-objects.ts";
+import { mark, unmark } from "./objects/mark.ts";
 import { restoreIntegrity, setOwn } from "./objects/own-properties.ts";
 import type { Constant, Shape } from "./objects/shapes.ts";
 
@@ -36,6 +37,13 @@ interface FinishOptions {
   readonly volatiles?: boolean;
   /** Gives uniform new fields to many objects at once. The first turn must record that (growth.ts). */
   readonly grows?: boolean;
+  /**
+   * The values from which code of the program can still reach objects; by default the root. If classes have changed,
+   * no initialisers run for any other object, and it gets no volatile fields.
+   */
+  readonly liveRoots?: () => Iterable<unknown>;
+  /** Leaves out the volatile fields of such objects even if no class has changed, which may cost a walk of the heap. */
+  readonly skipsDroppedVolatiles?: boolean;
   /** Only objects of this class are passed to `each`. */
   readonly type?: Type;
   /** Called from time to time while objects get their marks, which may make the engine copy their properties. */
@@ -46,7 +54,7 @@ interface FinishOptions {
 
 /** Objects that need a further step when their content is complete, each with its shape. */
 interface Unfinished {
-  readonly volatile: [object, Shape][];
+  volatile: [object, Shape][];
   readonly frozen: [object, Shape][];
 }
 
@@ -155,12 +163,21 @@ export class HeapLoader {
     return failures;
   }
 
-  /** Makes the volatile fields again while the state is shown. Call it inside a turn that will be undone. */
-  renewVolatiles(): void {
+  /**
+   * Makes the volatile fields again while the state is shown. Call it inside a turn that will be undone.
+   * `skipsDropped`: leaves out the objects that the state no longer reaches.
+   */
+  renewVolatiles(skipsDropped: boolean): void {
     if (!this.#images.hasVolatiles) return;
+    const volatile: Unfinished["volatile"] = [];
     this.#images.loaded.each("all", (object, shape) => {
-      if (shape.record !== undefined && shape.record.volatiles.size > 0) makeVolatiles(object, shape);
+      if (shape.record !== undefined && shape.record.volatiles.size > 0) volatile.push([object, shape]);
     });
+    const ordinary = skipsDropped ? volatile.filter(([, shape]) => !isProgramConstant(shape)) : [];
+    const reachable = this.#reachable(ordinary.map(([object]) => object));
+    reachable.search([this.root]);
+    for (const [object, shape] of volatile)
+      if (!skipsDropped || isProgramConstant(shape) || reachable.has(object)) makeVolatiles(object, shape);
   }
 
   /**
@@ -190,7 +207,11 @@ export class HeapLoader {
     this.risks?.collect(loaded);
     for (const index of loaded.changed) this.#prepareAt(index);
     if (options.grows === true) outdated.grown = this.#growths.giveNow(loaded);
-    const { volatile, frozen } = this.#visitAll(each, options, outdated);
+    const hasMarks = loaded.prepared > 0 || this.#growths.hasPast;
+    const unfinished = this.#visitAll(each, options, outdated);
+    if (outdated.objects.length > 0 || options.skipsDroppedVolatiles === true)
+      this.#skipDropped(root, unfinished, outdated, options, hasMarks);
+    const { volatile, frozen } = unfinished;
     const makeAllVolatiles = (): void => {
       for (const [object, shape] of volatile) makeVolatiles(object, shape);
     };
@@ -199,7 +220,6 @@ export class HeapLoader {
       for (const [object, shape] of frozen) restoreIntegrity(object, shape);
     };
     // Before the marks, because making a volatile field does not count as a write. `make` may read the whole object.
-    const hasMarks = loaded.prepared > 0 || this.#growths.hasPast;
     if (outdated.count === 0 && !hasMarks) makeAllVolatiles();
     markUnprepared(loaded, options.onProgress);
     const collections = this.#growths.numberCollections(outdated.grown, loaded, highestId + 1);
@@ -231,6 +251,39 @@ export class HeapLoader {
     const content = found.value as Content;
     const missing = this.classes.missing.map(({ compiledName }) => compiledName);
     throw undecodable(found.path, content, failures.get(content)!, missing);
+  }
+
+  /** Takes the objects that the program cannot reach any more out of all lists for which its code would run. */
+  #skipDropped(
+    root: object,
+    unfinished: Unfinished,
+    outdated: OutdatedObjects,
+    { liveRoots, onProgress }: FinishOptions,
+    hasMarks: boolean,
+  ): void {
+    const { loaded } = this.#images;
+    const withVolatiles = unfinished.volatile.map(([object]) => object);
+    const wanted = [outdated.objects, withVolatiles, [...(this.risks?.objects() ?? [])]];
+    if (wanted.every((objects) => objects.length === 0)) return;
+    markUnprepared(loaded, onProgress);
+    const reachable = this.#reachable(wanted.flat());
+    reachable.search(liveRoots?.() ?? [root]);
+    unfinished.volatile = unfinished.volatile.filter(([object]) => reachable.has(object));
+    this.risks?.keepOnly(reachable.has);
+    const notLive = outdated.objects.filter((object) => object !== root && !reachable.has(object));
+    if (notLive.length > 0) {
+      reachable.search([root]);
+      outdated.keepOnly(notLive, reachable.has);
+    }
+    // The functions of volatile fields then see objects that are not persistent yet, as at any other start.
+    if (outdated.count === 0 && !hasMarks && unfinished.volatile.length > 0)
+      loaded.each("all", (object, shape) => {
+        if (!isProgramConstant(shape)) unmark(object);
+      });
+  }
+
+  #reachable(wanted: readonly object[]): ReachableObjects {
+    return new ReachableObjects(this.#heap, this.#images.hasEncoded ? this.#heap.encoded : undefined, wanted);
   }
 
   /** Does for each object what can be done at once, and returns those that need more. */

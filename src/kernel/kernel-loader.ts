@@ -11,6 +11,7 @@ import type { LoaderWatch } from "../heap/loading/loader-watch.ts";
 import { type NodeState, ReplyState } from "../turn/state/node-state.ts";
 import { applyFates, formatCallFrame, formatFrameMove } from "../turn/failures/outdated-frames.ts";
 import { findOutdatedArguments } from "../turn/failures/outdated-arguments.ts";
+import { liveRoots } from "../turn/keys/live-roots.ts";
 import { hasSameOutline, LastOutline, noteOutline } from "../turn/state/code-outline.ts";
 import { callOf } from "../turn/state/payload.ts";
 import { checkApp, countEqual, requireSamePart, requireCompatibleVersion } from "./start/check-app.ts";
@@ -90,7 +91,7 @@ export class KernelLoader {
   readonly #names = new RecordNames();
   /** The state's list of new fields. A record that changes the list also adds these fields to many objects. */
   #grown: NodeState["grown"];
-  /** The part of the snapshot that comes next. */
+  /** The section of the snapshot that comes next. */
   #next: "beginning" | "channels" | "heap" = "beginning";
   /** Records up to this turn are in the snapshot. */
   #snapshotTurn = 0;
@@ -250,7 +251,7 @@ export class KernelLoader {
 
   /** See HeapLoader.renewVolatiles. */
   renewVolatiles(): void {
-    this.#heap.renewVolatiles();
+    this.#heap.renewVolatiles(this.state.keyed !== undefined);
   }
 
   /** See HeapLoader.sweep. */
@@ -270,6 +271,8 @@ export class KernelLoader {
     const outdated = this.#heap.finish((reply) => waiting.push(reply as ReplyState), {
       type: ReplyState,
       grows: true,
+      liveRoots: () => liveRoots(this.state, app.hasKeys ? app.kinds : undefined),
+      skipsDroppedVolatiles: app.hasKeys,
       onProgress: () => kernel.options.memory?.loading(),
       onComplete: () => kernel.options.memory?.loaded(),
       lastCode: () => ({

@@ -82,6 +82,20 @@ export class FieldRisks {
     });
   }
 
+  /** The objects that `collect` has found. */
+  *objects(): Iterable<object> {
+    for (const check of [...this.#checks.values()].flat()) yield* check.objects;
+  }
+
+  /** Forgets the objects that no code will read, and that the first turn therefore does not repair. */
+  keepOnly(isLive: (object: object) => boolean): void {
+    for (const { objects } of [...this.#checks.values()].flat()) {
+      const live = objects.filter(isLive);
+      objects.length = 0;
+      for (const object of live) objects.push(object);
+    }
+  }
+
   /** Call it between the initialisers of new fields and `upgraded`. */
   watch(): void {
     for (const check of [...this.#checks.values()].flat()) check.watch?.();

@@ -48,8 +48,10 @@ interface MissingFields {
 }
 
 export class OutdatedObjects {
-  readonly #objects: object[] = [];
-  readonly #shapes: Shape[] = [];
+  #objects: object[] = [];
+  #shapes: Shape[] = [];
+  /** The objects that the state only holds until it removes them. Their new fields are undefined. */
+  #dying: ReadonlySet<object> = new Set();
   readonly #missing = new Map<Shape, MissingFields>();
   readonly #keys = new Map<ClassRecord, ReadonlySet<string>>();
   readonly #table: ShapeTable;
@@ -83,6 +85,21 @@ export class OutdatedObjects {
     }
     this.#objects.push(object);
     this.#shapes.push(shape);
+  }
+
+  /** The objects whose classes have changed. */
+  get objects(): readonly object[] {
+    return this.#objects;
+  }
+
+  /**
+   * Keeps initialisers from running for the objects in `notLive`. Those that the state does not even reach are
+   * forgotten, so that the first turn does not write their data again.
+   */
+  keepOnly(notLive: readonly object[], isReachable: (object: object) => boolean): void {
+    this.#dying = new Set(notLive.filter(isReachable));
+    this.#shapes = this.#shapes.filter((_, i) => isReachable(this.#objects[i]!));
+    this.#objects = this.#objects.filter(isReachable);
   }
 
   /** Whether objects of the shape have to be seen although their class is the same. */
@@ -119,7 +136,7 @@ export class OutdatedObjects {
     for (const field of this.#missingIn(shape).added) {
       const { name, record, position } = field;
       if (position < 0 && Object.hasOwn(object, name)) continue;
-      const make = record.initialisers[name];
+      const make = this.#dying.has(object) ? undefined : record.initialisers[name];
       let value: unknown;
       try {
         value = make?.call(object);

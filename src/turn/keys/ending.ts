@@ -122,7 +122,8 @@ export function adoptEndedOfOldReleases(state: NodeState): void {
   for (const [service, name] of [...endedOfOldReleases(state)]) noteEnded(state, service, name, false);
 }
 
-function isUnlisted(state: NodeState, service: unknown): service is object {
+/** Whether the value is a service that the state no longer lists, because a release before 0.4.0 has ended its key. */
+export function isUnlisted(state: NodeState, service: unknown): service is object {
   return (
     service instanceof Service && nameOfService(state, service) === undefined && state.ended?.has(service) !== true
   );

@@ -1,0 +1,36 @@
+/**
+ * Says which parts of a loaded state can still run code of the program. The state also holds objects that only wait to
+ * be removed: keys below an erasure that is under way, with their work, and keys that a release before 0.4.0 has ended
+ * while a timer refers to them. A start runs no initialisers and makes no volatile fields for these.
+ */
+import type { Kinds } from "../../service/kinds.ts";
+import { erasureOf } from "../state/erasures.ts";
+import type { NodeState } from "../state/node-state.ts";
+import { indexServiceNames, lastNameOf } from "../state/service-table.ts";
+import { isUnlisted } from "./ending.ts";
+import { ownerOfLetter, ownerOfReply, ownerOfTimer, serviceIn } from "./key-work.ts";
+
+/** `kinds` is undefined if the app has no keys. Services come first, because a search usually ends among them. */
+export function* liveRoots(state: NodeState, kinds: Kinds | undefined): Iterable<unknown> {
+  // The examples in `grown` have the program's classes, but are no objects of the program.
+  const { services, keyed, ended, timers, calls, suspended, holds, local, dead, grown: _, ...others } = state;
+  indexServiceNames(state);
+  const isErasing = kinds !== undefined && state.erasing !== undefined;
+  const isLiveName = (name: string | undefined): boolean =>
+    !isErasing || name === undefined || erasureOf(state, kinds, name) === undefined;
+  const isLive = (service: object | undefined): boolean => service === undefined || isLiveName(lastNameOf(service));
+
+  yield* services.values();
+  for (const [name, service] of keyed ?? []) if (isLiveName(name)) yield service;
+  for (const [service, { name }] of ended ?? []) if (isLiveName(name)) yield service;
+  for (const timer of timers.values()) {
+    if (kinds !== undefined && isUnlisted(state, timer.service)) continue;
+    if (!isErasing || isLive(ownerOfTimer(state, timer))) yield timer;
+  }
+  for (const reply of calls.values()) if (!isErasing || isLive(ownerOfReply(state, reply))) yield reply;
+  for (const call of suspended ?? []) if (isLiveName(serviceIn(call.what))) yield call;
+  for (const hold of holds?.values() ?? []) if (isLiveName(serviceIn(hold.call.what))) yield hold;
+  for (const message of local.values()) if (!("target" in message) || isLive(message.target)) yield message;
+  for (const letter of dead.values()) if (!isErasing || isLive(ownerOfLetter(state, letter.input))) yield letter;
+  yield* Object.values(others);
+}
