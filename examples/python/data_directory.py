@@ -6,7 +6,8 @@ import zlib
 from values import Reader
 
 RECORD_FORMAT = 2
-APPENDING_FORMAT = 4
+# Appended text, and kinds of keys. Format 3 is that of a part, which is not a whole node.
+LATER_FORMATS = (4, 5)
 KNOWN_FLAGS = 511
 
 
@@ -27,8 +28,8 @@ def read(directory):
     demand_format("the directory", int(re.search(r"^format (\d+)$", manifest, re.M)[1]), 1)
     salt = int(re.search(r"^salt (\d+)$", manifest, re.M)[1])
     pieces = snapshot(directory, salt)
-    if pieces:
-        demand_format("the state in the snapshot", Reader(pieces[1]).uint(), RECORD_FORMAT)
+    if pieces and (found := Reader(pieces[1]).uint()) not in LATER_FORMATS:
+        demand_format("the state in the snapshot", found, RECORD_FORMAT)
     first = (number(pieces[0][6:12]), number(pieces[0][12:16])) if pieces else (1, 0)
     return [Reader(chunk) for chunk in pieces[1:]], records(directory, salt, *first)
 
@@ -57,7 +58,7 @@ def checked_record(data):
     """Returns a reader for the record, unless it is of another format."""
     head = Reader(data[4 + number(data[:4]) :])
     flags = head.uint()
-    if flags & 32 and (found := head.uint()) != APPENDING_FORMAT:
+    if flags & 32 and (found := head.uint()) not in LATER_FORMATS:
         demand_format("a record", found, RECORD_FORMAT)
     if flags & ~KNOWN_FLAGS:
         raise ValueError(f"a record has the flags {flags}, of a newer format")

@@ -70,7 +70,7 @@ def record(reader, peers, names):
 
 def words(content):
     reader = Reader(content)
-    kind = reader.byte()
+    kind = reader.byte() & 127  # 128 marks a long name
     if kind == 3:
         return f"{reader.string()} failed: {reader.value()!r}"
     call = reader.uint()

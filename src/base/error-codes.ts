@@ -178,6 +178,11 @@ export const errorCodes = {
     false,
     false,
   ),
+  MK_PEER_TOO_OLD: code(
+    "Upgrade the older node to MaceKen 0.4.0 or later. Until then, use a shorter key, or send the key as text instead of a ref.",
+    false,
+    false,
+  ),
   MK_OUTSIDE_FAILED: code("Fix the cause that the message names: the effect threw at every try.", false, false),
   MK_DATABASE_UNAVAILABLE: code(
     "Start the database, or correct the settings of the pool: the message names the cause. What waits for it then goes on by itself.",

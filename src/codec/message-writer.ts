@@ -13,6 +13,7 @@ import { builtInOf, errorNumber, isDense, typedArrayNumber, viewLength } from ".
 import { writeCodedError } from "./coded-error.ts";
 import { areCrowded, crowded, slowPatterns } from "./engine-work.ts";
 import { MessageExtent } from "./message-extent.ts";
+import { noteAddress } from "./long-names.ts";
 import { writePrimitive } from "./primitive.ts";
 import { refAddress, refOfAnotherCopy } from "./ref-value.ts";
 import { tag } from "./tags.ts";
@@ -157,6 +158,7 @@ function writeSlot(writer: Writer, value: unknown): boolean {
   const object = value as object;
   const address = refAddress(object);
   if (address !== undefined) {
+    noteAddress(address);
     writer.u8(tag.ref);
     writer.string(address);
     return true;

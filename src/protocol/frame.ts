@@ -48,6 +48,12 @@ export const forwardedFrame = 67;
 export const traceStateFrame = 68;
 
 /**
+ * Carries a payload that older nodes cannot read, with the number of the message that follows. That message holds a
+ * fallback for them, which a node that knows this frame replaces.
+ */
+export const fullPayloadFrame = 69;
+
+/**
  * Whether this frame says that the peer skips unknown frames. The signal is an acknowledgement of message 0, before
  * everything else on an open connection. Nodes of commit 1d47747 never send one, and ignore it. The greeting has no
  * room for this: they refuse a greeting that is longer or of another version.

@@ -8,7 +8,16 @@ import { assert } from "../base/assert.ts";
 import { MaceKenError } from "../base/error.ts";
 import { Writer } from "../codec/writer.ts";
 import type { Channel } from "./channel.ts";
-import { fateFrame, frameType, partFrame, traceFrame, traceStateFrame, writeHello, type Hello } from "./frame.ts";
+import {
+  fateFrame,
+  frameType,
+  fullPayloadFrame,
+  partFrame,
+  traceFrame,
+  traceStateFrame,
+  writeHello,
+  type Hello,
+} from "./frame.ts";
 
 /** Room for the names and numbers around the arguments: the limit of a message counts only the arguments. */
 export const frameOverheadBytes = 4096;
@@ -22,6 +31,14 @@ const unsaidBytes = 16 * 1024;
 
 /** The limit for the frames of one write, so that the backlog of one peer does not take the memory of all. */
 const batchBytes = 256 * 1024;
+
+/** What a session must know about payloads to send them to older peers (turn/state/payload.ts). */
+export interface OlderForms {
+  /** Returns the offset of a byte that older peers must not see, or 0 if there is none. */
+  fateAt(payload: Uint8Array): number;
+  /** Returns the payload that older peers get instead, or undefined if they can read this one. */
+  fallbackFor(payload: Uint8Array): Uint8Array | undefined;
+}
 
 export class Session {
   readonly connection: number;
@@ -59,20 +76,12 @@ export class Session {
   isBlockedByVersion = false;
   /** The contents of the last `fateFrame`, which apply to a message that is still to come. */
   receivedFate: { readonly number: number; readonly fate: number } | undefined;
-  readonly #fateAt: (payload: Uint8Array) => number;
+  /** The contents of a `fullPayloadFrame`, until its message has come. */
+  receivedPayload: { readonly number: number; readonly bytes: Uint8Array } | undefined;
+  readonly #older: OlderForms;
 
-  /**
-   * `fateAt` returns the offset of a byte in the payload that older peers must not see, or 0 if there is none
-   * (turn/state/payload.ts).
-   */
-  constructor(
-    connection: number,
-    dialled: string | undefined,
-    key: string,
-    now: number,
-    fateAt: (payload: Uint8Array) => number,
-  ) {
-    this.#fateAt = fateAt;
+  constructor(connection: number, dialled: string | undefined, key: string, now: number, older: OlderForms) {
+    this.#older = older;
     this.connection = connection;
     this.dialled = this.peer = dialled;
     this.key = key;
@@ -135,12 +144,15 @@ export class Session {
       if (payload === undefined) return false;
       if (payload.length > channel.peerMaxMessageBytes + frameOverheadBytes) throw tooLong(channel, payload.length);
       const trace = channel.traces.sent.of(this.#cursor);
-      const fateAt = this.#fateAt(payload);
-      if ((trace !== undefined || fateAt > 0) && !this.#announce(trace, fateAt > 0 ? payload[fateAt] : undefined))
-        return false;
+      const fallback = this.#older.fallbackFor(payload);
+      const fateAt = fallback === undefined ? this.#older.fateAt(payload) : 0;
+      if (trace !== undefined || fateAt > 0 || fallback !== undefined) {
+        const fate = fateAt > 0 ? payload[fateAt] : undefined;
+        if (!this.#announce(trace, fate, fallback === undefined ? undefined : payload)) return false;
+      }
       const at = this.#beginFrame(frameType.message);
       output.uint(this.#cursor++);
-      output.raw(payload);
+      output.raw(fallback ?? payload);
       // The peer gets the message as the first release would have written it.
       if (fateAt > 0) output.bytes[output.length - payload.length + fateAt] = 0;
       this.#endFrame(at);
@@ -152,7 +164,7 @@ export class Session {
    * Writes the frames about the next message, if the peer skips what it does not know. Returns false while the message
    * must wait, because the peer has not said anything yet.
    */
-  #announce(trace: string | undefined, fate: number | undefined): boolean {
+  #announce(trace: string | undefined, fate: number | undefined, fullPayload: Uint8Array | undefined): boolean {
     const { output, peerSkips } = this;
     if (peerSkips === "yes" && trace !== undefined) {
       const [parent, state] = splitTrace(trace);
@@ -160,6 +172,7 @@ export class Session {
       if (state !== "") this.#about(traceStateFrame, () => output.string(state));
     }
     if (peerSkips === "yes" && fate !== undefined) this.#about(fateFrame, () => output.u8(fate));
+    if (peerSkips === "yes" && fullPayload !== undefined) this.#about(fullPayloadFrame, () => output.raw(fullPayload));
     // A peer of the first release sends no frame unasked, so ping it to learn which kind it is.
     if (peerSkips === "unknown" && !this.#isAsked) this.#frame(() => output.u8(frameType.ping));
     this.#isAsked = true;

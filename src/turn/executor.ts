@@ -40,7 +40,7 @@ import { finishKeys } from "./keys/keys-at-start.ts";
 import { ownerOfInput } from "./keys/key-work.ts";
 import { mustWait } from "./running/postponing.ts";
 import { runBirth, runRestart, type RestartWork } from "./birth-and-restart.ts";
-import type { TimerState, NodeState, RequestMessage } from "./state/node-state.ts";
+import { type TimerState, type NodeState, raiseFormat, type RequestMessage } from "./state/node-state.ts";
 import { isFinalCall } from "./state/final-calls.ts";
 import { mayHaveRun, withCertainty } from "./state/outcome-bytes.ts";
 import { callsAbove } from "./state/suspended-call.ts";
@@ -497,7 +497,7 @@ export class TurnExecutor {
       return { kind: "read", outputs: turn.outputs };
     }
     this.#keyed?.willCommit();
-    this.#heap.commit(writer);
+    this.#heap.commit(writer, raiseFormat);
     this.replies.settled(settledCall);
     turn.finishSends(this.replies.sent);
     this.#keyed?.didCommit(this.#forgetCall);

@@ -15,7 +15,7 @@ export function plantAddition(): Addition {
     if (this.peerSkips === "yes") {
       sentTo.add(this.peer!);
       this.output.u32(3);
-      this.output.u8(firstOptionalFrame + 5);
+      this.output.u8(firstOptionalFrame + 50);
       this.output.string("?");
     }
     return fill.call(this);

@@ -5,6 +5,7 @@
  * for a value that cannot persist; the caller finds the path to it.
  */
 import { errorNumber, typedArrayNumber, viewLength } from "../../codec/built-in.ts";
+import { noteAddress } from "../../codec/long-names.ts";
 import { writePrimitive } from "../../codec/primitive.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { tag } from "../../codec/tags.ts";
@@ -145,7 +146,8 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
       return this.writeReference(content, idOf(content));
     }
     if (!this.isShared(object)) this.loadBytes += refBytes;
-    lastRef = object;
+    // A long name is not cached, so that each turn that writes it is noted.
+    lastRef = noteAddress(address) ? undefined : object;
     lastSlot = undefined;
     this.#writeRef(address);
   }

@@ -15,6 +15,7 @@ import {
   fateFrame,
   firstOptionalFrame,
   frameType,
+  fullPayloadFrame,
   partFrame,
   forwardedFrame,
   readHello,
@@ -25,7 +26,7 @@ import {
 } from "../../protocol/frame.ts";
 import { maxTraceLength } from "../../protocol/message-traces.ts";
 import { frameOverheadBytes, Session } from "../../protocol/session.ts";
-import { fateAt, withFate } from "../../turn/state/payload.ts";
+import { fallbackFor, fateAt, withFate } from "../../turn/state/payload.ts";
 import { Dialling } from "./dialling.ts";
 import { InboxPressure } from "./inbox-pressure.ts";
 import { Introductions, type IntroductionPorts } from "./introductions.ts";
@@ -108,7 +109,7 @@ export class Peers {
 
   opened(connection: number, dialled: string | undefined, key: string): void {
     assert((key === "") === (this.#kernel.options.peering.key === ""), "all connections prove a key, or none does");
-    const session = new Session(connection, dialled, key, this.#now(), fateAt);
+    const session = new Session(connection, dialled, key, this.#now(), { fateAt, fallbackFor });
     this.#sessions.set(connection, session);
     this.hasWork = true;
     this.#watched.add(session);
@@ -323,6 +324,10 @@ export class Peers {
         session.receivedFate = { number: reader.uint(), fate: reader.u8() };
         reader.expectEnd();
         return;
+      case fullPayloadFrame:
+        // The bytes are copied, because the message may come in a later step, when the transport has reused them.
+        session.receivedPayload = { number: reader.uint(), bytes: reader.raw(reader.remaining).slice() };
+        return;
       default:
         if (type < firstOptionalFrame) reader.fail(`unknown frame type ${type}`);
         if (!this.#introductions.isPart(channel.peer)) return;
@@ -355,6 +360,13 @@ export class Peers {
     if (session.receivedFate?.number === number) {
       bytes = withFate(reader.raw(reader.remaining), session.receivedFate.fate);
       start = 0;
+    }
+    if (session.receivedPayload !== undefined) {
+      if (session.receivedPayload.number === number) {
+        bytes = session.receivedPayload.bytes;
+        start = 0;
+      }
+      session.receivedPayload = undefined;
     }
     switch (channel.receive(number, bytes, start)) {
       case "accepted":

@@ -28,7 +28,7 @@ export const partRecordFormat = 3;
  */
 export const appendingRecordFormat = 4;
 /**
- * The format of a node that has lists, or a key whose name older versions do not know (`minFormat` of the state). The bytes are those of
+ * The format of a node that has lists, or a name that older versions do not know (`minFormat` of the state). The bytes are those of
  * format 4. Older versions would change keys without their rows, and could not reach the keys of kinds.
  */
 export const kindsRecordFormat = 5;

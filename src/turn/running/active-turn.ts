@@ -10,6 +10,7 @@ import { appended, none } from "../../base/short-list.ts";
 import { formatHandler } from "../../base/service-key.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome, Rejection } from "../../base/rejection.ts";
+import { longNameCount, noteAddress } from "../../codec/long-names.ts";
 import { readArguments } from "../../codec/message-reader.ts";
 import { writeArguments } from "../../codec/message-writer.ts";
 import { Reader } from "../../codec/reader.ts";
@@ -50,6 +51,7 @@ import {
   copyValue,
   failurePayload,
   finishRequest,
+  markLongName,
   nameOfOutcome,
   outcomePayload,
   shortError,
@@ -81,6 +83,8 @@ interface PendingSend extends OutgoingMessage {
   readonly own: boolean;
   /** The original sender of a request that is forwarded to another part. Undefined if the node itself has sent it. */
   readonly sender: Sender | undefined;
+  /** Whether its address or its arguments have a name that older nodes cannot read (codec/long-names.ts). */
+  readonly hasLongName: boolean;
   readonly context: AsyncContext | undefined;
 }
 
@@ -265,9 +269,12 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     const reply = this.#traced(new ReplyState(this.#nextCall(node), isLocal ? "" : node, what));
     const callEnd = isLocal ? 0 : beginRequest(sentBytes, to, service, sender);
     const start = sentBytes.length;
+    const longNames = longNameCount();
+    // The room that frames have beside the arguments is only enough for short names.
+    const nameBytes = noteAddress(to.address) ? service.length : 0;
     writeArguments(sentBytes, args, to.argumentsName);
     const end = sentBytes.length;
-    this.#validateSize(node, end - start, what);
+    this.#validateSize(node, nameBytes + end - start, what);
     if (!isLocal) this.#requireOutboxRoom(node, end - start, what);
     this.#collect({
       node,
@@ -282,6 +289,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
       reply,
       own: false,
       sender,
+      hasLongName: longNameCount() !== longNames,
       context: isLocal ? contextToKeep() : undefined,
     });
     return reply as unknown as Reply<unknown>;
@@ -306,6 +314,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
       reply,
       own: true,
       sender: undefined,
+      hasLongName: false,
       context: contextToKeep(),
     });
     return reply as unknown as Reply<unknown>;
@@ -640,8 +649,9 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     for (let i = 0; i < sends.length; i++) {
       const send = sends[i]!;
       const call = waits(send.reply) ? send.reply.call : 0;
-      if (!send.isLocal)
-        send.payload = finishRequest(sentBytes, send.callEnd, send.end, call, send.sender !== undefined);
+      if (send.isLocal) continue;
+      send.payload = finishRequest(sentBytes, send.callEnd, send.end, call, send.sender !== undefined);
+      if (send.hasLongName) markLongName(send.payload);
     }
     this.outputs.messages = this.#outgoing;
   }

@@ -45,7 +45,7 @@ export class NodeState {
   declare erasing?: Set<string>;
   /** The lists of the app's kinds, by their IDs. Absent if it has none. */
   declare lists?: Map<string, StoredList>;
-  /** Given once the state has had lists, or a key whose name releases before 0.4.0 do not know. They must not open it. */
+  /** Given once the state has had lists, or a name that releases before 0.4.0 do not know. They must not open it. */
   declare minFormat?: "kinds";
   /** Which part of the node this is. Absent in a node in one piece. */
   declare part?: { readonly index: number; readonly count: number };
@@ -430,6 +430,14 @@ for (const [name, type] of Object.entries({
 describeAs(TimerState, "a timer");
 describeAs(ReplyState, "a reply, which has a value where it is awaited");
 describeAs(DeferredState, "a deferred reply");
+
+/** Closes the data to releases before 0.4.0. Call it in a turn. Returns false if they are closed already. */
+export function raiseFormat(root: object): boolean {
+  const state = root as NodeState;
+  if (state.minFormat !== undefined) return false;
+  touch(state).minFormat = "kinds";
+  return true;
+}
 
 /**
  * Tells the heap that the system's tables are read by key only, which makes undoing a delete cheap, and which formats it

@@ -7,6 +7,7 @@ import { errorCodes, type ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
 import { bareRejection, Rejection, type Outcome } from "../../base/rejection.ts";
 import { KeptBytes } from "../../codec/kept-bytes.ts";
+import { longNameCount, maxShortNameLength } from "../../codec/long-names.ts";
 import { readArguments, readMessageValue } from "../../codec/message-reader.ts";
 import { refuseWhileWriting, writeArguments, writeMessageValue } from "../../codec/message-writer.ts";
 import { DecodeError, ExcessError, Reader } from "../../codec/reader.ts";
@@ -16,6 +17,10 @@ import { byteOf, outcomeByte, outcomeFrom } from "./outcome-bytes.ts";
 
 /** Only the parts of one node send each other `passedOn`: a request with the sender that it had at first. */
 const kinds = { request: 1, outcome: 2, failure: 3, passedOn: 4 } as const;
+/** A flag in the kind of a payload with a long name (codec/long-names.ts). Older nodes get `fallbackFor` it instead. */
+const longNameFlag = 0x80;
+/** The service to which the fallback of a request goes. No release has it, or takes it for the name of a key. */
+const fallbackService = "#long.-name";
 
 export type Payload =
   | {
@@ -110,11 +115,13 @@ export function copyValue(value: unknown, what: string): unknown {
 }
 
 export function outcomePayload(call: number, outcome: Outcome<unknown>, what: string): Uint8Array {
+  const longNames = longNameCount();
   scratch.reset();
   scratch.u8(kinds.outcome);
   scratch.uint(call);
   scratch.u8(byteOf(outcome));
   writeMessageValue(scratch, outcome.ok ? outcome.value : outcome.error, `${what}: ${nameOfOutcome(outcome)}`);
+  if (longNameCount() !== longNames) markLongName(scratch.bytes);
   return payloadOf(scratch);
 }
 
@@ -146,17 +153,62 @@ export function nameOfOutcome({ ok }: Outcome<unknown>): string {
 }
 
 export function failurePayload(what: string, error: unknown): Uint8Array {
+  const longNames = longNameCount();
   scratch.reset();
   scratch.u8(kinds.failure);
   scratch.string(what);
   writeMessageValue(scratch, error, "error");
+  if (longNameCount() !== longNames) markLongName(scratch.bytes);
   return payloadOf(scratch);
+}
+
+export function markLongName(payload: Uint8Array): void {
+  payload[0]! |= longNameFlag;
+}
+
+/**
+ * Returns the message that a release before 0.4.0 gets in place of a payload with a long name; undefined for any other
+ * payload. An answer becomes an error. A request goes to a service that does not exist, so the receiver refuses it in
+ * its usual way. The receiver thus decides which of the two forms is consumed, also if it is upgraded in between (K3).
+ */
+export function fallbackFor(payload: Uint8Array): Uint8Array | undefined {
+  if (payload[0]! < longNameFlag) return undefined;
+  const reader = new Reader(payload);
+  const kind = reader.u8() & ~longNameFlag;
+  if (kind === kinds.failure) return failurePayload(reader.string(), peerTooOld("the error"));
+  const call = reader.uint();
+  if (kind === kinds.outcome) return outcomePayload(call, { ok: false, error: peerTooOld("the answer") }, "a fallback");
+  if (kind === kinds.passedOn) readMessageValue(reader);
+  // Skip the name of the service.
+  reader.string();
+  const method = reader.string();
+  scratch.reset();
+  scratch.u8(kinds.request);
+  scratch.uint(call);
+  scratch.string(fallbackService);
+  scratch.string(method);
+  // The receiver's operator sees the argument in the dead letter.
+  writeArguments(scratch, [peerTooOld("the message").message], "a fallback");
+  return payloadOf(scratch);
+}
+
+/** The message includes the remedy, because notes and older nodes show nothing else. */
+function peerTooOld(what: string, certainlyDidNotRun = false): MaceKenError {
+  const message = `${what} has a name of more than ${maxShortNameLength} characters, which its receiver cannot read: upgrade the receiver to MaceKen 0.4.0 or later`;
+  return new MaceKenError("MK_PEER_TOO_OLD", message, { certainlyDidNotRun });
+}
+
+/** Whether an older node has refused the fallback of a request with this error. */
+function refusesFallback(error: unknown): boolean {
+  return (
+    error instanceof MaceKenError && error.code === "MK_SERVICE_UNKNOWN" && error.message.includes(fallbackService)
+  );
 }
 
 /** The call whose answer a request asks for; 0 if it asks for none, and for other payloads. */
 export function callOf(bytes: Uint8Array): number {
   const reader = new Reader(bytes);
-  const kind = reader.u8();
+  const kind = reader.u8() & ~longNameFlag;
   return kind === kinds.request || kind === kinds.passedOn ? reader.uint() : 0;
 }
 
@@ -167,7 +219,7 @@ export function callOf(bytes: Uint8Array): number {
 export function readPayload(bytes: Uint8Array, start = 0): Payload {
   const reader = new Reader(bytes, start);
   const kind = reader.u8();
-  switch (kind) {
+  switch (kind & ~longNameFlag) {
     case kinds.request:
       return readRequest(reader, reader.uint());
     case kinds.passedOn: {
@@ -185,6 +237,8 @@ export function readPayload(bytes: Uint8Array, start = 0): Payload {
       } catch (error) {
         return { kind: "outcome", call, outcome: { ok: false, error: unreadable("the answer", error) } };
       }
+      if (byte !== outcomeByte.value && refusesFallback(value))
+        return { kind: "outcome", call, outcome: { ok: false, error: peerTooOld("the message", true) } };
       return { kind: "outcome", call, outcome: outcomeFrom(byte, value) };
     }
     case kinds.failure:
@@ -211,7 +265,8 @@ function readFailure(reader: Reader): Payload {
   try {
     const error = readMessageValue(reader);
     reader.expectEnd();
-    return { kind: "failure", what, error };
+    if (!refusesFallback(error)) return { kind: "failure", what, error };
+    return { kind: "failure", what: what.replace(`${fallbackService}.`, ""), error: peerTooOld("the message", true) };
   } catch (error) {
     return { kind: "failure", what, error: unreadable("the error", error) };
   }
