@@ -3,6 +3,7 @@
  * arrived. Changes nothing. Bytes that are not a message are reported as unreadable.
  */
 import { messageOf } from "../../base/error.ts";
+import { upkeepService } from "../../base/service-key.ts";
 import { readPayload, type Payload } from "../../turn/state/payload.ts";
 import { formatValue, formatValueList } from "../format/print-view.ts";
 import { viewOf, type View } from "../format/view.ts";
@@ -43,6 +44,8 @@ export function describePayload(bytes: Uint8Array): PayloadDescription {
 }
 
 export function requestText({ service, method, args }: Pick<RequestMessage, "service" | "method" | "args">): string {
+  // The encoded rows that a part sends to part 0 mean nothing to people.
+  if (service === upkeepService && method === "rows") return `${service}.rows of ${args[2]} in ${args[0]}`;
   return `${service}.${method}(${formatValueList(args)})`;
 }
 
