@@ -34,6 +34,7 @@ export {
   type Calls,
   type ClientCall,
   type ClientProgram,
+  type KindCalls,
   type MessageView,
   type NodeDeclaration,
   type Predicate,

@@ -13,7 +13,7 @@ import { between, type ChoiceSource } from "./time/choices.ts";
 import { FaultInjection } from "./faults/fault-injection.ts";
 import type { PlannedFault } from "./faults/fault-plan.ts";
 import { handlersOf } from "./world/handlers.ts";
-import { innerParts, type Member, membersOf, memberWith, namesOfParts } from "./world/members.ts";
+import { innerParts, kindOfCall, type Member, membersOf, memberWith, namesOfParts } from "./world/members.ts";
 import { InvariantWatch } from "./judges/invariants.ts";
 import { LiveView } from "./judges/live-view.ts";
 import { copyOfOutcome } from "./world/message-copies.ts";
@@ -40,6 +40,9 @@ import { TurnHistory } from "./judges/turn-history.ts";
 import { installTraps } from "./time/turn-traps.ts";
 import { drawClock, maxDrift, type WorldSettings } from "./machines/world-settings.ts";
 import { type ClientCall, everythingEnds, type WorldDefinition } from "./world/world-definition.ts";
+import { ListWatch } from "./judges/list-watch.ts";
+import { askedName } from "./world/keys-of-kinds.ts";
+import { listsAreRight } from "./judges/list-rules.ts";
 
 export interface Violation {
   /** The property, or the guarantee of MaceKen, that was violated. */
@@ -120,6 +123,8 @@ export class World {
   readonly #allDialAll: boolean;
   readonly #effectOutcomes = new Map<string, Outcome<unknown>>();
   readonly #circling: CirclingMessages;
+  /** By node. */
+  readonly #lists = new Map<string, ListWatch>();
   #isBackInTime = false;
   #isLookingAhead = false;
   /** The handlers that waited when the world was last quiet. */
@@ -153,6 +158,7 @@ export class World {
     );
     this.network.windowBytes = settings.windowBytes;
     for (const name of names) this.machines.set(name, this.#makeMachine(name));
+    for (const node of definition.nodes.keys()) this.#lists.set(node, new ListWatch(this.#partsOf(node)));
     this.injection = new FaultInjection(
       {
         timeline,
@@ -227,7 +233,11 @@ export class World {
             this.violated(everythingEnds, livelock);
           },
           committed: (turn) => ownWork.ran(turn),
-          settled: () => this.#properties.checkNow(),
+          settled: () => {
+            const fault = this.#lists.get(node)!.afterTurn(machine, !this.#isBackInTime);
+            if (fault !== undefined) this.violated(listsAreRight, fault);
+            this.#properties.checkNow();
+          },
           started: () => this.#properties.startedAgain(),
           ran: this.#options.seen?.ran,
           areChannelsIntact: () => !this.#isBackInTime,
@@ -255,8 +265,9 @@ export class World {
         id,
         name,
         parts: (node) => this.#partsOf(node),
-        owner: ({ node, service }) =>
-          this.machines.get(memberWith(nodes, node, nodes.get(node)!.app.nameOf(service) ?? service))!,
+        owner: ({ node, service }) => this.machines.get(memberWith(nodes, node, service))!,
+        askedName: ({ node, service }) => askedName(nodes.get(node)!.app, service),
+        kindOf: (call) => kindOfCall(nodes, call),
         // Spreads the calls over the phase with faults. No call begins after it: the second phase is for pending work.
         thinkMs: () => Math.max(1, Math.min((2 * horizonMs) / calls.length, horizonMs - this.timeline.nowMs)),
         lostPerMille: () => this.injection.lostAnswersPerMille,
@@ -335,9 +346,11 @@ export class World {
       this.#options.logs?.begin(this, horizonMs);
       await this.#runUntil(Math.max(horizonMs, this.#options.faultyUntilMs ?? 0));
       if (!this.#isOver) await this.#settle();
+      if (!this.#isOver) this.#checkListsAtEnd();
       if (!this.#isOver && this.#options.checksReference && !this.#isBackInTime) this.#compare();
       for (const { kernel } of this.machines.values())
-        for (const handler of handlersOf(kernel?.view.state.services ?? [])) this.#options.seen?.handlers.add(handler);
+        for (const handler of kernel === undefined ? [] : handlersOf(kernel.view.state, kernel.view.options.app))
+          this.#options.seen?.handlers.add(handler);
     } finally {
       remove();
     }
@@ -469,6 +482,15 @@ export class World {
     if (next === undefined) return "";
     const minutes = Math.ceil((this.timeline.nowMs - begunMs + next.inMs + 2 * graceMs) / 60_000);
     return `; if it waits for ${next.what}, in ${span(next.inMs)}: --settle-ms ${minutes * 60_000} (\`settleMs\` of simulate) gives it the time`;
+  }
+
+  #checkListsAtEnd(): void {
+    // `maceken restore` takes all parts back together. A part that goes back alone has lost the messages that kept the copies right.
+    const comparesCopies = !this.#options.plan.some(({ kind }) => kind === "old backup" || kind === "lost disk");
+    for (const watch of this.#lists.values()) {
+      const fault = watch.atEnd(comparesCopies);
+      if (fault !== undefined) this.violated(listsAreRight, fault);
+    }
   }
 
   #compare(): void {

@@ -2,13 +2,15 @@
  * One node of a system under test, as the test sees it: whole, in however many parts it runs (part-under-test.ts). A call
  * goes straight to the part that has its service. system-under-test.ts joins the nodes.
  */
+import { partOf } from "../base/part.ts";
+import { formatName, isPathName, keyTooLong, maxKeyLength } from "../base/service-key.ts";
 import { MaceKenError } from "../base/error.ts";
 import { nearestName } from "../base/near-names.ts";
 import type { Outcome } from "../base/rejection.ts";
 import type { SubmittedRequest } from "../node/http/http-edge.ts";
 import type { AppDefinition } from "../service/app.ts";
 import { withTraps } from "../sim/time/turn-traps.ts";
-import { findService } from "../turn/state/service-table.ts";
+import { visibleService } from "../sim/world/keys-of-kinds.ts";
 import { requireNewClasses } from "./module-copies.ts";
 import { type PartSettings, PartUnderTest, type SystemPorts } from "./part-under-test.ts";
 import type { FailedWork } from "./system-types.ts";
@@ -37,7 +39,7 @@ export class NodeUnderTest {
   serviceName(asked: string): string {
     const name = this.app.nameOf(asked);
     if (name !== undefined && (this.app.hasUnnamedKeys || this.app.has(name))) return name;
-    const names = [...this.app.factories.keys()];
+    const names = [...this.app.factories.keys(), ...this.app.kinds.all.keys()];
     const near = nearestName(asked, names);
     throw new MaceKenError(
       "MK_SERVICE_UNKNOWN",
@@ -51,7 +53,7 @@ export class NodeUnderTest {
     return parts[app.partOf(app.nameOf(asked) ?? asked, parts.length)]!;
   }
 
-  /** Errors: MK_USAGE, MK_SERVICE_UNKNOWN. */
+  /** `key`: a key, the first parameter of a path, or the name of a named service. Errors: MK_USAGE, MK_ADDRESS_INVALID. */
   partOfKey(key: string): PartUnderTest {
     if (!this.app.hasKeys)
       throw new MaceKenError("MK_USAGE", `${this.name} has no keyed services, so no part of it has a key`, {
@@ -61,15 +63,15 @@ export class NodeUnderTest {
       throw new MaceKenError("MK_USAGE", `a key is a string, not ${typeof key}`, {
         remedy: `Name a key of ${this.name}, such as "ann".`,
       });
-    this.serviceName(key);
-    return this.#partWith(key);
+    if (key.length > maxKeyLength) throw keyTooLong();
+    return this.parts[this.app.factories.has(key) ? 0 : partOf(key, this.parts.length)]!;
   }
 
   /** The service after the last turn; undefined for a key that does not exist. Errors: MK_SERVICE_UNKNOWN. */
   findService(asked: string): object | undefined {
     const name = this.serviceName(asked);
     const { kernel } = this.#partWith(asked).machine;
-    return kernel && findService(kernel.view.state, name);
+    return kernel && visibleService(kernel.view.state, this.app, name);
   }
 
   /** Like `findService`, for a service that must exist. */
@@ -78,7 +80,7 @@ export class NodeUnderTest {
     if (service === undefined)
       throw new MaceKenError(
         "MK_SERVICE_UNKNOWN",
-        `${this.name} has no service for the key ${JSON.stringify(asked)} yet`,
+        `${this.name} has no service for the key ${JSON.stringify(isPathName(asked) ? formatName(asked) : asked)} yet`,
         {
           remedy: "A keyed service exists once a message has changed something in it.",
         },

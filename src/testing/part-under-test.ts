@@ -31,6 +31,7 @@ import type { SentMessages } from "./sent-messages.ts";
 import type { ThrownErrors } from "./thrown-errors.ts";
 import { RuleBroken } from "./watched-world.ts";
 import { withTraps } from "../sim/time/turn-traps.ts";
+import { formatTarget } from "../sim/world/format-values.ts";
 
 export interface PartSettings {
   readonly member: Member;
@@ -152,10 +153,13 @@ export class PartUnderTest {
           if (!this.#passesOn(consumed)) sent.ran(member, clock.turnNumber, outputs, machine.kernel!.view.state);
         },
         acknowledged() {},
+        postponed: ({ consumed }) => {
+          if (consumed.kind === "call") sent.postponed(name);
+        },
         failed: (input, error) => {
           system.thrown.add(error);
           if (world === undefined) return;
-          const handler = handlerOf(input, machine.kernel!.view.state);
+          const handler = formatTarget(handlerOf(input, machine.kernel!.view.state));
           progress.fail(new RuleBroken(noHandlerThrows, `${node}: ${handler}: ${messageOf(error)}`, error));
         },
         settled: () => system.settled(),
@@ -293,7 +297,7 @@ export class PartUnderTest {
     const { thrown } = this.#system;
     return this.#letters
       .filter(({ id, error }) => !this.#known.has(id) && !(hasLost && error.includes("MK_PEER_LOST")))
-      .map(({ what, error }) => ({ text: `${this.node}: ${what}: ${error}`, cause: thrown.in(error) }))
+      .map(({ what, error }) => ({ text: `${this.node}: ${formatTarget(what)}: ${error}`, cause: thrown.in(error) }))
       .filter(({ cause }) => cause === undefined || !thrown.isReported(cause));
   }
 }

@@ -3,10 +3,12 @@
  * same calls and faults, which a reader can follow step by step. Each candidate is run before it is printed. What a system in a
  * test cannot repeat, such as a slow disk or a message that took long, needs `simulate` with the same seed.
  */
+import { partOf } from "../base/part.ts";
 import { basename } from "node:path";
 import { performance } from "node:perf_hooks";
 import type { Duration } from "../base/duration.ts";
 import type { PlannedFault, SimulateOptions, SimulationViolation } from "../sim/sim.ts";
+import { askedName } from "../sim/world/keys-of-kinds.ts";
 import { type Member, membersOf } from "../sim/world/members.ts";
 import { type WorldDefinition, noHandlerThrows } from "../sim/world/world-definition.ts";
 import { systemOf, type SystemUnderTest } from "./system-under-test.ts";
@@ -79,13 +81,20 @@ function stepsOf({ nodes }: WorldDefinition, { made, schedule }: SimulationViola
     if (values.includes(undefined)) return undefined;
     // A client makes its next call when it has an answer, and that comes when the system is idle.
     const isLast = !made.slice(at + 1).some((later) => later.client === client);
-    const ask = `system.client("${node}/${service}").${method}(${values.join(", ")}).catch(() => {});`;
+    const { app } = nodes.get(node)!;
+    const key = app.kinds.keyOf(service);
+    const address = `${node}/${askedName(app, service)}` as const;
+    const target =
+      key === undefined
+        ? `(${JSON.stringify(address)})`
+        : `("${node}/${key.kind.name}")(${key.params.map(valueInCode).join(", ")})`;
+    const ask = `system.client${target}.${method}(${values.join(", ")}).catch(() => {});`;
     steps.push({
       atMs,
       kind: isLast ? "last call" : "call",
       code: `${isLast ? "void" : "await"} ${ask} // ${client}`,
       run(system) {
-        const answer = (system.client(`${node}/${service}`) as Ask)[method]!(...args).then(ignore, ignore);
+        const answer = (system.client(address) as Ask)[method]!(...args).then(ignore, ignore);
         return isLast ? undefined : answer;
       },
     });
@@ -137,7 +146,8 @@ function stepsOfFault(fault: PlannedFault, member: Member, number: number): Step
 /** Returns some key that belongs to this part. */
 function keyIn({ app, part }: Member): string {
   for (let number = 0; ; number++)
-    if (part === undefined || app.partOf(`key${number}`, part.count) === part.index) return `key${number}`;
+    if (part === undefined || (partOf(`key${number}`, part.count) === part.index && !app.factories.has(`key${number}`)))
+      return `key${number}`;
 }
 
 function stepsOfRestore({ node, atMs, ageMs }: { node: string; atMs: number; ageMs: number }, number: number): Step[] {

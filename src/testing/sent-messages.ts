@@ -2,7 +2,8 @@
  * The messages that services of a system under test have been sent, from nodes and from outside. Messages of turns that a crash
  * has undone do not count.
  */
-import type { Address } from "../base/address.ts";
+import { upkeepService } from "../base/service-key.ts";
+import { type Address, nodeOfAddress, serviceOfAddress } from "../base/address.ts";
 import { indexOfPart } from "../base/part.ts";
 import { classOfService } from "../service/service-class.ts";
 import type { Member } from "../sim/world/members.ts";
@@ -13,6 +14,7 @@ import { readPayload } from "../turn/state/payload.ts";
 import { findService } from "../turn/state/service-table.ts";
 import type { TurnInput } from "../turn/running/turn-input.ts";
 import type { TurnOutputs } from "../turn/running/turn-outputs.ts";
+import type { Kinds } from "../service/kinds.ts";
 
 interface SentMessage {
   /** The node or part whose turn sent it, or received it from outside; and the number of that turn. */
@@ -27,17 +29,25 @@ interface SentMessage {
 export class SentMessages {
   #messages: SentMessage[] = [];
   /** By node, the last request that has begun, because one may begin twice. */
-  readonly #begun = new Map<string, number>();
+  readonly #begun = new Map<string, { readonly request: number; readonly message: SentMessage }>();
 
   /** A turn is about to handle this input. */
   begins({ name: node, node: whole }: Member, turn: number, input: TurnInput): void {
     if (input.kind !== "request") return;
     const { service, method, args, sender, origin } = input.request;
     // Messages from nodes are recorded by the turn that sends them.
-    if (origin.kind !== "external" || this.#begun.get(node) === origin.request) return;
-    this.#begun.set(node, origin.request);
+    if (origin.kind !== "external" || this.#begun.get(node)?.request === origin.request) return;
     const bytes = bytesOf(args, `${service}.${method}`);
-    this.#messages.push({ node, turn, from: sender.kind, to: `${whole}/${service}`, method, args: bytes });
+    const message: SentMessage = { node, turn, from: sender.kind, to: `${whole}/${service}`, method, args: bytes };
+    this.#begun.set(node, { request: origin.request, message });
+    this.#messages.push(message);
+  }
+
+  /** The request from outside that has just begun has to wait. It is recorded again when it runs. */
+  postponed(node: string): void {
+    const { message } = this.#begun.get(node)!;
+    this.#begun.delete(node);
+    if (this.#messages.at(-1) === message) this.#messages.pop();
   }
 
   /** Records the messages of a turn. Do not call it for a turn that has only forwarded a request. */
@@ -61,11 +71,13 @@ export class SentMessages {
   }
 
   #add({ name: node, node: from }: Member, turn: number, to: Address, method: string, args: readonly unknown[]): void {
-    this.#messages.push({ node, turn, from, to, method, args: bytesOf(args, method) });
+    if (serviceOfAddress(to) !== upkeepService)
+      this.#messages.push({ node, turn, from, to, method, args: bytesOf(args, method) });
   }
 
   /** The node has recovered up to this turn. */
   cut(node: string, lastTurn: number): void {
+    this.#begun.delete(node);
     this.#messages = this.#messages.filter((message) => message.node !== node || message.turn <= lastTurn);
   }
 
@@ -74,9 +86,14 @@ export class SentMessages {
     for (const message of this.#messages) if (message.node === node) message.turn = 0;
   }
 
-  to(address: Address): { readonly from: string; readonly method: string; readonly args: readonly unknown[] }[] {
+  /** `service`: a stored name. Peers write the keys of kinds in another way. */
+  to(
+    node: string,
+    service: string,
+    kinds: Kinds,
+  ): { readonly from: string; readonly method: string; readonly args: readonly unknown[] }[] {
     return this.#messages
-      .filter(({ to }) => to === address)
+      .filter(({ to }) => nodeOfAddress(to) === node && kinds.storedName(serviceOfAddress(to)) === service)
       .map(({ from, method, args }) => ({ from, method, args: valuesOf(args) }));
   }
 }

@@ -23,6 +23,8 @@ export type Addresses<A> = {
 }[keyof A & string];
 /** `desk/tickets`, for each kind of each node. */
 export type KindAddresses<A> = { [N in keyof A & string]: `${N}/${KindsOf<ServicesOf<A[N]>>}` }[keyof A & string];
+/** As the type of `this`, it hides the overloads for kinds in a system without any, where an untyped address would match them. */
+type WithKinds<A> = [KindAddresses<A>] extends [never] ? never : unknown;
 /** The service at an address. */
 export type At<A, P> = P extends `${infer N}/${infer K}`
   ? N extends keyof A
@@ -163,6 +165,7 @@ export interface CrashOptions {
 export interface System<A extends Apps> extends AsyncDisposable {
   /** Clients for the keys of a kind: `system.client("desk/tickets")(org, id)`. */
   client<P extends KindAddresses<A>>(
+    this: WithKinds<A>,
     kind: P,
     options?: CallOptions<UserOf<At<A, P>>>,
   ): (...key: KeyIn<At<A, P>>) => Client<ServiceIn<At<A, P>>>;
@@ -172,18 +175,24 @@ export interface System<A extends Apps> extends AsyncDisposable {
    */
   client<P extends Addresses<A>>(address: P, options?: CallOptions<UserOf<At<A, P>>>): Client<At<A, P>>;
   /** Reads the keys of a kind: `system.read("desk/tickets")(org, id)`. The result is undefined if the key does not exist. */
-  read<P extends KindAddresses<A>>(kind: P): (...key: KeyIn<At<A, P>>) => ServiceIn<At<A, P>> | undefined;
+  read<P extends KindAddresses<A>>(
+    this: WithKinds<A>,
+    kind: P,
+  ): (...key: KeyIn<At<A, P>>) => ServiceIn<At<A, P>> | undefined;
   /**
    * The service itself, after the last turn. You can read its fields, and call methods that only read. A write throws MK_WRITE_OUTSIDE_TURN. After a crash, a
    * move, an upgrade or a restore, call `read` again.
    */
   read<P extends Addresses<A>>(address: P): At<A, P>;
   /** The keys of a kind as text: `system.inspect("desk/tickets")(org, id)`. Throws MK_SERVICE_UNKNOWN if the key does not exist. */
-  inspect<P extends KindAddresses<A>>(kind: P): (...key: KeyIn<At<A, P>>) => string;
+  inspect<P extends KindAddresses<A>>(this: WithKinds<A>, kind: P): (...key: KeyIn<At<A, P>>) => string;
   /** The service as text, with its #private fields: for snapshots. */
   inspect(address: Addresses<A>): string;
   /** The messages that were sent to a key of a kind so far: `system.sent("desk/tickets")(org, id)`. */
-  sent<P extends KindAddresses<A>>(kind: P): (...key: KeyIn<At<A, P>>) => readonly Sent<ServiceIn<At<A, P>>>[];
+  sent<P extends KindAddresses<A>>(
+    this: WithKinds<A>,
+    kind: P,
+  ): (...key: KeyIn<At<A, P>>) => readonly Sent<ServiceIn<At<A, P>>>[];
   /** The messages that were sent to a service so far, in order. */
   sent<P extends Addresses<A>>(address: P): readonly Sent<At<A, P>>[];
   /** Sends a request to a node's HTTP interface. `authenticate` runs, too. */

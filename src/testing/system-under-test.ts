@@ -2,7 +2,7 @@
  * A system of nodes in memory, for tests: the simulator's machines, network and clocks, driven step by step by the test.
  * Nothing here listens on a port or waits for real time.
  */
-import { isName, nodeOfAddress, type Address } from "../base/address.ts";
+import { isName, nodeOfAddress, serviceOfAddress, type Address } from "../base/address.ts";
 import { durationRemedy, millisecondsOf, type Duration } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
 import { nearestName } from "../base/near-names.ts";
@@ -35,6 +35,7 @@ import type { CrashOptions, FailedWork } from "./system-types.ts";
 import { ThrownErrors } from "./thrown-errors.ts";
 import { WatchedWorld } from "./watched-world.ts";
 import { type Next, whatIsNext } from "./what-is-next.ts";
+import { formatTarget } from "../sim/world/format-values.ts";
 
 export interface SystemSettings {
   readonly effects?: Readonly<Record<string, NodeFakes | undefined>>;
@@ -175,10 +176,6 @@ export class SystemUnderTest {
     return node;
   }
 
-  #at(address: Address): readonly [node: NodeUnderTest, service: string] {
-    return [this.#node(nodeOfAddress(address)), address.slice(address.indexOf("/") + 1)];
-  }
-
   #next(): Next {
     return whatIsNext(this.#parts, this.now());
   }
@@ -190,9 +187,13 @@ export class SystemUnderTest {
         if (failure !== undefined) return failure;
         const { words, remedy = "Let time pass before you await the answer: `await system.advance(…)`." } =
           this.#next();
-        return new MaceKenError("MK_TIMED_OUT", `${node}/${what} has no answer while time stands still${words}`, {
-          remedy,
-        });
+        return new MaceKenError(
+          "MK_TIMED_OUT",
+          `${formatTarget(`${node}/${what}`)} has no answer while time stands still${words}`,
+          {
+            remedy,
+          },
+        );
       });
     }
   }
@@ -203,10 +204,19 @@ export class SystemUnderTest {
   }
 
   client(address: Address, options?: CallOptions): object {
-    const [node, service] = this.#at(address);
+    return this.#useOrAskForKey(address, (node, service) => this.#clientOf(node, service, options));
+  }
+
+  /** Returns the result of `use` for the service at an address. For a kind, returns a function of the key that does so. */
+  #useOrAskForKey<T>(
+    address: Address,
+    use: (node: NodeUnderTest, service: string, isOfKind: boolean) => T,
+  ): T | ((...params: unknown[]) => T) {
+    const node = this.#node(nodeOfAddress(address));
+    const service = serviceOfAddress(address);
     const kind = node.app.kinds.all.get(service);
-    if (kind === undefined) return this.#clientOf(node, service, options);
-    return (...params: unknown[]) => this.#clientOf(node, node.app.askedFor({ kind, params }), options);
+    if (kind === undefined) return use(node, service, false);
+    return (...params) => use(node, node.app.askedFor({ kind, params }), true);
   }
 
   #clientOf(node: NodeUnderTest, service: string, options: CallOptions | undefined): object {
@@ -229,20 +239,22 @@ export class SystemUnderTest {
     return methodProxy((method, args) => this.#asked.pass(client[method]!(...args)));
   }
 
-  read(address: Address): object {
-    const [node, service] = this.#at(address);
-    const kind = node.app.kinds.all.get(service);
-    if (kind === undefined) return node.service(service);
-    return (...params: unknown[]) => node.findService(node.app.askedFor({ kind, params }));
+  read(address: Address): object | undefined {
+    return this.#useOrAskForKey(address, (node, service, isOfKind) =>
+      isOfKind ? node.findService(service) : node.service(service),
+    );
   }
 
-  inspect(address: Address): string {
-    return printView(viewOf(this.read(address), inspected, nodeOfAddress(address)));
+  inspect(address: Address): string | object {
+    return this.#useOrAskForKey(address, (node, service) =>
+      printView(viewOf(node.service(service), inspected, node.name)),
+    );
   }
 
-  sent(address: Address): readonly object[] {
-    const [node, service] = this.#at(address);
-    return this.#sent.to(`${node.name}/${node.serviceName(service)}`);
+  sent(address: Address): object {
+    return this.#useOrAskForKey(address, (node, service) =>
+      this.#sent.to(node.name, node.serviceName(service), node.app.kinds),
+    );
   }
 
   async fetch(node: string, request: Request): Promise<Response> {

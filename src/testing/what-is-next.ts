@@ -2,6 +2,7 @@
 import { span } from "../base/span.ts";
 import { handlerOf } from "../turn/running/turn-input.ts";
 import type { PartUnderTest } from "./part-under-test.ts";
+import { formatTarget } from "../sim/world/format-values.ts";
 
 export interface Next {
   /** `; next is a timer of orders, orders.expire, in 30 min`. */
@@ -41,7 +42,7 @@ export function whatIsNext(nodes: ReadonlyMap<string, PartUnderTest>, nowMs: num
     for (const [id, { dueAt }] of state.timers) {
       const inMs = dueAt - nowMs;
       if (timer !== undefined && timer.inMs <= inMs) continue;
-      const handler = handlerOf({ kind: "timer", id }, state);
+      const handler = formatTarget(handlerOf({ kind: "timer", id }, state));
       timer = { inMs, words: `next is a timer of ${node}, ${handler}, in ${span(inMs)}` };
     }
     for (const { key, name: effect } of state.effects.values()) {

@@ -10,7 +10,7 @@ import { declareTables, labelsOfRoot, NodeState } from "#maceken/turn/state/node
 import type { KernelCore } from "#maceken/kernel/kernel-core.js";
 import type { Outcome } from "#maceken/base/rejection.js";
 import { TurnExecutor, type ParkOptions, type TurnResult } from "#maceken/turn/executor.js";
-import { stepAside, type StepAside } from "#maceken/kernel/waiting/retry-lanes.js";
+import { stepAside, type StepAside } from "#maceken/turn/set-aside.js";
 import { encodeArguments } from "#maceken/turn/state/payload.js";
 import type { TurnInput } from "#maceken/turn/running/turn-input.js";
 import { stateText } from "./state-text.ts";

@@ -13,6 +13,8 @@ import { asIfOneAtATime, formatClientCall, isRefusal, SerialOracle } from "./ser
 import { type SeedState, type Trial, Trials } from "./trials.ts";
 import { answerRoot } from "./values.ts";
 import { callKey, clientNames, firstClient, setupClient, type Workbench } from "./workbench.ts";
+import { listsAreRight } from "../../sim/judges/list-rules.ts";
+import { mustBeCreated, valuesOfKey } from "./targets.ts";
 
 /** In how many seed states a pair with the same behaviours and the same serial outcomes is explored. */
 const maxSeedsPerPair = 2;
@@ -122,7 +124,10 @@ export class PairSearch {
 
     this.scenarioCount++;
     const runs = runsFrom(bench, start, "overlapping");
-    const finding = this.#failureIn(runs, seed, calls) ?? this.#deadlockIn(runs, serial, seed, calls);
+    const finding =
+      this.#failureIn(runs, seed, calls) ??
+      this.#driftIn(runs, seed, calls) ??
+      this.#deadlockIn(runs, serial, seed, calls);
     if (finding !== undefined) return finding;
 
     const areAllAnswered = ({ state }: Reached): boolean =>
@@ -176,6 +181,14 @@ export class PairSearch {
   #failureIn({ failed: [failed] }: Runs, seed: SeedState, calls: readonly ClientCall[]): Finding | undefined {
     if (failed === undefined) return undefined;
     return this.#finding(seed, calls, failed, noHandlerThrows, this.bench.model.failureIn(failed.state)!);
+  }
+
+  #driftIn({ settled }: Runs, seed: SeedState, calls: readonly ClientCall[]): Finding | undefined {
+    for (const end of settled) {
+      const what = this.bench.model.lists.violation(end.state);
+      if (what !== undefined) return this.#finding(seed, calls, end, listsAreRight, what);
+    }
+    return undefined;
   }
 
   #deadlockIn(runs: Runs, serial: Runs, seed: SeedState, calls: readonly ClientCall[]): Finding | undefined {
@@ -258,9 +271,13 @@ export class PairSearch {
     ];
   }
 
-  #whyNeverSucceeded({ name }: ModelOperation): string {
+  #whyNeverSucceeded({ name, target }: ModelOperation): string {
     if (this.#calls.has(name)) return "every call that was tried was refused";
     if (this.seedCount === 0) return "the nodes never come to rest, so no call was made";
+    const owner = target.kind?.owner;
+    const hasCreatedOwner = [...this.#succeeded].some((operation) => operation.target.kind === owner);
+    if (owner !== undefined && mustBeCreated(owner) && !hasCreatedOwner)
+      return `no call has created its owner, a key of ${owner.path}`;
     return "no values were found that its schemas accept";
   }
 
@@ -275,8 +292,8 @@ export class PairSearch {
 
 /** Pairs are equivalent if their calls behave alike and have equal values in the same positions. */
 function classOfPair(trials: readonly Trial[]): string {
-  const [one = [], other] = trials.map(({ call: { service, args, user } }) =>
-    leavesOf("", [service, args, user]).map(({ value }) => value),
+  const [one = [], other] = trials.map(({ operation, call }) =>
+    leavesOf("", [...valuesOfKey(operation.target, call), call.args, call.user]).map(({ value }) => value),
   );
   const collisions = one.map((value) => other?.indexOf(value));
   return [...trials.map(({ behaviour }) => behaviour), collisions].join("|");

@@ -3,13 +3,15 @@
  * order, and the numbers in keys do not belong to its name. So two states in which the same things happened in another
  * order, and got other ids, have the same columns.
  */
+import { formatName } from "../../base/service-key.ts";
 import { DurablePromise } from "../../async/durable-promise.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { childrenOfObject } from "../../heap/heap.ts";
-import { DeferredState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
+import { DeferredState, type NodeState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import type { SeenValue } from "./values.ts";
 import type { Workbench } from "./workbench.ts";
+import type { AppDefinition } from "../../service/app.ts";
 
 /** The sorted values of each column. */
 export type Facts = ReadonlyMap<string, readonly unknown[]>;
@@ -18,6 +20,7 @@ export type Facts = ReadonlyMap<string, readonly unknown[]>;
 export const promiseFact = Symbol("something to answer later");
 const timerFact = Symbol("a timer");
 const objectFact = Symbol("an object");
+const keyFact = Symbol("exists");
 
 /** The limit for the objects that are read of one node. */
 const maxObjects = 5_000;
@@ -109,6 +112,15 @@ export function differingColumns(one: Facts, other: Facts): string[] {
   );
 }
 
+/** The services of a node by their column. A key of a kind is also a fact by itself, because `creates` keeps one that has no fields. */
+function* rootsOf(node: string, state: NodeState, { kinds }: AppDefinition): Iterable<readonly [string, unknown]> {
+  for (const [name, service] of allServices(state)) {
+    const column = `${node}/${withoutNumbers(formatName(name))}`;
+    if (kinds.keyOf(name) !== undefined) yield [column, keyFact];
+    yield [column, service];
+  }
+}
+
 /** Memoizes the facts of states. States with the same nodes get the same object, so facts can be compared by identity. */
 export class StateFacts {
   readonly #bench: Workbench;
@@ -124,10 +136,8 @@ export class StateFacts {
     let facts = this.#ofWorlds.get(key);
     if (facts !== undefined) return facts;
     facts = new Map(
-      this.#bench.nodeStates(state).flatMap(({ name, number, state: node }) => {
-        const known =
-          this.#ofNodes.get(`${name} ${number}`) ??
-          factsOf(Array.from(allServices(node), ([service, object]) => [`${name}/${withoutNumbers(service)}`, object]));
+      this.#bench.nodeStates(state).flatMap(({ name, number, app, state: node }) => {
+        const known = this.#ofNodes.get(`${name} ${number}`) ?? factsOf(rootsOf(name, node, app));
         this.#ofNodes.set(`${name} ${number}`, known);
         return [...known];
       }),

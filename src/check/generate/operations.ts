@@ -12,6 +12,7 @@ import { hasChoice, isKnown, unknownShape, unsupportedIn, type ValueShape } from
 import { Sources } from "./sources.ts";
 import { type CallTarget, servicesToCall, targetsOf } from "./targets.ts";
 import { combinations, type Hints, noHints, valuesOfShape } from "./values.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
 
 export interface GivenApp {
   readonly name: string;
@@ -166,11 +167,15 @@ function untypedParameters(type: ServiceClass, method: string): Parameter[] {
   return Array.from({ length }, () => ({ name: "", shape: unknownShape }));
 }
 
-/** The calls of an operation that are worth trying with these hints, the most promising first. */
-export function callsToTry(operation: ModelOperation, ofState: Omit<Hints, "literals">): ClientCall[] {
+/** The calls of an operation that are worth trying with these hints, the most promising first. `state`: of the operation's node. */
+export function callsToTry(
+  operation: ModelOperation,
+  ofState: Omit<Hints, "literals">,
+  state: NodeState,
+): ClientCall[] {
   const { target, method, parameters, literals, users } = operation;
   const hints = { ...ofState, literals };
-  const lists = [servicesToCall(target, hints), ...parameters.map((each) => valuesOfParameter(each, hints))];
+  const lists = [servicesToCall(target, hints, state), ...parameters.map((each) => valuesOfParameter(each, hints))];
   return combinations(lists, maxCalls).flatMap(([service, ...args]) => {
     const call = { node: target.node, service: service as string, method, args };
     return users.length === 0 ? [call] : users.map((user) => ({ ...call, user }));

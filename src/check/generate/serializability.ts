@@ -12,7 +12,7 @@
  * Some of these rules are heuristics on the names in the program. Each rule can hide a race.
  */
 import type { Outcome } from "../../base/rejection.ts";
-import { formatOutcome, formatValues } from "../../sim/world/format-values.ts";
+import { formatOutcome, formatTarget, formatValues } from "../../sim/world/format-values.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import {
   differingColumns,
@@ -320,5 +320,5 @@ function formatColumn(column: string, values: readonly unknown[] = []): string {
 
 export function formatClientCall({ node, service, method, args, user }: ClientCall): string {
   const values = args.map((each) => formatValues([each])).join(", ");
-  return `${node}/${service}.${method}(${values})${user === undefined ? "" : ` as ${formatValues([user])}`}`;
+  return `${formatTarget(`${node}/${service}.${method}`)}(${values})${user === undefined ? "" : ` as ${formatValues([user])}`}`;
 }

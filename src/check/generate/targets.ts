@@ -1,43 +1,54 @@
 /**
- * Decides which services a generated model calls, and with which keys. A target is one named service, or all keyed services
- * of an app. No other file of this folder knows how keys become the names of services.
+ * Decides which services a generated model calls, and with which keys. A target is one named service, one kind of keys, or all keys
+ * of `keyed(make)`. No other file of this folder knows how keys become the names of services.
  */
-import { nameOfKey } from "../../base/service-key.ts";
+import { maxKeyLength, nameOfKey } from "../../base/service-key.ts";
 import { AppDefinition } from "../../service/app.ts";
+import type { KindDefinition, KindKey } from "../../service/kinds.ts";
 import type { ServiceClass } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
+import { servicesCalled } from "../../sim/world/keys-of-kinds.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
+import { entryOf } from "../../turn/running/dispatch.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
 import { firstParameterName } from "./sources.ts";
-import { type Hints, type SeenValue, stringsFor } from "./values.ts";
+import { type Hints, noHints, type SeenValue, stringsFor } from "./values.ts";
 import { Workbench } from "./workbench.ts";
 
 export interface CallTarget {
   readonly node: string;
-  /** The name of the service, or `*` for keyed services. */
+  readonly app: AppDefinition;
+  /** The name of the service. For keys, it is their path with a star in place of each parameter. */
   readonly label: string;
   readonly type: ServiceClass;
-  /** Only keyed services have this field. */
-  readonly keyed?: {
-    /** The name of the key's parameter, which suggests values as that of any other parameter does. */
-    readonly parameter: string;
-    /** The names of the app's named services, which no key can have. */
-    readonly reserved: readonly string[];
-  };
+  /** For keys, the name of their last parameter, which suggests values as that of any other parameter does. */
+  readonly parameter?: string;
+  readonly kind?: KindDefinition;
 }
 
 const maxKeys = 3;
+/** Of the keys of a kind that are called in one state, at most this many exist already. */
+const maxExistingKeys = 2;
 
-/** Errors: MK_START_FAILED. */
+/** Owners come before the kinds below them, so that seed states are filled in that order. Errors: MK_START_FAILED. */
 export function targetsOf(node: string, app: AppDefinition): CallTarget[] {
+  const ofKinds = Array.from(app.kinds.all.values(), (kind): CallTarget => {
+    const label = kind.path.replaceAll(/:[^/]+/g, "*");
+    return { node, app, label, type: kind.type, parameter: kind.params.at(-1)!, kind };
+  });
+  return [...targetsWithoutKind(node, app), ...ofKinds];
+}
+
+function targetsWithoutKind(node: string, app: AppDefinition): CallTarget[] {
   const { perKey, factories, effects } = app;
-  if (perKey === undefined) return classesOf(node, app).map(([label, type]) => ({ node, label, type }));
+  if (perKey === undefined) return classesOf(node, app).map(([label, type]) => ({ node, app, label, type }));
   // A keyed service does not exist before its first call. To learn its class, one is created as a named service.
   let key = "a";
   while (factories.has(key)) key += "a";
   const withExample = new AppDefinition(app, new Map([...factories, [key, () => perKey(key)]]), effects);
-  const keyed = { parameter: firstParameterName(perKey), reserved: [...factories.keys()] };
+  const parameter = firstParameterName(perKey);
   return classesOf(node, withExample).map(([name, type]) =>
-    factories.has(name) ? { node, label: name, type } : { node, label: "*", type, keyed },
+    factories.has(name) ? { node, app, label: name, type } : { node, app, label: "*", type, parameter },
   );
 }
 
@@ -48,32 +59,79 @@ function classesOf(node: string, app: AppDefinition): [service: string, type: Se
   return services.map(([name, service]) => [name, classOfService(service)]);
 }
 
-/** The names of the services to call, the most promising first. */
-export function servicesToCall({ label, keyed }: CallTarget, hints: Hints): string[] {
-  if (keyed === undefined) return [label];
-  return stringsFor(keyed.parameter, { ...hints, literals: [] })
-    .filter((key) => !keyed.reserved.includes(key))
-    .slice(0, maxKeys)
-    .flatMap((key) => nameOfKey(key) ?? []);
+/** The keys of a kind that exist in a state, in the order of their names. */
+function existingKeys(state: NodeState, app: AppDefinition, kind: KindDefinition): KindKey[] {
+  const names = servicesCalled(state, app, kind.name).map(([name]) => name);
+  return names.sort().map((name) => app.kinds.keyOf(name)!);
 }
 
-export function isTargetOf({ node, label, keyed }: CallTarget, call: ClientCall): boolean {
+/** The last parameters of some existing keys of each kind. A handler may take one as an argument, such as the ID of a ticket. */
+export function keysAsHints(state: NodeState, app: AppDefinition): SeenValue[] {
+  return [...app.kinds.all.values()].flatMap((kind) =>
+    existingKeys(state, app, kind)
+      .slice(0, maxExistingKeys)
+      .map(({ params }) => ({ where: `${kind.name}.${kind.params.at(-1)}`, value: params.at(-1) })),
+  );
+}
+
+/** The names of the services to call, the most promising first. `state`: of the target's node. */
+export function servicesToCall({ app, label, parameter, kind }: CallTarget, hints: Hints, state: NodeState): string[] {
+  if (parameter === undefined) return [label];
+  const stringsOf = (name: string): string[] => stringsFor(name, { ...hints, literals: [] });
+  if (kind === undefined)
+    return stringsOf(parameter)
+      .filter((key) => !app.factories.has(key))
+      .slice(0, maxKeys)
+      .flatMap((key) => nameOfKey(key) ?? []);
+  const existing = existingKeys(state, app, kind).slice(0, maxExistingKeys);
+  const fresh = stringsOf(parameter).filter((each) => each !== "");
+  const owners = kind.owner === undefined ? [[]] : ownersToUse(state, app, kind.owner);
+  const keys = [...existing, ...owners.flatMap((owner) => fresh.map((last) => ({ kind, params: [...owner, last] })))];
+  return [...new Set(keys.map((key) => app.kinds.nameOf(key)))].slice(0, maxKeys);
+}
+
+/**
+ * The parameters of the owner below which new keys are made, or none. If an owner has to be created, no key is made below one that does not
+ * exist, because no client of the real product would do that.
+ */
+function ownersToUse(state: NodeState, app: AppDefinition, owner: KindDefinition): (readonly string[])[] {
+  const [existing] = existingKeys(state, app, owner);
+  if (existing !== undefined) return [existing.params];
+  return mustBeCreated(owner) ? [] : [stringsFor(owner.params[0]!, noHints).slice(0, 1)];
+}
+
+export function mustBeCreated({ type }: KindDefinition): boolean {
+  return Object.keys(type.messages ?? {}).some((method) => entryOf(type, method)?.creates === true);
+}
+
+export function isTargetOf({ node, app, label, parameter, kind }: CallTarget, call: ClientCall): boolean {
   if (call.node !== node) return false;
-  return keyed === undefined ? call.service === label : !keyed.reserved.includes(call.service);
+  if (parameter === undefined) return call.service === label;
+  return app.isKeyed(call.service) && app.kinds.keyOf(call.service)?.kind === kind;
 }
 
-/** The key that a call addresses, or undefined if the target is a named service. */
-export function keyOfCall({ keyed }: CallTarget, call: ClientCall): SeenValue | undefined {
-  return keyed === undefined ? undefined : { where: keyed.parameter, value: call.service };
+/** The values that choose the service of a call: the parameters of its path, or else its name. */
+export function valuesOfKey({ app }: CallTarget, { service }: ClientCall): readonly string[] {
+  return app.kinds.keyOf(service)?.params ?? [service];
 }
 
-/** The same call for another key, or undefined if that key is reserved. A call of a named service stays as it is. */
-export function callWithKey({ keyed }: CallTarget, call: ClientCall, key: string): ClientCall | undefined {
-  if (keyed === undefined) return call;
-  return keyed.reserved.includes(key) ? undefined : { ...call, service: nameOfKey(key) ?? call.service };
+/** The key that a call addresses, or its last parameter. Undefined if the target is a named service. */
+export function keyOfCall(target: CallTarget, call: ClientCall): SeenValue | undefined {
+  const { parameter } = target;
+  return parameter === undefined ? undefined : { where: parameter, value: valuesOfKey(target, call).at(-1) };
+}
+
+/** The same call with another value in place of `keyOfCall`, or undefined if that is no key. A call of a named service stays as it is. */
+export function callWithKey(target: CallTarget, call: ClientCall, key: string): ClientCall | undefined {
+  const { app, parameter, kind } = target;
+  if (parameter === undefined) return call;
+  if (kind === undefined)
+    return app.factories.has(key) ? undefined : { ...call, service: nameOfKey(key) ?? call.service };
+  if (key === "" || key.length > maxKeyLength) return undefined;
+  return { ...call, service: app.kinds.nameOf({ kind, params: valuesOfKey(target, call).with(-1, key) }) };
 }
 
 /** Removes the key from the name of a column (facts.ts), so that the same change under two keys counts as one behaviour. */
-export function columnWithoutKey({ keyed }: CallTarget, column: string): string {
-  return keyed === undefined ? column : column.replace(/\/[^.]*/, "");
+export function columnWithoutKey({ app, parameter }: CallTarget, column: string): string {
+  return parameter === undefined && app.kinds.all.size === 0 ? column : column.replace(/\/[^.]*/, "");
 }

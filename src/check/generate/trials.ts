@@ -10,7 +10,7 @@ import { callsToTry, type ModelOperation, type Operations } from "./operations.t
 import { type Reached, type Runs, runsFrom } from "./runs.ts";
 import { answerKind, formatClientCall, isRefusal } from "./serializability.ts";
 import { isPlain } from "./shapes.ts";
-import { callWithKey, columnWithoutKey, keyOfCall } from "./targets.ts";
+import { callWithKey, columnWithoutKey, keyOfCall, keysAsHints, valuesOfKey } from "./targets.ts";
 import { answerRoot, inventedPeople, inventedThings, type SeenValue } from "./values.ts";
 import { type Move, setupClient, type Workbench } from "./workbench.ts";
 
@@ -99,14 +99,14 @@ export class Trials {
         else if (where.endsWith("[]") && typeof value === "string") listItems.push({ where, value });
       }
     keys.push(...this.#keysOfPlainObjects(state));
+    const nodes = this.#bench.nodeStates(state);
+    for (const node of nodes) keys.push(...keysAsHints(node.state, node.app));
     // An answer that is also a key in the state is almost certainly the id of something that was just created.
     const returnedIds = seen.filter(
       ({ where, value }) => where.startsWith(answerRoot) && keys.some((key) => key.value === value),
     );
-    return callsToTry(operation, {
-      keys: [...returnedIds, ...keys, ...seen, ...listItems],
-      amounts: this.amountsIn(state),
-    });
+    const hints = { keys: [...returnedIds, ...keys, ...seen, ...listItems], amounts: this.amountsIn(state) };
+    return callsToTry(operation, hints, nodes.find(({ name }) => name === operation.target.node)!.state);
   }
 
   /** A field that holds a plain object may be used as a dictionary. */
@@ -242,9 +242,10 @@ function representativesOf(trials: readonly Trial[]): Trial[] {
   return [first, ...byInput.values()].slice(0, maxPerBehaviour);
 }
 
-function inputsOf({ call: { service, args, user } }: Trial): unknown[] {
+function inputsOf({ operation, call }: Trial): unknown[] {
+  const { args, user } = call;
   const userId = (user as { id?: unknown } | undefined)?.id ?? user;
-  return leavesOf("", [service, args, userId]).map(({ value }) => value);
+  return leavesOf("", [...valuesOfKey(operation.target, call), args, userId]).map(({ value }) => value);
 }
 
 /** The call with its first two strings exchanged, if they are of one kind. The key of a keyed service counts as the first. */

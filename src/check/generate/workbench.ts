@@ -143,10 +143,13 @@ export class Workbench {
   }
 
   /** The states may only be read, and only until the next turn. */
-  nodeStates(state: Int32Array): { readonly name: string; readonly number: number; readonly state: NodeState }[] {
+  nodeStates(
+    state: Int32Array,
+  ): { readonly name: string; readonly number: number; readonly app: AppDefinition; readonly state: NodeState }[] {
     return this.model.nodes.map(({ name, number, states }) => ({
       name,
       number: state[number]!,
+      app: states.ports.app,
       state: states.view(state[number]!).state,
     }));
   }

@@ -18,6 +18,7 @@ import { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import { isOpaque } from "./volatile-fields.ts";
 import { idOf, shapeIn } from "../../heap/objects/mark.ts";
 import { isFixed } from "../../heap/objects/shapes.ts";
+import { tablesByKeyName } from "../../sim/world/keys-of-kinds.ts";
 
 export interface CanonicalForm {
   /** The text has one line for each object, so that two forms can be compared line by line. */
@@ -92,7 +93,7 @@ export class ObjectForms {
     this.#queue = [];
     const prototype: unknown = Object.getPrototypeOf(object);
     let pieces: string[];
-    if (object === this.#calls || this.#numbered.has(object)) pieces = [];
+    if (object === this.#calls || this.#numbered.has(object) || this.#isIgnoredRows(object)) pieces = [];
     else if (prototype === Array.prototype || prototype === Set.prototype)
       pieces = [...(object as Iterable<unknown>)].flatMap((value) => (value === undefined ? [] : [this.#slot(value)]));
     else if (prototype === Map.prototype)
@@ -207,16 +208,29 @@ export class ObjectForms {
   #map(map: Map<unknown, unknown>): string {
     if (map === this.#calls) return this.#callTable(map as Map<number, ReplyState>);
     if (this.#numbered.has(map)) return this.#table(map as Map<number | string, unknown>);
+    if (this.#isIgnoredRows(map)) return "";
     const entries = [...Map.prototype.entries.call(map)];
     const isSorted = entries.every(([key]) => typeof key !== "object" || key === null || refAddress(key) !== undefined);
     if (!isSorted) return entries.map(([key, value]) => ` ${this.#slot(key)}=>${this.#slot(value)}`).join("");
     const slots = entries.map(([key, value]): [string, unknown] => [this.#slot(key), value]);
     const sorted = slots.toSorted(byKey);
-    this.#noteOrder(
-      slots.map(([key]) => key),
-      sorted.map(([key]) => key),
-    );
+    if (slots.length > 1 && !this.#isByKeyName(map))
+      this.#noteOrder(
+        slots.map(([key]) => key),
+        sorted.map(([key]) => key),
+      );
     return sorted.map(([key, value]) => ` ${key}=>${this.#slot(value)}`).join("");
+  }
+
+  #isByKeyName(table: object): boolean {
+    return (
+      this.#root instanceof NodeState && this.#root.keyed !== undefined && tablesByKeyName(this.#root).includes(table)
+    );
+  }
+
+  /** Names cannot be replaced in the bytes of rows. Rows follow from their keys, so a form with replaced names does without them. */
+  #isIgnoredRows(table: object): boolean {
+    return this.#rename !== undefined && this.#isByKeyName(table) && table !== (this.#root as NodeState).keyed;
   }
 
   #noteOrder(keys: readonly string[], sorted: readonly string[]): void {

@@ -11,7 +11,6 @@ import {
   explanationKey,
   ModelRun,
   partitionOfCall,
-  withPartitions,
   type Explanation,
   type ModelCall,
 } from "../../sim/world/linearizability.ts";
@@ -30,6 +29,8 @@ export class LinearStates {
   readonly name: string;
   readonly #model: LinearizableProperty["model"];
   readonly #run: ModelRun;
+  /** `ModelRun` memoizes by the identity of a call. */
+  readonly #keyedCalls = new WeakMap<ClientCall, ModelCall>();
   readonly #states: LinearState[] = [];
   readonly #numbers = new Map<string, number>();
   /** The state of the property before the first answer. */
@@ -38,12 +39,17 @@ export class LinearStates {
   constructor({ name, model }: LinearizableProperty) {
     this.name = name;
     this.#model = model;
-    this.#run = new ModelRun(withPartitions(model));
+    this.#run = new ModelRun(model, true);
     this.first = this.#numberOf({ explanations: [this.#run.first], lost: new Map() });
   }
 
-  has({ service, method }: ClientCall): boolean {
-    return (this.#model.service ?? service) === service && Object.hasOwn(this.#model.calls, method);
+  /** The call as the model takes it, or undefined if the property is not about it. `kind`: of the key that is called, if any. */
+  modelCallOf(call: ClientCall, kind: string | undefined): ModelCall | undefined {
+    const { service = call.service, calls } = this.#model;
+    if (!Object.hasOwn(calls, call.method)) return undefined;
+    if (service !== kind) return service === call.service ? call : undefined;
+    if (!this.#keyedCalls.has(call)) this.#keyedCalls.set(call, { ...call, key: call.service });
+    return this.#keyedCalls.get(call);
   }
 
   violation(state: number): string | undefined {

@@ -45,6 +45,11 @@ import { type Image, ObjectImages } from "./object-images.ts";
 import { ProgramObjects } from "./program-objects.ts";
 import type { Refinements } from "../tables/refinements.ts";
 import { timerChanges, type TimerOrder, type TimerOrders } from "./timer-order.ts";
+import { stepAside } from "../../turn/set-aside.ts";
+import { findDrift } from "../../sim/judges/list-rules.ts";
+import { isPostponed } from "../../turn/running/postponing.ts";
+import { isBehindSetAside } from "./postponed-inputs.ts";
+import { formatTarget } from "../../sim/world/format-values.ts";
 
 /** The node time at birth, in milliseconds. */
 const standingTimeMs = 1_700_000_000_000;
@@ -103,6 +108,8 @@ export interface RanTurn {
   readonly to: NodeMoment;
   /** Whether the timer that was set first has fired or was cancelled. */
   readonly endsOldestTimer: boolean;
+  /** The input has to wait for an erasure or a rebuild, so the turn has not happened. */
+  readonly isPostponed?: true;
 }
 
 export class LoadedNode {
@@ -114,6 +121,8 @@ export class LoadedNode {
   #first: NodeMoment | undefined;
   /** The extra data of the state that the objects are in, or in which the running turn began. */
   #beside: Beside;
+  /** The state in which the running turn began. */
+  #opened: NodeMoment | undefined;
   #hasVolatiles = false;
   /** The largest id in use among timers, messages of the node to itself, deferred requests and dead letters. */
   #lastId = 0;
@@ -257,6 +266,7 @@ export class LoadedNode {
     this.#images!.show(moment.images, this.#hasVolatiles);
     this.#ofProgram.beforeTurn(moment.images);
     this.#beside = moment;
+    this.#opened = moment;
     this.#asleep = moment.asleep;
     const { state } = this;
     const { replies } = this.#executor;
@@ -294,6 +304,12 @@ export class LoadedNode {
     if (hasOpaque) this.#makeVolatiles(moment, "opaque");
     this.#executor.indexKeys();
     this.#executor.watchFromHere();
+  }
+
+  /** Describes the first key whose rows differ from the function of a list in this state. */
+  findListDrift(moment: NodeMoment): string | undefined {
+    this.open(moment);
+    return findDrift(this.#executor, this.#now);
   }
 
   #makeVolatiles({ images }: NodeMoment, which: "opaque" | "volatiles"): void {
@@ -352,10 +368,11 @@ export class LoadedNode {
   /**
    * Runs a turn, after `open`. In production, a turn whose handler throws may be tried again later. Here its input is
    * parked at once (it becomes a dead letter, or only its caller gets the error), because a later try is the same as
-   * another order of turns. `laterMs` is the time that passes before the turn.
+   * another order of turns. `laterMs` is the time that passes before the turn. `peer` is the sender, if the input is the head of a channel.
    */
-  run(input: TurnInput, handler: string, isRetried: boolean, laterMs: number): RanTurn {
+  run(input: TurnInput, handler: string, isRetried: boolean, laterMs: number, peer: string | undefined): RanTurn {
     const { state } = this;
+    if (peer !== undefined && isBehindSetAside(input, state, peer)) return this.#setAside(input, handler);
     this.#images!.leave();
     const fired = input.kind === "timer" ? this.#timerIds.indexOf(input.id) : -1;
     this.#passTime(input.kind === "timer" ? state.timers.get(input.id) : undefined, laterMs);
@@ -366,6 +383,16 @@ export class LoadedNode {
     let result: TurnResult = this.#trapped(handler, clock.now, () =>
       this.#executor.run(input, writer, clock, { mustRecord: false }),
     );
+    if (result.kind === "failed" && isPostponed(result.error)) {
+      if (peer !== undefined) return this.#setAside(input, handler);
+      return {
+        outputs: result.outputs,
+        error: undefined,
+        to: this.#opened!,
+        endsOldestTimer: false,
+        isPostponed: true,
+      };
+    }
     const error = result.kind === "failed" ? result.error : result.kind === "committed" ? result.threw : undefined;
     if (result.kind === "failed") {
       const rule = { retries: isRetried, attempts: defaultLimits.retryAttempts };
@@ -375,6 +402,13 @@ export class LoadedNode {
       assert(result.kind !== "failed", "parking runs no user code");
     }
     return this.#ran(result.outputs, error, fired, settled);
+  }
+
+  /** Moves a peer's message that has to wait out of its channel, so that the messages for other services go on. */
+  #setAside(input: TurnInput, handler: string): RanTurn {
+    this.#ports.notes.gap("postponed", formatTarget(handler), undefined);
+    this.open(this.#opened!);
+    return this.run(stepAside(input), handler, true, 0, undefined);
   }
 
   /** Simulates a restart of the node's process. `open` must have been called. */

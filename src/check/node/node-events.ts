@@ -4,7 +4,7 @@
  * whose guard holds, or the outcome of an effect.
  */
 import type { Outcome } from "../../base/rejection.ts";
-import { formatOutcome, formatValues, formatReceived } from "../../sim/world/format-values.ts";
+import { formatOutcome, formatReceived, formatInvocation, formatTarget } from "../../sim/world/format-values.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { DeferredRequests } from "../../turn/running/deferred-requests.ts";
 import { handlerOf, messageInput, requestOf, type TurnInput } from "../../turn/running/turn-input.ts";
@@ -15,8 +15,8 @@ import { valuesOf, bytesOf, copyOfOutcome } from "../../sim/world/message-copies
 export type NodeEvent =
   | { readonly kind: "message"; readonly from: string; readonly payload: Uint8Array }
   | { readonly kind: "call"; readonly client: string; readonly request: number; readonly call: ClientCall }
-  /** The oldest message of the node to itself. */
-  | { readonly kind: "local" }
+  /** A message of the node to itself. `place` is its index, which is 0 unless older messages are postponed. */
+  | { readonly kind: "local"; readonly place: number }
   | { readonly kind: "deferred" }
   /** A timer fires. `place` is its index among all timers, and `isLate` means that it fires long after it was due. */
   | { readonly kind: "timer"; readonly place: number; readonly isLate?: true }
@@ -77,7 +77,10 @@ export function inputOf(event: NodeEvent, node: LoadedNode): TurnInput {
     case "lost":
       return { kind: "system", what: `${event.peer} is lost`, run: () => node.losePeer(event.peer) };
     case "local":
-      return { kind: "local", id: state.local.keys().next().value! };
+      return {
+        kind: "local",
+        id: event.place === 0 ? state.local.keys().next().value! : [...state.local.keys()][event.place]!,
+      };
     case "deferred":
       return readyDeferred(node)!;
     case "timer":
@@ -133,12 +136,13 @@ export function subjectOfEvent(event: NodeEvent, node: LoadedNode): EventSubject
 /** The event for people to read, such as `bank.transfer("ann", 5) from auction`. */
 export function formatNodeEvent(event: NodeEvent, node: LoadedNode): string {
   const input = inputOf(event, node);
-  const handler = handlerOf(input, node.state);
+  const stored = handlerOf(input, node.state);
+  const handler = formatTarget(stored);
   switch (event.kind) {
     case "message":
-      return formatReceived(handler, event.payload, event.from);
+      return formatReceived(stored, event.payload, event.from);
     case "call":
-      return `${handler}(${formatValues(event.call.args)}) from client ${event.client}`;
+      return `${formatInvocation(stored, event.call.args)} from client ${event.client}`;
     case "timer":
       return `${handler} by its timer`;
     case "effect":

@@ -2,6 +2,7 @@
  * Describes for people what a turn changed in a node's state: `bank.accounts.get("ann"): 10 -> 5`. Compares what two
  * states have at the same paths, so an object that moved is shown both where it was and where it is now.
  */
+import { formatName } from "../../base/service-key.ts";
 import { DurablePromise } from "../../async/durable-promise.ts";
 import { propertyLabel } from "../../codec/value-path.ts";
 import { refAddress } from "../../codec/ref-value.ts";
@@ -14,6 +15,7 @@ import { serviceName } from "../../turn/running/turn-input.ts";
 import { DeferredState, ReplyState, TimerState, type NodeState } from "../../turn/state/node-state.ts";
 import { whoWaitsFor } from "../../turn/running/who-waits.ts";
 import { canonicalForm } from "./canonical-form.ts";
+import { formatTarget } from "../../sim/world/format-values.ts";
 
 /** The maximum number of lines for one turn. Further changes are only counted. */
 const maxLines = 40;
@@ -26,7 +28,7 @@ export function stateDifference(before: NodeState, after: NodeState): string[] {
   const seen = new Map<object, Set<object>>();
   for (const [name, service] of after.services) compare(name, before.services.get(name), service, lines, seen);
   for (const name of new Set([...(before.keyed?.keys() ?? []), ...(after.keyed?.keys() ?? [])]))
-    compare(name, before.keyed?.get(name), after.keyed?.get(name), lines, seen);
+    compare(formatName(name), before.keyed?.get(name), after.keyed?.get(name), lines, seen);
   compareLists(pendingOf(before), pendingOf(after), lines);
   return lines.length <= maxLines ? lines : [...lines.slice(0, maxLines), `and ${lines.length - maxLines} more`];
 }
@@ -86,7 +88,7 @@ function ownText(value: unknown): string | undefined {
     return `the answer ${settled ? "given" : "owed"} to ${caller}`;
   }
   if (value instanceof TimerState) return `the timer for ${value.method}`;
-  if (value instanceof ReplyState) return `the reply of ${value.what}`;
+  if (value instanceof ReplyState) return `the reply of ${formatTarget(value.what)}`;
   return value instanceof DurablePromise ? "a promise" : undefined;
 }
 
@@ -123,21 +125,27 @@ function pendingOf(state: NodeState): string[] {
   for (const { service, method, periodMs, timetable } of state.timers.values())
     if (!(service instanceof DurablePromise)) {
       const period = periodMs === 0 ? "" : `, ${rhythmOf({ periodMs, ...timetable })}`;
-      lines.push(`a timer for ${serviceName(service, state)}.${method}${period}`);
+      lines.push(`a timer for ${formatName(serviceName(service, state))}.${method}${period}`);
     }
-  for (const { service, method } of state.deferred.values()) lines.push(`${service}.${method} deferred`);
+  for (const { service, method } of state.deferred.values()) lines.push(`${formatName(service)}.${method} deferred`);
   for (const message of state.local.values())
     lines.push(
-      "request" in message ? `${message.request.service}.${message.request.method} to itself` : "an answer to itself",
+      "request" in message
+        ? `${formatTarget(`${message.request.service}.${message.request.method}`)} to itself`
+        : "an answer to itself",
     );
   for (const { name } of state.effects.values()) lines.push(`the effect ${name} under way`);
   for (const { promise, what } of state.calls.values())
-    if (promise !== undefined) lines.push(`${whoWaitsFor(promise, state.services)} waits for ${what}`);
+    if (promise !== undefined)
+      lines.push(`${formatTarget(whoWaitsFor(promise, state.services))} waits for ${formatTarget(what)}`);
   for (const { service } of state.timers.values())
-    if (service instanceof DurablePromise) lines.push(`${whoWaitsFor(service, state.services)} waits for a timer`);
+    if (service instanceof DurablePromise)
+      lines.push(`${formatTarget(whoWaitsFor(service, state.services))} waits for a timer`);
   for (const reply of state.calls.values())
     if (reply.service !== null)
-      lines.push(`${serviceName(reply.service, state)}.${reply.method} waits for ${reply.what}`);
+      lines.push(
+        `${formatName(serviceName(reply.service, state))}.${reply.method} waits for ${formatTarget(reply.what)}`,
+      );
   for (const { error } of state.dead.values()) lines.push(`a dead letter: ${error.split("\n", 1)[0]!}`);
   return lines;
 }

@@ -27,6 +27,8 @@ import { classOfService, methodOf } from "../../service/service-class.ts";
 import { allServices, findService } from "../../turn/state/service-table.ts";
 import { moduleWrites } from "../../heap/module-writes.ts";
 import { shortName } from "../../heap/classes/class-record.ts";
+import { formatTarget } from "../../sim/world/format-values.ts";
+import { listedHandler } from "../../sim/world/handlers.ts";
 
 /** What one turn leads to. */
 export interface TurnEffect {
@@ -99,6 +101,7 @@ export class TurnTable {
     return this.#isRunning ? this.#handler : undefined;
   }
 
+  /** The ways in which a turn can go. There are none if its input is postponed, or for a restart that nobody would notice. */
   get(state: number, event: number): readonly TurnEffect[] {
     this.lookedUp++;
     let at = this.#table.get(state, event);
@@ -143,7 +146,13 @@ export class TurnTable {
     const { chance } = this.#shared;
     chance.begin();
     do {
-      const effect = this.#effectOf(this.#run(state, event, laterMs), laterMs);
+      const ran = this.#run(state, event, laterMs);
+      if (ran.isPostponed === true) {
+        // A client's call that waits is the same as one that comes later. Other inputs may be overtaken in more ways than are explored.
+        if (event.kind !== "call") this.#states.ports.notes.gap("postponed", formatTarget(this.#handler), undefined);
+        continue;
+      }
+      const effect = this.#effectOf(ran, laterMs);
       if (this.#states.reordered >= 0) this.#noteOrder(state, event, laterMs);
       const runs = this.#runs.get(this.#handler) ?? 0;
       this.#runs.set(this.#handler, runs + 1);
@@ -214,14 +223,16 @@ export class TurnTable {
     const input = inputOf(event, node);
     const handler = handlerOf(input, node.state);
     this.#handler = handler;
-    notes.ran.add(handler);
+    notes.ran.add(listedHandler(handler, app));
     if (part !== undefined && !this.hasKeys) {
       const service = requestOf(input, node.state)?.service ?? "/";
       // A name with a slash is the address to which a request is forwarded, not a key.
       this.hasKeys = !service.includes("/") && app.isKeyed(service) && app.partOf(service, part.count) === part.index;
     }
     this.#isRunning = true;
-    const ran = event.kind === "restart" ? node.restart(moment) : node.run(input, handler, isRetried(event), laterMs);
+    const peer = event.kind === "message" ? event.from : undefined;
+    const ran =
+      event.kind === "restart" ? node.restart(moment) : node.run(input, handler, isRetried(event), laterMs, peer);
     this.#isRunning = false;
     return ran;
   }

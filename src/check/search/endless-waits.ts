@@ -10,6 +10,7 @@ import type { AppModel } from "../world/app-model.ts";
 import { BreadthFirst, type SearchEnd } from "./breadth-first.ts";
 import { backwards } from "./liveness.ts";
 import type { Found } from "./trace-walk.ts";
+import { formatTarget } from "../../sim/world/format-values.ts";
 
 /** The graph takes about 100 bytes a state, so it is not built for larger searches. */
 const maxStates = 300_000;
@@ -106,7 +107,7 @@ export class EndlessWaits {
       if (stuck === undefined) continue;
       const steps = this.#search.trace(stuck);
       const { node, service, method } = clients.awaited(client, steps.at(-1)!.state[layout.client(client)]!)!.call;
-      const what = `turns go on, but whatever happens next, client ${clients.names[client]} waits for ${node}/${service}.${method}`;
+      const what = `turns go on, but whatever happens next, client ${clients.names[client]} waits for ${formatTarget(`${node}/${service}.${method}`)}`;
       return { property: everythingEnds, what, steps, criticalAt: steps.length - 1 };
     }
     return undefined;

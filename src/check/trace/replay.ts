@@ -15,6 +15,7 @@ import { walkActions, walkChoosing } from "../search/trace-walk.ts";
 import { WorldRules } from "../world/world-rules.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { withTraps } from "../../sim/time/turn-traps.ts";
+import { formatTarget } from "../../sim/world/format-values.ts";
 
 export interface Explored {
   readonly steps: readonly TraceStep[];
@@ -170,6 +171,8 @@ function differenceOf(was: TraceStep, is: TraceStep): string | undefined {
     if (isDeepStrictEqual(was[field], is[field])) continue;
     // Another version may describe the same change in other words.
     if (field === "changes" && was.digest === is.digest) continue;
+    // Traces of 0.3.0 and before show keys with their escapes.
+    if (field === "sent" && was.digest === is.digest && was.sent.some(({ what }) => what.includes(".-"))) continue;
     if (field === "what" && isSameTurn(was.what, is.what)) continue;
     if (field === "digest") return "values that are too long to be shown have changed";
     if (field === "of") return `${was.of} turns were possible, now ${is.of}`;
@@ -183,7 +186,10 @@ const firstReleaseWords = /^(\S+) told ([^]*) by (\S+|an effect)$/;
 
 function isSameTurn(was: string, is: string): boolean {
   const isUnawaited = was.startsWith("an outcome ") && is.startsWith("the effect ");
-  return was === is || isUnawaited || was.replace(firstReleaseWords, "$1 gets $2 from $3") === is;
+  const withPlainKey = was.replace(/^[^ (,]+/, formatTarget);
+  return (
+    was === is || withPlainKey === is || isUnawaited || was.replace(firstReleaseWords, "$1 gets $2 from $3") === is
+  );
 }
 
 const words: Partial<Record<keyof TraceStep, string>> = {

@@ -5,7 +5,7 @@
  */
 import { createHash } from "node:crypto";
 import type { AppModel, Action } from "../world/app-model.ts";
-import { formatOutcome, formatValues } from "../../sim/world/format-values.ts";
+import { formatOutcome, formatInvocation, formatTarget, formatValues } from "../../sim/world/format-values.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { outcomePayload, readPayload } from "../../turn/state/payload.ts";
 import { canonicalForm } from "../node/canonical-form.ts";
@@ -37,6 +37,11 @@ export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep
       ),
     ),
   );
+  const initialPayloads = model.nodes
+    .flatMap((from) =>
+      model.nodes.flatMap((to) => [...model.messages.inQueue(born.state[model.layout.queue(from.number, to.number)]!)]),
+    )
+    .map((message) => model.messages.payloadOf(message));
   const trace: TraceStep[] = [
     {
       node: "",
@@ -49,7 +54,7 @@ export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep
       changes: [],
       digest: digestOf(
         model.nodes.map(({ number, states }) => stateText(states.view(born.state[number]!).state)),
-        underWay.map(({ what }) => what),
+        initialPayloads.map(textForDigest),
       ),
     },
   ];
@@ -134,8 +139,16 @@ function digestOf(...pieces: readonly (readonly (string | Uint8Array)[])[]): str
   return hash.digest("hex").slice(0, 12);
 }
 
+/** The first step's digest has the stored names of keys, as in the traces of all releases. */
+function textForDigest(bytes: Uint8Array): string {
+  const payload = readPayload(bytes);
+  return payload.kind === "request"
+    ? `${payload.service}.${payload.method}(${formatValues(payload.args)})`
+    : formatTracedMessage(bytes);
+}
+
 function formatTracedMessage(bytes: Uint8Array): string {
   const payload = readPayload(bytes);
-  if (payload.kind === "request") return `${payload.service}.${payload.method}(${formatValues(payload.args)})`;
-  return payload.kind === "outcome" ? formatOutcome(payload.outcome) : `${payload.what} failed`;
+  if (payload.kind === "request") return formatInvocation(`${payload.service}.${payload.method}`, payload.args);
+  return payload.kind === "outcome" ? formatOutcome(payload.outcome) : `${formatTarget(payload.what)} failed`;
 }

@@ -28,6 +28,7 @@ export type GapKind =
   | "effect"
   | "absent"
   | "parts"
+  | "postponed"
   | "backup"
   | "restore"
   | "quiet"
@@ -130,6 +131,11 @@ const rules: Readonly<Record<GapKind, GapRule>> = {
     what: (nodes) => `orders between keys in different parts: no two parts of ${nodes} had a key`,
     remedy: "Use keys for which partOf(key, parts) differs.",
   },
+  postponed: {
+    what: (handlers) =>
+      `these had to wait for an erasure or a rebuild, and were not overtaken in every way: ${handlers}`,
+    remedy: "Erase fewer than 200 keys at once, or use `maceken simulate`.",
+  },
   backup: {
     what: (nodes) => `nodes in parts were never restored from a backup: ${nodes}`,
     remedy: "Use `maceken simulate` with the fault `restored backup`.",
@@ -204,7 +210,7 @@ export const turnCoverage: Readonly<Record<keyof Turn<Outside>, Coverage>> = {
   within: "explored",
   send: "explored",
   deferReply: "explored",
-  erase: "explored",
+  erase: "sometimes postponed",
   end: "explored",
   event: "explored",
   cancel: "explored",

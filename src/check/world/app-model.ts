@@ -28,6 +28,8 @@ import type { Refinements } from "../tables/refinements.ts";
 import { CheckedTurn } from "../node/checked-turn.ts";
 import { TimerOrders } from "../node/timer-order.ts";
 import { ModelLosses, type LossKind } from "./model-losses.ts";
+import { ModelLists } from "./model-lists.ts";
+import { formatTarget } from "../../sim/world/format-values.ts";
 
 /** A world with more initial states than this is refused. */
 const maxInitialStates = 100_000;
@@ -90,13 +92,14 @@ export class AppModel implements Model {
   readonly width: number;
   readonly nodes: readonly ModelNode[];
   readonly clients: ModelClients;
+  readonly lists: ModelLists;
   readonly messages: MessageTable;
   readonly notes: SearchNotes;
   /** The nodes that start with stored data. */
   readonly stored: readonly string[];
   readonly symmetry: Symmetry | undefined;
   readonly refined: Refinements;
-  /** The handlers of the services that the nodes begin with, such as `bank.transfer`. */
+  /** The handlers of the named services and the kinds of all nodes, such as `bank.transfer`. */
   readonly handlers: readonly string[];
   readonly events = new EventTable();
   /** For each `sometimes` property that was reached, a way to get the path there. */
@@ -196,14 +199,17 @@ export class AppModel implements Model {
       );
     });
     this.clients = new ModelClients(definition, this.layout, shared, notes);
+    this.lists = new ModelLists(this.nodes, this.layout);
     this.#messageEvents = names.map(() => []);
     this.lostEvents = names.map((peer) => this.events.numberOf({ kind: "lost", peer }, `l ${peer}`));
 
     this.births = this.nodes.map((node) => node.births(from));
     this.#initial = this.#beginnings();
     this.handlers = [
-      ...handlersOf(
-        this.nodes.flatMap(({ number, states }) => [...states.view(this.#initial[0]![number]!).state.services]),
+      ...new Set(
+        this.nodes.flatMap(({ number, states }) =>
+          handlersOf(states.view(this.#initial[0]![number]!).state, states.ports.app),
+        ),
       ),
     ];
     this.symmetry = isSymmetric ? new Symmetry(this, swaps) : undefined;
@@ -331,6 +337,7 @@ export class AppModel implements Model {
     const { nodes, messages, clients, layout } = this;
     let count = 0;
     const add = (node: number, event: number, source: number, position: number, counter: number): void => {
+      if (nodes[node]!.hasPostponements && nodes[node]!.isPostponed(state[node]!, event)) return;
       open[count++] = node;
       open[count++] = event;
       open[count++] = source;
@@ -509,11 +516,14 @@ export class AppModel implements Model {
     if (this.definition.mayWaitForever || !this.isQuiet(state)) return undefined;
     const waiting = this.clients.names.flatMap((name, client) => {
       const call = this.clients.awaited(client, state[this.layout.client(client)]!)?.call;
-      return call === undefined ? [] : [`client ${name} for ${call.node}/${call.service}.${call.method}`];
+      return call === undefined
+        ? []
+        : [`client ${name} for ${formatTarget(`${call.node}/${call.service}.${call.method}`)}`];
     });
     for (const { name, number, states } of this.nodes) {
       const { suspended } = states.view(state[number]!).state;
-      for (const { what } of suspended ?? []) waiting.push(`the handler ${this.members.get(name)!.node}/${what}`);
+      for (const { what } of suspended ?? [])
+        waiting.push(`the handler ${formatTarget(`${this.members.get(name)!.node}/${what}`)}`);
     }
     if (waiting.length === 0) return undefined;
     const absent = this.absentPeers(state).map(
@@ -553,7 +563,7 @@ export class AppModel implements Model {
   endTurns(): string | undefined {
     for (const { loaded } of this.nodes) for (const node of loaded) node.endTurn();
     return this.nodes.flatMap(({ name, turns }) =>
-      turns.running === undefined ? [] : [`${name}/${turns.running}`],
+      turns.running === undefined ? [] : [formatTarget(`${name}/${turns.running}`)],
     )[0];
   }
 

@@ -2,12 +2,13 @@
  * A state of a model as properties read it (WorldView). They get the services as live objects, as in production, and
  * must only read them.
  */
-import { nodeOfAddress, serviceOfAddress, type Address } from "../../base/address.ts";
+import { upkeepService } from "../../base/service-key.ts";
+import { nodeOfAddress, type Address } from "../../base/address.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { WorldNames, type MessageView, type WorldView, messageView } from "../../sim/world/world-definition.ts";
 import { memberWith } from "../../sim/world/members.ts";
 import type { AppModel } from "./app-model.ts";
-import { findService } from "../../turn/state/service-table.ts";
+import { inOrderOfNames, type FoundService, servicesCalled, visibleService } from "../../sim/world/keys-of-kinds.ts";
 import { programLocation } from "../verdict/source-location.ts";
 
 /** The levels of what a predicate has read: only services, also the answers that clients got, or anything. */
@@ -56,28 +57,24 @@ export class AppView implements WorldView {
     return this;
   }
 
-  service<T>(address: Address): T | undefined {
-    this.#names.validateAddress(address);
-    const service = serviceOfAddress(address);
-    const member = memberWith(this.#model.definition.nodes, nodeOfAddress(address), service);
-    return this.#find(this.#members.indexOf(member), service) as T | undefined;
+  service<T>(address: Address, ...key: string[]): T | undefined {
+    const name = this.#names.serviceAt(address, key);
+    const number = this.#members.indexOf(memberWith(this.#model.definition.nodes, nodeOfAddress(address), name));
+    const { states } = this.#model.nodes[number]!;
+    this.#reads(number);
+    return visibleService(states.view(this.#state[number]!).state, states.ports.app, name) as T | undefined;
   }
 
   services<T>(name: string): readonly T[] {
     this.#names.requireService(name);
-    const found: T[] = [];
-    for (let number = 0; number < this.#members.length; number++) {
-      const service = this.#find(number, name);
-      if (service !== undefined) found.push(service as T);
+    const found: FoundService[] = [];
+    for (const { number, states } of this.#model.nodes) {
+      const { app } = states.ports;
+      if (!app.has(name) && !app.kinds.all.has(name)) continue;
+      this.#reads(number);
+      for (const each of servicesCalled(states.view(this.#state[number]!).state, app, name)) found.push(each);
     }
-    return found;
-  }
-
-  #find(number: number, name: string): object | undefined {
-    const { states } = this.#model.nodes[number]!;
-    const service = findService(states.view(this.#state[number]!).state, name);
-    if (service !== undefined || states.ports.app.has(name)) this.#reads(number);
-    return service;
+    return inOrderOfNames(found) as T[];
   }
 
   #reads(position: number): void {
@@ -98,7 +95,7 @@ export class AppView implements WorldView {
           for (const message of model.messages.inQueue(queue)) found.push(this.#message(from, to, message));
       }
     }
-    return found;
+    return found.filter(({ service }) => service !== upkeepService);
   }
 
   #message(from: number, to: number, message: number): MessageView {

@@ -4,7 +4,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { ClientCall, WorldDefinition } from "../../sim/world/world-definition.ts";
-import { memberWith } from "../../sim/world/members.ts";
+import { kindOfCall, memberWith } from "../../sim/world/members.ts";
 import { bytesOf } from "../../sim/world/message-copies.ts";
 import { bytesKey } from "../node/messages.ts";
 import type { ClientStates } from "../node/clients.ts";
@@ -13,6 +13,7 @@ import type { SearchNotes } from "../verdict/search-notes.ts";
 import type { Successors } from "../tables/model.ts";
 import type { StateLayout } from "./state-layout.ts";
 import type { SharedTables } from "../node/turn-table.ts";
+import type { ModelCall } from "../../sim/world/linearizability.ts";
 
 interface NumberedCall {
   readonly call: ClientCall;
@@ -115,12 +116,13 @@ export class ModelClients {
   #judge(property: number, client: number, outcome: number, successors: Successors): void {
     const { states, names } = this;
     const rules = this.linear[property]!;
-    const waiting = new Map<number, ClientCall>();
+    const waiting = new Map<number, ModelCall>();
     let id = -1;
     for (let other = 0; other < names.length; other++) {
       const at = successors.at(this.#layout.client(other));
-      const call = this.awaited(other, at)?.call;
-      if (call === undefined || !rules.has(call)) continue;
+      const made = this.awaited(other, at)?.call;
+      const call = made && rules.modelCallOf(made, kindOfCall(this.#definition.nodes, made));
+      if (call === undefined) continue;
       const number = states.madeBy(at) * names.length + other;
       waiting.set(number, call);
       if (other === client) id = number;

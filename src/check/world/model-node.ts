@@ -10,6 +10,7 @@ import { readyDeferred, type NodeEvent } from "../node/node-events.ts";
 import { loadStoredNode, underWay, type StoredNode } from "../node/stored-node.ts";
 import { sourceFlag } from "../tables/model.ts";
 import { formatValues } from "../../sim/world/format-values.ts";
+import { lanesOfLocal, mayPostpone } from "../node/postponed-inputs.ts";
 
 /** One of the ways in which a node can begin. There are several if it draws something by chance when it is born. */
 export interface Birth {
@@ -46,6 +47,8 @@ export interface Agenda {
   readonly hasPeriodic: boolean;
   /** Whether a one-shot timer cannot fire until a periodic timer has fired. */
   readonly waitsForPeriodic: boolean;
+  /** Whether an erasure or a rebuild is under way, so that some inputs may have no turn. */
+  readonly postpones: boolean;
 }
 
 export class ModelNode {
@@ -57,6 +60,8 @@ export class ModelNode {
   readonly senders: number[] = [];
   /** The live objects of the node, once for each way in which it can be born. */
   readonly loaded: LoadedNode[] = [];
+  /** Whether inputs can be postponed in any state that is known so far. */
+  hasPostponements = false;
   readonly #shared: SharedTables;
   readonly #agendas: (Agenda | undefined)[] = [];
 
@@ -100,13 +105,19 @@ export class ModelNode {
   }
 
   #agendaOf(number: number): Agenda {
-    const node = this.states.view(number);
-    const { state } = node;
+    const postpones = mayPostpone(this.states.view(number).state);
+    this.hasPostponements ||= postpones;
+    // These may run turns, after which the state has to be viewed again.
+    const local = postpones ? this.#firstRunnableLocal(number) : 0;
+    const isUrgent =
+      readyDeferred(this.states.view(number)) !== undefined &&
+      (!postpones || this.#hasTurn(number, { kind: "deferred" }, "deferred"));
+    const { state } = this.states.view(number);
     const events: OwnEvent[] = [];
     const add = (event: NodeEvent, key: string, source: number, periodic?: string): void => {
       events.push({ event: this.#shared.events.numberOf(event, key), source, periodic });
     };
-    if (state.local.size > 0) add({ kind: "local" }, "local", ownSource.local);
+    if (local >= 0 && state.local.size > 0) add({ kind: "local", place: local }, `local ${local}`, ownSource.local);
     const timers = [...state.timers.values()];
     const { due } = this.states.moment(number).timers;
     for (const position of due) {
@@ -129,7 +140,6 @@ export class ModelNode {
       }
       position++;
     }
-    const isUrgent = readyDeferred(node) !== undefined;
     const blocked = isUrgent ? events.splice(0).map(({ source }) => source) : [];
     if (isUrgent) add({ kind: "deferred" }, "deferred", ownSource.deferred);
     const hasOneShot = timers.some(({ periodMs }) => periodMs === 0);
@@ -142,7 +152,27 @@ export class ModelNode {
       isIdle,
       hasPeriodic: timers.some(({ periodMs }) => periodMs !== 0),
       waitsForPeriodic: hasOneShot && due.every((at) => timers[at]!.periodMs !== 0),
+      postpones,
     };
+  }
+
+  /** The index of the oldest message of the node to itself that is neither postponed nor behind one that is; -1 if there is none. */
+  #firstRunnableLocal(number: number): number {
+    const waiting = new Set<string>();
+    for (const [place, lane] of lanesOfLocal(this.states.view(number).state).entries()) {
+      if (!waiting.has(lane) && this.#hasTurn(number, { kind: "local", place }, `local ${place}`)) return place;
+      waiting.add(lane);
+    }
+    return -1;
+  }
+
+  #hasTurn(state: number, event: NodeEvent, key: string): boolean {
+    return this.turns.get(state, this.#shared.events.numberOf(event, key)).length > 0;
+  }
+
+  /** Whether the event has to wait in this state. */
+  isPostponed(state: number, event: number): boolean {
+    return this.agenda(state).postpones && this.turns.get(state, event).length === 0;
   }
 
   /** The names of the node's periodic timers in this state. */

@@ -151,6 +151,8 @@ export class SymmetryProof {
   #proveAgenda(node: number, state: number): void {
     if (!this.#isNew(this.#agendas, node, state)) return;
     const { nodes } = this.#model;
+    // The proof covers only the turns that happen, so it cannot show that an input waits in the partner too.
+    if (nodes[node]!.agenda(state).postpones) return this.#fail("ambiguous", "inputs may be postponed");
     const summary = (at: number, of: number, partners?: Partners): string => {
       const { events, isUrgent, isIdle, waitsForPeriodic } = nodes[at]!.agenda(of);
       const kinds = new Set(events.map((own) => this.#kindOf(own, partners)));

@@ -1,6 +1,7 @@
 /**
- * Checks a world's properties in the states and steps that a search finds, and that no handler throws and nobody waits
- * for ever. Liveness properties need whole paths, so they are only notified here. Remembers which property was broken
+ * Checks a world's properties in the states and steps that a search finds, and that no handler throws, lists are right and
+ * nobody waits for ever. Liveness properties need whole paths, so they are only notified here. Remembers which property was
+ * broken
  * first.
  */
 import type { AppModel } from "./app-model.ts";
@@ -20,6 +21,7 @@ import {
 import { lookAhead, stepsAhead } from "./look-ahead.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import { locationOfUse } from "../verdict/source-location.ts";
+import { listsAreRight } from "../../sim/judges/list-rules.ts";
 
 /** A watcher is notified of each state, in order, to check liveness properties. */
 export interface PathWatch {
@@ -79,6 +81,8 @@ export class WorldRules implements SearchRules {
     const memory = this.#memory;
     memory.turnTo(state);
     this.#paths?.checkState(memory);
+    const wrongList = this.#model.lists.violation(state);
+    if (wrongList !== undefined) return this.#broke(listsAreRight, wrongList);
     for (const { name, holds } of this.#always) {
       this.#view.reader = name;
       if (!memory.holds(holds) && !this.#isEarly(name, holds, state)) return this.#broke(name, memory.wrong(holds));

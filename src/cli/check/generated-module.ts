@@ -8,6 +8,7 @@ import { isTargetOf } from "../../check/generate/targets.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import type { LoadedApp } from "../command/load-world.ts";
 import { allLeftOut, formatCalls } from "./generated-report.ts";
+import type { KindKey } from "../../service/kinds.ts";
 
 const isIdentifier = (name: string): boolean => /^[A-Za-z_$][\w$]*$/.test(name);
 const keyOf = (name: string): string =>
@@ -25,9 +26,18 @@ function literal(value: unknown): string {
     .join(", ")} }`;
 }
 
-function callText({ node, service, method, args, user }: ClientCall, type: string | undefined): string {
+function callText(
+  { node, service, method, args, user }: ClientCall,
+  type: string | undefined,
+  key: KindKey | undefined,
+): string {
   const member = isIdentifier(method) ? `.${method}` : `[${JSON.stringify(method)}]`;
-  const text = `call<${type ?? "any"}>(${JSON.stringify(`${node}/${service}`)})${member}${type === undefined ? "!" : ""}(${args.map(literal).join(", ")})`;
+  const kindType = type === undefined ? "new (...key: string[]) => any" : `typeof ${type}`;
+  const target =
+    key === undefined
+      ? `call<${type ?? "any"}>(${JSON.stringify(`${node}/${service}`)})`
+      : `call<${kindType}>("${node}/${key.kind.name}")(${key.params.map(literal).join(", ")})`;
+  const text = `${target}${member}${type === undefined ? "!" : ""}(${args.map(literal).join(", ")})`;
   return user === undefined ? text : `{ ...${text}, user: ${literal(user)} }`;
 }
 
@@ -43,6 +53,8 @@ export function worldAsModule(apps: readonly LoadedApp[], search: RaceSearch): s
     const { exportedClass } = operations.all.find(({ target }) => isTargetOf(target, call))!;
     return owners.get(exportedClass) === call.node ? exportedClass : undefined;
   };
+  const keyOfKind = ({ node, service }: ClientCall): KindKey | undefined =>
+    apps.find(({ name }) => name === node)!.app.kinds.keyOf(service);
   const typesOf = (name: string): string => {
     const types = new Set([...setup, ...calls].flatMap((call) => (call.node === name ? (typeOf(call) ?? []) : [])));
     return types.size === 0 ? "" : `, { ${Array.from(types, (type) => `type ${type}`).join(", ")} }`;
@@ -58,7 +70,7 @@ export function worldAsModule(apps: readonly LoadedApp[], search: RaceSearch): s
   );
   const client = (name: string, made: readonly ClientCall[]): string[] => [
     `    ${name}: [`,
-    ...made.map((each) => `      ${callText(each, typeOf(each))},`),
+    ...made.map((each) => `      ${callText(each, typeOf(each), keyOfKind(each))},`),
     "    ],",
   ];
   return [

@@ -1,4 +1,5 @@
 /** Describes a model that `check` has generated, and what was found in it, in words or as JSON. Prints nothing itself. */
+import { formatName } from "../../base/service-key.ts";
 import { visibleText } from "../../base/visible-text.ts";
 import type { RaceSearch } from "../../check/generate/find-races.ts";
 import { asIfOneAtATime, formatClientCall } from "../../check/generate/serializability.ts";
@@ -7,10 +8,15 @@ import { traceTable } from "../../check/trace/trace-table.ts";
 import { formatValues } from "../../sim/world/format-values.ts";
 import { everythingEnds, noHandlerThrows } from "../../sim/world/world-definition.ts";
 import type { LoadedApp } from "../command/load-world.ts";
+import { listsAreRight } from "../../sim/judges/list-rules.ts";
 
-const properties = [noHandlerThrows, everythingEnds, asIfOneAtATime];
 /** How many values of one argument are shown. */
 const maxShown = 6;
+
+function propertiesOf(apps: readonly LoadedApp[]): string[] {
+  const hasLists = apps.some(({ app }) => app.kinds.lists.size > 0);
+  return [noHandlerThrows, everythingEnds, asIfOneAtATime, ...(hasLists ? [listsAreRight] : [])];
+}
 
 const block = (title: string, lines: readonly string[]): string =>
   lines.length === 0 ? "" : `${title}\n${lines.map((line) => `  ${line}\n`).join("")}`;
@@ -25,7 +31,7 @@ export function formatCalls({ calls }: RaceSearch): string[] {
   return Array.from(calls, ([name, made]) => {
     const { args, user } = made[0]!;
     const values = args.map((_, at) => choices(made.map((call) => call.args[at])));
-    const keys = name.includes("/*.") ? ` for the keys ${choices(made.map(({ service }) => service))}` : "";
+    const keys = name.includes("/*.") ? ` for the keys ${choices(made.map(({ service }) => formatName(service)))}` : "";
     return `${name}(${values.join(", ")})${keys}${user === undefined ? "" : ` as ${choices(made.map((call) => call.user))}`}`;
   });
 }
@@ -58,7 +64,7 @@ export function reportOfSearch(
     `${scenarios.toLocaleString("en")} small searches from ${seedStates} prepared ${seedStates === 1 ? "state" : "states"}, ${states.toLocaleString("en")} states in all, ${seconds.toFixed(1)} s\n`,
   ].join("");
   if (found === undefined)
-    return `${made}\n${block(`no violation found: ${formatEnding(search)}`, properties)}${block("not fully explored:", gaps)}${search.bounds}\n--print-world writes a world to which you can add your own calls and properties\n`;
+    return `${made}\n${block(`no violation found: ${formatEnding(search)}`, propertiesOf(apps))}${block("not fully explored:", gaps)}${search.bounds}\n--print-world writes a world to which you can add your own calls and properties\n`;
   const { setup } = finding!.scenario;
   const before =
     setup.length > maxShown
@@ -101,7 +107,7 @@ export function jsonOfSearch(
     violation: found === undefined ? null : { property: found.property, what: found.what, trace: found.steps },
     madeWorld: {
       nodes: apps.map(({ name }) => name),
-      properties,
+      properties: propertiesOf(apps),
       calls: [...calls.values()].flat().map(formatClientCall),
       effects: Object.fromEntries(
         Array.from(operations.results, ([name, results]) => [name, results.map((each) => formatValues([each]))]),

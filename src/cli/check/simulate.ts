@@ -15,6 +15,7 @@ import { loadWorld } from "../command/load-world.ts";
 import { print, printJson, printNow } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { type ProgressLine, progressLine } from "../command/progress-line.ts";
+import { formatTarget } from "../../sim/world/format-values.ts";
 
 const kinds: readonly FaultKind[] = [...maskedFaults, ...unmaskedFaults];
 
@@ -159,7 +160,7 @@ function violationText(
   const width = widthOf(definition);
   const made = Object.entries(calls).map(
     ([client, list]) =>
-      `  ${client}: ${list.map(({ node, service, method, args }) => `${node}/${service}.${method}(${args.map((arg) => JSON.stringify(arg)).join(", ")})`).join(", ")}`,
+      `  ${client}: ${list.map(({ node, service, method, args }) => `${formatTarget(`${node}/${service}.${method}`)}(${args.map((arg) => JSON.stringify(arg)).join(", ")})`).join(", ")}`,
   );
   return [
     "",

@@ -1,4 +1,5 @@
 /** Shows the steps of a trace on the whole terminal until the user quits (replay-screen.ts). */
+import { formatName } from "../../base/service-key.ts";
 import { visibleLine } from "../../base/visible-text.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import { emitKeypressEvents } from "node:readline";
@@ -13,7 +14,9 @@ const leaveScreen = "\x1b[?25h\x1b[?1049l";
 export async function stepThrough(trace: ShownSteps, explorer: Explorer): Promise<void> {
   const { stdin, stdout } = process;
   const stateText = (at: number, node: string): string =>
-    [...allServices(explorer.stateOf(at, node))].map(([name, service]) => printService(name, viewOf(service))).join("");
+    [...allServices(explorer.stateOf(at, node))]
+      .map(([name, service]) => printService(formatName(name), viewOf(service)))
+      .join("");
   const screen = new ReplayScreen(trace, stateText, explorer);
   const draw = (): void => {
     const lines = screen.lines({ columns: stdout.columns || 80, rows: stdout.rows || 24 });

@@ -5,19 +5,12 @@
  * channel, so it first becomes a message of this node to itself, in a turn that runs no handler. Nothing else here is
  * durable: after a restart, an input is where it was before it failed.
  */
-import { assert } from "../../base/assert.ts";
 import { Queue } from "../../base/queue.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import { activeTurn } from "../../turn/running/active-turn.ts";
+import { keptFor } from "../../turn/set-aside.ts";
 import type { LocalMessage, NodeState } from "../../turn/state/node-state.ts";
 import { lengthOfArguments } from "../../turn/state/payload.ts";
-import {
-  callOfInput,
-  serviceName,
-  type TurnInput,
-  requestOf,
-  type SystemInput,
-} from "../../turn/running/turn-input.ts";
+import { callOfInput, serviceName, type TurnInput, requestOf } from "../../turn/running/turn-input.ts";
 import { makeLane, type Lane } from "./lanes.ts";
 
 /**
@@ -183,13 +176,6 @@ function groupOfMessage(input: TurnInput, state: NodeState, sender = ""): string
   return service === null ? `call ${call}` : `${sender} to ${serviceName(service, state)}`;
 }
 
-/** The peer that sent this message, if it has moved to a retry lane; undefined for the node's own messages. */
-export function keptFor(message: LocalMessage): string | undefined {
-  if (!("request" in message)) return message.from;
-  const { origin } = message.request;
-  return origin.kind === "node" ? origin.node : undefined;
-}
-
 /** Returns the memory that a peer's message uses, or 0 for the node's own messages. */
 function weightOf(message: LocalMessage): number {
   if (keptFor(message) === undefined) return 0;
@@ -198,21 +184,3 @@ function weightOf(message: LocalMessage): number {
 }
 
 const valueOf = (outcome: Outcome<unknown>): unknown => (outcome.ok ? outcome.value : outcome.error);
-
-/** The input of a turn in which a peer's message leaves its channel, to wait among the messages of the node to itself. */
-export type StepAside = SystemInput & { readonly message: LocalMessage };
-
-export function stepAside(input: TurnInput): StepAside {
-  assert(input.kind === "request" || input.kind === "outcome", "other messages of peers run no handler");
-  const message: LocalMessage =
-    input.kind === "request"
-      ? { request: input.request }
-      : { call: input.call, outcome: input.outcome, from: input.node };
-  const what = input.kind === "request" ? `${input.request.service}.${input.request.method}` : "an answer";
-  return {
-    kind: "system",
-    what: `set aside ${what}`,
-    message,
-    run: () => activeTurn("a message steps aside").addLocal(message),
-  };
-}

@@ -1,4 +1,5 @@
 /** Names the handlers of work that does not end. turn-limit.ts decides when that is a livelock. */
+import { formatTarget } from "../world/format-values.ts";
 
 const maxKept = 200;
 const maxNamed = 8;
@@ -22,6 +23,6 @@ export class BusyHandlers {
     for (const name of this.#latest) counts.set(name, (counts.get(name) ?? 0) + 1);
     const names = [...counts.keys()].sort((a, b) => counts.get(b)! - counts.get(a)! || (a < b ? -1 : 1));
     const more = names.length > maxNamed ? ` and ${names.length - maxNamed} more` : "";
-    return `${names.slice(0, maxNamed).join(", ")}${more}`;
+    return `${names.slice(0, maxNamed).map(formatTarget).join(", ")}${more}`;
   }
 }

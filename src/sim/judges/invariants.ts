@@ -13,10 +13,11 @@ import type { Timeline } from "../time/timeline.ts";
 import type { ChannelHistory, NodeHistory, TurnHistory } from "./turn-history.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { readPayload } from "../../turn/state/payload.ts";
-import { formatOutcome, formatValues, formatReceived } from "../world/format-values.ts";
+import { formatOutcome, formatReceived, formatInvocation, formatTarget } from "../world/format-values.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import type { TurnClock } from "../../turn/running/turn-ports.ts";
 import { noHandlerThrows } from "../world/world-definition.ts";
+import { listedHandler } from "../world/handlers.ts";
 
 export interface InvariantPorts {
   readonly timeline: Timeline;
@@ -94,7 +95,8 @@ export class InvariantWatch implements TapListener {
   begins(input: TurnInput, consumed: Consumed, clock: TurnClock): void {
     const { name } = this.#machine;
     this.#ports.begins(input, consumed, clock);
-    this.#ports.ran?.add(handlerOf(input, this.#machine.kernel!.view.state));
+    const { view } = this.#machine.kernel!;
+    this.#ports.ran?.add(listedHandler(handlerOf(input, view.state), view.options.app));
     if (this.#ports.timeline.trace !== undefined)
       this.#words = formatConsumedInput(input, consumed, this.#machine.kernel!.view.state);
     const { violated, areChannelsIntact } = this.#ports;
@@ -156,8 +158,15 @@ export class InvariantWatch implements TapListener {
     for (const { payload } of outputs.messages) timeline.hash.bytes(payload);
   }
 
+  postponed(turn: TappedTurn, why: string): void {
+    const { history, timeline } = this.#ports;
+    const { name } = this.#machine;
+    history.addPostponed(this.#history, { ...turn, order: history.nextOrder(), node: name });
+    if (timeline.trace !== undefined) timeline.note(name, `${this.#words} has to wait: ${why}`);
+  }
+
   failed(input: TurnInput, error: unknown): void {
-    const handler = handlerOf(input, this.#machine.kernel!.view.state);
+    const handler = formatTarget(handlerOf(input, this.#machine.kernel!.view.state));
     if (error instanceof MaceKenError && error.code === "MK_NONDETERMINISTIC")
       return this.#ports.violated(error.code, `${this.#machine.name}: ${handler}: ${error.message}`);
     this.#ports.violated(
@@ -189,12 +198,14 @@ export class InvariantWatch implements TapListener {
 
 /** The input of a turn for the trace, such as `bank.transfer("ann", 5) from shop`. */
 function formatConsumedInput(input: TurnInput, consumed: Consumed, state: NodeState): string {
-  const handler = handlerOf(input, state);
+  const stored = handlerOf(input, state);
+  const handler = formatTarget(stored);
   switch (consumed.kind) {
     case "message":
-      return formatReceived(handler, consumed.payload, consumed.from);
+      if (consumed.isSetAside) return `a message from ${consumed.from} steps aside`;
+      return formatReceived(stored, consumed.payload, consumed.from);
     case "call":
-      return `${handler}(${input.kind === "request" ? formatValues(input.request.args) : ""}), call ${consumed.number} of ${consumed.client}`;
+      return `${formatInvocation(stored, input.kind === "request" ? input.request.args : [])}, call ${consumed.number} of ${consumed.client}`;
     case "timer":
       return `${handler} by its timer`;
     case "local":
@@ -214,7 +225,7 @@ function formatConsumedInput(input: TurnInput, consumed: Consumed, state: NodeSt
 function formatOutputs({ messages, answers, effectKeys }: TurnOutputs): string {
   const parts = messages.map(({ node, payload }) => {
     const read = readPayload(payload);
-    return read.kind === "request" ? `${read.service}.${read.method} to ${node}` : `${read.kind} to ${node}`;
+    return `${read.kind === "request" ? formatTarget(`${read.service}.${read.method}`) : read.kind} to ${node}`;
   });
   for (const { outcome } of answers) parts.push(`answers ${formatOutcome(outcome)}`);
   if (effectKeys.length > 0) parts.push(`${effectKeys.length} effects`);

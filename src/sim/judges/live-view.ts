@@ -3,7 +3,8 @@
  * ran. Nodes are born one after the other here, and all at once in the model checker, so what a property says about a
  * node before its birth does not count.
  */
-import { nodeOfAddress, serviceOfAddress, type Address } from "../../base/address.ts";
+import { upkeepService } from "../../base/service-key.ts";
+import { nodeOfAddress, type Address } from "../../base/address.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { SimulatedClient } from "./simulated-client.ts";
 import type { SimulatedMachine } from "../machines/simulated-machine.ts";
@@ -15,7 +16,7 @@ import {
   type WorldView,
   messageView,
 } from "../world/world-definition.ts";
-import { findService } from "../../turn/state/service-table.ts";
+import { inOrderOfNames, type FoundService, servicesCalled, visibleService } from "../world/keys-of-kinds.ts";
 import { hasPeriodicTimers, pendingWork } from "./pending-work.ts";
 
 export class LiveView implements WorldView {
@@ -62,24 +63,24 @@ export class LiveView implements WorldView {
     }
   }
 
-  service<T>(address: Address): T | undefined {
-    this.#names.validateAddress(address);
-    const machine = this.#machines.get(memberWith(this.#declared, nodeOfAddress(address), serviceOfAddress(address)));
+  service<T>(address: Address, ...key: string[]): T | undefined {
+    const name = this.#names.serviceAt(address, key);
+    const machine = this.#machines.get(memberWith(this.#declared, nodeOfAddress(address), name));
     if (machine === undefined || machine.hasDeparted) return undefined;
     this.#isEarly ||= machine.kernel === undefined;
-    return machine.kernel && (findService(machine.kernel.view.state, serviceOfAddress(address)) as T | undefined);
+    const view = machine.kernel?.view;
+    return view && (visibleService(view.state, view.options.app, name) as T | undefined);
   }
 
   services<T>(name: string): readonly T[] {
     this.#names.requireService(name);
-    const found: T[] = [];
+    const found: FoundService[] = [];
     for (const [node, { hasDeparted, kernel }] of this.#machines) {
       if (hasDeparted) continue;
       if (kernel === undefined) this.#isEarly ||= this.#members.get(node)!.app.factories.has(name);
-      const service = kernel && findService(kernel.view.state, name);
-      if (service !== undefined) found.push(service as T);
+      else for (const each of servicesCalled(kernel.view.state, kernel.view.options.app, name)) found.push(each);
     }
-    return found;
+    return inOrderOfNames(found) as T[];
   }
 
   get messages(): readonly MessageView[] {
@@ -94,7 +95,7 @@ export class LiveView implements WorldView {
         }
       }
     }
-    return found;
+    return found.filter(({ service }) => service !== upkeepService);
   }
 
   answers(client: string): readonly Outcome<unknown>[] {

@@ -5,6 +5,7 @@
 import { handlerOf } from "../../turn/running/turn-input.ts";
 import type { SimulatedClient } from "./simulated-client.ts";
 import type { SimulatedMachine } from "../machines/simulated-machine.ts";
+import { formatTarget } from "../world/format-values.ts";
 
 /** Maps a name, which stays the same while the work is pending, to a description. */
 export type Pending = ReadonlyMap<string, string>;
@@ -33,7 +34,7 @@ export function pendingWork(
     if (call !== undefined && !client.callsDeparted)
       pending.set(
         `call ${client.name} ${client.answers.length}`,
-        `${client.name} waits for the answer of ${call.node}/${call.service}.${call.method}`,
+        `${client.name} waits for the answer of ${formatTarget(`${call.node}/${call.service}.${call.method}`)}`,
       );
     else if (call === undefined && !client.isDone) pending.set(`again ${client.name}`, `${client.name} asks again`);
   }
@@ -69,7 +70,10 @@ function addNode(
       );
   }
   for (const id of state.local.keys())
-    pending.set(`local ${name} ${id}`, `a message of ${name} to itself: ${handlerOf({ kind: "local", id }, state)}`);
+    pending.set(
+      `local ${name} ${id}`,
+      `a message of ${name} to itself: ${formatTarget(handlerOf({ kind: "local", id }, state))}`,
+    );
   for (const [key, effect] of state.effects)
     pending.set(`effect ${name} ${key}`, `an effect of ${name}: ${effect.name}`);
   const until = kernel.view.clock.now + timersWithinMs;
@@ -77,7 +81,7 @@ function addNode(
     if (timer.dueAt <= (timer.periodMs === 0 ? until : kernel.view.clock.now - timer.periodMs))
       pending.set(
         `timer ${name} ${id} ${timer.dueAt}`,
-        `a timer of ${name}: ${handlerOf({ kind: "timer", id }, state)}`,
+        `a timer of ${name}: ${formatTarget(handlerOf({ kind: "timer", id }, state))}`,
       );
 }
 
@@ -92,7 +96,7 @@ export function nextTimer(
     for (const [id, { dueAt, periodMs }] of state.timers) {
       const inMs = dueAt - clock.now;
       if (periodMs === 0 && inMs > 0 && inMs < (next?.inMs ?? Infinity))
-        next = { inMs, what: `a timer of ${name}, ${handlerOf({ kind: "timer", id }, state)}` };
+        next = { inMs, what: `a timer of ${name}, ${formatTarget(handlerOf({ kind: "timer", id }, state))}` };
     }
   }
   return next;
@@ -117,6 +121,6 @@ export function untilPeriodicTimersMs(machines: Iterable<SimulatedMachine>): num
 /** The async functions that wait, such as `shop/orders.place`. */
 export function waitingHandlers(machines: Iterable<SimulatedMachine>): string[] {
   return [...machines].flatMap(({ name, kernel }) =>
-    Array.from(kernel?.view.state.suspended ?? [], ({ what }) => `${name}/${what}`),
+    Array.from(kernel?.view.state.suspended ?? [], ({ what }) => formatTarget(`${name}/${what}`)),
   );
 }

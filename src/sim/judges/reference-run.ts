@@ -25,6 +25,9 @@ import type { Consumed } from "../machines/kernel-tap.ts";
 import type { RecordedTurn } from "./turn-history.ts";
 import { runTrapped } from "../time/turn-traps.ts";
 import type { EncodedCall } from "./simulated-client.ts";
+import { stepAside } from "../../turn/set-aside.ts";
+import { isPostponed } from "../../turn/running/postponing.ts";
+import { askedName, tablesByKeyName } from "../world/keys-of-kinds.ts";
 
 /** The arguments of a client's calls, as bytes. */
 export type EncodedCalls = ReadonlyMap<string, readonly EncodedCall[]>;
@@ -53,6 +56,11 @@ export function referenceDifference(
   for (const turn of turns) {
     const { node, consumed, outputs, clock } = turn;
     const where = `turn ${clock.turnNumber} of ${node}`;
+    if (turn.isPostponed === true) {
+      const tried = nodes.get(node)!.run(turn);
+      if (tried.kind === "failed" && isPostponed(tried.error)) continue;
+      return `an input had to wait before ${where}, and did not when it was run again`;
+    }
     if (consumed.kind === "message") {
       const waiting = channel(consumed.from, node);
       const due = waiting.payloads[waiting.next++];
@@ -87,8 +95,9 @@ export function referenceDifference(
 }
 
 /** Tables that are only read by key. Their order does not count: an undone delete may have moved an entry. */
-function tablesOf({ timers, calls, local, deferred, effects, keys, sessions, dead }: NodeState): ReadonlySet<object> {
-  return new Set([timers, calls, local, deferred, effects, keys, sessions, dead]);
+function tablesOf(state: NodeState): ReadonlySet<object> {
+  const { timers, calls, local, deferred, effects, keys, sessions, dead } = state;
+  return new Set([timers, calls, local, deferred, effects, keys, sessions, dead, ...tablesByKeyName(state)]);
 }
 
 function answersOf(answers: RecordedTurn["outputs"]["answers"]): unknown {
@@ -202,25 +211,27 @@ class ReferenceNode {
   #callInput({ client, number, acknowledged, request }: Extract<Consumed, { kind: "call" }>): TurnInput {
     const { state } = this;
     const call = this.#calls.get(client)![number - 1]!;
-    const service = this.#app.nameOf(call.service);
+    const { service } = call;
     const key = sessionKey(client, number);
     const hasRun = state.keys.has(key) || number <= (state.sessions.get(client)?.acknowledged ?? acknowledged);
-    if (service === undefined || hasRun)
+    if (hasRun)
       throw new MaceKenError("MK_KEY_REUSED", `call ${number} of ${client} ran, and would not have without failures`);
     const { method } = call;
     const args = valuesOf(call.args);
     return {
       kind: "request",
       request: { service, method, args, origin: { kind: "external", request, key }, sender: { kind: "client" } },
-      fingerprint: fingerprintOf({ service: this.#app.usualSpelling(call.service), method, args }),
+      fingerprint: fingerprintOf({ service: askedName(this.#app, service), method, args }),
       prepare: (now) => acknowledgeSession(state, { id: client, acknowledged }, now, defaultLimits.idempotencyKeepMs),
     };
   }
 
   #inputOf(consumed: Exclude<Consumed, { kind: "birth" | "restart" }>, now: number): TurnInput {
     switch (consumed.kind) {
-      case "message":
-        return messageInput(consumed.from, readPayload(consumed.payload), undefined, undefined, this.#part);
+      case "message": {
+        const input = messageInput(consumed.from, readPayload(consumed.payload), undefined, undefined, this.#part);
+        return consumed.isSetAside ? stepAside(input) : input;
+      }
       case "call":
         return this.#callInput(consumed);
       case "local":

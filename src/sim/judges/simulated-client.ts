@@ -26,6 +26,10 @@ export interface ClientPorts {
   parts(node: string): readonly SimulatedMachine[];
   /** The machine that has the service of the call. */
   owner(call: EncodedCall): SimulatedMachine;
+  /** What a request from outside calls the service. */
+  askedName(call: EncodedCall): string;
+  /** The kind of the key that is called, if it has one. */
+  kindOf(call: EncodedCall): string | undefined;
   /** The longest time between an answer and the next call. */
   thinkMs(): number;
   /**
@@ -86,13 +90,15 @@ export class SimulatedClient {
     return this.calls.map(({ args, ...call }) => ({ ...call, args: valuesOf(args) }));
   }
 
-  /** The client's calls to services of this name, or to all services, with their times and outcomes. */
+  /** The client's calls to the services or the kind of this name, or to all services, with their times and outcomes. */
   history(service: string | undefined): TimedCall[] {
     const asked = this.waitsSinceMs;
     return this.calls.flatMap((call, at) => {
       const askedAtMs = this.times[at]?.askedAtMs ?? (at === this.answers.length ? asked : undefined);
-      if (askedAtMs === undefined || call.service !== (service ?? call.service)) return [];
-      const noted = { client: this.name, method: call.method, args: valuesOf(call.args), askedAtMs };
+      const isOfKind = service !== undefined && this.#ports.kindOf(call) === service;
+      if (askedAtMs === undefined || !(isOfKind || call.service === (service ?? call.service))) return [];
+      const key = isOfKind ? call.service : undefined;
+      const noted = { client: this.name, method: call.method, args: valuesOf(call.args), key, askedAtMs };
       const outcome = this.answers[at];
       return [outcome === undefined ? noted : { ...noted, outcome, answeredAtMs: this.times[at]!.answeredAtMs }];
     });
@@ -152,7 +158,7 @@ export class SimulatedClient {
       this.#handling = process;
       process.driver!.submit(
         {
-          service: call.service,
+          service: this.#ports.askedName(call),
           method: call.method,
           args: valuesOf(call.args),
           via: "client",

@@ -9,6 +9,8 @@ export interface RecordedTurn extends TappedTurn {
   /** The position among all turns of the world. */
   readonly order: number;
   readonly node: string;
+  /** The turn was undone, and has the number of the next one. */
+  readonly isPostponed?: true;
 }
 
 interface Sent {
@@ -78,6 +80,11 @@ export class TurnHistory {
     this.executed++;
     node.last = turn.clock.turnNumber;
     if (this.#keepsTurns) node.turns.push(turn);
+  }
+
+  /** Adds a postponed turn. It changes no state, but makes a rebuild begin with the rows that it wanted to read. */
+  addPostponed(node: NodeHistory, turn: RecordedTurn): void {
+    if (this.#keepsTurns) node.turns.push({ ...turn, isPostponed: true });
   }
 
   /**

@@ -4,6 +4,7 @@
  * the traps (turn-traps.ts) when a turn runs.
  */
 import { assert } from "../../base/assert.ts";
+import { messageOf } from "../../base/error.ts";
 import type { ExternalRequest, KernelInput, TimeOfStep } from "../../kernel/contract/kernel-input.ts";
 import type { KernelEffect } from "../../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
@@ -15,6 +16,7 @@ import { type TrappedTurn, runTrapped } from "../time/turn-traps.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import type { TurnClock } from "../../turn/running/turn-ports.ts";
+import { isPostponed } from "../../turn/running/postponing.ts";
 
 type NextTurn = NonNullable<ReturnType<KernelCore["queue"]["next"]>>;
 
@@ -22,7 +24,8 @@ type NextTurn = NonNullable<ReturnType<KernelCore["queue"]["next"]>>;
 export type Consumed =
   | { readonly kind: "birth"; readonly incarnation: string }
   | { readonly kind: "restart" }
-  | { readonly kind: "message"; readonly from: string; readonly payload: Uint8Array }
+  /** `isSetAside`: the message only leaves its channel, to wait among the messages of the node to itself. */
+  | { readonly kind: "message"; readonly from: string; readonly payload: Uint8Array; readonly isSetAside: boolean }
   /** The `number`-th call of a client. `request` is the number that the driver gave to it. */
   | {
       readonly kind: "call";
@@ -60,6 +63,8 @@ export interface TapListener {
   acknowledged(peer: string, number: number): void;
   /** The handler threw, and its turn was undone. */
   failed(input: TurnInput, error: unknown): void;
+  /** The turn was undone, because its input has to wait for an erasure or a rebuild. The input comes again. */
+  postponed(turn: TappedTurn, why: string): void;
   /** Called between two turns: heap, channels and tables are consistent. */
   settled(): void;
 }
@@ -74,6 +79,11 @@ export interface TapPorts {
 
 /** The limit for consecutive ticks without a turn. Virtual time hardly passes in them, so the run would never end. */
 const maxIdleTicks = 1_000;
+
+/** For checks that run code of the program between two turns. */
+export function executorOf(kernel: Kernel): KernelCore["executor"] {
+  return coreOf(kernel).executor;
+}
 
 export class KernelTap {
   readonly #kernel: KernelCore;
@@ -182,7 +192,9 @@ export class KernelTap {
       const consumed = this.#consumed(input);
       this.#listener.begins(input, consumed, clock);
       const result = this.#turn(() => run(input, writer, clock, options));
-      if (result.kind === "failed") this.#listener.failed(input, result.error);
+      if (result.kind === "failed" && isPostponed(result.error))
+        this.#listener.postponed(this.#tapped(consumed, clock, result, undefined), messageOf(result.error));
+      else if (result.kind === "failed") this.#listener.failed(input, result.error);
       else {
         if (result.kind === "committed" && result.threw !== undefined) this.#listener.failed(input, result.threw);
         this.#ran(consumed, clock, result, undefined);
@@ -229,25 +241,23 @@ export class KernelTap {
   }
 
   #ran(consumed: Consumed, clock: TurnClock, result: TurnResult, parked: TappedTurn["parked"]): void {
+    if (consumed.kind === "call") this.#acknowledged.delete(consumed.request);
     // A request without a key that has changed nothing: no other turn depends on it, and the next one has its number.
     if (result.kind === "read") return;
     assert(result.kind === "committed", "a failed turn is undone");
     this.#unsettled = true;
-    this.#listener.ran({
-      clock,
-      wallMs: this.#turnWallMs,
-      randoms: this.#randoms,
-      consumed,
-      outputs: result.outputs,
-      parked,
-    });
+    this.#listener.ran(this.#tapped(consumed, clock, result, parked));
+  }
+
+  #tapped(consumed: Consumed, clock: TurnClock, { outputs }: TurnResult, parked: TappedTurn["parked"]): TappedTurn {
+    return { clock, wallMs: this.#turnWallMs, randoms: this.#randoms, consumed, outputs, parked };
   }
 
   #consumed(input: TurnInput): Consumed {
     const { channel } = this.#next?.input === input ? this.#next : {};
     if (channel !== undefined) {
       const { bytes, start } = channel.inbox.peek()!;
-      return { kind: "message", from: channel.peer, payload: bytes.slice(start) };
+      return { kind: "message", from: channel.peer, payload: bytes.slice(start), isSetAside: input.kind === "system" };
     }
     switch (input.kind) {
       case "request": {
@@ -256,7 +266,6 @@ export class KernelTap {
         // Only the clients of a world have sessions. Other requests are never run again for comparison.
         const [, client = "", number] = origin.key?.split(" ") ?? [];
         const acknowledged = this.#acknowledged.get(origin.request) ?? 0;
-        this.#acknowledged.delete(origin.request);
         return { kind: "call", client, number: Number(number), acknowledged, request: origin.request };
       }
       case "local":

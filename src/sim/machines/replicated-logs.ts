@@ -104,6 +104,9 @@ export function listenToLatest(
     failed(input, error) {
       if (isLatest()) listener.failed(input, error);
     },
+    postponed(turn, why) {
+      if (isLatest()) listener.postponed(turn, why);
+    },
     settled() {
       if (isLatest()) listener.settled();
     },

@@ -3,39 +3,57 @@
  */
 import { classOfService } from "../../service/service-class.ts";
 import { Service } from "../../service/service.ts";
-import { findMethod } from "../../turn/running/continuation.ts";
+import { classOfInstance } from "../../heap/classes/class-registry.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import type { ServiceClass } from "../../service/messages.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
 
 /** Calls that take a method to run in a later turn, up to the end of the statement, and the methods among their arguments. */
 const later = /\bturn\.(?:when|schedule|every|send)\([^;]*/g;
 const passed = /[(,]\s*this\.(#?[\w$]+)\s*(?=[,)])/g;
 
 /**
- * The messages of each service, and the methods that its class passes to `this.turn.when` and the like: `bank.transfer`.
+ * The messages of each named service and each kind, and the methods that its class passes to `this.turn.when` and the like: `bank.transfer`,
+ * `tickets.close`.
  */
-export function handlersOf(services: Iterable<readonly [name: string, service: object]>): ReadonlySet<string> {
-  const found = new Set<string>();
-  for (const [name, service] of services) {
-    for (const method of Object.keys(classOfService(service).messages ?? {})) found.add(`${name}.${method}`);
-    const prototypes = [...prototypesOf(service)];
-    for (const { constructor } of prototypes)
-      for (const [statement] of constructor.toString().matchAll(later))
-        for (const [, method = ""] of statement.matchAll(passed))
-          if (isMethod(service, prototypes, method)) found.add(`${name}.${method}`);
-  }
+export function handlersOf(state: NodeState, { kinds }: AppDefinition): string[] {
+  const classes = [
+    ...Array.from(state.services, ([name, service]) => [name, classOfService(service)] as const),
+    ...Array.from(kinds.all, ([name, { type }]) => [name, type] as const),
+  ];
+  return classes.flatMap(([name, type]) => Array.from(methodsOf(type), (method) => `${name}.${method}`));
+}
+
+/** The name by which `handlersOf` lists a handler that has run. All keys of a kind count as one service. */
+export function listedHandler(handler: string, { kinds }: AppDefinition): string {
+  if (kinds.all.size === 0) return handler;
+  const dot = handler.lastIndexOf(".");
+  const key = kinds.keyOf(handler.slice(0, dot));
+  return key === undefined ? handler : key.kind.name + handler.slice(dot);
+}
+
+function methodsOf(type: ServiceClass): ReadonlySet<string> {
+  const found = new Set(Object.keys(type.messages ?? {}));
+  const prototypes = [...prototypesOf(type)];
+  for (const { constructor } of prototypes)
+    for (const [statement] of constructor.toString().matchAll(later))
+      for (const [, method = ""] of statement.matchAll(passed)) if (isMethod(prototypes, method)) found.add(method);
   return found;
 }
 
-function* prototypesOf(service: object): Iterable<object> {
+function* prototypesOf({ prototype }: ServiceClass): Iterable<object> {
   for (
-    let type = Object.getPrototypeOf(service) as object | null;
+    let type = prototype as object | null;
     type !== null && type !== Service.prototype;
     type = Object.getPrototypeOf(type) as object | null
   )
     yield type;
 }
 
-/** Without calling a getter. */
-function isMethod(service: object, prototypes: readonly object[], name: string): boolean {
-  if (name.startsWith("#")) return findMethod(service, name) !== undefined;
-  return prototypes.some((each) => typeof Object.getOwnPropertyDescriptor(each, name)?.value === "function");
+/** Needs no instance, because a kind may have no key yet, and calls no getter. */
+function isMethod(prototypes: readonly object[], name: string): boolean {
+  if (!name.startsWith("#"))
+    return prototypes.some((each) => typeof Object.getOwnPropertyDescriptor(each, name)?.value === "function");
+  const chain = classOfInstance(Object.create(prototypes[0]!))?.chain ?? [];
+  return chain.some(({ info }) => info?.methods?.[name] !== undefined);
 }

@@ -7,7 +7,6 @@
  * that were tried are memoized.
  */
 import { isDeepStrictEqual } from "node:util";
-import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { bytesOf, valuesOf } from "./message-copies.ts";
 import { formatOutcome, formatValues } from "./format-values.ts";
@@ -32,13 +31,15 @@ export interface SequentialModel<S = any> {
   readonly calls: Readonly<Record<string, (state: S, ...args: any[]) => unknown>>;
   /** For services that keep things apart: of which part a call is, as `(key) => key`. It gets the call's arguments. Saves much time in long histories. */
   readonly part?: ((...args: any[]) => unknown) | undefined;
-  /** The name of the service, if others have methods of the same name. */
+  /** The name of the service, if others have methods of the same name. In a world it may name a kind; each key then has its own state. */
   readonly service?: string | undefined;
 }
 
 export interface ModelCall {
   readonly method: string;
   readonly args: readonly unknown[];
+  /** If the model is for a kind: the name of the key that is called. */
+  readonly key?: string | undefined;
 }
 
 /**
@@ -60,12 +61,16 @@ export class ModelRun {
   readonly #numbers = new Map<string, number>();
   readonly #known = new WeakMap<ModelCall, Map<number, { readonly to: number; readonly outcome: Outcome<unknown> }>>();
 
-  constructor(model: SequentialModel) {
+  readonly #hasAllPartitions: boolean;
+
+  /** `hasAllPartitions`: a state is a Map with the state of each partition, and not the state of one. */
+  constructor(model: SequentialModel, hasAllPartitions = false) {
     this.#model = model;
+    this.#hasAllPartitions = hasAllPartitions;
   }
 
   get first(): Explanation {
-    return { state: this.#numberOf(this.#model.start()), early: new Map() };
+    return { state: this.#numberOf(this.#hasAllPartitions ? new Map() : this.#model.start()), early: new Map() };
   }
 
   #numberOf(state: unknown): number {
@@ -89,17 +94,22 @@ export class ModelRun {
     let result = known.get(state);
     if (result === undefined) {
       const [copy] = valuesOf(this.#states[state]!);
+      const own = this.#hasAllPartitions ? this.#stateOfPartition(copy as Map<string, unknown>, call) : copy;
       try {
-        const value = this.#model.calls[call.method]!(copy, ...call.args);
+        const value = this.#model.calls[call.method]!(own, ...call.args);
         result = { to: this.#numberOf(copy), outcome: { ok: true, value } };
       } catch (error) {
-        // The other functions of the model may not throw.
-        if (error instanceof MaceKenError && error.code === "MK_WORLD_INVALID") throw error;
         result = { to: state, outcome: { ok: false, error: error as Error & Outcome<never>["error"] } };
       }
       known.set(state, result);
     }
     return result;
+  }
+
+  #stateOfPartition(partitions: Map<string, unknown>, call: ModelCall): unknown {
+    const partition = partitionOfCall(this.#model, call);
+    if (!partitions.has(partition)) partitions.set(partition, this.#model.start());
+    return partitions.get(partition);
   }
 
   /** The next explanation, if the call `id` gets this answer without another call taking effect before it. */
@@ -233,21 +243,8 @@ export function unexplained(calls: readonly TimedCall[], model: SequentialModel)
   return undefined;
 }
 
-export function partitionOfCall({ part: partition }: SequentialModel, { args }: ModelCall): string {
-  return partition === undefined ? "" : JSON.stringify(partition(...args));
-}
-
-/** The same model with one state for all parts. */
-export function withPartitions(model: SequentialModel): SequentialModel<Map<string, unknown>> {
-  const calls = Object.entries(model.calls).map(([method, call]) => [
-    method,
-    (partitions: Map<string, unknown>, ...args: unknown[]) => {
-      const partition = partitionOfCall(model, { method, args });
-      if (!partitions.has(partition)) partitions.set(partition, model.start());
-      return call(partitions.get(partition), ...args);
-    },
-  ]);
-  return { start: () => new Map(), calls: Object.fromEntries(calls) };
+export function partitionOfCall({ part: partition }: SequentialModel, { args, key = "" }: ModelCall): string {
+  return partition === undefined ? key : `${key} ${JSON.stringify(partition(...args))}`;
 }
 
 function unexplainedPartition(calls: readonly TimedCall[], run: ModelRun): string | undefined {

@@ -48,6 +48,14 @@ export function memberWith(nodes: Nodes, node: string, service: string): string 
   return declared?.parts === undefined ? node : nameOfPart(node, declared.app.partOf(service, declared.parts));
 }
 
+/** The name of the kind whose key a call is for; undefined for any other service. */
+export function kindOfCall(
+  nodes: Nodes,
+  call: { readonly node: string; readonly service: string },
+): string | undefined {
+  return nodes.get(call.node)?.app.kinds.keyOf(call.service)?.kind.name;
+}
+
 /** Why the nodes cannot have these parts; undefined if they can. */
 export function mistakeInParts(nodes: Nodes): { readonly what: string; readonly remedy: string } | undefined {
   for (const [node, { app, parts }] of nodes) {

@@ -2,6 +2,7 @@
  * What a user declares for the simulator and the model checker: nodes with their apps, the calls of clients, and the
  * properties that must hold. Checks the declaration, and runs no node.
  */
+import { formatName, nameOfPath } from "../../base/service-key.ts";
 import { isName, nodeOfAddress, serviceOfAddress, type Address } from "../../base/address.ts";
 import { validatePartCount, indexOfPart } from "../../base/part.ts";
 import type { Outcome } from "../../base/rejection.ts";
@@ -27,7 +28,7 @@ export const everythingEnds = "everything pending finishes";
 export interface ClientCall {
   /** The node that is called. */
   readonly node: string;
-  /** The service that is called. */
+  /** The service that is called. For a key, this is its name as it is written in addresses. */
   readonly service: string;
   /** The message. */
   readonly method: string;
@@ -110,15 +111,16 @@ export interface WorldView {
   readonly nodes: readonly string[];
   /**
    * The service at an address, as it was after the node's last turn. Undefined if the node has departed or is not born
-   * yet. Errors: MK_WORLD_INVALID when the world has no such service.
+   * yet, or if the key does not exist. For a key of a kind, give its parameters: `service<Ticket>("desk/tickets", org, id)`.
+   * Errors: MK_WORLD_INVALID when the world has no such service.
    */
-  service<T>(address: Address): T | undefined;
+  service<T>(address: Address, ...key: string[]): T | undefined;
   /**
-   * The services of this name on all nodes that have one, in the order of the nodes. Errors: MK_WORLD_INVALID when no
-   * node has one.
+   * The services of this name on all nodes that have one, in the order of the nodes. For the name of a kind, all
+   * keys of that kind, in the order of their addresses. Errors: MK_WORLD_INVALID when no node has such a service or kind.
    */
   services<T>(name: string): readonly T[];
-  /** Messages on their way between nodes, the oldest of each channel first. */
+  /** The program's messages on their way between nodes, the oldest of each channel first. */
   readonly messages: readonly MessageView[];
   /** The answers that a client has got so far, in order. Errors: MK_WORLD_INVALID when the world has no such client. */
   answers(client: string): readonly Outcome<unknown>[];
@@ -385,11 +387,15 @@ export class WorldDefinition {
     const mistake = mistakeInParts(this.nodes);
     if (mistake !== undefined) throw invalidWorld(mistake.what, { remedy: mistake.remedy });
     const clients = Object.entries(options.clients ?? {});
-    this.clients = new Map(clients.map(([client, calls]) => [client, typeof calls === "function" ? [] : calls]));
+    this.clients = new Map(
+      clients.map(([client, calls]) => [
+        client,
+        typeof calls === "function" ? [] : Array.from(calls, (made) => this.#resolveCall(client, made)),
+      ]),
+    );
     this.programs = new Map(
       clients.flatMap(([client, calls]) => (typeof calls === "function" ? [[client, calls] as const] : [])),
     );
-    for (const [client, calls] of this.clients) for (const made of calls) this.#validateCall(client, made);
     this.properties = (options.properties ?? []).map(namedProperty);
     const texts = this.properties.map(({ name }) => name);
     const twice = texts.find((name, index) => texts.indexOf(name) !== index);
@@ -411,14 +417,23 @@ export class WorldDefinition {
       throw invalidWorld(`a group in \`symmetric\` has both nodes and clients: ${group.join(", ")}`, { remedy });
   }
 
-  #validateCall(client: string, made: ClientCall): void {
+  /** Returns the call with the stored name of its key, which `call` cannot know. Errors: MK_WORLD_INVALID. */
+  #resolveCall(client: string, made: ClientCall): ClientCall {
     const { node, service } = made ?? {};
     if (node === undefined || service === undefined)
       throw invalidWorld(`client ${client} has something else than a call`, {
         remedy: 'Make calls with call<Bank>("bank/bank").balance("ann"); a program yields them.',
       });
-    if (!(this.nodes.get(node)?.app.has(service) ?? false))
-      throw invalidWorld(`client ${client} calls ${node}/${service}, which is no service of this world`);
+    const app = this.nodes.get(node)?.app;
+    const kind = app?.kinds.all.get(service);
+    if (kind !== undefined && app?.has(service) === false)
+      throw invalidWorld(`client ${client} calls ${node}/${service}, which is a kind, without a key`, {
+        remedy: `Write call<typeof ${kind.type.name}>("${node}/${service}")(${kind.params.join(", ")}).`,
+      });
+    if (app?.has(service) !== true)
+      throw invalidWorld(`client ${client} calls ${node}/${formatName(service)}, which is no service of this world`);
+    const stored = app.kinds.storedName(service);
+    return stored === service ? made : { ...made, service: stored };
   }
 
   /** The call that a client makes after these answers; undefined if it makes no more. */
@@ -432,8 +447,7 @@ export class WorldDefinition {
       return made;
     });
     if (next.done === true) return undefined;
-    this.#validateCall(client, next.value);
-    return next.value;
+    return this.#resolveCall(client, next.value);
   }
 
   /** The possible outcomes of an effect: one at least. Errors: MK_WORLD_INVALID. */
@@ -474,30 +488,43 @@ export function messageView({ node: from, part }: Member, peer: string, payload:
  */
 export class WorldNames {
   readonly #definition: WorldDefinition;
-  readonly #known = new Set<string>();
+  /** The stored names, by address. */
+  readonly #known = new Map<string, string>();
   readonly #knownServices = new Set<string>();
 
   constructor(definition: WorldDefinition) {
     this.#definition = definition;
   }
 
-  validateAddress(address: Address): void {
-    if (this.#known.has(address)) return;
+  /** The stored name of the service at an address, or of the key with these parameters if the address is that of a kind. */
+  serviceAt(given: Address, key: readonly string[]): string {
+    const address = key.length === 0 ? given : addressOfKey(given, key);
+    const known = this.#known.get(address);
+    if (known !== undefined) return known;
     const app = this.#definition.nodes.get(nodeOfAddress(address))?.app;
     if (app === undefined)
       throw invalidWorld(
         `a property asks for ${address}, and there is no node ${JSON.stringify(nodeOfAddress(address))}`,
       );
-    if (!app.has(serviceOfAddress(address)))
-      throw invalidWorld(
-        `a property asks for ${address}, and the node has no service ${JSON.stringify(serviceOfAddress(address))}`,
-      );
-    this.#known.add(address);
+    const service = serviceOfAddress(address);
+    if (!app.has(service)) {
+      const kind = app.kinds.all.get(serviceOfAddress(given));
+      if (kind === undefined)
+        throw invalidWorld(
+          `a property asks for ${given}, and the node has no ${key.length === 0 ? "service" : "kind"} ${JSON.stringify(serviceOfAddress(given))}`,
+        );
+      throw invalidWorld(`a property asks for ${given}, and does not give the parameters of ${kind.path}`, {
+        remedy: `Write view.service("${given}", ${kind.params.join(", ")}), or view.services("${kind.name}") for all keys.`,
+      });
+    }
+    const stored = app.kinds.storedName(service);
+    this.#known.set(address, stored);
+    return stored;
   }
 
   requireService(name: string): void {
     if (this.#knownServices.has(name)) return;
-    if (![...this.#definition.nodes.values()].some(({ app }) => app.has(name)))
+    if (![...this.#definition.nodes.values()].some(({ app }) => app.has(name) || app.kinds.all.has(name)))
       throw invalidWorld(`a property asks for the services ${JSON.stringify(name)}, and no node has one`);
     this.#knownServices.add(name);
   }
@@ -534,8 +561,23 @@ export function world(options: WorldOptions): WorldDefinition {
 }
 
 /**
+ * A function of a key that returns the calls for it. `T` is the class of a kind; for any other type this adds nothing.
+ * @group Supporting types
+ */
+export type KindCalls<T> = 0 extends 1 & T
+  ? unknown
+  : T extends new (
+        ...key: infer K
+      ) => infer S
+    ? (...key: K) => Calls<S>
+    : unknown;
+
+/**
  * A call of a client to a service: `call<Bank>("bank/bank").transfer("ann", "bob", 5)`. This only describes the call;
  * the client makes it later, in its order.
+ *
+ * For a kind, give the class and then the key: `call<typeof Ticket>("desk/tickets")(org, id).close()`. Throws MK_ADDRESS_INVALID if a
+ * parameter is empty or too long.
  * @example
  * const there = call<Bank>("bank/bank");
  * world({
@@ -543,11 +585,19 @@ export function world(options: WorldOptions): WorldDefinition {
  *   clients: { ann: [there.balance("ann"), there.balance("bob")] },
  * });
  */
-export function call<T>(address: Address): Calls<T> {
+export function call<T>(address: Address): Calls<T> & KindCalls<T> {
   const node = nodeOfAddress(address);
   const service = serviceOfAddress(address);
   const make =
     (method: string) =>
     (...args: readonly unknown[]): ClientCall => ({ node, service, method, args });
-  return new Proxy({}, { get: (_, name) => (typeof name === "string" ? make(name) : undefined) }) as Calls<T>;
+  // Only the world knows whether the address is that of a kind, so the result serves for both.
+  const ofKey = (...key: string[]): object => call<object>(addressOfKey(address, key));
+  return new Proxy(ofKey, { get: (_, name) => (typeof name === "string" ? make(name) : undefined) }) as Calls<T> &
+    KindCalls<T>;
+}
+
+/** The address by which a caller that knows no owners reaches a key. Errors: MK_ADDRESS_INVALID. */
+function addressOfKey(kind: Address, key: readonly string[]): Address {
+  return `${nodeOfAddress(kind)}/${nameOfPath([serviceOfAddress(kind), ...key])}`;
 }

@@ -61,13 +61,13 @@ function absentIn(view: WorldView, read: (view: WorldView) => unknown): Reason |
   let absent: Reason | undefined;
   const watched: WorldView = {
     nodes: view.nodes,
-    service<T>(address: Address): T | undefined {
-      const found = view.service<T>(address);
+    service<T>(address: Address, ...key: string[]): T | undefined {
+      const found = view.service<T>(address, ...key);
       const node = address.slice(0, address.indexOf("/"));
       absent =
         found === undefined
           ? {
-              because: `there is no ${address} at this time, because ${node} has departed, or has no service for this key yet`,
+              because: `there is no ${[address, ...key].join("/")} at this time, because ${node} has departed, or has no service for this key yet`,
               remedy: `Write \`?.\` instead of \`!.\` after service("${address}"), and say what holds without it.`,
             }
           : undefined;

@@ -1,0 +1,35 @@
+/**
+ * Inputs that wait for a large erasure or for the rebuild of a list (turn/running/postponing.ts). In a search, such an input has no turn,
+ * so its event is not enabled. As in the kernel (kernel/waiting/retry-lanes.ts), a waiting message holds up only the later messages of its
+ * sender to the same service, and a peer's message first leaves its channel.
+ */
+import { keptFor } from "../../turn/set-aside.ts";
+import { incompletePart } from "../../turn/lists/global-rows.ts";
+import { handlerOf, type TurnInput } from "../../turn/running/turn-input.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+
+/** Whether any input can be postponed in this state. In most worlds that never happens. */
+export function mayPostpone(state: NodeState): boolean {
+  if (state.erasing !== undefined) return true;
+  for (const list of state.lists?.values() ?? [])
+    if (list.rebuild !== undefined || incompletePart(state, list) !== undefined) return true;
+  return false;
+}
+
+/** For each of the node's messages to itself, the lane in which it keeps its order while it waits. */
+export function lanesOfLocal(state: NodeState): string[] {
+  return Array.from(state.local, ([id, message]) => laneOf({ kind: "local", id }, state, keptFor(message)));
+}
+
+/** Whether an earlier message of this peer to the same service has left the channel, and has not run yet. */
+export function isBehindSetAside(input: TurnInput, state: NodeState, peer: string): boolean {
+  for (const [id, message] of state.local)
+    if (keptFor(message) === peer && laneOf({ kind: "local", id }, state, peer) === laneOf(input, state, peer))
+      return true;
+  return false;
+}
+
+function laneOf(input: TurnInput, state: NodeState, peer = ""): string {
+  const handler = handlerOf(input, state);
+  return `${peer} to ${handler.slice(0, handler.lastIndexOf("."))}`;
+}

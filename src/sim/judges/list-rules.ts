@@ -1,0 +1,76 @@
+/**
+ * The invariants of lists, which the simulator and the model checker assert in every world: the stored rows equal their functions, the
+ * index that readers use has the stored rows, and part 0's copy of a global list is right whenever no rows are on their way.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { formatName } from "../../base/service-key.ts";
+import type { TurnExecutor } from "../../turn/executor.ts";
+import { isUpkeep } from "../../turn/keys/upkeep.ts";
+import { areSameRows, groupOfRow, rowsIn } from "../../turn/lists/row-format.ts";
+import type { RowSource } from "../../turn/running/turn-keys.ts";
+import type { RowTable } from "../../turn/state/key-tables.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import { afterAll } from "../../turn/state/sorted-texts.ts";
+import { runTrapped } from "../time/turn-traps.ts";
+
+/** The name of a property that every world has. */
+export const listsAreRight = "the rows of lists equal their functions";
+
+/**
+ * Runs the functions of all lists for all keys, between two turns, and describes the first key whose stored rows differ. `nowMs`: what a
+ * function gets that reads the clock.
+ */
+export function findDrift(executor: TurnExecutor, nowMs: number): string | undefined {
+  try {
+    const clock = { now: nowMs, turnNumber: 0, lastId: 0 };
+    // A function that uses chance must not draw from the choices of the world, or checking would change the run.
+    const drift = runTrapped({ wallMs: nowMs, random: () => 1 / Math.PI }, () => executor.findListDrift(clock));
+    return drift && `${drift}; the function may only read stored fields of its own key`;
+  } catch (error) {
+    if (error instanceof MaceKenError && error.code === "MK_LIST_FAILED") return error.message;
+    throw error;
+  }
+}
+
+/** Describes the first list whose index in memory differs from its stored rows. */
+export function findWrongIndex({ state, keyIndexes }: TurnExecutor): string | undefined {
+  for (const [id, { rows, copies }] of state.lists ?? []) {
+    const tables = [rows, ...Array.from(copies?.values() ?? [], (copy) => copy.rows)];
+    if (!tables.every((table) => isIndexOf(table, keyIndexes!.lists.stored.indexOf(table))))
+      return `readers of the list ${id} get other rows or counts than are stored`;
+  }
+  return undefined;
+}
+
+function isIndexOf(table: RowTable, index: RowSource): boolean {
+  const stored = [...table.values()].flatMap(rowsIn).sort();
+  if (!areSameRows(stored, index.first(Infinity, "", afterAll))) return false;
+  const counts = new Map<string, number>();
+  for (const group of stored.map(groupOfRow)) counts.set(group, (counts.get(group) ?? 0) + 1);
+  return [...counts].every(([group, count]) => index.count(group) === count);
+}
+
+/**
+ * Describes the first global list of which part 0 has other rows than the part that they come from. Call it only when no messages are on
+ * their way between the two parts.
+ */
+export function findStaleCopy(first: NodeState, other: NodeState): string | undefined {
+  if (hasUpkeepMessage(first) || hasUpkeepMessage(other)) return undefined;
+  const { index } = other.part!;
+  for (const [id, { isGlobal, source, rows }] of other.lists ?? []) {
+    const collected = first.lists?.get(id);
+    // During a deployment, the two parts may have different functions.
+    if (!isGlobal || collected?.isGlobal !== true || collected.source !== source) continue;
+    const copy = collected.copies?.get(index);
+    if (copy?.isComplete !== true || copy.source !== source)
+      return `part 0 waits for the rows of part ${index} in the list ${id}, and none are on their way`;
+    for (const name of [...rows.keys(), ...copy.rows.keys()])
+      if (!areSameRows(rows.get(name), copy.rows.get(name)))
+        return `part 0 has other rows for ${formatName(name)} in the list ${id} than part ${index}, and none are on their way`;
+  }
+  return undefined;
+}
+
+function hasUpkeepMessage({ local }: NodeState): boolean {
+  return [...local.values()].some((message) => "request" in message && isUpkeep(message.request));
+}
