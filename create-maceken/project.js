@@ -65,7 +65,7 @@ function copyFiles(here, folder, framework) {
     return copy("page/page.css", "app/page.css");
   }
   copy("page", "public");
-  // Both services are in the node of the web server.
+  // All services are in the node of the web server.
   const page = join(folder, "public/index.html");
   if (framework !== undefined) writeFileSync(page, readFileSync(page, "utf8").replace(/"\/nodes\/\w+"/g, '"/api"'));
 }

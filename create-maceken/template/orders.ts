@@ -1,23 +1,35 @@
-import { app, ref, Service, type Messages, type Ref } from "maceken";
+import { app, ref, Service, type Messages } from "maceken";
+import { Order } from "./order.ts";
 import type { Item, Stock } from "./stock.ts";
 
-export class Orders extends Service {
-  static readonly messages: Messages<Orders> = {
+export class Customer extends Service {
+  static readonly messages: Messages<Customer> = {
     place: true, // what others may call
-    list: { readOnly: true },
+    latest: { readOnly: true }, // a web page can listen to this
   };
-  readonly stock: Ref<Stock> = ref<Stock>("stock/stock"); // another process
-  readonly placed: { item: Item; count: number }[] = []; // fields are durable
+  readonly name: string;
+  placed = 0; // fields are durable
+  items = 0;
 
-  async place(item: Item, count: number): Promise<number> {
-    await this.stock.take(item, count); // once, whichever process is killed
-    this.placed.push({ item, count }); // continues here, also after a restart
-    return this.placed.length; // sent when all of this is on disk
+  constructor(name: string) {
+    super();
+    this.name = name;
   }
-  list(): { item: Item; count: number }[] {
-    return this.placed;
+  async place(item: Item, count: number): Promise<number> {
+    // A call to another process. It runs once, whichever is killed.
+    await ref<Stock>("stock/stock").take(item, count);
+    const id = ++this.placed; // continues here, also after a restart
+    this.items += count;
+    await ref(Order, this.name, `${id}`).create(`${count} × ${item}`);
+    return id; // sent when all of this is on disk
+  }
+  latest(after?: string) {
+    // Order declares this list. Each customer has its own.
+    const page = Order.lists.all().page({ reverse: true, limit: 5, after });
+    return { ...page, items: this.items };
   }
 }
 
 export default app({ version: 1, failure: "hold" }) // bugs wait for the fix
-  .service("orders", () => new Orders());
+  .keyed("customers/:customer", Customer)
+  .keyed("customers/:customer/orders/:id", Order);

@@ -52,9 +52,18 @@ for (const framework of [undefined, "express", "hono", "next"]) {
       if (pictures !== undefined) writeFileSync(join(pictures, `${framework}-${node}.png`), await browser.picture());
       await shows(new RegExp(`running[^]*running[^]*${++orders} ordered \\+ ${150 - orders} in stock`));
     }
+    while (orders < 6) {
+      await click("#pears");
+      orders++;
+    }
+    await shows(/No\. 6[^]*No\. 2/);
+    await click("#older");
+    await shows(/running[^N]*No\. 1\b/);
+    await click("#orders li button");
+    await shows(/No\. 1\b[^]*shipped/);
     if (framework === undefined) await demandOnlyThePage(url);
     await project.kill();
-    assert.match(await project.run(["--import", "maceken/register", "--test", "shop.test.ts"]), /pass [12]\n/);
+    assert.match(await project.run(["--import", "maceken/register", "--test", "shop.test.ts"]), /pass [23]\n/);
     if (framework === "next") await project.build();
   });
 }

@@ -32,6 +32,8 @@ const twin = (modules: Readonly<Record<string, string>>, which: "racy" | "correc
   write(Object.fromEntries(Object.entries(modules).map(([node, text]) => [node, moduleOf(node, text, which)])));
 const copies = (place: string, ...names: string[]): string[] =>
   write(Object.fromEntries(names.map((name) => [name, readFileSync(inProject(`${place}/${name}.ts`), "utf8")])));
+/** The two apps of a new project. The third file is a module that one of them imports. */
+const template = (): string[] => copies("create-maceken/template", "orders", "stock", "order").slice(0, 2);
 
 function assertEnds({ code, stdout, stderr }: Ended, expected: number, text: RegExp): void {
   assert.equal(code, expected, stdout + stderr);
@@ -62,9 +64,9 @@ export default app({ version: 1 }).service("desk", () => new Desk());`,
 });
 
 test("the template passes with the values of its state, and so does the world that is printed", async () => {
-  const apps = copies("create-maceken/template", "orders", "stock");
+  const apps = template();
   const ended = await check(...apps);
-  assertEnds(ended, exitCode.ok, /orders\.place\("apples" \| "pears", 1 \| 100/);
+  assertEnds(ended, exitCode.ok, /customers\/\*\.place\("apples" \| "pears", 1 \| 100/);
   assert.doesNotMatch(ended.stdout, /holds/);
   folder.write("kept.ts", (await check(...apps, "--print-world")).stdout);
   assertEnds(await check("kept.ts"), exitCode.ok, /write what must hold here/);
@@ -106,7 +108,7 @@ test("what cannot be called is named, and a search of nothing or of a part is no
   ])
     assertEnds(ended, exitCode.incomplete, why);
   assertEnds(
-    await check(...copies("create-maceken/template", "orders", "stock"), "--max-states", "5"),
+    await check(...template(), "--max-states", "5"),
     exitCode.incomplete,
     /a world of orders[^]*stopped before its end/,
   );

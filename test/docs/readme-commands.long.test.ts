@@ -52,7 +52,7 @@ async function tryOut(folder: string, start: string, calls: readonly string[]): 
   dev.stdout.on("data", (bytes: Buffer) => (said += String(bytes)));
   const address = (name: string): string | undefined => new RegExp(`localhost:\\d+/${name}`).exec(said)?.[0];
   // They start side by side.
-  for (let waited = 0; !["orders", "stock"].every(address); waited += 20) {
+  for (let waited = 0; !["customers", "stock"].every(address); waited += 20) {
     assert.ok(waited < patienceMs && dev.exitCode === null, said);
     await delay(20);
   }
@@ -70,7 +70,7 @@ async function tryOut(folder: string, start: string, calls: readonly string[]): 
   for (const pid of pids) assert.throws(() => process.kill(pid, 0), { code: "ESRCH" });
 }
 
-test("in a clone: two services that survive kill -9", async () => {
+test("in a clone: two nodes that survive kill -9", async () => {
   const folder = join(root, "clone");
   execFileSync("git", ["clone", "--quiet", "--depth=1", `file://${repository}`, folder]);
   // What is built here.
@@ -109,5 +109,5 @@ test("from an empty folder, with the tarball: a project that survives kill -9, a
   const shown = modules(readme).get("orders.ts")!;
   assert.equal(`// orders.ts\n${readFileSync(join(shop, "orders.ts"), "utf8")}`, shown.text);
   await type(shop, "npm test");
-  await tryOut(shop, start, blockWith("orders/place", guide));
+  await tryOut(shop, start, blockWith("ann/place", guide));
 });

@@ -45,9 +45,9 @@ before(() => {
     "vite",
     "vitest",
   ]);
-  // The README shows one of the two services of a new project.
-  const stock = readDocument("create-maceken/template/stock.ts");
-  writeFiles(project, { [join(folderOf("README.md"), "stock.ts")]: stock });
+  // The README shows one file of a new project, which imports these.
+  for (const file of ["order.ts", "stock.ts"])
+    writeFiles(project, { [join(folderOf("README.md"), file)]: readDocument(`create-maceken/template/${file}`) });
   const wrong = modules(
     'text\n```ts\n// wrong.ts\nimport { Service } from "maceken";\nexport const n: number = Service.name;\n```\n',
   );

@@ -12,10 +12,12 @@ const blocks = modules(readDocument("docs/guide/testing.md"));
 const template = join(repository, "create-maceken/template");
 writeFiles(folder, {
   "package.json": '{ "type": "module" }',
+  // One module loads both, so that the folder is not removed between the two.
+  "both.ts": 'import "./page/shop.test.ts";\nimport "./project/shop.test.ts";\n',
   ...Object.fromEntries([...blocks].map(([name, { text }]) => [`page/${name}`, text])),
   ...Object.fromEntries(
     readdirSync(template).map((name) => [`project/${name}`, readFileSync(join(template, name), "utf8")]),
   ),
 });
 
-for (const file of ["page/shop.test.ts", "project/shop.test.ts"]) await import(pathToFileURL(join(folder, file)).href);
+await import(pathToFileURL(join(folder, "both.ts")).href);

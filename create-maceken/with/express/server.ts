@@ -7,7 +7,7 @@ const node = await startNode({ app: shop, name: "shop", data: process.env["SHOP_
 const server = express();
 // For the page's button, under `npm run dev`.
 if (process.env["SHOP_MAY_BE_KILLED"]) server.delete("/api", () => void process.kill(process.pid, "SIGKILL"));
-server.use(node.middleware); // POST /api/orders/place, and all other messages
+server.use(node.middleware); // POST /api/customers/ann/place, and all other messages
 
 server.use(express.static("public"));
 // The page has no bundler, so it loads the client as it is.

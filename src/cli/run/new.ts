@@ -5,7 +5,7 @@ import { packageFile } from "../command/package-files.ts";
 
 export const command: CommandSpec = {
   name: "new",
-  summary: "make a project with two services, a live page, tests and settings",
+  summary: "make a project with a small shop, a live page, tests and settings",
   arguments: [{ name: "FOLDER", help: "where; new or empty" }],
   options: {
     with: {

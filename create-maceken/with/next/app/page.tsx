@@ -5,29 +5,33 @@ import type { default as shop, Item } from "../shop.ts"; // types, no code
 
 // `next dev` reloads the page when its server is back. With `keep`, orders that still wait are sent after that.
 const api = browserClient<typeof shop>("/api", { keep: "shop" });
+const ann = api.customers("ann");
 const useLive = <R,>(live: Live<R>) => useSyncExternalStore(live.subscribe, live.now, live.now);
 
 export default function Page() {
-  // Each is kept up to date by the node, also after a restart.
-  const { value: placed = [], isFresh, error } = useLive(api.orders.list.live());
+  const [cursor, setCursor] = useState<string>(); // undefined for the first page of the list
+  // Each live answer is kept up to date by the node, also after a restart.
+  const { value: latest, isFresh, error } = useLive(ann.latest.live(cursor));
   const { value: apples } = useLive(api.stock.left.live("apples"));
   const { value: pears } = useLive(api.stock.left.live("pears"));
   const [waiting, setWaiting] = useState(0);
   const [problem, setProblem] = useState("");
 
-  async function order(item: Item): Promise<void> {
+  // A call is repeated until it is answered, and runs once.
+  async function waitFor(call: Promise<unknown>): Promise<void> {
     setWaiting((count) => count + 1);
     setProblem("");
-    await api.orders.place(item, 1).catch((error: Error) => setProblem(error.message)); // repeated until it is answered; runs once
+    await call.catch((error: Error) => setProblem(error.message));
     setWaiting((count) => count - 1);
   }
+  const order = (item: Item) => waitFor(ann.place(item, 1));
+  const ship = (id: string) => waitFor(api.orders("ann", id).ship());
   function orderMany(): void {
     for (let i = 0; i < 20; i++) setTimeout(() => order(i % 3 === 2 ? "pears" : "apples"), 500 * i);
   }
 
-  const ordered = placed.reduce((sum, { count }) => sum + count, 0);
+  const ordered = latest?.items ?? 0;
   const left = apples === undefined || pears === undefined ? undefined : apples + pears;
-  const rows = placed.map(({ item, count }, i) => <li key={i}>No. {i + 1}<b>{count} × {item}</b></li>);
   return (
     <>
       <h1>Shop</h1>
@@ -38,13 +42,26 @@ export default function Page() {
         <button id="pears" onClick={() => order("pears")}>Order pears</button>
       </nav>
       <main>
-        <Card id="orders" title="Orders" isFresh={isFresh}>
-          {waiting > 0 && <li className="waiting">{waiting} waiting</li>}
-          {rows.slice(waiting > 0 ? -5 : -6).reverse()}
+        <Card id="orders" title="Ann's orders" isFresh={isFresh}>
+          <ul>
+            {waiting > 0 && <li className="waiting">{waiting} waiting</li>}
+            {latest?.rows.map(({ id, text, isShipped }) => (
+              <li key={id}>
+                No. {id}<b>{text}</b>
+                <button disabled={isShipped} onClick={() => ship(id)}>{isShipped ? "shipped" : "ship"}</button>
+              </li>
+            ))}
+          </ul>
+          <footer>
+            <button id="newest" disabled={cursor === undefined} onClick={() => setCursor(undefined)}>Newest</button>
+            <button id="older" disabled={latest?.next === undefined} onClick={() => setCursor(latest?.next)}>Older</button>
+          </footer>
         </Card>
         <Card id="stock" title="Stock" isFresh={isFresh}>
-          <li>apples<b>{apples}</b></li>
-          <li>pears<b>{pears}</b></li>
+          <ul>
+            <li>apples<b>{apples}</b></li>
+            <li>pears<b>{pears}</b></li>
+          </ul>
         </Card>
       </main>
       <p role="status">
@@ -63,7 +80,7 @@ function Card({ id, title, isFresh, children }: { id: string; title: string; isF
         <span>{isFresh ? "running" : "away"}</span>
         <button className="kill" onClick={kill}>kill -9</button>
       </header>
-      <ul>{children}</ul>
+      {children}
     </section>
   );
 }

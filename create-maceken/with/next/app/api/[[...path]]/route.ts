@@ -1,6 +1,6 @@
 import { node } from "../../../node.ts";
 
-// POST /api/orders/place, and all other messages.
+// POST /api/customers/ann/place, and all other messages.
 const handle = (request: Request): Promise<Response> => node.fetch(request);
 export { handle as GET, handle as POST };
 
