@@ -1,0 +1,179 @@
+/**
+ * `npm run bench:lists`: what a list adds to a write, what a page takes, and how long erasing an organisation takes, in a node with a
+ * synced log. The same page and the same write run on PostgreSQL with an index.
+ */
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import pg from "pg";
+import { startNode } from "#maceken/index.js";
+import { TurnExecutor } from "#maceken/turn/executor.js";
+import { campaignOptions } from "../test/lib/campaign-command.ts";
+import { findPostgres, PostgresServer } from "../test/lib/postgres.ts";
+import { deskApp, pageRows } from "./programs/listed.ts";
+
+const { keys, tickets } = campaignOptions({
+  command: "npm run bench:lists",
+  about:
+    "Measures writes, pages and erasing in a node with a list, beside the same node without it, and beside PostgreSQL with an index.",
+  options: {
+    keys: { default: 50_000, help: "the tickets of all organisations together; also try 1000000" },
+    tickets: { default: 50_000, help: "the tickets of one organisation" },
+  },
+  again: "Each run takes the same keys.",
+});
+
+const orgs = Math.ceil(keys / tickets);
+const rounds = 5;
+const callsInFlight = 1_000;
+const fillBatch = 5_000;
+
+/** The n-th step goes to this ticket. A large prime spreads the steps over all keys. */
+function keyOfStep(step: number): { readonly org: string; readonly n: number } {
+  const index = (step * 104_729) % (orgs * tickets);
+  return { org: `org${Math.floor(index / tickets)}`, n: index % tickets };
+}
+
+type Step = (key: { readonly org: string; readonly n: number }) => Promise<unknown>;
+let lastStep = 0;
+
+async function medianOfRounds(round: () => Promise<number>): Promise<number> {
+  // The first round lets the engine compile the code.
+  await round();
+  const figures: number[] = [];
+  for (let i = 0; i < rounds; i++) figures.push(await round());
+  return figures.sort((a, b) => a - b)[Math.floor(rounds / 2)]!;
+}
+
+/** The time from one call to its answer, µs. */
+function latencyOf(step: Step, steps: number): Promise<number> {
+  return medianOfRounds(async () => {
+    const began = performance.now();
+    for (let i = 0; i < steps; i++) await step(keyOfStep(++lastStep));
+    return ((performance.now() - began) * 1_000) / steps;
+  });
+}
+
+/** The processor time of all threads for one of many calls in flight, µs. */
+function processorTimeOf(step: Step, steps: number): Promise<number> {
+  return medianOfRounds(async () => {
+    const before = process.cpuUsage();
+    for (let done = 0; done < steps; done += callsInFlight)
+      await Promise.all(Array.from({ length: callsInFlight }, () => step(keyOfStep(++lastStep))));
+    const { user, system } = process.cpuUsage(before);
+    return (user + system) / steps;
+  });
+}
+
+/** The longest turn while `work` runs, ms. */
+async function maxTurnMsOf(work: () => Promise<void>): Promise<number> {
+  const { run } = TurnExecutor.prototype;
+  let maxMs = 0;
+  TurnExecutor.prototype.run = function (...args) {
+    const began = performance.now();
+    const result = run.apply(this, args);
+    maxMs = Math.max(maxMs, performance.now() - began);
+    return result;
+  };
+  try {
+    await work();
+  } finally {
+    TurnExecutor.prototype.run = run;
+  }
+  return maxMs;
+}
+
+function print(what: string, figure: number, unit: string): void {
+  console.log(
+    `${what.padEnd(64)}${figure
+      .toPrecision(3)
+      .replace(/.*e.*/, (text) => `${Number(text)}`)
+      .padStart(8)} ${unit}`,
+  );
+}
+
+/** Returns the processor time of a write. */
+async function measureNode(hasList: boolean): Promise<number> {
+  const data = mkdtempSync(fileURLToPath(new URL("../.maceken-lists-", import.meta.url)));
+  const node = await startNode({ app: deskApp(hasList), name: "desk", data, slowTurnMs: 0, onNote() {} });
+  try {
+    const org = node.client("orgs");
+    const ticket = node.client("tickets");
+    for (let each = 0; each < orgs; each++)
+      for (let from = 0; from < tickets; from += fillBatch)
+        await org(`org${each}`).fill(hasList, from, Math.min(tickets, from + fillBatch));
+    const write: Step = (key) => ticket(key.org, `${key.n}`).toggle();
+    if (hasList) {
+      const { rows, total } = await org("org0").page(tickets);
+      assert.deepEqual([rows.length, total], [pageRows, tickets]);
+      print(
+        "a page of 25 with its count, node.client()",
+        await latencyOf((key) => org(key.org).page(key.n), 2_000),
+        "µs",
+      );
+      print("one write at a time, synced, node.client()", await latencyOf(write, 300), "µs");
+    }
+    const writeTime = await processorTimeOf(write, 10_000);
+    print(`processor time of a write, ${hasList ? "which moves a row" : "without a list"}`, writeTime, "µs");
+    if (hasList) await measureErasing(org("org0"));
+    return writeTime;
+  } finally {
+    await node.stop();
+    rmSync(data, { recursive: true });
+  }
+}
+
+/** A message that makes the organisation again is answered when the erasure is over. */
+async function measureErasing(org: {
+  leave(): Promise<void>;
+  fill(hasList: boolean, from: number, below: number): Promise<void>;
+  page(below: number): Promise<{ readonly total: number }>;
+}): Promise<void> {
+  const began = performance.now();
+  const maxMs = await maxTurnMsOf(async () => {
+    await org.leave();
+    await org.fill(true, 0, 1);
+  });
+  print(`erasing an organisation with ${tickets} tickets`, (performance.now() - began) / 1_000, "s");
+  print("its longest turn", maxMs, "ms");
+  assert.equal((await org.page(tickets)).total, 1);
+}
+
+async function measurePostgres(): Promise<void> {
+  const server = await PostgresServer.create({ shared_buffers: "1GB" });
+  const client = new pg.Client(server.url);
+  await client.connect();
+  try {
+    await client.query(`
+      CREATE TABLE tickets (org text, id text, title text, status text, opened_at int, PRIMARY KEY (org, id));
+      INSERT INTO tickets SELECT 'org' || o, n, 'The printer on floor ' || n || ' is out of paper', 'open', n
+        FROM generate_series(0, ${orgs - 1}) o, generate_series(0, ${tickets - 1}) n;
+      CREATE INDEX ON tickets (org, status, opened_at)`);
+    await client.query("VACUUM ANALYZE tickets");
+    const prepared = (name: string, text: string, values: unknown[]): Promise<unknown> =>
+      client.query({ name, text, values });
+    const open = "FROM tickets WHERE org = $1 AND status = 'open'";
+    const rows = `SELECT id, title ${open} AND opened_at < $2 ORDER BY opened_at DESC LIMIT ${pageRows}`;
+    const page: Step = ({ org, n }) => prepared("page", rows, [org, n]);
+    const countedPage: Step = ({ org, n }) =>
+      prepared("counted", `SELECT *, (SELECT count(*) ${open}) FROM (${rows}) page`, [org, n]);
+    const toggle =
+      "UPDATE tickets SET status = CASE status WHEN 'open' THEN 'closed' ELSE 'open' END WHERE org = $1 AND id = $2";
+    print("PostgreSQL over loopback: a page of 25", await latencyOf(page, 1_000), "µs");
+    print("PostgreSQL over loopback: a page of 25 with its count", await latencyOf(countedPage, 100), "µs");
+    print(
+      "PostgreSQL over loopback: one write at a time, synced",
+      await latencyOf(({ org, n }) => prepared("write", toggle, [org, `${n}`]), 300),
+      "µs",
+    );
+  } finally {
+    await client.end();
+    await server.remove();
+  }
+}
+
+console.log(`${orgs * tickets} tickets, ${tickets} in each organisation; medians of ${rounds} rounds`);
+const withoutList = await measureNode(false);
+print("so a row that moves costs", (await measureNode(true)) - withoutList, "µs");
+if (findPostgres() === undefined) console.log("PostgreSQL is not installed, so it is not measured.");
+else await measurePostgres();
