@@ -75,8 +75,9 @@ export class Desk extends Folder {
 
   async up(data: string, ...more: string[]): Promise<void> {
     const file = more[0]?.endsWith(".ts") ? more.shift()! : "desk.ts";
+    const place = more.includes("--log") ? [] : ["--data", data];
     // The full audit, which is the default in tests, reads the whole heap after each turn.
-    this.#node = this.start(["run", file, "--name", "desk", "--data", data, "--http", "0", "--audit", "off", ...more]);
+    this.#node = this.start(["run", file, "--name", "desk", ...place, "--http", "0", "--audit", "off", ...more]);
     this.#url = await this.#node.url();
   }
 

@@ -7,6 +7,7 @@ import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { partOf } from "#maceken/index.js";
+import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { until } from "../lib/until.ts";
 import { Desk, deskApp } from "./desk-app.ts";
 
@@ -31,7 +32,7 @@ function occurrences(backup: string, text: string): string[] {
 }
 
 for (const parts of ["1", "2"])
-  test(`a backup after an erasure and a restart has no byte of the erased, with ${parts} part(s)`, async () => {
+  test(`a backup after an erasure has no byte of the erased, with ${parts} part(s)`, async () => {
     const data = `data-${parts}`;
     const org = orgIn(1, "Doomed");
     const note = orgIn(3, "DoomedNote");
@@ -60,10 +61,7 @@ for (const parts of ["1", "2"])
     assert.equal((await waiting).status, 410);
     await until("the erasure is over", async () => (await desk.json("status", data)).erasing.length === 0);
     await until("part 0 has removed the rows", async () => (await desk.post("/reports/count")).body === 2);
-    // A backup copies whole segments of the log, and a restart begins a new one.
-    await desk.down();
-    await desk.up(data, "--parts", parts);
-    await desk.text("backup", data, `after-${parts}`);
+    assert.doesNotMatch(await desk.text("backup", data, `after-${parts}`), /erased/);
     for (const text of ["Doomed", "Secret"]) assert.deepEqual(occurrences(`after-${parts}`, text), []);
     assert.notDeepEqual(occurrences(`after-${parts}`, "Kept title"), []);
     await desk.down();
@@ -81,6 +79,51 @@ for (const parts of ["1", "2"])
     assert.equal((await desk.post("/reports/count")).body, 2);
     await desk.down();
   });
+
+for (const [index, place] of ["a directory", "a directory with an archive", "a database"].entries())
+  for (const parts of ["1", "2"])
+    test(`the backup of ${parts} part(s) in ${place} has no erased data, or says that it may`, {
+      skip: place === "a database" && findPostgres() === undefined && !process.env["CI"],
+    }, async (t) => {
+      const id = `${index}-${parts}`;
+      const log: string[] = [];
+      if (place === "a database") {
+        const server = await PostgresServer.create({ fsync: "off" });
+        t.after(() => server.remove());
+        log.push("--log", `${server.url}?copies=1`);
+      }
+      const archive = place.endsWith("archive") ? ["--archive", `archive-${id}`] : [];
+      const data = log.length > 0 ? "desk" : `place-${id}`;
+      const up = () => desk.up(data, "--parts", parts, ...log, ...archive);
+      const org = orgIn(3, "Doomed");
+      const erase = async (): Promise<void> => {
+        await desk.fill(org, 700, "Secret title");
+        await desk.post(`/orgs/${org}/leave`);
+      };
+      const assertPurged = async (backup: string): Promise<void> => {
+        assert.doesNotMatch(await desk.text("backup", data, backup, ...log), /erased/);
+        for (const text of ["Doomed", "Secret"]) assert.deepEqual(occurrences(backup, text), []);
+        await desk.text("verify", backup);
+      };
+      await up();
+      await desk.fill("acme", 2, "Kept title");
+      await erase();
+      await assertPurged(`running-${id}`);
+      await erase();
+      await desk.down();
+      assert.match(
+        await desk.text("backup", data, `stopped-${id}`, ...log),
+        /may have data of erased keys.*while it runs/,
+      );
+      assert.notDeepEqual(occurrences(`stopped-${id}`, "Secret"), []);
+      await up();
+      await assertPurged(`remedy-${id}`);
+      await desk.down();
+      await desk.text("restore", `running-${id}`, `restored-${id}`);
+      await desk.up(`restored-${id}`, "--parts", parts);
+      assert.equal((await desk.post("/orgs/acme/count")).body, 2);
+      await desk.down();
+    });
 
 const orgs = [0, 1, 2, 3].map((part) => orgIn(part, "org"));
 

@@ -13,6 +13,7 @@ import type { Manifest } from "#maceken/log/disk/manifest.js";
 import { frameHeaderBytes } from "#maceken/log/format/group-format.js";
 import { openTurnLog } from "../lib/open-log.ts";
 import { readSegment } from "#maceken/log/format/scan.js";
+import { groupsOf } from "#maceken/log/reading/verify.js";
 import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
 import { codeOf, directory, effort, generator, readAll, smallSegments, TestNode, testSeed } from "./harness.ts";
 
@@ -25,8 +26,8 @@ const manifest = (turn: number): Manifest => ({
   meta: new Uint8Array([7]),
   backup: { turn, wallMs: 5 },
 });
-const copy = (disk: MemoryDisk) =>
-  copyDirectory(disk, { from: directory, to: "/copy", salt, also: ["extra"], manifest });
+const copy = (disk: MemoryDisk, omitsReplaced = false) =>
+  copyDirectory(disk, { from: directory, to: "/copy", salt, also: ["extra"], omitsReplaced, manifest });
 const writersOf = (disk: MemoryDisk): number[] =>
   readAll(
     openTurnLog(disk, { directory: "/copy", ...smallSegments, born: true, onDurable: () => {}, onFailed: () => {} }),
@@ -74,7 +75,7 @@ test("F12: a copy of a log that is written meanwhile is a whole prefix with all 
     for (let tries = 1; ; tries++) {
       assert.ok(tries < 50, `seed ${seed}, round ${round}`);
       try {
-        copy(disk);
+        copy(disk, round % 2 === 1);
         break;
       } catch (error) {
         assert.ok(
@@ -185,6 +186,24 @@ test("a copy has nothing of what an old segment held that waits to be used again
   copy(disk);
   assert.equal(used("/copy"), frameHeaderBytes);
   assert.equal(writersOf(disk).length, node.truth.writers.length);
+});
+
+test("a copy can leave out the groups that its snapshot has replaced, also if none follows", () => {
+  for (const later of [0, 1, 12]) {
+    const { disk, node } = usedDirectory();
+    node.snapshot();
+    disk.settle();
+    for (let n = 0; n < later; n++) {
+      node.append(90);
+      node.log.flush();
+      disk.settle();
+    }
+    const groupsIn = (path: string): number => [...groupsOf(disk, path, salt)].filter(({ mark }) => !mark).length;
+    assert.ok(groupsIn(directory) > later);
+    copy(disk, true);
+    assert.equal(groupsIn("/copy"), later);
+    assert.deepEqual(writersOf(disk), node.truth.writers);
+  }
 });
 
 test("F12: a whole copy that is not wanted any more is cleared for the next", () => {

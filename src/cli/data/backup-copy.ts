@@ -16,6 +16,7 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { listPastFiles } from "../../log/disk/file-names.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
+import { newestSnapshot } from "../../log/reading/snapshot-reader.ts";
 import { callControl } from "../../node/operators/control-socket.ts";
 import { delay } from "../../base/timers-node.ts";
 import type { NodeStatus } from "../../node/operators/node-status.ts";
@@ -35,6 +36,8 @@ export interface BackupCopy {
   readonly fits: boolean;
   /** The stored names of erased keys whose data may still be in the backup, because their erasure took too long. */
   readonly erasing: readonly string[];
+  /** Whether the backup may have turns with data of keys whose erasure was over when it began. */
+  readonly mayHaveErased: boolean;
 }
 
 export interface CopiedPart extends Copied {
@@ -55,20 +58,22 @@ export async function backUp(command: CommandSpec, node: NodeLogs, target: strin
   if (whole !== undefined) assertNew(target);
   if (log === undefined) await mapParts(node, async (directory) => openOriginal(command, disk, directory));
   assertNew(target);
-  const erasing = await awaitErasures(await localDirectories(node));
+  const local = await localDirectories(node);
+  const erasing = await awaitErasures(local);
+  const statuses = await awaitDurable(local);
   let snapshots = await takeSnapshots(node);
   return withPartial(disk, target, async (partial) => {
     if (whole === undefined)
-      return { parts: await copyParts(command, disk, node, snapshots, partial), fits: true, erasing };
+      return { ...(await copyParts(command, disk, node, snapshots, statuses, partial)), fits: true, erasing };
     const directories = node.parts.map((_, index) => partDirectory(partial, index));
     for (let attempt = 1; ; attempt++) {
       clearPartialParts(disk, partial);
-      const copies = await copyParts(command, disk, node, snapshots, partial);
+      const { parts: copies, mayHaveErased } = await copyParts(command, disk, node, snapshots, statuses, partial);
       const { fits, turns } = findCut(whole.name, directories);
       const mayChange = log !== undefined || copies.some(({ running }) => running);
       if (fits || !mayChange || attempt === maxAttempts) {
         writePartsFile(disk, partial, whole.name, copies.length);
-        return { parts: copies.map((copy, index) => ({ ...copy, turn: turns[index]! })), fits, erasing };
+        return { parts: copies.map((copy, index) => ({ ...copy, turn: turns[index]! })), fits, erasing, mayHaveErased };
       }
       snapshots = await takeSnapshots(node);
     }
@@ -81,11 +86,13 @@ async function copyParts(
   disk: Disk,
   node: NodeLogs,
   snapshots: Snapshots,
+  statuses: Statuses,
   partial: string,
-): Promise<CopiedPart[]> {
+): Promise<Pick<BackupCopy, "parts" | "mayHaveErased">> {
+  let mayHaveErased = false;
   const locks: (DirectoryLock | undefined)[] = [];
   try {
-    return await mapParts(node, async (directory, index) => {
+    const parts = await mapParts(node, async (directory, index) => {
       const original = openOriginal(command, disk, directory);
       const lock = await lockUnlessRunning(original.directory);
       // A copy from a database is removed as soon as this part is done.
@@ -94,10 +101,13 @@ async function copyParts(
       const to = index === undefined ? partial : partDirectory(partial, index);
       ensureDirectory(disk, to);
       const running = lock === undefined;
-      const copied = await copyLog(disk, original, to, running);
+      const status = statuses.get(original.directory);
+      const copied = await copyLog(disk, original, to, running, status !== undefined && hasKeys(status));
+      if (!isPurged(disk, to, original.manifest, status)) mayHaveErased = true;
       const history = hasHistory(disk, original.directory, snapshots.get(original.directory));
       return { name: original.manifest.name, ...copied, running, history };
     });
+    return { parts, mayHaveErased };
   } finally {
     for (const lock of locks) await lock?.release();
   }
@@ -146,8 +156,9 @@ async function awaitErasures(directories: readonly string[]): Promise<readonly s
     return answers.filter((answer) => answer !== undefined) as NodeStatus[];
   };
   const listErasures = async (): Promise<string[]> => (await askAll()).flatMap(({ erasing = [] }) => erasing);
-  let left = await listErasures();
-  if (left.length === 0) return left;
+  const first = await askAll();
+  if (first.every(({ kinds }) => kinds === undefined)) return [];
+  let left = first.flatMap(({ erasing = [] }) => erasing);
   for (let waitedMs = 0; left.length > 0 && waitedMs < erasureTimeoutMs; waitedMs += pollMs) {
     await delay(pollMs);
     const now = await listErasures();
@@ -159,6 +170,53 @@ async function awaitErasures(directories: readonly string[]): Promise<readonly s
     await delay(pollMs);
   }
   return left;
+}
+
+/** The status of each running part when its erasures were over, by its directory. */
+type Statuses = ReadonlyMap<string, NodeStatus>;
+
+const durableTimeoutMs = 2_000;
+const durablePollMs = 10;
+
+/**
+ * Waits until the turns that parts with keys have run so far are durable. Otherwise the last turns of an erasure could share a group
+ * with turns after the snapshot, and such a group is copied whole.
+ */
+async function awaitDurable(directories: readonly string[]): Promise<Statuses> {
+  const statuses = new Map<string, NodeStatus>();
+  const awaitPart = async (directory: string): Promise<void> => {
+    const ask = async () => (await callControl(directory, { command: "status" })) as NodeStatus | undefined;
+    const first = await ask();
+    if (first === undefined) return;
+    const { executed = 0 } = first;
+    let { durable = 0 } = first;
+    for (
+      let waitedMs = 0;
+      hasKeys(first) && durable < executed && waitedMs < durableTimeoutMs;
+      waitedMs += durablePollMs
+    ) {
+      await delay(durablePollMs);
+      durable = (await ask())?.durable ?? durable;
+    }
+    statuses.set(directory, { ...first, durable });
+  };
+  await Promise.all(directories.map(awaitPart));
+  return statuses;
+}
+
+/** Only a node with keys can erase. */
+function hasKeys({ keyedServices, kinds }: NodeStatus): boolean {
+  return keyedServices !== undefined || kinds !== undefined;
+}
+
+/** Whether the copy is known to have no turn of an erased key. A part that could not be asked has no `status`. */
+function isPurged(disk: Disk, copy: string, { salt }: Manifest, status: NodeStatus | undefined): boolean {
+  if (status === undefined) return false;
+  if (!hasKeys(status)) return true;
+  const { executed = 0, durable = 0 } = status;
+  // The snapshot for this backup may have failed.
+  const snapshotTurn = withLogErrors(() => newestSnapshot(disk, copy, salt))?.atTurn ?? 0;
+  return durable >= executed && snapshotTurn >= executed;
 }
 
 /** The answers of the running parts, by their directories. */
@@ -223,13 +281,19 @@ async function withPartial<T>(disk: Disk, target: string, fill: (partial: string
   }
 }
 
-function copyLog(disk: Disk, { directory: from, manifest }: Original, to: string, isRunning: boolean): Promise<Copied> {
+function copyLog(
+  disk: Disk,
+  { directory: from, manifest }: Original,
+  to: string,
+  isRunning: boolean,
+  omitsReplaced: boolean,
+): Promise<Copied> {
   // A part that a restore has made gets its key at its first start.
   const also = manifest.meta.length > 0 || existsSync(join(from, identityName)) ? [identityName] : [];
   const copy = (): Copied => {
     clearPartialLog(disk, to, [identityName]);
     const made = (turn: number): Manifest => ({ ...manifest, backup: { turn, wallMs: Date.now() } });
-    return copyDirectory(disk, { from, to, salt: manifest.salt, also, manifest: made });
+    return copyDirectory(disk, { from, to, salt: manifest.salt, also, omitsReplaced, manifest: made });
   };
   return whileRunning(from, copy, async () => isRunning);
 }

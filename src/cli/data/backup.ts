@@ -17,7 +17,8 @@ export const command: CommandSpec = {
     "verify, inspect and log can read it as it is. It has everything that was durable when the command started, and the node's",
     "private key: keep it as private as the data directory. While it is incomplete, it is called BACKUP.partial.",
     "A node that is not running cannot be started until its backup is complete.",
-    "It first waits up to a minute for the erasures that a running node has begun. The log may still have older turns of those keys.",
+    "It first waits up to a minute for the erasures that a running node has begun, and leaves out the erased data.",
+    "That needs a snapshot by the node, on this machine. Otherwise the command says that erased data may remain (`mayHaveErased`).",
     "Older turns in the node's history are not copied. If there are any, the command says so (`history` with --json).",
     "The backup of a node in parts has all of them, and they fit together: no message between parts is lost or repeated.",
   ].join("\n"),
@@ -33,7 +34,7 @@ export const command: CommandSpec = {
 async function run(input: CommandInput, node: NodeLogs): Promise<number> {
   const target = resolve(input.arguments["BACKUP"]!);
   const copy = await backUp(command, node, target);
-  const { parts, fits, erasing } = copy;
+  const { parts, fits, erasing, mayHaveErased } = copy;
   const total: Total = {
     name: node.whole?.name ?? parts[0]!.name,
     turn: parts.reduce((sum, part) => sum + part.turn, 0),
@@ -43,7 +44,12 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
     history: parts.some((part) => part.history),
   };
   if (input.flags["json"] === true)
-    await printJson({ ...total, ...(node.whole && { fits, parts }), ...(erasing.length > 0 && { erasing }) });
+    await printJson({
+      ...total,
+      ...(node.whole && { fits, parts }),
+      ...(erasing.length > 0 && { erasing }),
+      ...(mayHaveErased && { mayHaveErased }),
+    });
   else await print(formatBackup(total, copy));
   return exitCode.ok;
 }
@@ -53,7 +59,8 @@ interface Total extends CopiedPart {
   readonly backup: string;
 }
 
-function formatBackup({ name, turn, bytes, backup, history }: Total, { parts, fits, erasing }: BackupCopy): string {
+function formatBackup({ name, turn, bytes, backup, history }: Total, copy: BackupCopy): string {
+  const { parts, fits, erasing, mayHaveErased } = copy;
   const extent =
     parts.length === 1
       ? `up to turn ${turn}`
@@ -66,6 +73,10 @@ function formatBackup({ name, turn, bytes, backup, history }: Total, { parts, fi
   if (history)
     lines.push(
       "The node's history still has older turns, with any data that were deleted since. To purge them, restart the node with --history-quota 0 and back it up again.",
+    );
+  if (mayHaveErased)
+    lines.push(
+      "The node took no snapshot for this backup, so the copied turns may have data of erased keys. To leave those out, back up the node while it runs, on its own machine.",
     );
   if (erasing.length > 0)
     lines.push(

@@ -10,12 +10,13 @@
 import { MaceKenError } from "../../base/error.ts";
 import { readManifest, writeManifest } from "../disk/data-directory.ts";
 import { closeFile, pathIn, type Disk, withFile, writeWholeFile } from "../disk/disk.ts";
-import { blockName, isLogFile, listLogFiles } from "../disk/file-names.ts";
-import { frameHeaderBytes } from "../format/group-format.ts";
+import { blockName, isLogFile, listLogFiles, type NumberedFile } from "../disk/file-names.ts";
+import { frameHeaderBytes, sealFrame } from "../format/group-format.ts";
 import { damaged } from "../disk/log-error.ts";
 import { manifestName, unfinishedName, type Manifest } from "../disk/manifest.ts";
 import { readSegment } from "../format/scan.ts";
-import { SegmentWalk } from "../format/segment-walk.ts";
+import { type Frame, SegmentWalk } from "../format/segment-walk.ts";
+import { anchorOf } from "./recover.ts";
 import { SnapshotReader } from "./snapshot-reader.ts";
 import { verifyLog } from "./verify.ts";
 
@@ -26,6 +27,8 @@ export interface CopyOptions {
   readonly salt: number;
   /** Names of files that belong to other rooms; they are copied as they are. */
   readonly also: readonly string[];
+  /** Leaves out the groups that the snapshot has replaced, which may hold data that were erased since. */
+  readonly omitsReplaced?: boolean;
   /** Makes the manifest of the copy, given its last turn. */
   manifest(turn: number): Manifest;
 }
@@ -41,18 +44,21 @@ const pieceBytes = 1024 * 1024;
  * The copy is durable on return. Errors: MK_LOG_DAMAGED; a DiskError if a file vanished during the copy or the disk
  * fails.
  */
-export function copyDirectory(disk: Disk, { from, to, salt, also, manifest }: CopyOptions): Copied {
+export function copyDirectory(disk: Disk, options: CopyOptions): Copied {
+  const { from, to, salt, also, manifest } = options;
   markUnfinished(disk, to);
   let bytes = 0;
   const { segments, snapshots, answers } = listLogFiles(disk, from);
+  const newest = snapshots.at(-1);
+  const snapshot = newest === undefined ? null : new SnapshotReader(disk, from, newest.number, salt);
+  const lastOmitted = options.omitsReplaced === true ? anchorOf(snapshot).group : 0;
   // The newest segment first: the older ones are complete by then, and segments that are begun later are left out.
-  for (const { name, number } of segments.toReversed()) bytes += copySegment(disk, from, to, name, number, salt);
+  for (const segment of segments.toReversed()) bytes += copySegment(disk, options, segment, lastOmitted);
   // List the answer files again: each was durable before the records that name it, which have just been copied. A file
   // that vanishes during the copy is no longer needed by the node, because it has installed a newer snapshot.
   const answersNow = [...answers, ...listLogFiles(disk, from).answers].map(({ name }) => name);
   const names = [...also, ...new Set(answersNow)];
-  for (const { name, number } of snapshots.slice(-1))
-    names.push(name, ...new SnapshotReader(disk, from, number, salt).blocks.map(blockName));
+  if (snapshot !== null) names.push(newest!.name, ...snapshot.blocks.map(blockName));
   for (const name of names) bytes += copyFile(disk, pathIn(from, name), pathIn(to, name));
   const { problem, lastTurn } = verifyLog(disk, to, salt);
   if (problem !== null) throw problem;
@@ -120,13 +126,22 @@ export function clearUnfinished(disk: Disk, directory: string, also: readonly st
 
 /**
  * Copies the frames of a segment without the unused space behind them. Includes the header of a torn frame, because it
- * says what was durable before it.
+ * says what was durable before it. One mark takes the place of the groups up to `lastOmitted`, so that the segment keeps
+ * its epoch and still begins with a frame.
  */
-function copySegment(disk: Disk, from: string, to: string, name: string, use: number, salt: number): number {
+function copySegment(
+  disk: Disk,
+  { from, to, salt }: CopyOptions,
+  { name, number: use }: NumberedFile,
+  lastOmitted: number,
+): number {
   const walk = new SegmentWalk(disk, salt, use, readSegment(disk, pathIn(from, name), null));
   let length = 0;
-  for (let frame = walk.next(); frame !== null; frame = walk.next())
+  let omitted: Frame | undefined;
+  for (let frame = walk.next(); frame !== null; frame = walk.next()) {
     length = Math.max(length, frame.whole ? frame.end : frame.offset + frameHeaderBytes);
+    if (frame.whole && frame.payloadBytes > 0 && frame.group <= lastOmitted) omitted = frame;
+  }
   // This is the next segment, which was just created and is still empty.
   if (walk.length === 0) return 0;
   // No frames: a segment in reserve, with zeros or what was deleted long ago, or an unknown layout. Keep the first
@@ -134,8 +149,16 @@ function copySegment(disk: Disk, from: string, to: string, name: string, use: nu
   if (length === 0) length = Math.min(walk.length, frameHeaderBytes);
   const bytes = new Uint8Array(length);
   bytes.set(walk.bytes.subarray(0, Math.min(length, walk.length)));
-  writeWholeFile(disk, pathIn(to, name), [bytes]);
-  return length;
+  const kept = bytes.subarray(omitted === undefined ? 0 : omitted.end - frameHeaderBytes);
+  if (omitted !== undefined)
+    sealFrame(disk, salt, kept, {
+      ...omitted,
+      baseTurn: omitted.lastTurn,
+      durableGroup: omitted.group,
+      payloadBytes: 0,
+    });
+  writeWholeFile(disk, pathIn(to, name), [kept]);
+  return kept.length;
 }
 
 /** Copies a file and returns its size. The content is durable on return, but the name is not. */

@@ -13,6 +13,7 @@ export interface NodeStatus extends Partial<PartView>, KeyFigures {
   readonly part?: number;
   readonly version?: number;
   readonly keyedServices?: number;
+  readonly executed?: number;
   readonly durable?: number;
   readonly deadLetters?: number;
   readonly waitingMessages?: number;
