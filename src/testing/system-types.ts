@@ -18,13 +18,18 @@ type ServicesOf<A> = A extends App<infer S, any, any, any> ? S : never;
 /** The names of the kinds among the services `S`. A system without types is taken to have none. */
 type KindsOf<S> = 0 extends 1 & S ? never : KindNames<S>;
 /** `orders/orders`, for each service of each node. */
-export type Addresses<A> = {
-  [N in keyof A & string]: `${N}/${Exclude<keyof ServicesOf<A[N]> & string, KindsOf<ServicesOf<A[N]>>>}`;
-}[keyof A & string];
+export type Addresses<A> = { [N in keyof A & string]: `${N}/${keyof ServicesOf<A[N]> & string}` }[keyof A & string];
 /** `desk/tickets`, for each kind of each node. */
-export type KindAddresses<A> = { [N in keyof A & string]: `${N}/${KindsOf<ServicesOf<A[N]>>}` }[keyof A & string];
-/** As the type of `this`, it hides the overloads for kinds in a system without any, where an untyped address would match them. */
-type WithKinds<A> = [KindAddresses<A>] extends [never] ? never : unknown;
+type KindAddresses<A> = { [N in keyof A & string]: `${N}/${KindsOf<ServicesOf<A[N]>>}` }[keyof A & string];
+/**
+ * A function from a key to `R` if `P` is the address of a kind; otherwise `unknown`, which adds nothing to an intersection. Overloads
+ * would change the types of programs without kinds, such as those of a fake or of a function that wraps a method.
+ */
+type ByKey<A, P, R> = [KindAddresses<A>] extends [never]
+  ? unknown
+  : [P] extends [KindAddresses<A>]
+    ? (...key: KeyIn<At<A, P>>) => R
+    : unknown;
 /** The service at an address. */
 export type At<A, P> = P extends `${infer N}/${infer K}`
   ? N extends keyof A
@@ -163,38 +168,32 @@ export interface CrashOptions {
  * await system.stop();
  */
 export interface System<A extends Apps> extends AsyncDisposable {
-  /** Clients for the keys of a kind: `system.client("desk/tickets")(org, id)`. */
-  client<P extends KindAddresses<A>>(
-    this: WithKinds<A>,
-    kind: P,
-    options?: CallOptions<UserOf<At<A, P>>>,
-  ): (...key: KeyIn<At<A, P>>) => Client<ServiceIn<At<A, P>>>;
   /**
    * A client for a service. A call is answered when the system is at rest again: everything is done, except what waits for a later time. If the answer itself
    * waits for that, the call fails after a second with MK_TIMED_OUT, which names the timer. A call is repeated after a crash, and runs once.
+   *
+   * For a kind, the result is a function of the key: `system.client("desk/tickets")(org, id)`.
    */
-  client<P extends Addresses<A>>(address: P, options?: CallOptions<UserOf<At<A, P>>>): Client<At<A, P>>;
-  /** Reads the keys of a kind: `system.read("desk/tickets")(org, id)`. The result is undefined if the key does not exist. */
-  read<P extends KindAddresses<A>>(
-    this: WithKinds<A>,
-    kind: P,
-  ): (...key: KeyIn<At<A, P>>) => ServiceIn<At<A, P>> | undefined;
+  client<P extends Addresses<A>>(
+    address: P,
+    options?: CallOptions<UserOf<At<A, P>>>,
+  ): Client<At<A, P>> & ByKey<A, P, Client<ServiceIn<At<A, P>>>>;
   /**
    * The service itself, after the last turn. You can read its fields, and call methods that only read. A write throws MK_WRITE_OUTSIDE_TURN. After a crash, a
    * move, an upgrade or a restore, call `read` again.
+   *
+   * For a kind, write `system.read("desk/tickets")(org, id)`. The result is undefined if the key does not exist.
    */
-  read<P extends Addresses<A>>(address: P): At<A, P>;
-  /** The keys of a kind as text: `system.inspect("desk/tickets")(org, id)`. Throws MK_SERVICE_UNKNOWN if the key does not exist. */
-  inspect<P extends KindAddresses<A>>(this: WithKinds<A>, kind: P): (...key: KeyIn<At<A, P>>) => string;
-  /** The service as text, with its #private fields: for snapshots. */
-  inspect(address: Addresses<A>): string;
-  /** The messages that were sent to a key of a kind so far: `system.sent("desk/tickets")(org, id)`. */
-  sent<P extends KindAddresses<A>>(
-    this: WithKinds<A>,
-    kind: P,
-  ): (...key: KeyIn<At<A, P>>) => readonly Sent<ServiceIn<At<A, P>>>[];
-  /** The messages that were sent to a service so far, in order. */
-  sent<P extends Addresses<A>>(address: P): readonly Sent<At<A, P>>[];
+  read<P extends Addresses<A>>(address: P): At<A, P> & ByKey<A, P, ServiceIn<At<A, P>> | undefined>;
+  /**
+   * The service as text, with its #private fields: for snapshots. For a kind, write `system.inspect("desk/tickets")(org, id)`, which throws
+   * MK_SERVICE_UNKNOWN if the key does not exist.
+   */
+  inspect<P extends Addresses<A>>(address: P): string & ByKey<A, P, string>;
+  /** The messages that were sent to a service so far, in order. For a kind, write `system.sent("desk/tickets")(org, id)`. */
+  sent<P extends Addresses<A>>(
+    address: P,
+  ): readonly Sent<At<A, P>>[] & ByKey<A, P, readonly Sent<ServiceIn<At<A, P>>>[]>;
   /** Sends a request to a node's HTTP interface. `authenticate` runs, too. */
   fetch(node: keyof A & string, request: PlatformRequest): Promise<PlatformResponse>;
   /**

@@ -34,6 +34,7 @@ before(() => {
     "zod",
   ]);
   cpSync(join(repository, "test/types/uses.ts"), join(project, "uses.ts"));
+  cpSync(join(repository, "test/types/system-uses.ts"), join(project, "system-uses.ts"));
   writeFiles(project, {
     "unmarked.ts": uses.replaceAll("@ts-expect-error", "refused:"),
     "kind-clients.ts": kindClients,
@@ -44,7 +45,9 @@ before(() => {
       'import type { EffectContext } from "maceken";\nexport const read = async ({ signal }: EffectContext) => fetch("http://localhost", { signal });\n',
   });
   ({ output: bare } = typeCheck(project, ["uses.ts", "unmarked.ts", "kind-mistakes.ts", "wrong.ts"]));
-  ({ output: withNode } = typeCheck(project, ["uses.ts", "kind-clients.ts", "signal.ts"], { types: ["node"] }));
+  ({ output: withNode } = typeCheck(project, ["uses.ts", "kind-clients.ts", "system-uses.ts", "signal.ts"], {
+    types: ["node"],
+  }));
 });
 after(() => removeDirectory(project));
 

@@ -15,6 +15,8 @@ import {
   type Messages,
 } from "maceken";
 import { browserClient, type KeptCall } from "maceken/browser";
+import { call, type WorldView } from "maceken/sim";
+import { startSystem } from "maceken/testing";
 
 type Same<A, B> = (<X>() => X extends A ? 1 : 2) extends <X>() => X extends B ? 1 : 2 ? true : false;
 declare function is<Wanted>(): <Found>(found: Found, ...same: Same<Found, Wanted> extends true ? [] : [never]) => void;
@@ -89,6 +91,19 @@ is<string>()(await browserClient<typeof mixed>("/").orgs("acme").open("printer")
 const mixedNode = await startNode({ app: mixed, name: "desk", data: "data" });
 is<number>()(await mixedNode.client("ann").add());
 is<string>()(await mixedNode.client("orgs")("acme").open("printer"));
+
+// Systems and worlds.
+const system = await startSystem({ desk, mixed });
+is<string>()(await system.client("desk/orgs", { user })("acme").open("printer"));
+is<string>()(await system.client("mixed/orgs")("acme").open("printer"));
+is<Ticket | undefined>()(system.read("desk/tickets")("acme", "1"));
+is<string>()(system.inspect("desk/tickets")("acme", "1"));
+is<"close" | "get">()(system.sent("desk/tickets")("acme", "1")[0]!.method);
+is<Counter>()(system.read("desk/counter"));
+is<Counter>()(system.read("mixed/ann"));
+is<string>()(system.inspect("desk/counter"));
+call<typeof Ticket>("desk/tickets")("acme", "1").close();
+export const ticketIn = (view: WorldView) => view.service<Ticket>("desk/tickets", "acme", "1")?.status;
 
 // Programs that know nothing of kinds.
 export const general: MaceNode<unknown> = node;

@@ -110,11 +110,15 @@ export interface WorldView {
   /** The names of all nodes. */
   readonly nodes: readonly string[];
   /**
-   * The service at an address, as it was after the node's last turn. Undefined if the node has departed or is not born
-   * yet, or if the key does not exist. For a key of a kind, give its parameters: `service<Ticket>("desk/tickets", org, id)`.
-   * Errors: MK_WORLD_INVALID when the world has no such service.
+   * A key of a kind, as it was after the node's last turn: `service<Ticket>("desk/tickets", org, id)`. Undefined if the key does not
+   * exist. Errors: MK_WORLD_INVALID when the world has no such kind.
    */
-  service<T>(address: Address, ...key: string[]): T | undefined;
+  service<T>(address: Address, ...key: [string, ...string[]]): T | undefined;
+  /**
+   * The service at an address, as it was after the node's last turn. Undefined if the node has departed or is not born
+   * yet. Errors: MK_WORLD_INVALID when the world has no such service.
+   */
+  service<T>(address: Address): T | undefined;
   /**
    * The services of this name on all nodes that have one, in the order of the nodes. For the name of a kind, all
    * keys of that kind, in the order of their addresses. Errors: MK_WORLD_INVALID when no node has such a service or kind.
@@ -497,7 +501,9 @@ export class WorldNames {
   }
 
   /** The stored name of the service at an address, or of the key with these parameters if the address is that of a kind. */
-  serviceAt(given: Address, key: readonly string[]): string {
+  serviceAt(given: Address, rest: readonly string[]): string {
+    // `addresses.map(view.service, view)` passes an index and the array, which are no key.
+    const key = Array.isArray(rest[1]) ? [] : rest;
     const address = key.length === 0 ? given : addressOfKey(given, key);
     const known = this.#known.get(address);
     if (known !== undefined) return known;
