@@ -41,3 +41,29 @@ test("example arguments follow the types of the parameters", () => {
   assert.deepEqual({ ...first, next: null }, line(null));
   assert.deepEqual([pair, record], [["name", 1], {}]);
 });
+
+test("an enum gives its first value, however it is declared, and a type that is inferred from a schema gives a value for that schema", () => {
+  const types = new Declarations();
+  types.add(
+    "desk.ts",
+    `enum Colour { Red = "red", Blue = "blue" }
+     enum Level { Low, High }
+     const sizes = ["small", "large"] as const;
+     const prices = { tea: 1, coffee: 2 };
+     export const Priority = z.enum(["normal", "urgent"]);
+     type Priority = z.infer<typeof Priority>;
+     const Size = v.picklist(sizes);
+     const Order = z.object({ title: z.string().trim(), priorities: Priority.array(), colour: z.enum(Colour) });
+     const Endless = z.array(Endless);
+     class Desk {
+       declared(colour: Colour, level: Level, size: (typeof sizes)[number], item: keyof typeof prices) {}
+       inferred(priority: Priority, size: v.InferOutput<typeof Size>, order: z.input<typeof Order>) {}
+       unknown(a: z.infer<typeof Missing>, b: Missing["field"], c: keyof Missing, d: z.infer<typeof Endless>) {}
+     }`,
+  );
+  const examples = new ExampleArguments(types);
+  assert.deepEqual(examples.of("Desk", "declared"), ["red", 0, "small", "tea"]);
+  const order = { title: "title", priorities: ["normal"], colour: "red" };
+  assert.deepEqual(examples.of("Desk", "inferred"), ["normal", "small", order]);
+  assert.deepEqual(examples.of("Desk", "unknown")!.slice(0, 3), [null, null, null]);
+});

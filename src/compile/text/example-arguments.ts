@@ -51,8 +51,18 @@ export class ExampleArguments {
       case "TSUnionType":
         return inner((type["types"] as Node[]).find((each) => !isNothing(each)) ?? type["types"][0]);
       case "TSParenthesizedType":
-      case "TSTypeOperator":
         return inner(type["typeAnnotation"]);
+      case "TSTypeOperator": {
+        const operand = type["typeAnnotation"] as Node;
+        if (type["operator"] !== "keyof") return inner(operand);
+        const key = this.#valueOf(operand["exprName"])?.["properties"]?.[0]?.key as Node | undefined;
+        return key === undefined ? null : keyName(key);
+      }
+      case "TSIndexedAccessType": {
+        // `(typeof sizes)[number]`
+        const list = (type["objectType"].typeAnnotation ?? type["objectType"]) as Node;
+        return this.#firstChoice(list["exprName"]);
+      }
       case "TSArrayType":
         return [inner(type["elementType"])];
       case "TSTupleType":
@@ -60,13 +70,13 @@ export class ExampleArguments {
       case "TSTypeLiteral":
         return this.#object(type["members"], inner);
       case "TSTypeReference":
-        return this.#named(type, inner);
+        return this.#named(type, name, depth, inner);
       default:
         return null;
     }
   }
 
-  #named(reference: Node, inner: (next: Node, called?: string) => unknown): unknown {
+  #named(reference: Node, called: string, depth: number, inner: (next: Node, called?: string) => unknown): unknown {
     const name = reference["typeName"].name as string | undefined;
     const [first, second] = (reference["typeArguments"]?.params ?? []) as Node[];
     if (name === "Array" || name === "ReadonlyArray") return first === undefined ? [] : [inner(first)];
@@ -75,7 +85,68 @@ export class ExampleArguments {
     const declared = this.#declarations.get(name ?? "");
     if (declared?.type === "TSTypeAliasDeclaration") return inner(declared["typeAnnotation"]);
     if (declared?.type === "TSInterfaceDeclaration") return this.#object(declared["body"].body, inner);
-    return null;
+    // `z.infer<typeof Size>`, and the like in other libraries.
+    if (first?.type === "TSTypeQuery") return this.#ofSchema(first["exprName"], called, depth);
+    return this.#firstChoice(reference["typeName"]);
+  }
+
+  /** A value for a schema that is written as in Zod or Valibot. Refinements, such as a minimum, are not considered. */
+  #ofSchema(expression: Node | undefined, name: string, depth: number): unknown {
+    const schema = this.#valueOf(expression);
+    if (schema?.type !== "CallExpression" || depth > 2 * maxDepth) return null;
+    const inner = (next: Node | undefined, called = name): unknown => this.#ofSchema(next, called, depth + 1);
+    const callee = schema["callee"] as Node;
+    const [first] = schema["arguments"] as Node[];
+    const maker = (callee["property"] ?? callee).name as string | undefined;
+    // A method of another schema, as in `z.string().trim()`.
+    if (this.#valueOf(callee["object"])?.type === "CallExpression")
+      return maker === "array" ? [inner(callee["object"])] : inner(callee["object"]);
+    switch (maker) {
+      case "enum":
+      case "nativeEnum":
+      case "picklist":
+      case "literal":
+        return this.#firstChoice(first);
+      case "string":
+        return name.replace(/^_/, "");
+      case "number":
+      case "int":
+        return 1;
+      case "boolean":
+        return true;
+      case "array":
+        return [inner(first)];
+      case "union":
+        return inner(first?.["elements"]?.[0]);
+      case "pipe":
+      case "optional":
+        return inner(first);
+      case "object":
+      case "strictObject": {
+        const properties = ((first?.["properties"] ?? []) as Node[]).filter(({ type }) => type === "Property");
+        return Object.fromEntries(properties.map(({ key, value }) => [keyName(key), inner(value, keyName(key))]));
+      }
+      default:
+        return null;
+    }
+  }
+
+  /** The value of a literal, or the first value of an enum, an array or an object. */
+  #firstChoice(expression: Node | undefined): unknown {
+    const choices = this.#valueOf(expression);
+    if (choices?.type === "TSEnumDeclaration") {
+      const initializer = choices["body"].members[0]?.initializer as Node | null | undefined;
+      return initializer ? (initializer["value"] ?? null) : 0;
+    }
+    const first = (choices?.["elements"]?.[0] ?? choices?.["properties"]?.[0]?.value ?? choices) as Node | undefined;
+    return first?.type === "Literal" && first["bigint"] === undefined ? first["value"] : null;
+  }
+
+  /** The expression without `as const`; for a name, what the top level declares under it. */
+  #valueOf(expression: Node | undefined): Node | undefined {
+    let value = expression?.type === "Identifier" ? this.#declarations.topLevel(expression["name"]) : expression;
+    while (value?.type === "TSAsExpression" || value?.type === "TSSatisfiesExpression") value = value["expression"];
+    return value;
   }
 
   #object(members: readonly Node[], inner: (next: Node, called?: string) => unknown): object {
