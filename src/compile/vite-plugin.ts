@@ -42,7 +42,7 @@ export interface VitePlugin {
  * A plugin for the configurations of Vite, Vitest, Rollup, Rolldown and tsdown. Vite compiles with it the modules that it
  * transforms for the server, Vitest all modules that it runs, and the others everything. Code for browsers stays
  * unchanged. Behind another plugin that removes types, that plugin's settings apply, as in Vite. Vitest's processes also
- * start with `maceken/register`, so packages that Vitest leaves to Node are compiled, too, and the audit is full. Where a
+ * start with `maceken/register`, so packages that Vitest leaves to Node are compiled, too, and the audit is that of tests. Where a
  * build leaves packages outside, start it with `node --import maceken/register`. Files that do not compile fail the
  * build (MK_COMPILE_FAILED).
  * @example

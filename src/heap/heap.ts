@@ -18,6 +18,7 @@ import { classCount, classOfInstance, takeNewClasses } from "./classes/class-reg
 import { registerConstructors } from "./classes/constructor-functions.ts";
 import { asRecovered, type Content, EncodedValues } from "./classes/encoded-values.ts";
 import { noteCount } from "./classes/unusual-objects.ts";
+import { AmortisedAudit } from "./images/amortised-audit.ts";
 import { type AuditedHeap, HeapAudit, type UntrackedWrite } from "./images/heap-audit.ts";
 import type { SnapshottedHeap } from "./images/heap-snapshot.ts";
 import { type ImagedHeap, Refused } from "./images/image-writer.ts";
@@ -68,6 +69,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
   readonly #unordered = new WeakSet<object>();
   readonly #labels: RootLabels;
   #audit: HeapAudit | undefined;
+  #amortised: AmortisedAudit | undefined;
   #replaced: ReplacedCollections | undefined;
 
   readonly classCount = classCount();
@@ -189,6 +191,12 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     return (this.#audit ??= new HeapAudit(this, () => this.root, childrenOfObject, remembersFields));
   }
 
+  /** From now on, turns tell the result which objects they touch and make. */
+  amortiseAudit(): AmortisedAudit {
+    this.#amortised ??= new AmortisedAudit(this.openAudit(true), this.dirty, (object) => this.isUnordered(object));
+    return this.#amortised;
+  }
+
   /** Undefined if `openAudit` was never called. */
   get audit(): HeapAudit | undefined {
     return this.#audit;
@@ -277,6 +285,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
       this.#takeBack(writer, start, shapesBefore);
       throw refusal;
     }
+    this.#amortised?.noteMade(patch.madeObjects());
     patch.end();
     this.#nextId = patch.nextId;
     this.#replaced?.check(this.dirty);

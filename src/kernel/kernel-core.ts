@@ -61,7 +61,7 @@ import { TurnCommit } from "./records/turn-commit.ts";
 import { UnsyncedTurns } from "./records/unsynced-turns.ts";
 import { KernelSnapshot, type SnapshotOptions } from "./kernel-snapshot.ts";
 import type { KernelView } from "./kernel-view.ts";
-import { auditEverything, auditSlice } from "./audits.ts";
+import { auditSlice, StrictAudit } from "./audits.ts";
 import { isPostponed } from "../turn/running/postponing.ts";
 
 const housekeepingMs = 60_000;
@@ -87,6 +87,7 @@ export class KernelCore implements KernelView {
   readonly outboxes: OutboxWatch;
   readonly storage: OutboxStorage;
   readonly #answers: AnswerStorage;
+  readonly #strictAudit: StrictAudit | undefined;
   readonly counters: KernelCounters = {
     turns: 0,
     records: 0,
@@ -134,7 +135,7 @@ export class KernelCore implements KernelView {
       (effect) => void this.#effects.push(effect),
       () => this.clock.now,
     );
-    if ((options.audit ?? "off") !== "off") this.heap.openAudit(options.audit === "full");
+    this.#strictAudit = StrictAudit.open(this.heap, options.audit, (note) => this.note(note));
     this.executor = new TurnExecutor(this.heap, options.app, {
       nodeName: options.name,
       part: options.part,
@@ -285,7 +286,7 @@ export class KernelCore implements KernelView {
   #begin(wasStopped: boolean): KernelEffect[] {
     this.#running = true;
     if (this.options.durable) this.filter = new PoisonInputs(this, wasStopped ? undefined : this.options.crashNote);
-    this.#auditWhole();
+    this.#strictAudit?.afterTurn();
     this.#answers.begin();
     if (this.durable > 0) this.peers.dialAll();
     return this.#endStep();
@@ -296,6 +297,7 @@ export class KernelCore implements KernelView {
   }
 
   end(time: TimeOfStep): KernelEffect[] {
+    this.#strictAudit?.catchUp();
     if (!this.#running || !this.options.durable) return [];
     this.clock.advance(time);
     this.filter = nothingRuns;
@@ -506,10 +508,10 @@ export class KernelCore implements KernelView {
     this.counters.turns++;
     const tried = this.executor.run(input, this.recorder.writer, this.#turnClock(), { mustRecord });
     const result = tried.kind === "failed" ? this.#retryOrPark(next, tried.error, tried.outputs) : tried;
-    if (result === undefined) return this.#auditWhole();
+    if (result === undefined) return this.#strictAudit?.afterTurn();
     this.queue.consumed(next, result.kind === "committed");
     this.#record(result, channel, parked);
-    this.#auditWhole();
+    this.#strictAudit?.afterTurn();
     if (next.operation !== undefined)
       this.#whenDurable({ kind: "answer", request: next.operation, outcome: { ok: true, value: null } });
   }
@@ -654,8 +656,8 @@ export class KernelCore implements KernelView {
     this.heap.shapes.hasFormerNames = false;
   }
 
-  #auditWhole(): void {
-    if (this.options.audit === "full") auditEverything(this.heap);
+  catchUpAudit(report: (note: Note) => void): void {
+    this.#strictAudit?.catchUp(report);
   }
 
   #housekeeping(): void {

@@ -4,7 +4,7 @@
  * durable. kernel-core.ts implements it.
  */
 import type { Heap } from "../heap/heap.ts";
-import type { KernelEffect } from "./contract/kernel-effect.ts";
+import type { KernelEffect, Note } from "./contract/kernel-effect.ts";
 import type { ExternalRequest, KernelInput, TimeOfStep } from "./contract/kernel-input.ts";
 import type { KernelOptions } from "./contract/kernel-options.ts";
 import { KernelCore } from "./kernel-core.ts";
@@ -35,6 +35,8 @@ export interface Kernel {
    * "rolling", the driver calls this between steps. Returns false when a walk through the heap is done.
    */
   audit(maxObjects: number): boolean;
+  /** With the audit "amortised", checks the turns that it has not checked yet. Errors: MK_HEAP_UNTRACKED_WRITE. */
+  catchUpAudit(report: (note: Note) => void): void;
   /** Begins a snapshot, which the caller takes in slices between steps. */
   beginSnapshot(options?: SnapshotOptions): KernelSnapshot;
   /** Called when a snapshot has replaced the log's older files, and with them the former names of classes. */

@@ -38,6 +38,11 @@ export class LivelockWatch {
     this.#inARow = 0;
   }
 
+  /** A call of the test begins. Many calls at once take long, but they do not go round. */
+  testHasCalled(): void {
+    this.#wait = undefined;
+  }
+
   /** Call it before each turn. Returns the error for a livelock, if this is one. `nowMs`: the system's time. */
   begins(node: string, input: TurnInput, state: NodeState, isCall: boolean, nowMs: number): MaceKenError | undefined {
     this.#handlers.add(node, handlerOf(input, state));

@@ -6,6 +6,7 @@ import { messageOf } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { MachineClock } from "../driver/machine-clock.ts";
 import { findLog, recover } from "../driver/node-log.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
 import type { Peering } from "../kernel/contract/kernel-options.ts";
 import { Kernel } from "../kernel/kernel.ts";
 import { defaultSnapshotPolicy } from "../log/writing/snapshot-policy.ts";
@@ -123,7 +124,7 @@ export class PartUnderTest {
       peering,
       // One turn in each step, so that a test can stop between any two. Failed turns are retried without backoff.
       limits: { turnsPerStep: 1, retryDelaysMs: [0], redialDelayMs: 0 },
-      audit: "full",
+      audit: "amortised",
       hasDisk: true,
       isLogRead: true,
       log,
@@ -138,6 +139,7 @@ export class PartUnderTest {
         recovered: (lastTurn) => sent.cut(name, lastTurn),
         begins: (input, { kind }, { turnNumber }) => {
           sent.begins(member, turnNumber, input);
+          if (kind === "call" && !system.isFakeBusy()) system.livelocks.testHasCalled();
           const livelock = system.livelocks.begins(
             node,
             input,
@@ -174,9 +176,19 @@ export class PartUnderTest {
         if (this.#isStarting) this.#startError = { error };
         else progress.fail(error);
       },
-      onNote() {},
+      onNote: (note) => this.#noted(note),
     });
     this.calls = new OutsideCalls(this.machine, timeline);
+  }
+
+  #noted({ code, message }: Note): void {
+    if (code === "MK_HEAP_UNTRACKED_WRITE") process.stderr.write(`maceken: ${this.label}: ${code}: ${message}\n`);
+  }
+
+  /** Errors: MK_HEAP_UNTRACKED_WRITE. */
+  catchUpAudit(): void {
+    const { machine } = this;
+    if (machine.process?.isDead === false) machine.kernel?.catchUpAudit((note) => this.#noted(note));
   }
 
   #passesOn(consumed: Consumed): boolean {

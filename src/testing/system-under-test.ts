@@ -74,6 +74,8 @@ export class SystemUnderTest {
   readonly #startLine: TestLine;
   /** Whether the test has restored a node, so that messages may be lost. */
   #hasLost = false;
+  /** Whether the condition of `waitUntil` is running. */
+  #isInCondition = false;
   #stopped: Promise<void> | undefined;
 
   constructor(
@@ -176,6 +178,20 @@ export class SystemUnderTest {
     return node;
   }
 
+  /** Checks the node's latest turns for untracked writes, before the test sees their state or loses it. */
+  #audited(node: NodeUnderTest): NodeUnderTest {
+    // A condition is evaluated after each turn, so an audit in it would not be amortised.
+    if (this.#progress.failure !== undefined || this.#isInCondition) return node;
+    try {
+      for (const part of node.parts) part.catchUpAudit();
+    } catch (error) {
+      this.#progress.fail(error);
+      this.#progress.isFailureReported = true;
+      throw error;
+    }
+    return node;
+  }
+
   #next(): Next {
     return whatIsNext(this.#parts, this.now());
   }
@@ -241,13 +257,13 @@ export class SystemUnderTest {
 
   read(address: Address): object | undefined {
     return this.#useOrAskForKey(address, (node, service, isOfKind) =>
-      isOfKind ? node.findService(service) : node.service(service),
+      isOfKind ? this.#audited(node).findService(service) : this.#audited(node).service(service),
     );
   }
 
   inspect(address: Address): string | object {
     return this.#useOrAskForKey(address, (node, service) =>
-      printView(viewOf(node.service(service), inspected, node.name)),
+      printView(viewOf(this.#audited(node).service(service), inspected, node.name)),
     );
   }
 
@@ -275,17 +291,25 @@ export class SystemUnderTest {
   }
 
   async waitUntil(holds: () => boolean): Promise<void> {
-    await new TestLine().of(this.#progress.reach({ kind: "state", holds }));
+    const condition = (): boolean => {
+      this.#isInCondition = true;
+      try {
+        return holds();
+      } finally {
+        this.#isInCondition = false;
+      }
+    };
+    await new TestLine().of(this.#progress.reach({ kind: "state", holds: condition }));
   }
 
   crash(name: string, { downMs = 1_000, key }: CrashOptions = {}): void {
-    const node = this.#node(name);
+    const node = this.#audited(this.#node(name));
     const ms = validateDurationMs(downMs, "downMs");
     for (const part of key === undefined ? node.parts : [node.partOfKey(key)]) part.crash(ms);
   }
 
   async move(name: string, key: string): Promise<void> {
-    const node = this.#node(name);
+    const node = this.#audited(this.#node(name));
     await new TestLine().of(node.move(node.partOfKey(key)));
   }
 
@@ -305,7 +329,7 @@ export class SystemUnderTest {
   }
 
   async upgrade(name: string, app: unknown): Promise<this> {
-    const node = this.#node(name);
+    const node = this.#audited(this.#node(name));
     const definition = validateApp(app, name);
     await loadRetired(definition);
     validateParts(
@@ -318,11 +342,11 @@ export class SystemUnderTest {
   }
 
   backup(name: string): NodeBackup {
-    return { node: name, disks: this.#node(name).parts.map(({ machine }) => machine.backup()) };
+    return { node: name, disks: this.#audited(this.#node(name)).parts.map(({ machine }) => machine.backup()) };
   }
 
   async restore(name: string, backup: NodeBackup): Promise<void> {
-    const node = this.#node(name);
+    const node = this.#audited(this.#node(name));
     if (backup.node !== name)
       throw new MaceKenError("MK_DIRECTORY_OTHER_NODE", `this is a backup of ${backup.node}, not of ${name}`);
     if (backup.disks.length !== node.parts.length)
@@ -350,6 +374,7 @@ export class SystemUnderTest {
     try {
       if (this.#progress.failure === undefined) await this.begun();
       else if (!this.#progress.isFailureReported) throw this.#progress.failure;
+      for (const node of this.#nodes.values()) this.#audited(node);
     } finally {
       this.#end();
     }

@@ -37,6 +37,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "heap-loader",
     "heap-snapshot",
     "image-meter",
+    "amortised-audit",
     "install",
     "key-order",
     "keyed-changes",

@@ -62,6 +62,8 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
   /** IDs that the current walk has seen. */
   #seen = new IdSet();
   #skipsLarge = true;
+  /** False while one object is hashed outside of a walk. */
+  #followsReferences = true;
   readonly #found: UntrackedWrite[] = [];
   /** Objects whose content could not be logged at their last check. */
   readonly #unstorable = new WeakSet<object>();
@@ -89,17 +91,17 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
     return this.#found.splice(0);
   }
 
-  /** Checks the whole graph now, large objects included. */
-  everything(): void {
+  /** Checks the whole graph now, large objects included. Adds the objects to `checked`. */
+  everything(checked?: object[]): void {
     this.#queue.clear();
     this.#elements = undefined;
     this.#skipsLarge = false;
-    this.slice(Infinity);
+    this.slice(Infinity, checked);
     this.#skipsLarge = true;
   }
 
   /** Checks at most `maxObjects` objects, in the current walk or a new one. */
-  slice(maxObjects: number): void {
+  slice(maxObjects: number, checked?: object[]): void {
     if (this.isDone) {
       this.#seen = new IdSet();
       this.#see(this.#root());
@@ -111,7 +113,49 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
       }
       const object = this.#queue.shift()!;
       const shape = shapeIn(object);
-      if (shape !== undefined) this.check(object, shape);
+      if (shape === undefined) continue;
+      checked?.push(object);
+      this.check(object, shape);
+    }
+  }
+
+  /** Whether the last walk has reached the object. */
+  hasSeen(object: object): boolean {
+    return this.#seen.has(idOf(object));
+  }
+
+  /** Takes an object's content as the true one, between turns. Returns false if that content cannot persist. */
+  remember(object: object): boolean {
+    const checksum = this.#checksumAlone(object);
+    if (checksum === undefined) return false;
+    setChecksum(object, checksum);
+    if (this.#fields !== undefined) this.#compareFields(object, this.#fields, false);
+    return true;
+  }
+
+  /** Whether an object's content differs from its checksum. Reports nothing, and may be called during a turn. */
+  differs(object: object): boolean {
+    const before = checksumOf(object);
+    if (before === 0) return false;
+    const checksum = this.#checksumAlone(object);
+    if (checksum === undefined) return true;
+    // The mark decides how many bits of a checksum count.
+    setChecksum(object, checksum);
+    const now = checksumOf(object);
+    setChecksum(object, before);
+    return now !== before;
+  }
+
+  /** Runs no `encode` of the program. Undefined if the content cannot persist. */
+  #checksumAlone(object: object): number | undefined {
+    this.#followsReferences = false;
+    try {
+      return this.#checksumOf(object, shapeIn(object)!);
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error;
+      return undefined;
+    } finally {
+      this.#followsReferences = true;
     }
   }
 
@@ -261,7 +305,7 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
 
   /** With remembered fields, also checks that values which are stored as something else have not changed. */
   protected override writeNew(object: object): void {
-    const content = this.#fields === undefined ? undefined : this.storedContentOf(object);
+    const content = this.#fields === undefined || !this.#followsReferences ? undefined : this.storedContentOf(object);
     const isEncoded = content !== undefined && !(content instanceof Error);
     if (isEncoded && !this.#seen.has(idOf(content)) && hasChanged(object, (content as Content).encoded))
       this.#found.push({ object, field: undefined, canPersist: false });
@@ -270,7 +314,7 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
 
   protected override writeReference(object: object, id: number): void {
     if (!this.heap.owns(object)) return this.writeNew(object);
-    this.#see(object);
+    if (this.#followsReferences) this.#see(object);
     this.writeId(id);
   }
 

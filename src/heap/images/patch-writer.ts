@@ -111,6 +111,11 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
     this.end();
   }
 
+  /** The objects that the patch has made persistent. */
+  madeObjects(): object[] {
+    return this.#made.slice(0, this.#madeCount);
+  }
+
   /** Call it when the patch is kept. */
   end(): void {
     this.writer = noWriter;

@@ -28,9 +28,10 @@ export interface KernelOptions {
   readonly limits?: Partial<KernelLimits>;
   /**
    * "full": each turn ends with a check of the whole heap, and a write that the barrier did not see ends the node.
+   * "amortised": the same for a small heap; a large one is checked after every few turns, and at the end.
    * "rolling": the driver asks for slices. Default "off".
    */
-  readonly audit?: "full" | "rolling" | "off";
+  readonly audit?: "full" | "amortised" | "rolling" | "off";
   /** In development, this makes the kernel report code that is needlessly slow. */
   readonly givesHints?: boolean;
   /**

@@ -88,7 +88,7 @@ export function checkedOptions(
       part,
       app,
       limits: limitsOf(options),
-      audit: options.audit ?? (isUnderTest() ? "full" : "rolling"),
+      audit: options.audit ?? (isUnderTest() ? "amortised" : "rolling"),
       givesHints: options.dev !== undefined || process.env["NODE_ENV"] === "development",
       durable,
       drains: options.drainFrames === true,

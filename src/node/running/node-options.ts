@@ -75,7 +75,8 @@ export interface NodeOptions<S> extends ArchiveOptions {
   readonly durable?: boolean | undefined;
   /**
    * How to look for writes that the heap could not see, because code that was not compiled made them. "full" checks all objects after each
-   * turn, and a finding ends the node; it is the default under a test runner (node:test, Vitest, Jest). "rolling" checks some now and then,
+   * turn, and a finding ends the node. The default under a test runner (node:test, Vitest, Jest) is the same up to 1,000 objects; a larger
+   * state is checked after every few turns, and when the node stops. "rolling" checks some now and then,
    * in at most 2 % of the time, and all of them with each snapshot; findings are noted and logged. It is the default elsewhere.
    */
   readonly audit?: "full" | "rolling" | "off" | undefined;

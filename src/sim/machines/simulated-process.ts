@@ -47,7 +47,7 @@ export interface SimulatedNode {
   readonly network: SimulatedNetwork;
   readonly peering: Peering;
   readonly limits: Partial<KernelLimits>;
-  readonly audit: "full" | "off";
+  readonly audit: "full" | "amortised" | "off";
   /** Without a disk, turns are durable at once, and nothing is left when the process ends. */
   readonly hasDisk: boolean;
   readonly log: LogSizes;
