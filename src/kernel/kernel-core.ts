@@ -149,6 +149,7 @@ export class KernelCore implements KernelView {
       maxMessageBytesTo: (node) =>
         Math.min(this.limits.maxMessageBytes, this.channels.get(node)?.peerMaxMessageBytes ?? Infinity),
       watch: options.watch,
+      rebuilds: (key) => this.filter?.rebuilds?.(key),
       tracer: options.tracer,
       outboxRoomBytes: (node, isFromOutside) => {
         const outbox = this.channels.get(node)?.outbox;

@@ -21,6 +21,7 @@ export async function killAtRandom(
   kills: number,
   random: () => number,
   progress: (report: KillReport) => void,
+  maxRunMs = 620,
 ): Promise<KillReport> {
   const report: KillReport = { kills: 0, together: 0 };
   let early = 0;
@@ -36,7 +37,7 @@ export async function killAtRandom(
       const startedAt = performance.now();
       await Promise.all(nodes.map((node) => demandStart(node)));
       usualStartMs = Math.max(200, performance.now() - startedAt);
-      await delay(20 + moment * 600);
+      await delay(20 + moment * (maxRunMs - 20));
     }
     const victims = choose(nodes, chooser, random).slice(0, kills - report.kills);
     await Promise.all(victims.map((node) => node.kill()));

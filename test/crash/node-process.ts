@@ -17,7 +17,7 @@ const outputKept = 6000;
 export type Phase = "starting" | "running" | "snapshot";
 
 type Message =
-  | { readonly kind: "ready"; readonly turn: number }
+  | { readonly kind: "ready"; readonly turn: number; readonly resumed: { erasure: boolean; rebuild: boolean } }
   | { readonly kind: "durable"; readonly turn: number }
   | { readonly kind: "snapshot"; readonly running: boolean }
   | { readonly kind: "report"; readonly report: NodeReport };
@@ -28,6 +28,8 @@ export class CampaignNode {
   /** What went wrong that no audit of the state would see. */
   readonly violations: string[] = [];
   readonly kills: Record<Phase, number> = { starting: 0, running: 0, snapshot: 0 };
+  /** How many starts have found such work half done. */
+  readonly resumed = { erasure: 0, rebuild: 0 };
   snapshots = 0;
   /** How often an effect has ended its process. */
   deaths = 0;
@@ -89,6 +91,8 @@ export class CampaignNode {
           );
         }
         this.#toldDurable = message.turn;
+        if (message.resumed.erasure) this.resumed.erasure++;
+        if (message.resumed.rebuild) this.resumed.rebuild++;
         this.#phase = "running";
         for (const resolve of this.#ready.splice(0)) resolve();
         break;

@@ -4,9 +4,10 @@
  */
 import { appendFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import { startNode } from "maceken";
+import { type App, startNode } from "maceken";
 import { nodeInternals } from "../lib/bundled-internals.ts";
 import { fleetApp } from "./fleet-services.ts";
+import { halfDoneIn, keysApp } from "./keys-services.ts";
 import { reportOf } from "./report.ts";
 import { appOf, deadlyExitCode, isDeadly } from "./services.ts";
 
@@ -21,6 +22,8 @@ export interface CampaignNodeOptions {
   readonly durable: boolean;
   /** Of a fleet: the node that the ring goes on to. */
   readonly next?: string;
+  /** Chooses the workload of erasures and rebuilds. */
+  readonly keys?: { readonly edition: number };
   /** How long each sync takes, at least. */
   readonly syncDelayMs?: number;
 }
@@ -40,21 +43,31 @@ async function print([id]: [id: string], { idempotencyKey }: { idempotencyKey: s
   return `printed ${id}`;
 }
 
+function chooseApp(): App {
+  if (options.keys !== undefined) return keysApp(options.keys.edition);
+  return options.next === undefined ? appOf(name, print) : fleetApp(name, options.next);
+}
+
+let hasBegunRebuild = false;
 process.once("disconnect", () => process.exit(0));
 const node = await startNode({
-  app: options.next === undefined ? appOf(name, print) : fleetApp(name, options.next),
+  app: chooseApp(),
   name,
   data,
   listen,
   http,
   peers,
   durable,
+  // The default under a test compares the whole heap, which is slow with thousands of keys.
+  audit: options.keys === undefined ? undefined : "rolling",
   onNote: (note) => {
+    hasBegunRebuild ||= note.message.includes(" is rebuilt from ");
     if (note.level === "error")
       process.stderr.write(`${note.code ?? ""} ${note.message} ${JSON.stringify(note.fields ?? {})}\n`);
   },
 });
-process.send!({ kind: "ready", turn: node.turn });
+const { erasure, rebuild } = halfDoneIn(nodeInternals(node).kernel.view.state);
+process.send!({ kind: "ready", turn: node.turn, resumed: { erasure, rebuild: rebuild && !hasBegunRebuild } });
 process.once("SIGTERM", () => void node.stop().then(() => process.exit(0)));
 process.on("message", (message) => {
   if ((message as { kind: string }).kind === "report") process.send!({ kind: "report", report: reportOf(node) });

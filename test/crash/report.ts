@@ -3,6 +3,7 @@ import type { MaceNode } from "maceken";
 import type { EffectState } from "#maceken/turn/state/node-state.js";
 import { nodeInternals } from "../lib/bundled-internals.ts";
 import { Stage, stateOfStage, type StageState } from "./fleet-services.ts";
+import { type KeysState, stateOfKeys } from "./keys-services.ts";
 import { Sink, Source, type Third, type Counts } from "./services.ts";
 
 export interface NodeReport {
@@ -18,7 +19,7 @@ export interface NodeReport {
     readonly duplicates: number;
     readonly snapshots: number;
   };
-  readonly state: SourceState | SinkState | ThirdState | StageState;
+  readonly state: SourceState | SinkState | ThirdState | StageState | KeysState;
 }
 
 export interface SourceState {
@@ -79,7 +80,7 @@ export function reportOf(node: MaceNode<unknown>): NodeReport {
       duplicates: counters.duplicates,
       snapshots: log?.counters.snapshots ?? 0,
     },
-    state: describe([...state.services.values()][0]!),
+    state: state.lists !== undefined ? stateOfKeys(state) : describe([...state.services.values()][0]!),
   };
 }
 

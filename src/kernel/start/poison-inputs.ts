@@ -6,8 +6,15 @@
  *
  * How many inputs are written down grows with each unclean stop in a row: a random kill slows the node down only for a
  * moment, and a poison message that comes late after each start is still found.
+ *
+ * A node that erases keys or rebuilds a list does little else, so nearly every kill would count against that work, and parking
+ * it would stop it. Therefore its messages are not written down. The only code of the program that they run is the function of a
+ * list, which is written down and counted for each key: kills hit different keys, and a poison function the same one.
  */
-import { handlerOf } from "../../turn/running/turn-input.ts";
+import { formatName } from "../../base/service-key.ts";
+import { isUpkeep } from "../../turn/keys/upkeep.ts";
+import { handlerOf, requestOf } from "../../turn/running/turn-input.ts";
+import type { RebuiltKey } from "../../turn/running/turn-ports.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { type Attempt, type CrashNote, isWorthwhile, longRunMs } from "../contract/crash-note.ts";
 import type { RunEvent, RunLedger } from "../records/run-ledger.ts";
@@ -19,6 +26,8 @@ import { digestOfKey, fingerprintOf } from "../../turn/state/request-keys.ts";
 export interface InputFilter {
   /** The input that may run now; undefined when none may. */
   next(): NextTurn | undefined;
+  /** Called during the turn of that input, if it rebuilds a list (see `TurnPorts`). */
+  rebuilds?(key: RebuiltKey | undefined): void;
   /** Called when the turn of that input is over. */
   ran(): void;
   /** Called when no turn runs for now. */
@@ -68,6 +77,8 @@ export class PoisonInputs implements InputFilter {
   #isWritten = false;
   /** The number of the preceding turn while an input runs that has crashed the process before, and otherwise 0. */
   #executedBefore = 0;
+  /** The name of the input while a message for the upkeep of keys runs. */
+  #upkeep: string | undefined;
 
   /** `note` is undefined after a clean stop. */
   constructor(ports: PoisonInputPorts, note: CrashNote | undefined) {
@@ -99,8 +110,11 @@ export class PoisonInputs implements InputFilter {
         queue.done(next);
         return undefined;
       }
-      const attempt = { input, handler: handlerOf(next.input, state) };
-      const deaths = ledger.deaths.get(input);
+      const request = requestOf(next.input, state);
+      const isOfUpkeep = request !== undefined && isUpkeep(request);
+      const suspect = isOfUpkeep ? worstKeyOf(input, ledger) : input;
+      const attempt = { input: suspect, handler: handlerOf(next.input, state) };
+      const deaths = ledger.deaths.get(suspect);
       if (deaths !== undefined && deaths >= limits.deathsBeforeParked) {
         this.#ports.parkDeadly(next, attempt, deaths);
         queue.done(next);
@@ -111,12 +125,29 @@ export class PoisonInputs implements InputFilter {
         this.#ports.noteRun({ kind: "attempt", attempt });
         this.#executedBefore = this.#ports.executed;
       }
-      this.#left--;
-      this.#note.write(attempt);
-      this.#isWritten = true;
+      if (isOfUpkeep) {
+        this.#upkeep = input;
+        this.pauses();
+      } else this.#write(attempt);
       return next;
     }
     return undefined;
+  }
+
+  rebuilds(key: RebuiltKey | undefined): void {
+    if (this.#upkeep === undefined) return;
+    if (key === undefined) return this.pauses();
+    // `input` stays in the ledger and in a dead letter, where an erasure would not find the name of the key.
+    this.#write({
+      input: `${this.#upkeep}, the list ${key.list}, the key with digest ${digestOfKey(key.name)}`,
+      handler: `the function of the list ${key.list} for ${formatName(key.name)}`,
+    });
+  }
+
+  #write(attempt: Attempt): void {
+    this.#left--;
+    this.#note!.write(attempt);
+    this.#isWritten = true;
   }
 
   /**
@@ -133,6 +164,7 @@ export class PoisonInputs implements InputFilter {
 
   ran(): void {
     const { ledger, executed } = this.#ports;
+    this.#upkeep = undefined;
     if (this.#executedBefore === 0) return;
     if (executed === this.#executedBefore) this.#ports.noteRun({ kind: "over" });
     else ledger.note(undefined, 0, 0);
@@ -153,6 +185,14 @@ export class PoisonInputs implements InputFilter {
     const { clock, ledger } = this.#ports;
     return clock.now - ledger.beganAt >= longRunMs || (this.#left <= 0 && ledger.deaths.size === 0);
   }
+}
+
+/** The name in the ledger of the key at which this batch of a rebuild has ended the process most often; `input` if there is none. */
+function worstKeyOf(input: string, { deaths }: RunLedger): string {
+  let worst = input;
+  for (const [name, count] of deaths)
+    if (name.startsWith(`${input}, `) && count > (deaths.get(worst) ?? 0)) worst = name;
+  return worst;
 }
 
 /**

@@ -181,11 +181,13 @@ export class ListRebuild {
     let cost = 0;
     let last: string | undefined;
     for (const name of names) {
+      turn.ports.rebuilds?.({ list: list.id, name });
       cost += costOfKey(this.#rebuildKey(turn, list, name, failures));
       if (cost < batchCost) continue;
       last = name;
       break;
     }
+    turn.ports.rebuilds?.(undefined);
     if (failures.length > 0) noteFailures(turn, list, failures);
     return last;
   }

@@ -44,6 +44,12 @@ export interface TurnClock {
   readonly lastId: number;
 }
 
+/** The id of a list, and the stored name of a key. */
+export interface RebuiltKey {
+  readonly list: string;
+  readonly name: string;
+}
+
 export interface TurnPorts extends LetterLimits {
   /** The name of the node. A part has a name of its own, such as `carts.3`. */
   readonly nodeName: string;
@@ -82,6 +88,8 @@ export interface TurnPorts extends LetterLimits {
   readonly keepsSpares?: boolean;
   /** Notified when each handler begins and ends. */
   readonly watch: TurnWatch | undefined;
+  /** Notified before a rebuild runs the function of a list for a key, and with undefined after the last key of the batch. */
+  rebuilds?(key: RebuiltKey | undefined): void;
   /** Absent unless the program is traced. */
   readonly tracer?: TurnTracer | undefined;
 }
