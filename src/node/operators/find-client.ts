@@ -135,7 +135,8 @@ export class DashboardLine {
     let text = "";
     for (let piece = await reader?.read(); piece?.done === false; piece = await reader!.read()) {
       const bytes = piece.value as Uint8Array;
-      if ((this.#bytesLeft -= bytes.length) < 0) {
+      this.#bytesLeft -= bytes.length;
+      if (this.#bytesLeft < 0) {
         await reader!.cancel();
         throw new NotSearched("failed", `it answers with more than ${maxBytes / 1024 / 1024} MiB`, checkAddress);
       }
