@@ -175,6 +175,8 @@ async function buildDashboard() {
     input: join(source, "page.tsx"),
     platform: "browser",
     tsconfig: join(root, "tsconfig.page.json"),
+    // The page only formats names with the base. Without this line it would also get the table of error codes.
+    treeshake: { moduleSideEffects: [{ test: /[\\/]src[\\/]base[\\/]/, sideEffects: false }] },
   });
   const { output } = await bundled.generate({ format: "esm", minify: true, comments: false });
   await bundled.close();
