@@ -18,7 +18,7 @@ class Part {
   /** `turn`: the last one of the process before, and also of this one. */
   constructor(index: number, turn = 0) {
     this.#index = index;
-    const app = { nameOf: (name: string) => name, partOf: () => 1 };
+    const app = { nameOf: (name: string) => name, partOf: () => 1, kinds: { all: new Map() } };
     const ports: Omit<ForwardingPorts, "kernel" | "scheduler"> = {
       write: (_, bytes) => this.#written.push(bytes),
       take: ({ request }) => this.taken.push(request),

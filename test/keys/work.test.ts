@@ -6,6 +6,9 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { app, type Deferred, effect, list, type Messages, ref, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
+import { nameOfPath } from "#maceken/base/service-key.js";
+import { TurnExecutor } from "#maceken/turn/executor.js";
+import { findService } from "#maceken/turn/state/service-table.js";
 import { outcomeOf } from "./desk.ts";
 
 const effects = {
@@ -239,16 +242,27 @@ test("work that comes due in the middle of a long erasure does not run, and its 
   assert.equal(await outcomeOf(job("9").isOpen()), "MK_NO_SUCH_KEY");
 });
 
-test("a batch of an erasure is bounded by the rows of its keys, and keys with effects go first", async () => {
+test("a batch of an erasure is bounded by the rows of its keys, and keys with effects go first", async (t) => {
+  // `system.read` hides all keys from the erasing turn on, so the test looks at what is stored after each turn.
+  const stored = new Set<string>();
+  const { run } = TurnExecutor.prototype;
+  t.mock.method(TurnExecutor.prototype, "run", function (this: TurnExecutor, ...args: Parameters<typeof run>) {
+    const result = run.apply(this, args);
+    const isStored = (id: string) => findService(this.state, nameOfPath(["teams", "team", "jobs", id])) !== undefined;
+    if (findService(this.state, "caller") !== undefined)
+      stored.add(["a", "b", "c", "d", "z"].filter(isStored).join(""));
+    return result;
+  });
   await using node = await start();
   const { system, job, team } = node;
   for (const id of ["a", "b", "c", "d", "z"]) await job(id).open(id === "z" ? 0 : 500);
   const calling = outcomeOf(job("z").returnedEffect());
   await system.advance(10);
-  const left = () => ["a", "b", "c", "d", "z"].filter((id) => system.read("jobs/jobs")("team", id) !== undefined);
-  const erasing = team.erase();
-  await system.waitUntil(() => left().length < 5);
-  assert.deepEqual(left(), ["c", "d"]);
-  await erasing;
-  assert.deepEqual([await calling, left()], ["MK_ERASED", []]);
+  stored.clear();
+  await team.erase();
+  assert.deepEqual(
+    [...stored].filter((keys) => keys !== "abcdz"),
+    ["cd", ""],
+  );
+  assert.equal(await calling, "MK_ERASED");
 });
