@@ -579,6 +579,12 @@ export class Driver {
     });
   }
 
+  /** Like `snapshot`, but the snapshot has all turns so far. One that is under way began earlier, so another follows it. */
+  freshSnapshot(done: () => void): void {
+    if (this.#snapshot === undefined) this.snapshot(done);
+    else this.snapshot(() => this.snapshot(done));
+  }
+
   #snapshotDone(log: TurnLog, error: MaceKenError | null): void {
     const waiting = this.#snapshot!;
     this.#snapshot = undefined;

@@ -25,7 +25,7 @@ export interface ControlTarget extends PartTarget {
   readonly effects: Pick<OutsideEffects, "progressOf" | "hurry" | "resume">;
   /** Resolves when the operation's turn is durable. */
   operate(operation: Operation): Promise<Outcome<unknown>>;
-  /** Resolves when a snapshot has been taken, or could not be. */
+  /** Resolves when a snapshot with all turns so far has been taken, or could not be. */
   snapshot(): Promise<void>;
   /** Whether turns that a snapshot replaces are kept. */
   readonly keepsHistory?: boolean;

@@ -195,7 +195,7 @@ export class RunningNode {
       http: this.http,
       effects: this.effects,
       operate: this.operate,
-      snapshot: this.snapshot,
+      snapshot: () => new Promise((resolve) => this.driver.freshSnapshot(resolve)),
       status: () => this.status(),
       get keepsHistory() {
         return lockedLog.keepsHistory;
