@@ -137,7 +137,7 @@ export function peer<N extends object>(node: string): Refs<ServicesOf<N>> {
  * address. To compare keys, compare their parameters.
  * @example
  * const shopApp = app({ version: 1 }).keyed("carts/:customer", Cart);
- * const cart = peerKeys<typeof shopApp>("shop").carts("ann@example.org");
+ * const cart = peerKeys<typeof shopApp>("shop").carts("ann");
  */
 export function peerKeys<N extends object>(node: string): KeyRefs<ServicesOf<N>> {
   const refsOf =

@@ -160,7 +160,7 @@ for (const page of readdirSync(join(repository, "docs/learn")).sort())
     const lines = codeBlocks(readDocument(`docs/learn/${page}`))
       .filter(({ language }) => language === "")
       // readme-commands.long.test.ts makes the project and calls its samples.
-      .filter(({ text }) => !/ new shop|orders\/place/.test(text))
+      .filter(({ text }) => !/ new shop|ann\/place/.test(text))
       .flatMap(({ text }) =>
         text
           .replaceAll(/\\\n */g, "")
