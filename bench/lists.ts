@@ -10,6 +10,7 @@ import { startNode } from "#maceken/index.js";
 import { TurnExecutor } from "#maceken/turn/executor.js";
 import { campaignOptions } from "../test/lib/campaign-command.ts";
 import { findPostgres, PostgresServer } from "../test/lib/postgres.ts";
+import { summarise } from "./lib/statistics.ts";
 import { deskApp, pageRows } from "./programs/listed.ts";
 
 const { keys, tickets } = campaignOptions({
@@ -42,7 +43,7 @@ async function medianOfRounds(round: () => Promise<number>): Promise<number> {
   await round();
   const figures: number[] = [];
   for (let i = 0; i < rounds; i++) figures.push(await round());
-  return figures.sort((a, b) => a - b)[Math.floor(rounds / 2)]!;
+  return summarise(figures).median;
 }
 
 /** The time from one call to its answer, µs. */

@@ -145,6 +145,11 @@ async function lockUnlessRunning(directory: string): Promise<DirectoryLock | und
   }
 }
 
+/** Returns undefined if no node runs in the directory. */
+async function askStatus(directory: string): Promise<NodeStatus | undefined> {
+  return (await callControl(directory, { command: "status" })) as NodeStatus | undefined;
+}
+
 const erasureTimeoutMs = 60_000;
 const deliveryTimeoutMs = 2_000;
 const pollMs = 100;
@@ -152,8 +157,8 @@ const pollMs = 100;
 /** Waits for the erasures that are under way in running parts, so that the backup's state has nothing of them. Returns those that did not end in time. */
 async function awaitErasures(directories: readonly string[]): Promise<readonly string[]> {
   const askAll = async (): Promise<NodeStatus[]> => {
-    const answers = await Promise.all(directories.map((directory) => callControl(directory, { command: "status" })));
-    return answers.filter((answer) => answer !== undefined) as NodeStatus[];
+    const answers = await Promise.all(directories.map(askStatus));
+    return answers.filter((answer) => answer !== undefined);
   };
   const listErasures = async (): Promise<string[]> => (await askAll()).flatMap(({ erasing = [] }) => erasing);
   const first = await askAll();
@@ -185,8 +190,7 @@ const durablePollMs = 10;
 async function awaitDurable(directories: readonly string[]): Promise<Statuses> {
   const statuses = new Map<string, NodeStatus>();
   const awaitPart = async (directory: string): Promise<void> => {
-    const ask = async () => (await callControl(directory, { command: "status" })) as NodeStatus | undefined;
-    const first = await ask();
+    const first = await askStatus(directory);
     if (first === undefined) return;
     const { executed = 0 } = first;
     let { durable = 0 } = first;
@@ -196,7 +200,7 @@ async function awaitDurable(directories: readonly string[]): Promise<Statuses> {
       waitedMs += durablePollMs
     ) {
       await delay(durablePollMs);
-      durable = (await ask())?.durable ?? durable;
+      durable = (await askStatus(directory))?.durable ?? durable;
     }
     statuses.set(directory, { ...first, durable });
   };
