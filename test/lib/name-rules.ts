@@ -37,6 +37,7 @@ export const usualNamesRule: Rule = (files) =>
   });
 
 const reachable = "a member of a class that programs can reach through the public types";
+const behindSimulate = "reachable through the options `tampering` and `logs` in the released signature of simulate()";
 
 /** Names that are public, stored or sent, in the form of the exceptions of architecture.test.ts. */
 export const keptNames: Readonly<Record<string, string>> = {
@@ -48,12 +49,12 @@ export const keptNames: Readonly<Record<string, string>> = {
   "setUpBeats in src/database/": "the thread of the heartbeats is a text, and reads it by this name",
   "mostMs in src/database/": "the same",
   "lack in src/": reachable,
-  "demandAnswers in src/": reachable,
+  "demandAnswers in src/": behindSimulate,
   "demandCaught in src/": reachable,
   "isDeadly in src/": reachable,
   "parkDeadly in src/": reachable,
-  "longestAlarmMs in src/": reachable,
-  "syncLeastMs in src/": reachable,
-  "syncMostMs in src/": reachable,
-  "atLeastBytes in src/": reachable,
+  "longestAlarmMs in src/": behindSimulate,
+  "syncLeastMs in src/": behindSimulate,
+  "syncMostMs in src/": behindSimulate,
+  "atLeastBytes in src/": behindSimulate,
 };
