@@ -354,6 +354,11 @@ export class Driver {
       case "readAnswers":
         this.#inputs.push({ kind: "answersRead", file: effect.file, bytes: log!.answers.read(effect.file) });
         break;
+      case "writeSorted":
+      case "mergeSorted":
+      case "keepSorted":
+      case "prefetch":
+        break;
       case "pause":
         transport.pause(effect.connection);
         break;

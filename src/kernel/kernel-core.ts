@@ -375,6 +375,9 @@ export class KernelCore implements KernelView {
       case "answersRead":
         this.#answers.haveRead(input.file, input.bytes);
         break;
+      case "sortedWritten":
+      case "prefetched":
+        break;
       case "memory":
         this.#setMemory(input.verdict);
         break;

@@ -5,6 +5,7 @@
  */
 import type { AsyncContext } from "../../base/async-context.ts";
 import type { Outcome } from "../../base/rejection.ts";
+import type { SortedEntry, SortedFileId, SortedMerge, SortedRead } from "../../base/sorted-files.ts";
 
 export type KernelEffect =
   /**
@@ -40,6 +41,17 @@ export type KernelEffect =
   | { readonly kind: "writeAnswers"; readonly file: number; readonly bytes: Uint8Array }
   /** Read the file and send `answersRead`. */
   | { readonly kind: "readAnswers"; readonly file: number }
+  /**
+   * Store the entries, which are in the order of their keys, as a new sorted file. Send `sortedWritten` exactly once: when the
+   * file is durable, or when it was given up. The driver may keep the entries.
+   */
+  | { readonly kind: "writeSorted"; readonly file: SortedFileId; readonly entries: readonly SortedEntry[] }
+  /** Merge the files in the background, and send `sortedWritten` in the same way. Several merges may be under way. */
+  | { readonly kind: "mergeSorted"; readonly merge: SortedMerge }
+  /** Of the sorted files with numbers up to `last`, neither this kernel nor a recovery will read any but the `needed` ones. */
+  | { readonly kind: "keepSorted"; readonly last: number; readonly needed: ReadonlySet<number> }
+  /** Do these reads without blocking, so that their blocks are cached. Send `prefetched` afterwards, also if they have failed. */
+  | { readonly kind: "prefetch"; readonly files: readonly SortedFileId[]; readonly reads: readonly SortedRead[] }
   /** Stop reading the connection until `resume`. Data that was read already is still passed on. */
   | { readonly kind: "pause"; readonly connection: number }
   | { readonly kind: "resume"; readonly connection: number }

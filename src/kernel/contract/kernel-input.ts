@@ -5,6 +5,7 @@
 import type { AsyncContext } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
+import type { SortedFileSize } from "../../base/sorted-files.ts";
 import type { AcceptsAnswer, MustRead } from "../../turn/running/turn-input.ts";
 import type { MemoryVerdict } from "./kernel-options.ts";
 
@@ -31,6 +32,10 @@ export type KernelInput =
   | { readonly kind: "answersWritten"; readonly file: number; readonly isKept: boolean }
   /** The bytes of the file, as they were written, or the reason why they cannot be read. */
   | { readonly kind: "answersRead"; readonly file: number; readonly bytes: Uint8Array | MaceKenError }
+  /** The sorted file with this number is durable, or there is no such file. `result` is null if it was given up without an error. */
+  | { readonly kind: "sortedWritten"; readonly file: number; readonly result: SortedFileSize | MaceKenError | null }
+  /** The reads of a `prefetch` have ended. */
+  | { readonly kind: "prefetched" }
   /**
    * Sent before a snapshot, and repeated while the kernel's `hasMessagesToSpill` is true. Each time, one block of messages that
    * wait for peers moves out of memory.

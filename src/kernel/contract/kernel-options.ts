@@ -3,6 +3,7 @@
  * defaults. This file also has the port for the memory gauge, and the kernel's counters.
  */
 import type { NodePart } from "../../base/part.ts";
+import type { SortedReader } from "../../base/sorted-files.ts";
 import type { OutboxLimits } from "../../protocol/outbox-watch.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { CrashNote } from "./crash-note.ts";
@@ -53,6 +54,13 @@ export interface KernelOptions {
   readonly crashNote?: CrashNote | undefined;
   /** Without a gauge, the kernel assumes that there is enough memory. */
   readonly memory?: MemoryGauge | undefined;
+  /** Reads the node's sorted files. Without it no key falls asleep, and no sleeping key can be read. */
+  readonly sorted?: SortedReader | undefined;
+  /**
+   * Asked after steps that have used keys: whether all keys that can sleep should do so now, although there is enough memory.
+   * Tests and development use it, so that mistakes show early.
+   */
+  readonly sleepsNow?: (() => boolean) | undefined;
 }
 
 export interface MemoryVerdict {
@@ -134,6 +142,8 @@ export interface KernelLimits {
   readonly answerMemoryBytes: number;
   /** Limit for long answers, in memory and in files together. When it is reached, new keys are refused. */
   readonly answersQuotaBytes: number;
+  /** Memory for the keys that may sleep. When they need more, the least recently used ones move into sorted files. */
+  readonly awakeBytes: number;
   /** Limit for deferred messages of the node. When it is reached, a guard's "defer" becomes a rejection. */
   readonly maxDeferred: number;
   /** Limit for suspended handlers. When it is reached, a handler that would have to wait is refused. */
@@ -192,6 +202,7 @@ export const defaultLimits: KernelLimits = {
   keyMemoryBytes: 512 * 1024 * 1024,
   answerMemoryBytes: 8 * 1024 * 1024,
   answersQuotaBytes: 4 * 1024 * 1024 * 1024,
+  awakeBytes: 512 * 1024 * 1024,
   maxDeferred: 100_000,
   maxSuspended: 1_000_000,
   maxDeadLetters: 100_000,

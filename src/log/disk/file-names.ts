@@ -20,9 +20,11 @@ export interface LogFiles {
   readonly blocks: NumberedFile[];
   /** answers-0000000001 …: long answers that are kept for idempotency keys. */
   readonly answers: NumberedFile[];
+  /** sorted-0000000001 …: sleeping keys, their rows, and idempotency keys. */
+  readonly sorted: NumberedFile[];
 }
 
-const pattern = /^(log|free|snapshot|outbox|answers)-(\d{10})(\.tmp)?$/;
+const pattern = /^(log|free|snapshot|outbox|answers|sorted)-(\d{10})(\.tmp)?$/;
 
 export function segmentName(use: number): string {
   return `log-${digits(use)}`;
@@ -44,6 +46,10 @@ export function answersName(number: number): string {
   return `answers-${digits(number)}`;
 }
 
+export function sortedName(number: number): string {
+  return `sorted-${digits(number)}`;
+}
+
 function digits(value: number): string {
   return String(value).padStart(10, "0");
 }
@@ -53,7 +59,15 @@ export function isLogFile(name: string): boolean {
 }
 
 export function listLogFiles(disk: Disk, directory: string): LogFiles {
-  const files: LogFiles = { segments: [], free: [], snapshots: [], unfinished: [], blocks: [], answers: [] };
+  const files: LogFiles = {
+    segments: [],
+    free: [],
+    snapshots: [],
+    unfinished: [],
+    blocks: [],
+    answers: [],
+    sorted: [],
+  };
   for (const name of disk.list(directory)) {
     const match = pattern.exec(name);
     if (match === null) continue;
@@ -64,6 +78,7 @@ export function listLogFiles(disk: Disk, directory: string): LogFiles {
     else if (match[1] === "free") files.free.push(file);
     else if (match[1] === "outbox") files.blocks.push(file);
     else if (match[1] === "answers") files.answers.push(file);
+    else if (match[1] === "sorted") files.sorted.push(file);
     else files.snapshots.push(file);
   }
   for (const list of Object.values(files) as NumberedFile[][]) list.sort((a, b) => a.number - b.number);

@@ -1,7 +1,8 @@
 /**
- * What a node stores about its keys, beside their services: kinds, keys that have ended, erasures under way, and the rows of
- * lists. Only types. All are plain data in optional fields of the state (node-state.ts); keys/ and lists/ write them.
+ * What a node stores about its keys, beside their services: kinds, keys that have ended, erasures under way, the rows of
+ * lists, and sleeping keys. Only types. All are plain data in optional fields of the state (node-state.ts); keys/ and lists/ write them.
  */
+import type { SortedFileInfo } from "../../base/sorted-files.ts";
 
 /** A kind as the app declared it at the last start, for tools that read the data without the app. */
 export interface StoredKind {
@@ -54,4 +55,29 @@ export interface ListCopy {
   /** False while that part rebuilds the list. */
   isComplete: boolean;
   readonly rows: RowTable;
+}
+
+export interface SortedState {
+  /** The newest first. */
+  files: readonly SortedFileInfo[];
+  /** The highest number that a listed file has had. */
+  lastFile: number;
+  /** The keys of entries that no longer count, although the files have them. The next sweep writes their tombstones. */
+  readonly deleted: Set<string>;
+}
+
+export interface SleepState {
+  /** How many sleeping keys have each tag (sorted/sleeper-format.ts). No count is 0. */
+  readonly counts: Map<string, number>;
+  /** No entry of a timer sorts before this key. */
+  timersFrom: string;
+  /** Every change of the clock since the first key fell asleep. A key's timers follow them when it wakes. */
+  shifts: readonly StoredShift[];
+}
+
+/** Timers up to the number `olderId` have moved by `olderMs`, and later ones by `ms`. */
+export interface StoredShift {
+  readonly olderId: number;
+  readonly olderMs: number;
+  readonly ms: number;
 }

@@ -20,7 +20,7 @@ import type { KeptAnswers } from "./kept-answers.ts";
 import type { Planned, Timetable } from "./timetable.ts";
 import { allServices } from "./service-table.ts";
 import type { SuspendedCall } from "./suspended-call.ts";
-import type { EndedKey, StoredKind, StoredList } from "./key-tables.ts";
+import type { EndedKey, SleepState, SortedState, StoredKind, StoredList } from "./key-tables.ts";
 
 export class NodeState {
   /** The version of the app that ran last. */
@@ -45,7 +45,11 @@ export class NodeState {
   declare erasing?: Set<string>;
   /** The lists of the app's kinds, by their IDs. Absent if it has none. */
   declare lists?: Map<string, StoredList>;
-  /** Given once the state has had lists, or a name that releases before 0.4.0 do not know. They must not open it. */
+  /** The sorted files that belong to the state (sorted/sorted-store.ts). Absent until there is one. */
+  declare sorted?: SortedState;
+  /** Facts about the keys that sleep in those files (sorted/sleepers.ts). Absent until one has slept. */
+  declare sleep?: SleepState;
+  /** Given once the state has had lists, sorted files, or a name that releases before 0.4.0 do not know. They must not open it. */
   declare minFormat?: "kinds";
   /** Which part of the node this is. Absent in a node in one piece. */
   declare part?: { readonly index: number; readonly count: number };
@@ -457,7 +461,8 @@ export function declareTables(heap: Heap, state: NodeState): void {
     state.dead,
   ])
     heap.declareUnordered(table);
-  if (state.suspended !== undefined) heap.declareUnordered(state.suspended);
+  for (const table of [state.suspended, state.sorted?.deleted, state.sleep?.counts])
+    if (table !== undefined) heap.declareUnordered(table);
 }
 
 /** What the objects of the state ask of the turn in which they are used (running/active-turn.ts). */

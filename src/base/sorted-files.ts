@@ -1,0 +1,70 @@
+/**
+ * What the kernel and the log agree on about *sorted files*, the immutable runs of a log-structured merge tree. They hold the
+ * data that does not fit into memory: sleeping keys, their rows, and idempotency keys. The node's state lists the files that count
+ * (turn/sorted/), and log/sorted/ writes, merges and reads them. docs/internals/sleep.md describes the whole.
+ */
+
+/** Identifies a file. Its checksums begin with `salt`, so another file with the same number is never taken for it. */
+export interface SortedFileId {
+  readonly number: number;
+  /** An unsigned integer of 32 bits. */
+  readonly salt: number;
+}
+
+/** What the writer of a file has counted. */
+export interface SortedFileSize {
+  readonly bytes: number;
+  /** Includes the tombstones. */
+  readonly entries: number;
+  readonly tombstones: number;
+}
+
+/** A file as the state lists it. */
+export interface SortedFileInfo extends SortedFileId, SortedFileSize {
+  /** Node time at which the oldest of its entries was written. */
+  readonly since: number;
+}
+
+/**
+ * Keys are any strings, and are ordered by their UTF-16 code units. The value null is a tombstone, which hides the entries of
+ * that key in older files.
+ */
+export type SortedEntry = readonly [key: string, value: Uint8Array | null];
+
+/** The keys with `from <= key < below`. */
+export interface KeyRange {
+  readonly from: string;
+  readonly below: string;
+  readonly reverse?: boolean;
+}
+
+/** A read that will be needed soon: one key, or the first `limit` live entries of a range. */
+export type SortedRead = string | (KeyRange & { readonly limit: number });
+
+/**
+ * The port through which a kernel reads sorted files. Files never change, so a result depends on the arguments alone. `files`
+ * has the newest file first, and its entry wins. The caller may keep the values, but must not change them.
+ *
+ * With `mayDefer`, the reader throws `NotCached` when it would rather not wait for the disk. Errors: MK_LOG_DAMAGED, and the
+ * errors of a disk.
+ */
+export interface SortedReader {
+  /** Undefined if no file has the key, or the newest entry is a tombstone. */
+  get(files: readonly SortedFileId[], key: string, mayDefer: boolean): Uint8Array | undefined;
+  /** The live entries of the range. They are read lazily, so the caller may stop at any time. */
+  scan(files: readonly SortedFileId[], range: KeyRange, mayDefer: boolean): Iterable<[key: string, value: Uint8Array]>;
+}
+
+/** Thrown by a `SortedReader`. It is no Error, because a stack would cost more than the read. */
+export class NotCached {}
+
+/** Merges files that are neighbours in the state's list into one. */
+export interface SortedMerge {
+  /** The newest first. */
+  readonly files: readonly SortedFileId[];
+  readonly into: SortedFileId;
+  /** True if there is no older file, so that tombstones have nothing left to hide. */
+  readonly dropsTombstones: boolean;
+  /** An entry for which this returns true is treated as a tombstone. */
+  readonly isExpired?: (key: string, value: Uint8Array) => boolean;
+}
