@@ -58,6 +58,10 @@ export function isLogFile(name: string): boolean {
   return pattern.test(name) || pastPattern.test(name);
 }
 
+export function isSortedFile(name: string): boolean {
+  return /^sorted-\d{10}$/.test(name);
+}
+
 export function listLogFiles(disk: Disk, directory: string): LogFiles {
   const files: LogFiles = {
     segments: [],

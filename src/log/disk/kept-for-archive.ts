@@ -14,6 +14,8 @@ export interface ArchiveProgress {
   readonly turn: number;
   /** The time since which turns have waited to be archived, in ms since 1970; null if none waits. */
   readonly waitingSinceMs: number | null;
+  /** The size of the sorted files whose upload has made the log fall behind. So much more of the log may wait. */
+  readonly backlogBytes?: number;
   /** Why archiving is failing at the moment; null if it works. */
   readonly trouble: string | null;
   /** Why expired objects could not be removed from the archive. */
@@ -21,9 +23,10 @@ export interface ArchiveProgress {
 }
 
 interface KeptFile {
-  readonly kind: "segment" | "file";
+  readonly kind: "segment" | "file" | "sorted";
   /** The last group in the segment, or the last one of the log when the file was replaced. */
   readonly group: number;
+  /** The bytes that count towards the limit. */
   readonly bytes: number;
   release(): void;
 }
@@ -51,7 +54,7 @@ export class KeptForArchive {
   add(kept: KeptFile): void {
     this.#kept.push(kept);
     this.#keptBytes += kept.bytes;
-    this.#release(this.#keptBytes > this.#maxBytes);
+    this.#release(this.#keptBytes > this.#maxBytes + (this.progress.backlogBytes ?? 0));
   }
 
   reached(progress: ArchiveProgress): void {
@@ -63,9 +66,14 @@ export class KeptForArchive {
     const { group, files } = this.progress;
     const kept = this.#kept;
     this.#kept = [];
+    // The archive notices missing segments, but not missing sorted files. So those are only given up with much of the log.
+    const losesLog = isOverLimit && segmentBytesOf(kept) > this.#maxBytes / 2;
+    const isKept = (each: KeptFile): boolean => {
+      if (each.kind === "sorted") return each.group > group && !losesLog;
+      return !isOverLimit && (each.kind === "segment" ? each.group >= group : each.group > files);
+    };
     for (const each of kept) {
-      const isNeeded = each.kind === "segment" ? each.group >= group : each.group > files;
-      if (isNeeded && !isOverLimit) this.#kept.push(each);
+      if (isKept(each)) this.#kept.push(each);
       else {
         this.#keptBytes -= each.bytes;
         each.release();
@@ -82,4 +90,8 @@ export class KeptForArchive {
     this.#keptBytes = 0;
     this.onClose();
   }
+}
+
+function segmentBytesOf(files: readonly KeptFile[]): number {
+  return files.reduce((sum, { kind, bytes }) => sum + (kind === "segment" ? bytes : 0), 0);
 }
