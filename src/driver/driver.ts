@@ -19,14 +19,15 @@ import {
 } from "../kernel/contract/kernel-input.ts";
 import type { KernelEffect } from "../kernel/contract/kernel-effect.ts";
 import { isExhaustion } from "../log/disk/log-error.ts";
-import { defaultSnapshotPolicy, isSnapshotDue, type SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
+import { defaultSnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
 import { Callers } from "./callers.ts";
 import type { OutsideRequest } from "./forwarded-frames.ts";
 import { maxRequestNumber, ForwardedRequests } from "./forwarded-requests.ts";
 import type { DrivenNode, DriverPorts, Scheduled } from "./ports.ts";
 import { RollingAudit } from "./rolling-audit.ts";
-import { SnapshotTaking } from "./snapshot-taking.ts";
+import { SnapshotSchedule } from "./snapshot-schedule.ts";
+import { SortedWork } from "./sorted-work.ts";
 import { unreachable } from "../base/assert.ts";
 
 type Answered = (outcome: Outcome<unknown>) => void;
@@ -60,11 +61,7 @@ export class Driver {
   #gathered: ExternalRequest[] = [];
   /** While this is set, inputs are only queued, because another process may take over the node. */
   #isSuspended = false;
-  /**
-   * Set this while another process reads the log, because a snapshot would free segments. A snapshot in progress is
-   * aborted.
-   */
-  keepsSegments = false;
+  #keepsSegments = false;
   /** Called after inputs, if turns may have become durable, and when their answers have left. */
   onDurable: (() => void) | undefined;
   #stepping = false;
@@ -78,14 +75,9 @@ export class Driver {
   #again = false;
   #roundQueued = false;
   #markTimer: Scheduled | undefined;
-  /** Callbacks that wait for the snapshot that is being taken. There is at most one snapshot at a time. */
-  #snapshot: (() => void)[] | undefined;
-  readonly #snapshotPolicy: SnapshotPolicy;
-  /**
-   * After a snapshot could not be written, the next one waits until the log has this size, so that not every group
-   * tries again.
-   */
-  #noSnapshotBelowBytes = 0;
+  readonly #snapshots: SnapshotSchedule;
+  /** Undefined before `begin`, and in a node without sorted files. */
+  #sorted: SortedWork | undefined;
   #audit: RollingAudit | undefined;
   /**
    * The last turn that birth or recovery executed. `#onBegun` is called once: when this turn is durable and the kernel
@@ -99,7 +91,28 @@ export class Driver {
     // Deferred answers of an earlier process contain the numbers of its requests, so two processes must not use the
     // same ones.
     this.#callers = new Callers(1 + Math.floor((ports.random() * maxRequestNumber) / 2));
-    this.#snapshotPolicy = ports.snapshots ?? defaultSnapshotPolicy;
+    this.#snapshots = new SnapshotSchedule({
+      scheduler: ports.scheduler,
+      policy: ports.snapshots ?? defaultSnapshotPolicy,
+      node: () => this.#node,
+      hasFailed: () => this.#failed,
+      keepsSegments: () => this.#keepsSegments,
+      step: (input) => this.step(input),
+      orFail: (action) => this.#orFail(action),
+    });
+  }
+
+  /**
+   * Set this while another process reads the log, because a snapshot would free segments. A snapshot in progress is
+   * aborted, and no sorted file is removed.
+   */
+  get keepsSegments(): boolean {
+    return this.#keepsSegments;
+  }
+
+  set keepsSegments(keeps: boolean) {
+    this.#keepsSegments = keeps;
+    this.#orFail(() => this.#sorted?.removeUnneeded());
   }
 
   /**
@@ -112,6 +125,15 @@ export class Driver {
     this.#node = node;
     this.#begun = true;
     this.#forwarded = kernel.view.options.part && this.#forwarding(kernel.view.options.part);
+    if (node.sorted !== undefined)
+      this.#sorted = new SortedWork({
+        scheduler: this.#ports.scheduler,
+        reader: node.sorted,
+        jobs: () => this.#node.log!.sorted,
+        keepsFiles: () => this.#keepsSegments,
+        step: (input) => this.step(input),
+        orFail: (action) => this.#orFail(action),
+      });
     this.#begunTurn = kernel.view.executed;
     this.#onBegun = begun;
     this.#orFail(() => this.#perform(effects));
@@ -342,7 +364,7 @@ export class Driver {
         break;
       case "dropBlock":
         log!.blocks.drop(effect.block);
-        this.#considerSnapshot();
+        this.#snapshots.consider(this.#node);
         break;
       case "writeAnswers": {
         const { file, bytes } = effect;
@@ -355,9 +377,16 @@ export class Driver {
         this.#inputs.push({ kind: "answersRead", file: effect.file, bytes: log!.answers.read(effect.file) });
         break;
       case "writeSorted":
+        this.#sorted!.write(effect.file, effect.entries);
+        break;
       case "mergeSorted":
+        this.#sorted!.merge(effect.merge);
+        break;
       case "keepSorted":
+        this.#sorted?.keepOnly(effect.last, effect.needed);
+        break;
       case "prefetch":
+        this.#sorted!.prefetch(effect.files, effect.reads);
         break;
       case "pause":
         transport.pause(effect.connection);
@@ -532,7 +561,7 @@ export class Driver {
     this.#forwarded?.becameDurable();
     this.#considerBegun();
     if (this.#markTimer === undefined) this.#armMark();
-    this.#considerSnapshot();
+    this.#snapshots.consider(this.#node);
   }
 
   #armMark(): void {
@@ -545,66 +574,18 @@ export class Driver {
     });
   }
 
-  #considerSnapshot(): void {
-    const { kernel, log } = this.#node;
-    if (
-      log === null ||
-      this.keepsSegments ||
-      this.#snapshot !== undefined ||
-      log.liveBytes < this.#noSnapshotBelowBytes
-    )
-      return;
-    if (!kernel.view.heap.shapes.hasFormerNames && !isSnapshotDue(log, this.#snapshotPolicy)) return;
-    this.snapshot(() => {});
-  }
-
   /**
    * Takes a snapshot in slices between turns, while the node continues to work. `done` is called when the snapshot is
    * durable, or was given up; with `keepsSegments`, when none is under way.
    */
   snapshot(done: () => void): void {
-    const { kernel, log } = this.#node;
-    if (log === null || this.#failed) return done();
-    if (this.#snapshot !== undefined) {
-      this.#snapshot.push(done);
-      return;
-    }
-    if (this.keepsSegments) return done();
-    this.#snapshot = [done];
-    new SnapshotTaking({
-      kernel,
-      log,
-      scheduler: this.#ports.scheduler,
-      policy: this.#snapshotPolicy,
-      spillMessages: () => this.step({ kind: "spillMessages" }),
-      tick: () => this.step({ kind: "tick" }),
-      isStopped: () => this.#failed || this.keepsSegments,
-      orFail: (action) => this.#orFail(action),
-      done: (error) => this.#snapshotDone(log, error),
-    });
+    this.#snapshots.take(done);
   }
 
   /** Like `snapshot`, but the snapshot has all turns so far. One that is under way began earlier, so another follows it. */
   freshSnapshot(done: () => void): void {
-    if (this.#snapshot === undefined) this.snapshot(done);
-    else this.snapshot(() => this.snapshot(done));
-  }
-
-  #snapshotDone(log: TurnLog, error: MaceKenError | null): void {
-    const waiting = this.#snapshot!;
-    this.#snapshot = undefined;
-    this.#noSnapshotBelowBytes = error === null ? 0 : log.liveBytes + this.#snapshotPolicy.atLeastBytes / 4;
-    if (error === null) {
-      // With `keepsSegments`, the snapshot may have been aborted, and the older files are still there.
-      if (!this.keepsSegments) this.#node.kernel.forgetFormerNames();
-    } else
-      this.#node.onNote({
-        level: "error",
-        code: error.code,
-        message: `a snapshot could not be written: ${error.message}`,
-        fields: { remedy: error.remedy },
-      });
-    for (const done of waiting) done();
+    if (this.#snapshots.isTaking) this.snapshot(() => this.snapshot(done));
+    else this.snapshot(done);
   }
 
   // ---- the end

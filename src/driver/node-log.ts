@@ -3,6 +3,7 @@
  * the data, and only then writes (K1, K8). Production and the simulator use the same code. Locks nothing and opens no
  * address: node.ts does that.
  */
+import type { SortedFileId } from "../base/sorted-files.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import type { TimeOfStep } from "../kernel/contract/kernel-input.ts";
 import type { KernelEffect } from "../kernel/contract/kernel-effect.ts";
@@ -11,6 +12,7 @@ import { openDataDirectory, type DataDirectory, type DataDirectoryOptions } from
 import type { Disk } from "../log/disk/disk.ts";
 import { requireAnswerFiles } from "../log/writing/answer-files.ts";
 import { examineTurnLog, type ExaminedLog, type OpenLogOptions } from "../log/reading/recover.ts";
+import { requireSortedFiles } from "../log/sorted/whole-file.ts";
 import { alwaysAsynchronous } from "../log/writing/sync-policy.ts";
 
 export interface FoundLog {
@@ -18,6 +20,8 @@ export interface FoundLog {
   readonly empty: boolean;
   readonly directory: DataDirectory;
   readonly lastTurn: number;
+  /** Checks that these sorted files exist. Errors: MK_LOG_DAMAGED when one is missing. */
+  requireSorted(files: readonly SortedFileId[] | undefined): void;
   load(loader: KernelLoader): void;
   /** Checks that the files of answers exist to which the state refers. Errors: MK_LOG_DAMAGED when one is missing. */
   demandAnswers(numbers: Iterable<number>): void;
@@ -44,6 +48,7 @@ export function findLog(
     empty,
     lastTurn,
     directory,
+    requireSorted: (files) => requireSortedFiles(disk, where.path, files ?? []),
     begin,
     demandAnswers: (numbers) => requireAnswerFiles(disk, where.path, numbers),
     load(loader) {
@@ -62,6 +67,7 @@ export function recover(kernel: Kernel, found: FoundLog | undefined, time: TimeO
   const loader = new KernelLoader(kernel);
   found.load(loader);
   const effects = loader.finish(time);
+  found.requireSorted(kernel.view.state.sorted?.files);
   found.demandAnswers(kernel.view.state.answers?.files.keys() ?? []);
   return effects;
 }

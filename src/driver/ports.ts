@@ -8,6 +8,7 @@ import type { Kernel } from "../kernel/kernel.ts";
 import type { TimeOfStep } from "../kernel/contract/kernel-input.ts";
 import type { Note } from "../kernel/contract/kernel-effect.ts";
 import type { AcceptsAnswer } from "../turn/running/turn-input.ts";
+import type { SortedFiles } from "../log/sorted/sorted-files.ts";
 import type { SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
 import type { HostPort, Transport } from "../transport/transport.ts";
@@ -107,6 +108,8 @@ export interface DrivenNode {
   readonly kernel: Kernel;
   /** The log is null without durability, because the kernel then asks for no appends. */
   readonly log: TurnLog | null;
+  /** The reader that the kernel has as its option `sorted`. A node without a log has none. */
+  readonly sorted?: SortedFiles | undefined;
   readonly transport: Transport;
   readonly effects: EffectRunner;
   onNote(note: Note): void;

@@ -1,7 +1,7 @@
 /**
  * Takes one fuzzy snapshot in slices between steps: first, messages that wait for peers move out into blocks; then the
  * kernel's state is written piece by piece while turns run; then the log waits until the turns that it shows are
- * durable (K1). This file decides how fast; driver.ts decides when.
+ * durable (K1). This file decides how fast; snapshot-schedule.ts decides when.
  */
 import { MaceKenError } from "../base/error.ts";
 import type { Kernel, KernelSnapshot } from "../kernel/kernel.ts";

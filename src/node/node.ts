@@ -15,6 +15,7 @@ import { isWorthwhile, type CrashNote } from "../kernel/contract/crash-note.ts";
 import { Kernel } from "../kernel/kernel.ts";
 import type { KernelOptions } from "../kernel/contract/kernel-options.ts";
 import type { KernelEffect, Note } from "../kernel/contract/kernel-effect.ts";
+import { SortedFiles } from "../log/sorted/sorted-files.ts";
 import type { HostPort } from "../transport/transport.ts";
 import { watchAbsentPeers, ConnectionNotes } from "./watching/peer-notes.ts";
 import { callsArriveAt } from "./effects/effect-context.ts";
@@ -128,6 +129,9 @@ export async function start<S>(
     () => effectWatch.stop(),
   );
   const restoredAs = found?.directory.manifest.restoredAs;
+  const { cacheBytes } = memoryLimits();
+  const sorted = durable ? new SortedFiles(storage.disk, directory, { cacheBytes }) : undefined;
+  opened.closeWith(() => sorted?.close());
   const kernelOptions: KernelOptions = {
     ...options.kernel,
     peering: { ...options.peering, key: options.isPlain ? "" : key, publishedKey: (peer) => discovery?.of(peer)?.key },
@@ -137,6 +141,7 @@ export async function start<S>(
     watch,
     tracer,
     crashNote: effectWatch,
+    sorted,
   };
   const memory: MemoryGuard = new MemoryGuard({
     engine: engineHeap,
@@ -232,7 +237,7 @@ export async function start<S>(
     effectWatch.begin();
   }
   const addressOf = (connection: number): string | undefined => transport.remoteOf(connection);
-  const driven = { kernel, log, transport, effects, onNote: (note: Note) => notes.note(note, addressOf) };
+  const driven = { kernel, log, sorted, transport, effects, onNote: (note: Note) => notes.note(note, addressOf) };
   memory.begin();
   await new Promise<void>((resolve, reject) =>
     driver.begin(driven, first, (failure) => (failure === undefined ? resolve() : reject(failure.error))),

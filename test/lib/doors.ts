@@ -200,9 +200,12 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "snapshot-policy",
     "snapshot-reader",
     "snapshot-writer",
+    "sorted-files",
+    "sorted-jobs",
     "sync-policy",
     "turn-log",
     "verify",
+    "whole-file",
   ],
   transport: [
     "addresses",

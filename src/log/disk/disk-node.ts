@@ -7,7 +7,14 @@ import * as fs from "node:fs";
 import { dirname } from "node:path";
 import * as zlib from "node:zlib";
 import { crc32 } from "./crc32.ts";
-import { DiskError, type Disk, type DiskCallback, type DiskFile, type DiskOperation } from "./disk.ts";
+import {
+  DiskError,
+  type Disk,
+  type DiskCallback,
+  type DiskFile,
+  type DiskOperation,
+  type ReadCallback,
+} from "./disk.ts";
 
 class NodeFile implements DiskFile {
   readonly path: string;
@@ -57,6 +64,16 @@ export class NodeDisk implements Disk {
       }
       return done;
     });
+  }
+
+  readLater(file: DiskFile, position: number, into: Uint8Array, callback: ReadCallback): void {
+    const readFrom = (done: number): void =>
+      fs.read(descriptor(file), into, done, into.length - done, position + done, (error, count) => {
+        if (error !== null) callback(asDiskError(error, "read", file.path), 0);
+        else if (count === 0 || done + count === into.length) callback(null, done + count);
+        else readFrom(done + count);
+      });
+    readFrom(0);
   }
 
   write(file: DiskFile, position: number, bytes: Uint8Array, start: number, length: number): void {

@@ -54,9 +54,12 @@ export class DiskWork {
   }
 
   /** Removes a file that is no longer needed. A failure only costs space: the next start finds the file again. */
-  remove(path: string): void {
+  remove(path: string, done?: () => void): void {
     this.#count++;
-    this.#disk.unlinkLater(path, () => this.#finished());
+    this.#disk.unlinkLater(path, () => {
+      done?.();
+      this.#finished();
+    });
   }
 
   /** Removes a file that recovery needed until now, as soon as the archive, if there is one, has read it. */

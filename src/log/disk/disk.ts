@@ -1,7 +1,8 @@
 /**
  * The port Disk: everything the log needs from a file system. Operations are synchronous, because each is short on a
  * page cache. Only making data durable and removing large files take long, so `sync`, `syncDirectory` and `unlinkLater`
- * have a callback. Has no policy: callers decide what to sync and when. Errors are DiskErrors with the system's code.
+ * have a callback. So has `readLater`, for files that are larger than the page cache.
+ * Has no policy: callers decide what to sync and when. Errors are DiskErrors with the system's code.
  *
  * Every implementation must guarantee this for K1 and K8: after a successful `sync`, every write made to the file
  * before the call is durable; after a successful `syncDirectory`, every entry created, renamed or removed before the
@@ -45,6 +46,9 @@ export interface DiskFile {
 
 export type DiskCallback = (error: DiskError | null) => void;
 
+/** `count` is the number of bytes read. */
+export type ReadCallback = (error: DiskError | null, count: number) => void;
+
 export interface Disk {
   /**
    * True if operations become durable in the order in which they were made, and `syncNow` does not wait. A crash then
@@ -61,6 +65,8 @@ export interface Disk {
    * file.
    */
   read(file: DiskFile, position: number, into: Uint8Array): number;
+  /** Like `read`, without blocking. The callback comes later, never during the call; the file must stay open until then. */
+  readLater(file: DiskFile, position: number, into: Uint8Array, callback: ReadCallback): void;
   /** Writes `length` bytes of `bytes` from `start` at `position`, all of them or a DiskError. */
   write(file: DiskFile, position: number, bytes: Uint8Array, start: number, length: number): void;
   truncate(file: DiskFile, sizeBytes: number): void;

@@ -6,7 +6,7 @@
  * callbacks of `sync` and `syncDirectory` mean that something is durable. The next owner of the files finds them as they
  * were after one of these changes, and after every change that was reported durable (K8).
  */
-import { DiskError, type Disk, type DiskCallback, type DiskFile, readWholeFile } from "./disk.ts";
+import { DiskError, type Disk, type DiskCallback, type DiskFile, type ReadCallback, readWholeFile } from "./disk.ts";
 
 export type FileChange =
   | { readonly kind: "write"; readonly name: string; readonly position: number; readonly bytes: Uint8Array }
@@ -218,6 +218,10 @@ export class MirroredDisk implements Disk {
 
   read(file: DiskFile, position: number, into: Uint8Array): number {
     return this.#disk.read(file, position, into);
+  }
+
+  readLater(file: DiskFile, position: number, into: Uint8Array, callback: ReadCallback): void {
+    this.#disk.readLater(file, position, into, callback);
   }
 
   size(file: DiskFile): number {

@@ -25,6 +25,7 @@ import { History } from "./history.ts";
 import { AnswerFiles } from "./answer-files.ts";
 import { OutboxBlocks } from "./outbox-blocks.ts";
 import { SnapshotWriter } from "./snapshot-writer.ts";
+import { SortedJobs } from "./sorted-jobs.ts";
 import {
   defaultSegmentBytes,
   defaultSliceBytes,
@@ -40,6 +41,8 @@ import {
  */
 const minFreeSegments = 4;
 const minFreeSegmentsToResume = 5;
+/** Sorted files leave free space for this many segments, and for a snapshot. */
+const segmentsBesideSorted = 8;
 
 /**
  * What can be missing: room for a group that waits to be written, the next segment, a block of messages, or free space
@@ -55,6 +58,8 @@ export class TurnLog {
   readonly blocks: OutboxBlocks;
   /** Long answers that are kept for idempotency keys. */
   readonly answers: AnswerFiles;
+  /** Writes, merges and removes sorted files. */
+  readonly sorted: SortedJobs;
   readonly #disk: Disk;
   readonly #options: TurnLogOptions;
   readonly #work: DiskWork;
@@ -101,6 +106,12 @@ export class TurnLog {
     });
     const { directory, salt, archive, sliceBytes = defaultSliceBytes } = options;
     const { segmentBytes } = this;
+    this.sorted = new SortedJobs(disk, this.#work, {
+      directory,
+      reservedBytes: () => segmentsBesideSorted * segmentBytes + this.#snapshotBytes,
+      onDirectorySyncFailed: (error) => this.#fail(error),
+      onGivenUp: (code) => this.#makeRoomAfter(code),
+    });
     this.blocks = new OutboxBlocks(disk, this.#work, { directory, salt, ...reporting("block") }, start.blocks);
     const reserve = { directory, segmentBytes, sliceBytes, ...reporting("segment") };
     this.#history = this.#openHistory();
@@ -200,9 +211,11 @@ export class TurnLog {
     if (this.reserved !== was) this.#options.onReserved?.(!was);
   }
 
-  /** Deletes the history when the disk is full, because requests matter more. */
+  /** Deletes the history and gives up merges when the disk is full, because requests matter more. */
   #makeRoomAfter(code: string | undefined): void {
-    if ((code === "ENOSPC" || code === "EDQUOT") && !this.#closed) this.#history?.trim(0);
+    if ((code !== "ENOSPC" && code !== "EDQUOT") || this.#closed) return;
+    this.#history?.trim(0);
+    this.sorted.freeSpace();
   }
 
   /**
@@ -351,6 +364,7 @@ export class TurnLog {
       this.markDurable();
       this.#closed = true;
       this.#snapshot?.abort();
+      this.sorted.stop();
       this.#segments.stop();
       this.#options.archive?.closed();
     }
@@ -479,6 +493,7 @@ export class TurnLog {
     this.#segments.reserve.stop();
     this.blocks.freeze();
     this.#snapshot?.abort();
+    this.sorted.stop();
     this.#options.onFailed(this.#failure);
   }
 }

@@ -13,6 +13,10 @@ export interface MemoryLimits {
   readonly fullBytes: number;
   /** Limit for idempotency keys and sessions. */
   readonly keyBytes: number;
+  /** Limit for the keys that are awake and could sleep. */
+  readonly awakeBytes: number;
+  /** The cache for blocks of sorted files. It lies outside the heap. */
+  readonly cacheBytes: number;
   /** Limit for dead letters. */
   readonly letterBytes: number;
   /** Limit for one request from outside, after parsing. */
@@ -34,6 +38,8 @@ export function memoryLimits(givenBytes?: number): MemoryLimits {
     heapBytes,
     fullBytes: heapBytes - Math.min(marginBytes, heapBytes / 2),
     keyBytes: Math.min(heapBytes / 4, 512 * mebibyte),
+    awakeBytes: heapBytes / 4,
+    cacheBytes: Math.min(heapBytes / 8, 128 * mebibyte),
     letterBytes: Math.min(heapBytes / 8, 256 * mebibyte),
     parsedBytes: heapBytes / 4,
     bodiesBytes: Math.min(heapBytes / 2, 256 * mebibyte),

@@ -210,9 +210,10 @@ function limitsOf({
     throw new MaceKenError("MK_USAGE", `keepAnswers is a time such as "7 d", not ${JSON.stringify(keepAnswers)}`, {
       remedy: durationRemedy,
     });
-  const { keyBytes, letterBytes } = memoryLimits();
+  const { keyBytes, letterBytes, awakeBytes } = memoryLimits();
   return {
     keyMemoryBytes: keyBytes,
+    awakeBytes,
     maxDeadLetterBytes: letterBytes,
     ...(idempotencyKeepMs === undefined ? {} : { idempotencyKeepMs }),
     ...Object.fromEntries(given),

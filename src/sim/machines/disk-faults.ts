@@ -43,6 +43,11 @@ export class DiskFaults {
     return Math.min(slowestMs, between(this.#choices, this.#minSyncMs, this.#maxSyncMs, "sync time") * this.slowness);
   }
 
+  /** How long a read takes that does not block. */
+  readMs(): number {
+    return Math.min(slowestMs, between(this.#choices, 0, this.#maxSyncMs, "read time") * this.slowness);
+  }
+
   fault(operation: DiskOperation): Fault {
     const { failing } = this;
     const kind =

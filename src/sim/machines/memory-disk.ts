@@ -10,7 +10,14 @@
  */
 import { assert } from "../../base/assert.ts";
 import { crc32 } from "../../log/disk/crc32.ts";
-import { DiskError, type Disk, type DiskCallback, type DiskFile, type DiskOperation } from "../../log/disk/disk.ts";
+import {
+  DiskError,
+  type Disk,
+  type DiskCallback,
+  type DiskFile,
+  type DiskOperation,
+  type ReadCallback,
+} from "../../log/disk/disk.ts";
 import { FileImage } from "./file-image.ts";
 import {
   emptyInode,
@@ -66,6 +73,8 @@ export class MemoryDisk implements Disk {
    * Receives the completions of background operations. By default they go to a queue that `step` and `settle` empty.
    */
   schedule: (complete: () => void) => void = (complete) => this.#queue.push(complete);
+  /** Like `schedule`, for reads. */
+  scheduleRead: (complete: () => void) => void = (complete) => this.schedule(complete);
   readonly #queue: (() => void)[] = [];
   #unsynced: UnsyncedOperation[] = [];
   readonly #directories = new Map<string, Directory>([["", { cache: new Map(), durable: new Map() }]]);
@@ -164,6 +173,21 @@ export class MemoryDisk implements Disk {
 
   read(file: DiskFile, position: number, into: Uint8Array): number {
     return this.#file("read", file).inode.cache.read(position, into);
+  }
+
+  /** The read happens at its completion, so a file that is closed too early fails an assertion. */
+  readLater(file: DiskFile, position: number, into: Uint8Array, callback: ReadCallback): void {
+    this.scheduleRead(() => {
+      if (this.#dead) return;
+      let count: number;
+      try {
+        count = this.read(file, position, into);
+      } catch (error) {
+        if (!(error instanceof DiskError)) throw error;
+        return callback(error, 0);
+      }
+      callback(null, count);
+    });
   }
 
   write(file: DiskFile, position: number, bytes: Uint8Array, start: number, length: number): void {

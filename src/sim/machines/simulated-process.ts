@@ -14,6 +14,7 @@ import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { KernelLimits, Peering } from "../../kernel/contract/kernel-options.ts";
 import { Kernel } from "../../kernel/kernel.ts";
 import type { KnownSegments } from "../../log/format/scan.ts";
+import { SortedFiles } from "../../log/sorted/sorted-files.ts";
 import type { SnapshotPolicy } from "../../log/writing/snapshot-policy.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
 import type { AppDefinition } from "../../service/app.ts";
@@ -100,6 +101,8 @@ const stopMs = 2_000;
 const leaveMs = 1_000;
 /** The time until the next round of the event loop. The network and the disk may act in between. */
 const roundMs = 0.005;
+/** The block cache is small, so that blocks are evicted in short runs too. */
+const cacheBytes = 64 * 1024;
 
 export class SimulatedProcess implements EventOwner, TransportOwner {
   readonly name: string;
@@ -120,6 +123,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
   #loaded: FollowedNode | undefined;
   readonly #stepClock: MachineClock;
   readonly #space: SpaceWatch;
+  readonly #sorted: SortedFiles | undefined;
 
   constructor(ports: ProcessPorts) {
     this.#ports = ports;
@@ -127,6 +131,8 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     this.scheduler = this.#makeScheduler();
     this.#stepClock = new MachineClock(ports.clock);
     this.#space = new SpaceWatch(this.scheduler, (note) => ports.onNote(note));
+    const defers = (): boolean => ports.timeline.choices.choose(2, "deferred read") === 1;
+    this.#sorted = ports.hasDisk ? new SortedFiles(ports.disk, dataPath, { cacheBytes, defers }) : undefined;
     this.transport = new SimulatedTransport(ports.network, this, {
       opened: (connection, peer, key) =>
         this.driver!.step({ kind: "opened", connection, key, ...(peer === undefined ? {} : { peer }) }),
@@ -267,6 +273,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     const node = {
       kernel,
       log,
+      sorted: this.#sorted,
       transport: this.transport,
       effects: {
         run: (key: string, effect: string, args: readonly unknown[], givenKey?: string) => {
@@ -321,6 +328,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
       random: () => tap?.random() ?? draw(),
       durable: this.#ports.hasDisk,
       crashNote: this.#ports.crashNote,
+      sorted: this.#sorted,
       ...(part === undefined ? {} : { part }),
       ...(restoredAs === undefined ? {} : { restoredAs }),
     });
@@ -338,6 +346,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     };
     disk.onBlockingSync = () => this.stall(diskFaults.syncMs());
     disk.schedule = (complete) => void timeline.after(diskFaults.syncMs(), this, () => this.orFail(complete));
+    disk.scheduleRead = (complete) => void timeline.after(diskFaults.readMs(), this, () => this.orFail(complete));
   }
 
   /** Events that are scheduled here belong to this process, and are dropped when it dies. */

@@ -1,0 +1,129 @@
+/**
+ * Performs the kernel's effects on sorted files. It gives the log's writes and merges their slices of time, passes prefetches
+ * to the reader, and removes files once nothing reads them. Every answer reaches the kernel in a later round of the event loop,
+ * never from within an effect or a call into the log.
+ */
+import type { SortedEntry, SortedFileId, SortedMerge, SortedRead } from "../base/sorted-files.ts";
+import type { KernelInput } from "../kernel/contract/kernel-input.ts";
+import type { SortedFiles } from "../log/sorted/sorted-files.ts";
+import type { SortedJobResult, SortedJobs } from "../log/writing/sorted-jobs.ts";
+import type { Scheduler } from "./ports.ts";
+
+/**
+ * A slice lasts half as long as the other work since the last one, within these bounds. So merges get a third of a busy
+ * process, which lets them keep up with it, and delay the requests of a quiet one only a little.
+ */
+const minSliceMs = 2;
+const maxSliceMs = 20;
+/** The pause between two slices of merges. */
+const pauseMs = 1;
+
+export interface SortedWorkPorts {
+  readonly scheduler: Scheduler;
+  readonly reader: SortedFiles;
+  /** Those of the present log, which is opened again after a hand-over that has failed. */
+  jobs(): SortedJobs;
+  /** Whether another process is reading the directory. */
+  keepsFiles(): boolean;
+  step(input: KernelInput): void;
+  /** Runs an action whose error ends the node. Does nothing if the node has ended. */
+  orFail(action: () => void): void;
+}
+
+export class SortedWork {
+  readonly #ports: SortedWorkPorts;
+  /** The files that are being written, or whose `sortedWritten` has not been sent. */
+  readonly #unanswered = new Set<number>();
+  /** The files of each merge and prefetch that is under way. */
+  readonly #reading = new Set<{ readonly files: readonly SortedFileId[] }>();
+  /** The files that the kernel no longer needs, and that could not be removed yet. */
+  readonly #unneeded = new Set<number>();
+  #isSliceQueued = false;
+
+  constructor(ports: SortedWorkPorts) {
+    this.#ports = ports;
+  }
+
+  write(file: SortedFileId, entries: readonly SortedEntry[]): void {
+    this.#jobsFor(file).write(file, entries, (result) => this.#later(() => this.#answer(file, result)));
+  }
+
+  merge(merge: SortedMerge): void {
+    const reading = { files: merge.files };
+    this.#reading.add(reading);
+    this.#jobsFor(merge.into).merge(merge, (result) =>
+      this.#later(() => {
+        this.#reading.delete(reading);
+        if (result !== null && !(result instanceof Error)) this.#ports.reader.merged(merge);
+        this.removeUnneeded();
+        this.#answer(merge.into, result);
+      }),
+    );
+  }
+
+  prefetch(files: readonly SortedFileId[], reads: readonly SortedRead[]): void {
+    const reading = { files };
+    this.#reading.add(reading);
+    this.#ports.reader.prefetch(files, reads, () =>
+      this.#later(() => {
+        this.#reading.delete(reading);
+        this.removeUnneeded();
+        this.#ports.step({ kind: "prefetched" });
+      }),
+    );
+  }
+
+  /** Decides now which files go, because the kernel's statement says nothing about files that are completed later. */
+  keepOnly(last: number, needed: ReadonlySet<number>): void {
+    for (const number of this.#ports.jobs().list())
+      if (number <= last && !needed.has(number) && !this.#unanswered.has(number)) this.#unneeded.add(number);
+    this.removeUnneeded();
+  }
+
+  removeUnneeded(): void {
+    if (this.#unneeded.size === 0 || this.#ports.keepsFiles()) return;
+    const read = new Set([...this.#reading].flatMap(({ files }) => files.map(({ number }) => number)));
+    for (const number of this.#unneeded) {
+      if (read.has(number)) continue;
+      this.#unneeded.delete(number);
+      this.#ports.reader.forget(number);
+      this.#ports.jobs().retire(number);
+    }
+  }
+
+  #jobsFor({ number }: SortedFileId): SortedJobs {
+    this.#unanswered.add(number);
+    this.#unneeded.delete(number);
+    this.#ports.reader.forget(number);
+    const jobs = this.#ports.jobs();
+    jobs.onRunnable = () => this.#queueSlice();
+    return jobs;
+  }
+
+  #answer({ number }: SortedFileId, result: SortedJobResult): void {
+    this.#unanswered.delete(number);
+    this.#ports.step({ kind: "sortedWritten", file: number, result });
+  }
+
+  #later(action: () => void): void {
+    this.#ports.scheduler.nextRound(() => this.#ports.orFail(action));
+  }
+
+  #queueSlice(): void {
+    if (this.#isSliceQueued) return;
+    const { scheduler, jobs, orFail } = this.#ports;
+    const { runnable } = jobs();
+    if (runnable === undefined) return;
+    this.#isSliceQueued = true;
+    const queuedAtMs = scheduler.nowMs();
+    const slice = (): void =>
+      orFail(() => {
+        const waitedMs = scheduler.nowMs() - queuedAtMs;
+        jobs().runSlice(Math.min(maxSliceMs, Math.max(minSliceMs, waitedMs / 2)));
+        this.#isSliceQueued = false;
+        this.#queueSlice();
+      });
+    if (runnable === "write") scheduler.nextRound(slice);
+    else scheduler.pause(pauseMs, slice);
+  }
+}

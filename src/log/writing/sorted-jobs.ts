@@ -1,0 +1,276 @@
+/**
+ * Writes and merges the sorted files of a running node, in slices that the driver schedules. A file is reported only when it
+ * and its name are durable, and no record names it before (K8). A job that fails removes its file and leaves its sources, so
+ * nothing is lost. Only a failed sync of the directory also stops the log, whose own files it may concern.
+ */
+import { assert } from "../../base/assert.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { SortedEntry, SortedFileId, SortedFileSize, SortedMerge } from "../../base/sorted-files.ts";
+import { DiskError, mayPass, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
+import type { DiskWork } from "../disk/disk-work.ts";
+import { listLogFiles, sortedName } from "../disk/file-names.ts";
+import { logFailure } from "../disk/log-error.ts";
+import { mergeSteps } from "../sorted/merge-files.ts";
+import { SortedFileWriter, type WritingSteps } from "../sorted/sorted-writer.ts";
+
+const mebibyte = 1024 * 1024;
+/** A job waits when it has this much that is not synced, because the log's own syncs would have to wait for it. */
+const maxUnsyncedBytes = 4 * mebibyte;
+/** The lower limit for a disk with `isInOrder`, where each group of the log waits for all earlier writes. */
+const maxUnsyncedInOrderBytes = mebibyte / 2;
+/** Each merge has a descriptor and a buffer for each of its sources. Further merges wait. */
+const maxRunningMerges = 4;
+/** Ends a slice also on a simulated disk, whose clock stands still during it. */
+const stepsPerMs = 32;
+
+/** Null if the job was given up without an error, because the log was closed. */
+export type SortedJobResult = SortedFileSize | MaceKenError | null;
+
+export interface SortedJobsOptions {
+  readonly directory: string;
+  /** The free space that a job must leave for the log and its next snapshot. */
+  reservedBytes(): number;
+  onDirectorySyncFailed(error: DiskError): void;
+  /** A job was given up because of a disk error with this code. */
+  onGivenUp(code: string): void;
+}
+
+interface Job {
+  readonly id: SortedFileId;
+  readonly path: string;
+  readonly isMerge: boolean;
+  stepsOf(writer: SortedFileWriter): WritingSteps;
+  done(result: SortedJobResult): void;
+  /** Whether an older file with this name was searched for, and removed. */
+  isNameCleared: boolean;
+  open: { readonly file: DiskFile; readonly writer: SortedFileWriter; readonly steps: WritingSteps } | undefined;
+  /** Set when the last byte is written. */
+  size: SortedFileSize | undefined;
+  syncedBytes: number;
+  isSyncing: boolean;
+}
+
+export class SortedJobs {
+  /** Called when `runSlice` may have work again. */
+  onRunnable: () => void = () => {};
+  readonly #disk: Disk;
+  readonly #work: DiskWork;
+  readonly #options: SortedJobsOptions;
+  readonly #maxUnsyncedBytes: number;
+  /** The job whose last slice is longest ago comes first. */
+  readonly #jobs = new Set<Job>();
+  /** Files that are being removed. A job must not create a file with such a number yet. */
+  readonly #removing = new Set<number>();
+  /** Files that were retired and still exist, because the archive needs them. */
+  readonly #retired = new Set<number>();
+  #isStopped = false;
+
+  constructor(disk: Disk, work: DiskWork, options: SortedJobsOptions) {
+    this.#disk = disk;
+    this.#work = work;
+    this.#options = options;
+    this.#maxUnsyncedBytes = disk.isInOrder === true ? maxUnsyncedInOrderBytes : maxUnsyncedBytes;
+  }
+
+  /** Calls `done` exactly once; at once if the log is closed. */
+  write(id: SortedFileId, entries: readonly SortedEntry[], done: Job["done"]): void {
+    this.#add(id, false, (writer) => writer.addAll(entries), done);
+  }
+
+  /** Calls `done` like `write`. */
+  merge(merge: SortedMerge, done: Job["done"]): void {
+    this.#add(merge.into, true, (writer) => mergeSteps(this.#disk, this.#options.directory, merge, writer), done);
+  }
+
+  #add(id: SortedFileId, isMerge: boolean, stepsOf: Job["stepsOf"], done: Job["done"]): void {
+    if (this.#isStopped) return done(null);
+    assert(![...this.#jobs].some((job) => job.id.number === id.number), "one job at a time writes a sorted file");
+    this.#retired.delete(id.number);
+    const progress = { isNameCleared: false, open: undefined, size: undefined, syncedBytes: 0, isSyncing: false };
+    this.#jobs.add({ id, path: this.#pathOf(id.number), isMerge, stepsOf, done, ...progress });
+    this.onRunnable();
+  }
+
+  /** The kind of job that the next slice would run. New files come first, because they free memory. */
+  get runnable(): "write" | "merge" | undefined {
+    const job = this.#nextJob();
+    if (job === undefined) return undefined;
+    return job.isMerge ? "merge" : "write";
+  }
+
+  #nextJob(): Job | undefined {
+    const jobs = [...this.#jobs];
+    const mayBeginMerge = jobs.filter((job) => job.isMerge && job.open !== undefined).length < maxRunningMerges;
+    const runnable = jobs.filter(
+      (job) => this.#canContinue(job) && (mayBeginMerge || !job.isMerge || job.open !== undefined),
+    );
+    return runnable.find((job) => !job.isMerge) ?? runnable[0];
+  }
+
+  #canContinue(job: Job): boolean {
+    if (!this.#jobs.has(job) || job.size !== undefined) return false;
+    if (job.open === undefined) return !this.#removing.has(job.id.number);
+    return job.open.writer.writtenBytes - job.syncedBytes < this.#maxUnsyncedBytes;
+  }
+
+  /** Works for about this long, or until all jobs wait for the disk. */
+  runSlice(durationMs: number): void {
+    const untilMs = this.#disk.nowMs() + durationMs;
+    let steps = durationMs * stepsPerMs;
+    for (let job = this.#nextJob(); job !== undefined; job = this.#nextJob()) {
+      this.#jobs.delete(job);
+      this.#jobs.add(job);
+      while (this.#canContinue(job)) {
+        this.#attempt(job, () => this.#step(job));
+        steps--;
+        if (steps <= 0 || this.#disk.nowMs() >= untilMs) return;
+      }
+    }
+  }
+
+  #attempt(job: Job, action: () => void): void {
+    try {
+      action();
+    } catch (error) {
+      if (error instanceof DiskError) this.#fail(job, error);
+      else if (error instanceof MaceKenError) this.#giveUp(job, error);
+      else throw error;
+    }
+  }
+
+  #step(job: Job): void {
+    if (job.open === undefined) return this.#begin(job);
+    if (job.open.steps.next().done === true) job.size = job.open.writer.finish();
+    this.#considerSync(job);
+  }
+
+  #begin(job: Job): void {
+    if (!job.isNameCleared) {
+      job.isNameCleared = true;
+      // A process may have died before a record named its file.
+      if (this.#disk.kind(job.path) !== null) return this.#remove(job.id.number);
+    }
+    this.#requireSpace(job);
+    const file = this.#disk.create(job.path);
+    const writer = new SortedFileWriter(this.#disk, file, job.id.salt);
+    job.open = { file, writer, steps: job.stepsOf(writer) };
+  }
+
+  /** A merge leaves twice as much, so that new files can be written for longer. */
+  #requireSpace({ isMerge, path }: Job): void {
+    const freeBytes = this.#freeBytes();
+    if (freeBytes < (isMerge ? 2 : 1) * this.#options.reservedBytes()) throw new DiskError("ENOSPC", "write", path);
+  }
+
+  #freeBytes(): number {
+    try {
+      return this.#disk.freeBytes?.(this.#options.directory) ?? Infinity;
+    } catch (error) {
+      // A disk that cannot report its free space may still have enough.
+      if (!(error instanceof DiskError)) throw error;
+      return Infinity;
+    }
+  }
+
+  #considerSync(job: Job): void {
+    const { file, writer } = job.open!;
+    const { size } = job;
+    const upTo = writer.writtenBytes;
+    if (job.isSyncing || (size === undefined && upTo - job.syncedBytes < this.#maxUnsyncedBytes / 2)) return;
+    if (size === undefined) this.#requireSpace(job);
+    job.isSyncing = true;
+    this.#work.sync(file, (error) => {
+      job.isSyncing = false;
+      job.syncedBytes = upTo;
+      if (!this.#jobs.has(job)) return;
+      if (error !== null) this.#fail(job, error);
+      else if (size !== undefined) this.#syncName(job, size);
+      else this.#attempt(job, () => this.#considerSync(job));
+      this.onRunnable();
+    });
+  }
+
+  #syncName(job: Job, size: SortedFileSize): void {
+    this.#work.syncDirectory(this.#options.directory, (error) => {
+      if (error !== null) {
+        if (this.#jobs.has(job)) this.#fail(job, error);
+        if (!mayPass(error)) this.#options.onDirectorySyncFailed(error);
+      } else if (this.#jobs.delete(job)) {
+        this.#work.close(job.open!.file);
+        job.done(size);
+      }
+      this.onRunnable();
+    });
+  }
+
+  #fail(job: Job, error: DiskError): void {
+    this.#giveUp(job, jobFailure(job, error));
+    this.#options.onGivenUp(error.code);
+  }
+
+  #giveUp(job: Job, error: MaceKenError | null): void {
+    this.#jobs.delete(job);
+    if (job.open !== undefined) {
+      job.open.steps.return();
+      this.#work.close(job.open.file);
+      this.#remove(job.id.number);
+    }
+    job.done(error);
+  }
+
+  #remove(number: number): void {
+    this.#removing.add(number);
+    this.#work.remove(this.#pathOf(number), () => {
+      this.#removing.delete(number);
+      this.onRunnable();
+    });
+  }
+
+  /** Gives up the merges that have begun, because the log needs the space that their files take. */
+  freeSpace(): void {
+    for (const job of this.#jobs)
+      if (job.isMerge && job.open !== undefined && job.size === undefined)
+        this.#giveUp(job, jobFailure(job, new DiskError("ENOSPC", "write", job.path)));
+  }
+
+  /** Gives up all jobs. From now on no file is touched, because the directory may pass to another process. */
+  stop(): void {
+    this.#isStopped = true;
+    for (const job of this.#jobs) this.#giveUp(job, null);
+  }
+
+  /** The numbers of the sorted files that exist and are not on their way out. None if the directory cannot be read. */
+  list(): number[] {
+    if (this.#isStopped) return [];
+    try {
+      const numbers = listLogFiles(this.#disk, this.#options.directory).sorted.map(({ number }) => number);
+      return numbers.filter((number) => !this.#removing.has(number) && !this.#retired.has(number));
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      return [];
+    }
+  }
+
+  /** Removes a file that nothing in this process needs any more, as soon as the archive has read it. */
+  retire(number: number): void {
+    if (this.#isStopped) return;
+    this.#retired.add(number);
+    this.#work.retire(this.#pathOf(number), () => {
+      if (this.#retired.delete(number)) this.#remove(number);
+    });
+  }
+
+  #pathOf(number: number): string {
+    return pathIn(this.#options.directory, sortedName(number));
+  }
+}
+
+function jobFailure({ id, isMerge }: Job, error: DiskError): MaceKenError {
+  if (error.code !== "ENOSPC" && error.code !== "EDQUOT") return logFailure(error);
+  const what = isMerge ? `merging sorted files into ${sortedName(id.number)}` : `the new file ${sortedName(id.number)}`;
+  return new MaceKenError("MK_LOG_WRITE_FAILED", `the disk has too little space for ${what} (${error.code})`, {
+    details: { code: error.code, operation: error.operation, path: error.path },
+    cause: error,
+    remedy: "Nothing is lost. Free some space, or enlarge the disk: it needs about three times the size of the data.",
+  });
+}
