@@ -154,6 +154,9 @@ export const errorCodes = {
     false,
     false,
   ),
+  MK_KEY_ASLEEP: code(
+    "Do not keep a key's objects in a variable of a module. Keep a ref to the key, or declare its kind with { sleep: false }.",
+  ),
   MK_CURSOR_INVALID: code("Pass the `next` of the previous page unchanged as `after`, or leave `after` out."),
   MK_LIST_FAILED: code(
     "Repair the function of the list. It may only read its service, and returns { group, order, row }, an array of these, or undefined.",

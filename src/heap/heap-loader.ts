@@ -23,8 +23,9 @@ import type { LoaderWatch } from "./loading/loader-watch.ts";
 import { OutdatedObjects } from "./loading/outdated-objects.ts";
 import { ReachableObjects } from "./loading/reachable-objects.ts";
 import { mark, unmark } from "./objects/mark.ts";
-import { restoreIntegrity, setOwn } from "./objects/own-properties.ts";
+import { restoreIntegrity } from "./objects/own-properties.ts";
 import type { Constant, Shape } from "./objects/shapes.ts";
+import { makeVolatiles } from "./loading/make-volatiles.ts";
 
 type Type = abstract new (...args: never[]) => object;
 
@@ -338,12 +339,4 @@ function isReady(shape: Shape, type: Type): boolean {
   if (shape.constant !== undefined || shape.attributes !== "" || shape.integrity !== 0) return false;
   if (record !== undefined && (!shape.isCurrent || record.assignsFields || record.volatiles.size > 0)) return false;
   return type !== Object && prototype !== type.prototype && !(prototype instanceof type);
-}
-
-function makeVolatiles(object: object, shape: Shape): void {
-  for (const [name, make] of shape.record!.volatiles) {
-    const value = make.call(object);
-    // For a private field, `make` has already set the field.
-    if (!name.startsWith("#")) setOwn(object, name, value);
-  }
 }

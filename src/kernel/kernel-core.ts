@@ -5,7 +5,6 @@
  * kernel.ts and kernel-view.ts document the members that other rooms see.
  */
 import { assert, unreachable } from "../base/assert.ts";
-import type { Outcome } from "../base/rejection.ts";
 import { Heap } from "../heap/heap.ts";
 import type { Channel } from "../protocol/channel.ts";
 import { OutboxWatch } from "../protocol/outbox-watch.ts";
@@ -20,7 +19,6 @@ import { ChannelRestarts, incarnationTowards } from "./peers/channel-restarts.ts
 import { ChannelTable } from "./records/channel-table.ts";
 import { ClockKeeper } from "./waiting/clock-keeper.ts";
 import { ClientRequests } from "./requests/client-requests.ts";
-import { expireKeys, oldestKeyAt } from "../turn/state/request-keys.ts";
 import { type Attempt, runOf } from "./contract/crash-note.ts";
 import { PoisonInputs, nothingRuns, type InputFilter } from "./start/poison-inputs.ts";
 import { KernelClock } from "./time/kernel-clock.ts";
@@ -45,7 +43,6 @@ import { operationTurn } from "./operations.ts";
 import { OutboxStorage } from "./peers/outbox-storage.ts";
 import {
   poisonNote,
-  deathNote,
   failureNote,
   letterNote,
   isFullOutbox,
@@ -62,14 +59,16 @@ import { UnsyncedTurns } from "./records/unsynced-turns.ts";
 import { KernelSnapshot, type SnapshotOptions } from "./kernel-snapshot.ts";
 import type { KernelView } from "./kernel-view.ts";
 import { auditSlice, StrictAudit } from "./audits.ts";
-import { isPostponed } from "../turn/running/postponing.ts";
-
-const housekeepingMs = 60_000;
-const expiredPerTurn = 10_000;
+import { isPostponed, type Need, Unready } from "../turn/running/postponing.ts";
+import { KernelSleep } from "./sleep/kernel-sleep.ts";
+import { KeyExpiry } from "./requests/key-expiry.ts";
+import { turnPortsOf } from "./turn-ports-of.ts";
+import type { TurnInput } from "../turn/running/turn-input.ts";
+import { countDeath } from "./start/count-death.ts";
 
 /** An output of a turn to the outside, other than a message to a peer. */
 type Output =
-  | { readonly kind: "answer"; readonly request: number; readonly outcome: Outcome<unknown> }
+  | Extract<KernelEffect, { kind: "answer" | "keepSorted" }>
   | { readonly kind: "outside" | "abandon"; readonly key: string };
 
 /** Returns the implementation behind a `Kernel` that another room has passed in. */
@@ -113,11 +112,13 @@ export class KernelCore implements KernelView {
   readonly #requests: ClientRequests;
   readonly #unsynced: UnsyncedTurns<Output>;
   readonly #clockKeeper = new ClockKeeper(this);
-  readonly #effectStarts = new EffectStarts(this, (effect) => void this.#effects.push(effect));
+  readonly #effectStarts = new EffectStarts(this, (effect) => this.emit(effect));
   readonly peers: Peers;
   readonly restarts: ChannelRestarts;
   #alarmAt: number | undefined;
-  #nextHousekeeping = 0;
+  readonly #expiry = new KeyExpiry(this);
+  /** Undefined if the kernel cannot read sorted files. */
+  sleep: KernelSleep | undefined;
   hasMessagesToSpill = false;
   #running = false;
 
@@ -127,41 +128,20 @@ export class KernelCore implements KernelView {
     this.heap = new Heap(labelsOfRoot, (note) => this.note({ level: "warn", ...note }));
     if (options.givesHints === true) this.heap.watchReplacedCollections();
     this.memory = new MemoryUse(this.heap, this.counters, options.memory);
-    const { outboxQuotaBytes } = this.limits;
     this.outboxes = new OutboxWatch(outboxLimits(this.limits, options.durable));
     this.channels = new ChannelTable(this.outboxes);
     this.storage = new OutboxStorage(
       this.outboxes,
-      (effect) => void this.#effects.push(effect),
+      (effect) => this.emit(effect),
       () => this.clock.now,
     );
     this.#strictAudit = StrictAudit.open(this.heap, options.audit, (note) => this.note(note));
-    this.executor = new TurnExecutor(this.heap, options.app, {
-      nodeName: options.name,
-      part: options.part,
-      random: () => options.random(),
-      maxDeferred: this.limits.maxDeferred,
-      maxSuspended: this.limits.maxSuspended,
-      maxDeadLetters: this.limits.maxDeadLetters,
-      maxDeadLetterBytes: this.limits.maxDeadLetterBytes,
-      isListed: (node) => options.peering.listed.has(node),
-      drains: options.drains === true,
-      maxMessageBytesTo: (node) =>
-        Math.min(this.limits.maxMessageBytes, this.channels.get(node)?.peerMaxMessageBytes ?? Infinity),
-      watch: options.watch,
-      rebuilds: (key) => this.filter?.rebuilds?.(key),
-      tracer: options.tracer,
-      outboxRoomBytes: (node, isFromOutside) => {
-        const outbox = this.channels.get(node)?.outbox;
-        if (outbox === undefined) return outboxQuotaBytes;
-        return isFromOutside && this.outboxes.crowded.has(outbox) ? 0 : outboxQuotaBytes - outbox.weightBytes;
-      },
-    });
+    this.executor = new TurnExecutor(this.heap, options.app, turnPortsOf(this));
     this.#answers = new AnswerStorage(options.durable ? this.limits : { ...this.limits, answerMemoryBytes: Infinity }, {
       state: () => this.state,
       now: () => this.clock.now,
-      emit: (effect) => void this.#effects.push(effect),
-      answer: (request, outcome) => this.#whenDurable({ kind: "answer", request, outcome }),
+      emit: (effect) => this.emit(effect),
+      answer: (request, outcome) => this.emitWhenDurable({ kind: "answer", request, outcome }),
       addSystem: (input) => this.queue.addSystem(input),
     });
     this.#requests = new ClientRequests(this.limits, this.#answers, options.app);
@@ -170,7 +150,7 @@ export class KernelCore implements KernelView {
       (channel) => this.peers.touch(channel),
       (output) => this.#release(output),
     );
-    this.peers = new Peers(this, (effect) => void this.#effects.push(effect));
+    this.peers = new Peers(this, (effect) => this.emit(effect));
     this.restarts = new ChannelRestarts(this);
     const format = options.part === undefined ? recordFormat : partRecordFormat;
     this.recorder = new TurnCommit(
@@ -186,11 +166,12 @@ export class KernelCore implements KernelView {
       watch: options.watch,
       memory: this.memory,
       isPutOff: (method) => this.executor.isPutOff(method),
+      sleep: () => this.sleep,
       maxAsideBytes: this.limits.inboxMemoryBytes,
       state: () => this.state,
       now: () => this.clock.now,
       note: (note) => this.note(note),
-      answer: (request, outcome) => this.#whenDurable({ kind: "answer", request, outcome }),
+      answer: (request, outcome) => this.emitWhenDurable({ kind: "answer", request, outcome }),
     });
   }
 
@@ -251,7 +232,7 @@ export class KernelCore implements KernelView {
     this.queue.restore();
     this.executor.watchFromHere();
     const wasStopped = this.ledger.ended;
-    const began = { kind: "began", counts: this.#countDeath() } as const;
+    const began = { kind: "began", counts: countDeath(this) } as const;
     this.executed++;
     // Like turns, effects wait for the record that says that this run has begun. Otherwise an effect that crashes the
     // process at once would never be counted.
@@ -270,25 +251,15 @@ export class KernelCore implements KernelView {
     return this.#begin(wasStopped);
   }
 
-  /**
-   * Returns whether an input or effect has crashed the previous process. If so, the ledger shows it as the last
-   * attempt.
-   */
-  #countDeath(): boolean {
-    const { ledger, options } = this;
-    const found = ledger.ended ? undefined : options.crashNote?.found;
-    if (found === undefined) return false;
-    this.note(deathNote(found, ledger.deaths.get(found.input) ?? 0, this.limits.deathsBeforeParked));
-    if (ledger.attempt?.input !== found.input) this.noteRun({ kind: "attempt", attempt: found });
-    return true;
-  }
-
   /** `wasStopped` says that the previous process stopped cleanly, so no input is suspected of crashing it. */
   #begin(wasStopped: boolean): KernelEffect[] {
     this.#running = true;
     if (this.options.durable) this.filter = new PoisonInputs(this, wasStopped ? undefined : this.options.crashNote);
     this.#strictAudit?.afterTurn();
     this.#answers.begin();
+    const { sorted, durable, app } = this.options;
+    const maySleep = sorted !== undefined && durable && (app.hasSleepingKeys || this.state.sorted !== undefined);
+    if (maySleep) this.sleep = new KernelSleep(this);
     if (this.durable > 0) this.peers.dialAll();
     return this.#endStep();
   }
@@ -376,7 +347,10 @@ export class KernelCore implements KernelView {
         this.#answers.haveRead(input.file, input.bytes);
         break;
       case "sortedWritten":
+        this.sleep!.files.written(input.file, input.result);
+        break;
       case "prefetched":
+        this.queue.resumeUnready();
         break;
       case "memory":
         this.#setMemory(input.verdict);
@@ -391,11 +365,13 @@ export class KernelCore implements KernelView {
         else this.queue.addEffectOutcome(input.key, input.outcome);
         break;
       case "operate":
-        this.queue.addSystem(operationTurn(this, input.operation), input.request);
+        if (this.sleep?.takeOperation(input.request, input.operation) !== true)
+          this.queue.addSystem(operationTurn(this, input.operation), input.request);
         break;
       case "tick":
         this.#alarmAt = undefined;
         this.peers.tick();
+        if (this.#hasSweepSlice) this.sleep!.sweeper.slice();
         // Every commit logs the objects that the audit has found, so the turn itself does nothing.
         if (this.heap.logged.stale.size > 0)
           this.queue.addSystem({ kind: "system", what: "untracked writes are stored", run: () => {} });
@@ -446,7 +422,7 @@ export class KernelCore implements KernelView {
   }
 
   #endStep(): KernelEffect[] {
-    if (this.clock.now >= this.#nextHousekeeping) this.#housekeeping();
+    this.#expiry.advance();
     this.queue.advance();
     this.#effectStarts.advance();
     this.#runTurns();
@@ -461,12 +437,17 @@ export class KernelCore implements KernelView {
     let tickAt = this.peers.hasWork ? this.peers.flush() : Infinity;
     if (this.outboxes.hasWork) this.storage.flush();
     if (this.#answers.hasWork) tickAt = Math.min(tickAt, this.#answers.flush());
-    if (this.#effectStarts.hasReady || (this.queue.hasReady && !this.#waitsForDisk()))
+    if (this.sleep !== undefined && this.filter !== nothingRuns) tickAt = Math.min(tickAt, this.sleep.afterTurns());
+    if (this.#effectStarts.hasReady || this.#hasSweepSlice || (this.queue.hasReady && !this.#waitsForDisk()))
       this.#effects.push({ kind: "again" });
     this.#setAlarm(tickAt);
     const effects = this.#effects;
     this.#effects = [];
     return effects;
+  }
+
+  get #hasSweepSlice(): boolean {
+    return this.sleep !== undefined && this.sleep.sweeper.hasSlice && this.filter !== nothingRuns;
   }
 
   // ---- turns
@@ -507,17 +488,53 @@ export class KernelCore implements KernelView {
       channel !== undefined ||
       (input.request.origin.kind === "external" && input.request.origin.key !== null);
     const parked = input.kind === "effect" && input.isDeadly === true ? this.#givesUp(input.key) : undefined;
-    this.recorder.begin(input);
-    this.executed++;
-    this.counters.turns++;
-    const tried = this.executor.run(input, this.recorder.writer, this.#turnClock(), { mustRecord });
+    let tried: TurnResult | undefined = this.#try(input, mustRecord);
+    if (tried.kind === "failed" && tried.error instanceof Unready) tried = this.#makeReady(next, tried.error.need);
+    if (tried === undefined) return;
+    if (tried.kind === "failed" && input.kind === "system" && input.cannotFail === true) throw tried.error;
     const result = tried.kind === "failed" ? this.#retryOrPark(next, tried.error, tried.outputs) : tried;
     if (result === undefined) return this.#strictAudit?.afterTurn();
     this.queue.consumed(next, result.kind === "committed");
     this.#record(result, channel, parked);
+    if (input.kind === "system" && tried.kind !== "failed") input.committed?.();
     this.#strictAudit?.afterTurn();
     if (next.operation !== undefined)
-      this.#whenDurable({ kind: "answer", request: next.operation, outcome: { ok: true, value: null } });
+      this.emitWhenDurable({ kind: "answer", request: next.operation, outcome: { ok: true, value: null } });
+  }
+
+  #try(input: TurnInput, mustRecord: boolean): TurnResult {
+    this.recorder.begin(input);
+    this.executed++;
+    this.counters.turns++;
+    return this.executor.run(input, this.recorder.writer, this.#turnClock(), { mustRecord });
+  }
+
+  /** Gives the number of a turn back that has left no record. */
+  #abandonTurn(): void {
+    this.recorder.abandon();
+    this.executed--;
+  }
+
+  /**
+   * The input's turn was undone, because its data are on disk. Wakes its key and runs it again, or lets its lane wait. If the key cannot
+   * wake, returns that failure as the result of the input's own turn.
+   */
+  #makeReady(next: NextTurn, need: Need): TurnResult | undefined {
+    this.#abandonTurn();
+    this.counters.turns--;
+    if (need.kind !== "key") return void this.sleep!.wait(next, need);
+    const waking = this.sleep!.wakingOf(need.name);
+    const woken = this.#try(waking, true);
+    if (woken.kind === "failed") {
+      this.recorder.abandon();
+      this.recorder.begin(next.input);
+      return woken;
+    }
+    this.#record(woken, undefined);
+    waking.committed!();
+    const again = this.queue.peekAgain(next);
+    if (again !== undefined) this.#runTurn(again);
+    return undefined;
   }
 
   /**
@@ -534,8 +551,7 @@ export class KernelCore implements KernelView {
     }
     this.#noteOutputs(outputs);
     if (retry !== undefined) {
-      this.recorder.abandon();
-      this.executed--;
+      this.#abandonTurn();
       this.queue.retry(next, this.clock.now + retry.delayMs, retry.counts);
       return undefined;
     }
@@ -601,10 +617,7 @@ export class KernelCore implements KernelView {
       this.counters.sent += outputs.messages.length;
       for (const { node } of outputs.messages) this.peers.warnUnknown(node);
       if (outputs.hasOthers) this.queue.addOutputs(outputs);
-    } else {
-      this.recorder.abandon();
-      this.executed--;
-    }
+    } else this.#abandonTurn();
     if (outputs.answers.length > 0 || outputs.hasOthers) this.#giveOut(outputs);
   }
 
@@ -612,17 +625,17 @@ export class KernelCore implements KernelView {
     for (const answer of outputs.answers) {
       if (answer.isLong) this.#answers.kept(answer.key!);
       for (const request of this.#requests.recipients(answer))
-        this.#whenDurable({ kind: "answer", request, outcome: answer.outcome });
+        this.emitWhenDurable({ kind: "answer", request, outcome: answer.outcome });
     }
-    for (const key of outputs.effectKeys) this.#whenDurable({ kind: "outside", key });
-    for (const key of outputs.abandonedKeys) this.#whenDurable({ kind: "abandon", key });
+    for (const key of outputs.effectKeys) this.emitWhenDurable({ kind: "outside", key });
+    for (const key of outputs.abandonedKeys) this.emitWhenDurable({ kind: "abandon", key });
     this.#noteOutputs(outputs);
   }
 
   // ---- durability
 
   /** Releases the output as soon as the last executed turn is durable (K2). */
-  #whenDurable(output: Output): void {
+  emitWhenDurable(output: Output): void {
     if (this.executed === this.durable) this.#release(output);
     else this.#unsynced.addOutput(this.executed, output);
   }
@@ -664,26 +677,8 @@ export class KernelCore implements KernelView {
     this.#strictAudit?.catchUp(report);
   }
 
-  #housekeeping(): void {
-    this.#nextHousekeeping = this.clock.now + housekeepingMs;
-    const keepMs = this.limits.idempotencyKeepMs;
-    const before = this.clock.certainlyBefore(keepMs);
-    if (oldestKeyAt(this.state) > before) return;
-    this.queue.addSystem({
-      kind: "system",
-      what: "keys expire",
-      run: () => {
-        const gone = expireKeys(this.state, before + keepMs, keepMs, expiredPerTurn);
-        // More keys may have expired: after a start, the keys of a whole day may be due.
-        if (gone === expiredPerTurn) this.#nextHousekeeping = this.clock.now;
-      },
-    });
-  }
-
   #setAlarm(tickAt: number): void {
-    let at = this.#waitsForDisk() ? tickAt : Math.min(tickAt, this.queue.nextDueAt);
-    // An idle node without keys or sessions needs no alarm for their expiry.
-    if (this.state.keys.size + this.state.sessions.size > 0) at = Math.min(at, this.#nextHousekeeping);
+    const at = Math.min(tickAt, this.#waitsForDisk() ? Infinity : this.queue.nextDueAt, this.#expiry.dueAt);
     if (at === Infinity) return;
     if (this.#alarmAt !== undefined && this.#alarmAt <= at) return;
     this.#alarmAt = at;
@@ -692,6 +687,10 @@ export class KernelCore implements KernelView {
 
   #noteOutputs(outputs: TurnOutputs): void {
     for (const { fields, ...note } of outputs.notes) this.note(fields === undefined ? note : { ...note, fields });
+  }
+
+  emit(effect: KernelEffect): void {
+    this.#effects.push(effect);
   }
 
   note(note: Note): void {

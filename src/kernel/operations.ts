@@ -57,6 +57,10 @@ export function operationTurn(kernel: OperationPorts, operation: Operation): Ext
         what: `forget ${operation.peer}`,
         run: () => kernel.restarts.forgetPeer(operation.peer),
       };
+    case "flushSorted":
+    case "compact":
+      // Only a kernel without sorted files makes a turn of these.
+      return { kind: "system", what: operation.kind, run: () => {} };
     case "rebuildList":
       return {
         kind: "system",

@@ -51,8 +51,8 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
    * `"orgs/:org/tickets/:id"`. The constructor gets the parameters, which are texts of up to 512 characters. `ref(Ticket, org, id)` leads to a key, and
    * over HTTP `/orgs/acme/tickets/17/METHOD`. The first parameter chooses the part, so a key lies with its owner.
    *
-   * A key is not stored if its first message only reads. `restarted()` runs when a key is next used, and `upgraded()` at the start of the new
-   * version. Throws MK_SERVICE_INVALID if the path is invalid, or its name is taken.
+   * A key is not stored if its first message only reads. Idle keys sleep on disk when memory gets short, unless the options say
+   * `sleep: false`. `restarted()` runs when a key is next used after a restart or a sleep. Throws MK_SERVICE_INVALID if the path is invalid, or its name is taken.
    * @example
    * app({ version: 1 }).keyed("carts/:customer", Cart);
    */
@@ -66,13 +66,14 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
    * `ref<Cart>("carts", key)` leads to its service on the node "carts". The names of named services are not keys. An app has only one such factory.
    *
    * Addresses have the key encoded: `ann@shop.test` is `ann.-40shop.test`. The keys `.` and `..` do not work over HTTP, where they mean folders. In
-   * metrics, the handlers of all keys count as one: `*.add`. All services are in memory: 100,000 small ones take about 100 MB, and add a second to
-   * a start.
+   * metrics, the handlers of all keys count as one: `*.add`. Without `sleep: true`, all services are in memory: 100,000 small ones take about
+   * 100 MB, and add a second to a start.
    * @example
    * app({ version: 1 }).keyed((customer) => new Cart(customer));
    */
   keyed<T extends Service<any>>(
     make: (key: string) => T,
+    options?: { readonly sleep?: boolean | undefined },
   ): App<S & { readonly [key: string]: T }, O & Omit<OutsideOf<T>, keyof E>, U & UserOf<T>, E>;
   /**
    * Supplies the effects that services declare with `extends Service<typeof effects>`: functions that act outside of the node, such as sending a mail.
@@ -156,6 +157,8 @@ export class AppDefinition {
   readonly factories: ReadonlyMap<string, (made: object) => unknown>;
   /** The factory of `keyed(make)`. Undefined if the app has none. */
   readonly perKey: ((key: string) => unknown) | undefined;
+  /** Whether the keys of that factory may sleep. */
+  perKeySleeps: boolean;
   readonly kinds: Kinds;
   /** Whether the app has keyed services, with or without a kind. */
   readonly hasKeys: boolean;
@@ -172,7 +175,9 @@ export class AppDefinition {
 
   constructor(
     options: AppOptions &
-      Partial<Pick<AppDefinition, "file" | "madeAt" | "servicesAt" | "factories" | "perKey" | "kinds">>,
+      Partial<
+        Pick<AppDefinition, "file" | "madeAt" | "servicesAt" | "factories" | "perKey" | "perKeySleeps" | "kinds">
+      >,
     factories: ReadonlyMap<string, (made: object) => unknown> = new Map(),
     effects: Outside = {},
     perKey?: (key: string) => unknown,
@@ -192,6 +197,7 @@ export class AppDefinition {
     this.factories = factories;
     this.effects = effects;
     this.perKey = perKey;
+    this.perKeySleeps = options.perKeySleeps === true;
     this.kinds =
       hasSameServices && kinds !== undefined ? kinds : new Kinds([...(kinds?.all.values() ?? [])], factories.keys());
     this.hasKeys = perKey !== undefined || this.kinds.all.size > 0;
@@ -211,6 +217,16 @@ export class AppDefinition {
   isKeyed(name: string): boolean {
     if (!this.hasKeys || this.factories.has(name) || name === upkeepService) return false;
     return this.hasUnnamedKeys || this.kinds.keyOf(name) !== undefined;
+  }
+
+  /** Whether any key may sleep. */
+  get hasSleepingKeys(): boolean {
+    return this.perKeySleeps || [...this.kinds.all.values()].some(({ sleeps }) => sleeps);
+  }
+
+  /** Whether the key with this stored name may sleep. */
+  maySleep(name: string): boolean {
+    return this.kinds.keyOf(name)?.kind.sleeps ?? this.perKeySleeps;
   }
 
   /** Which of so many parts has the service. A path has its part also while only other parts know its kind. */
@@ -265,7 +281,9 @@ export class AppDefinition {
       throw new MaceKenError("MK_SERVICE_INVALID", "an app has only one `keyed` without a path", {
         remedy: 'Give the other keys a kind: keyed("orders/:id", Order).',
       });
-    return this.#with({ perKey: make });
+    const made = this.#with({ perKey: make });
+    made.perKeySleeps = (type as KindOptions | undefined)?.sleep === true;
+    return made;
   }
 
   outside(effects: Outside): AppDefinition {

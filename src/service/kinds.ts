@@ -23,6 +23,8 @@ import type { ServiceClass } from "./messages.ts";
 export interface KindOptions {
   /** This is the kind that `keyed(make)` had. Its keys keep their stored names, their addresses, and the route `/KEY/method`. */
   readonly wasUnnamed?: true | undefined;
+  /** Whether idle keys move to disk when memory gets short. Default: true, and false with `wasUnnamed`. */
+  readonly sleep?: boolean | undefined;
 }
 
 export type KindClass = ServiceClass & (new (...params: string[]) => object);
@@ -37,6 +39,7 @@ export interface KindDefinition {
   readonly owner: KindDefinition | undefined;
   readonly type: KindClass;
   readonly wasUnnamed: boolean;
+  readonly sleeps: boolean;
   readonly lists: readonly DeclaredList[];
 }
 
@@ -94,12 +97,12 @@ export class Kinds {
     if (firstParam === secondParam) throw invalid(path, `has two parameters that are called ${firstParam}`);
     if (typeof type !== "function" || type.prototype === undefined)
       throw invalid(path, "was not given a class", `Pass the class itself, as in keyed("${path}", Order).`);
-    const wasUnnamed = readOptions(path, options);
+    const { wasUnnamed, sleeps } = readOptions(path, options);
     if (wasUnnamed && (owner !== undefined || this.unnamed !== undefined))
       throw invalid(path, "cannot have `wasUnnamed`", "Only one kind can have it, and its path has one parameter.");
     const params = secondParam === undefined ? [firstParam] : [firstParam, secondParam];
     const lists: DeclaredList[] = [];
-    const kind: KindDefinition = { name, path, params, owner, type: type as KindClass, wasUnnamed, lists };
+    const kind: KindDefinition = { name, path, params, owner, type: type as KindClass, wasUnnamed, sleeps, lists };
     for (const [listName, value] of Object.entries((type as { readonly lists?: object }).lists ?? {})) {
       const definition = definitionOfList(value);
       if (definition === undefined) continue;
@@ -213,11 +216,12 @@ export function prefixBelow(kind: KindDefinition, owner: string): string {
   return [kind.owner!.name, escapeText(owner), kind.name, ""].join(pathSeparator);
 }
 
-/** Returns `wasUnnamed`. */
-function readOptions(path: string, { wasUnnamed, ...others }: KindOptions): boolean {
+function readOptions(path: string, options: KindOptions): Pick<KindDefinition, "wasUnnamed" | "sleeps"> {
+  const { wasUnnamed, sleep = wasUnnamed !== true, ...others } = options;
   const [other] = Object.keys(others);
   if (other !== undefined) throw invalid(path, `has no option ${JSON.stringify(other)}`);
-  return wasUnnamed === true;
+  if (typeof sleep !== "boolean") throw invalid(path, "was given a `sleep` that is neither true nor false");
+  return { wasUnnamed: wasUnnamed === true, sleeps: sleep };
 }
 
 function invalid(path: string, why: string, remedy = "Correct the arguments of `keyed`."): MaceKenError {

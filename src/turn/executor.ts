@@ -56,6 +56,7 @@ import type { TurnClock, TurnPorts } from "./running/turn-ports.ts";
 import { postponeFunctions } from "./returned-work.ts";
 import type { KeyIndexes } from "./keys/key-indexes.ts";
 import { isUpkeep } from "./keys/upkeep.ts";
+import { SortedStore } from "./sorted/sorted-store.ts";
 
 export type TurnResult =
   /**
@@ -94,25 +95,26 @@ export class TurnExecutor {
   /** Undefined if the app has no keyed services. */
   readonly #keyed: KeyedServices | undefined;
   readonly replies = new WaitingReplies(() => this.state);
+  readonly sorted: SortedStore;
   /** Whether all that turns change is undone when they end: the state belongs to another process. */
   changesNothing = false;
   readonly #inputs: InputRunner;
   readonly #typeOfKey = (name: string): ServiceClass | undefined => this.#keyed?.typeOf(name);
-  readonly #forgetCall = (call: number): void => this.replies.settled(call);
 
   constructor(heap: Heap, app: AppDefinition, ports: TurnPorts) {
     this.#heap = heap;
     this.#app = app;
     this.#ports = ports;
     this.#aspects = new AspectWatcher(heap);
-    this.#keyed = app.hasKeys ? new KeyedServices(app, heap, this.#aspects, ports.awake) : undefined;
+    this.sorted = new SortedStore(heap, ports);
+    this.#keyed = app.hasKeys ? new KeyedServices(app, heap, this.#aspects, this.sorted, ports.awake) : undefined;
     this.#host = {
       ports,
       heap,
       effectNames: new Set(Object.keys(app.effects)),
       routes: ports.part && new Routes(ports.part, app),
       keys: this.#keyed,
-      isWaitedFor: (call) => this.replies.to(call) !== undefined,
+      isWaitedFor: (call) => this.replies.to(call) !== undefined || this.keyIndexes?.sleepers.mayWaitFor(call) === true,
     };
     this.#inputs = new InputRunner(heap, ports, this.replies, this.#keyed, this);
   }
@@ -435,6 +437,11 @@ export class TurnExecutor {
       turn.addLetter({ kind: "undelivered", node: peer, payload: payload.slice() }, "MK_PEER_LOST", 0);
   }
 
+  /** Inside a system turn: wakes a key, if it sleeps. */
+  wake(name: string): void {
+    this.#keyed!.wake(activeTurn("waking a key"), name);
+  }
+
   /** Whether messages of this method are kept until the node runs without --drain-calls. */
   isPutOff(what: string): boolean {
     return this.#inputs.isPutOff(what);
@@ -443,7 +450,7 @@ export class TurnExecutor {
   /** Inside a system turn: every call that waits for the peer gets MK_PEER_LOST. */
   losePeer(peer: string): void {
     const turn = activeTurn("losing a peer");
-    for (const reply of this.replies.of(peer)) {
+    for (const reply of [...this.replies.of(peer), ...(this.keyIndexes?.sleepers.callsTo(peer) ?? [])]) {
       const error = new MaceKenError(
         "MK_PEER_LOST",
         `${peer} restarted with other data or was removed before it answered ${reply.what}`,
@@ -500,7 +507,7 @@ export class TurnExecutor {
     this.#heap.commit(writer, raiseFormat);
     this.replies.settled(settledCall);
     turn.finishSends(this.replies.sent);
-    this.#keyed?.didCommit(this.#forgetCall);
+    this.#keyed?.didCommit(this.replies);
     this.#noteEnd();
     return { kind: "committed", outputs: turn.outputs, lastId: turn.lastId };
   }

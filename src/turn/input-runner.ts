@@ -40,7 +40,7 @@ import { isFinalCall } from "./state/final-calls.ts";
 import { mayHaveRun } from "./state/outcome-bytes.ts";
 import { getOrCreateSuspended, SuspendedCall } from "./state/suspended-call.ts";
 import { TimedPromise } from "./state/timed-promises.ts";
-import { outcomeOf, serviceName, type TurnInput } from "./running/turn-input.ts";
+import { callOfInput, outcomeOf, serviceName, type TurnInput } from "./running/turn-input.ts";
 import type { WaitingReplies } from "./running/waiting-replies.ts";
 import type { TurnPorts } from "./running/turn-ports.ts";
 import { nameOfService } from "./state/service-table.ts";
@@ -124,6 +124,7 @@ export class InputRunner {
   }
 
   #settle(turn: ActiveTurn, input: TurnInput, settledCall: number): Rejection | MaceKenError | undefined {
+    if (turn.state.sleep !== undefined) this.#requireWaiterAwake(turn, callOfInput(input, turn.state));
     // The program gets a copy of an effect's outcome, because the turn may change it, then fail, and be retried with the same input.
     const outcome = input.kind === "effect" ? ownCopy(input.outcome) : outcomeOf(input, turn.state);
     const reply = this.#replies.to(settledCall);
@@ -134,6 +135,10 @@ export class InputRunner {
     const isKept = !holds && failed !== undefined && input.kind === "effect" && input.isDeadly === true;
     if (isKept) keepFailedEffect(turn, failed, outcome.error!);
     return this.#outcome(turn, reply, outcome, isKept ? undefined : failed, holds);
+  }
+
+  #requireWaiterAwake(turn: ActiveTurn, call: number): void {
+    if (call !== 0 && this.#replies.to(call) === undefined) this.#keyed?.requireWaiterAwake(turn, call);
   }
 
   /** `deferredId`: given for a request that was deferred. `target`: the service of an ended key that has sent the request to itself. */
@@ -159,7 +164,8 @@ export class InputRunner {
       dispatched = this.#dispatch(turn, request, target);
     } catch (error) {
       // The `born()` or `restarted()` of a key may meet a full outbox, which is no reason to refuse the message.
-      if (!(error instanceof MaceKenError) || mustWait(error)) throw error;
+      // Nor is a file that cannot be read: the message is tried again, and parked.
+      if (!(error instanceof MaceKenError) || mustWait(error) || error.code.startsWith("MK_LOG_")) throw error;
       if (isUnknown(error)) this.#ports.watch?.unknown?.();
       return error;
     }

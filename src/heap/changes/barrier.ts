@@ -22,6 +22,7 @@ import { captureBefore, ownBefore } from "./before-image.ts";
 import { type ByteChanges, pageBytes, writtenBytes } from "./byte-changes.ts";
 import { DictionaryChanges } from "./dictionary-changes.ts";
 import type { KeyedChanges } from "./keyed-changes.ts";
+import { sleepingShape, writeToSleeper } from "../objects/sleeping-shape.ts";
 
 /** What the barrier needs to know about the heap whose turn is running. */
 export interface RunningHeap extends ShapeOwner {
@@ -293,6 +294,7 @@ export function changesOf(collection: object): KeyedChanges | undefined {
 
 function requireTurn(object: object, shape: Shape): void {
   if (shape.heap === current && reader === undefined) return;
+  if (shape === sleepingShape) throw writeToSleeper(object);
   const name = shape.record?.name ?? (Array.isArray(object) ? "array" : shape.kind);
   requireWritingTurn(`changed a persistent object (${name})`);
   throw new MaceKenError(

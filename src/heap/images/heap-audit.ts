@@ -27,6 +27,7 @@ import { isFixed, sameKeys, type Shape } from "../objects/shapes.ts";
 import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
 import { type ContentWatch, sizeOf } from "./large-image.ts";
 import { refuseDetached } from "./storable-shape.ts";
+import { sleepingShape } from "../objects/sleeping-shape.ts";
 
 export interface UntrackedWrite {
   readonly object: object;
@@ -113,7 +114,8 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
       }
       const object = this.#queue.shift()!;
       const shape = shapeIn(object);
-      if (shape === undefined) continue;
+      // The key of an object may have gone to sleep since the object was queued.
+      if (shape === undefined || shape === sleepingShape) continue;
       checked?.push(object);
       this.check(object, shape);
     }

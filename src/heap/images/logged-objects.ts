@@ -6,10 +6,14 @@
 import { assert } from "../../base/assert.ts";
 import type { KnownIds, UnwrittenCollections } from "./unwritten-collections.ts";
 
-/** A snapshot that is being taken, and must not miss the objects that turns move (heap-snapshot.ts). */
-export interface OpenSnapshot {
+/** A walk through the heap that takes place between turns, and must not miss the objects that turns move. */
+export interface PatchWatcher {
   /** Call it for each object that a patch refers to or changes. `before` would undo the change. */
   see(object: object, id: number, before: object | undefined): void;
+}
+
+/** A snapshot that is being taken (heap-snapshot.ts). */
+export interface OpenSnapshot extends PatchWatcher {
   /** Call it when a turn that changed the object was undone. */
   seeUndone(object: object, before: object): void;
   /** Call it when an untracked write has left something in the object that no patch can log. */
@@ -18,6 +22,8 @@ export interface OpenSnapshot {
 
 export class LoggedObjects {
   snapshot: OpenSnapshot | undefined;
+  /** The search for keys that can sleep (sharing.ts). */
+  sharingCheck: PatchWatcher | undefined;
   /** Objects that the log has only when they are first changed. Undefined if there are none. */
   parts: UnwrittenCollections | undefined;
   /** Objects that an untracked write has changed: the next patch must have their whole images. */
@@ -25,6 +31,19 @@ export class LoggedObjects {
   /** The IDs in the last complete snapshot, and the first ID given out after it began. */
   #idsInSnapshot: KnownIds | undefined;
   #firstIdSince = 0;
+
+  /** Stands for the walks that are under way. */
+  get watcher(): PatchWatcher | undefined {
+    const { snapshot, sharingCheck } = this;
+    return snapshot === undefined || sharingCheck === undefined ? (snapshot ?? sharingCheck) : this.#both;
+  }
+
+  readonly #both: PatchWatcher = {
+    see: (object, id, before) => {
+      this.snapshot!.see(object, id, before);
+      this.sharingCheck!.see(object, id, before);
+    },
+  };
 
   /** Call it after recovery, with the first ID that was never used. */
   resume(nextId: number, collections: UnwrittenCollections | undefined): void {

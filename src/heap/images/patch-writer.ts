@@ -23,7 +23,7 @@ import { hasAmbiguousClass, isError, storableCopy } from "./error-copies.ts";
 import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
 import { LargestGrowth } from "./largest-growth.ts";
 import { textBytes } from "./load-size.ts";
-import type { OpenSnapshot } from "./logged-objects.ts";
+import type { PatchWatcher } from "./logged-objects.ts";
 import { LoggedTexts } from "./logged-texts.ts";
 import {
   type ChangeWriter,
@@ -64,10 +64,10 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
   /** How many shapes the log has defined, this patch included. */
   #shapesDefined = 0;
   /**
-   * Read once per patch: the snapshot that is open, whether some objects may have been unreachable for so long that
+   * Read once per patch: the walks that are under way, whether some objects may have been unreachable for so long that
    * the log has forgotten them, and whether some must be written whole.
    */
-  #snapshot: OpenSnapshot | undefined;
+  #watcher: PatchWatcher | undefined;
   #mayBeForgotten = false;
   #mayBeStale = false;
 
@@ -85,7 +85,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
     this.writer = writer;
     this.nextId = this.#firstId = nextId;
     this.#shapesDefined = this.shapes.size;
-    this.#snapshot = logged.snapshot;
+    this.#watcher = logged.watcher;
     this.#mayBeForgotten = logged.mayHaveForgotten;
     this.#mayBeStale = logged.stale.size > 0;
     this.hasError = this.texts.wasUsed = false;
@@ -119,7 +119,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
   /** Call it when the patch is kept. */
   end(): void {
     this.writer = noWriter;
-    this.#snapshot = undefined;
+    this.#watcher = undefined;
     for (let i = 0; i < this.#madeCount; i++) this.#made[i] = nothing;
     if (this.#madeCount > maxKept) this.#made.length = this.#madeShapes.length = 0;
     this.#madeCount = 0;
@@ -143,7 +143,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
     this.texts.leave();
     // An open snapshot must hold the object too, even if this turn made it unreachable: the reader will find this
     // image.
-    this.#snapshot?.see(object, id, before);
+    this.#watcher?.see(object, id, before);
   }
 
   /**
@@ -267,7 +267,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
       }
       if (!this.#mayBeForgotten || this.heap.logged.isKnown(known)) {
         this.writeId(known);
-        this.#snapshot?.see(object, known, undefined);
+        this.#watcher?.see(object, known, undefined);
         return;
       }
       if (this.#writesOwner(known)) return this.#writeCollection(object, known);
@@ -313,7 +313,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
     const { id, shape } = constant;
     if (id !== 0 && this.heap.logged.isKnown(id)) {
       this.writeId(id);
-      this.#snapshot?.see(object, id, undefined);
+      this.#watcher?.see(object, id, undefined);
     } else {
       constant.id = this.nextId++;
       this.#announce(object, constant.id, shape);
@@ -326,7 +326,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
     this.#made[at] = object;
     this.#madeShapes[at] = shape;
     this.announceNew(object, id, shape);
-    this.#snapshot?.see(object, id, undefined);
+    this.#watcher?.see(object, id, undefined);
   }
 
   /** What is written in place of a value that is stored as something else; undefined for any other object. */

@@ -115,6 +115,8 @@ export type Operation =
   | { readonly kind: "pauseEffect" | "resumeEffect"; readonly name: string }
   | { readonly kind: "forgetPeer"; readonly peer: string }
   | { readonly kind: "rebuildList"; readonly id: string }
+  /** Writes the tombstones of all deleted entries of the sorted files. "compact" then merges all files into one. */
+  | { readonly kind: "flushSorted" | "compact" }
   /** `id` identifies the suspended call, as `maceken calls ls` shows it. */
   | { readonly kind: "cancelCall"; readonly id: number };
 

@@ -11,6 +11,7 @@ import type { TimeOfStep } from "../contract/kernel-input.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import type { RecordedTime } from "../time/time-away.ts";
 import type { TurnQueue } from "./turn-queue.ts";
+import { shiftOf } from "../../turn/sorted/sleeping-timers.ts";
 
 export interface KeeperPorts {
   readonly clock: KernelClock;
@@ -62,10 +63,10 @@ export class ClockKeeper {
     const { clock, state, queue } = this.#ports;
     if (clock.stored !== undefined) touch(state).clock = clock.stored;
     if (ms === 0 && olderMs === 0) return;
+    const shift = { olderId: this.#olderId, olderMs, ms };
+    if (state.sleep !== undefined) touch(state.sleep).shifts = [...state.sleep.shifts, shift];
     for (const timer of state.timers.values()) {
-      // A cron timer is due at a time of the calendar, so it does not move with the clock.
-      if (timer.timetable?.cron !== undefined) continue;
-      const byMs = timer.id <= this.#olderId ? olderMs : ms;
+      const byMs = shiftOf(timer, shift);
       if (byMs !== 0) touch(timer).dueAt += byMs;
     }
     queue.timersMoved();

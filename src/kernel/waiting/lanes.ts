@@ -25,6 +25,8 @@ export interface Lane {
   channel: Channel | undefined;
   /** How often the head has failed. */
   attempts: number;
+  /** How often the head was undone because its data were not cached. */
+  misses: number;
   /** Node time until which the lane is paused; 0 when it is not. */
   pausedUntil: number;
   /** The lane is in the ready queue. */
@@ -37,7 +39,17 @@ export function makeLane(
   head: Pick<Lane, "isEmpty" | "peek" | "take">,
   goesFirst = false,
 ): Lane {
-  return { name, ...head, retries, goesFirst, channel: undefined, attempts: 0, pausedUntil: 0, queued: false };
+  return {
+    name,
+    ...head,
+    retries,
+    goesFirst,
+    channel: undefined,
+    attempts: 0,
+    misses: 0,
+    pausedUntil: 0,
+    queued: false,
+  };
 }
 
 export class Lanes {
@@ -45,6 +57,7 @@ export class Lanes {
   #first: Lane | undefined;
   readonly #paused = new Set<Lane>();
   readonly #uncounted = new Set<Lane>();
+  readonly #unready = new Set<Lane>();
 
   /** Puts the lane into the ready queue, because it may have an input now. */
   wake(lane: Lane): void {
@@ -73,6 +86,17 @@ export class Lanes {
   /** Ends the pauses of the lanes whose input has not failed, but waits for something else. */
   resumeUncounted(): void {
     for (const lane of this.#uncounted) this.#resume(lane);
+  }
+
+  /** Pauses a lane whose head waits for the disk, or for room in the heap. */
+  pauseUnready(lane: Lane): void {
+    lane.pausedUntil = Infinity;
+    this.#unready.add(lane);
+  }
+
+  resumeUnready(): void {
+    for (const lane of this.#unready) this.#resume(lane);
+    this.#unready.clear();
   }
 
   #resume(lane: Lane): void {

@@ -8,7 +8,7 @@ interface Entry {
   readonly id: number;
 }
 
-const before = (a: Entry, b: Entry): boolean => a.dueAt < b.dueAt || (a.dueAt === b.dueAt && a.id < b.id);
+export const isDueBefore = (a: Entry, b: Entry): boolean => a.dueAt < b.dueAt || (a.dueAt === b.dueAt && a.id < b.id);
 
 export class TimerQueue {
   readonly #entries: Entry[] = [];
@@ -22,7 +22,7 @@ export class TimerQueue {
     entries.push(entry);
     while (at > 0) {
       const parent = (at - 1) >> 1;
-      if (!before(entry, entries[parent]!)) break;
+      if (!isDueBefore(entry, entries[parent]!)) break;
       entries[at] = entries[parent]!;
       at = parent;
     }
@@ -67,8 +67,8 @@ export class TimerQueue {
     for (;;) {
       let child = at * 2 + 1;
       if (child >= entries.length) break;
-      if (child + 1 < entries.length && before(entries[child + 1]!, entries[child]!)) child++;
-      if (!before(entries[child]!, last)) break;
+      if (child + 1 < entries.length && isDueBefore(entries[child + 1]!, entries[child]!)) child++;
+      if (!isDueBefore(entries[child]!, last)) break;
       entries[at] = entries[child]!;
       at = child;
     }

@@ -22,10 +22,15 @@ import type { Note } from "../contract/kernel-effect.ts";
 import { Lanes, makeLane, type Lane } from "./lanes.ts";
 import { RetryLanes } from "./retry-lanes.ts";
 import { keptFor, stepAside } from "../../turn/set-aside.ts";
-import { TimerQueue } from "./timer-queue.ts";
+import { isDueBefore, TimerQueue } from "./timer-queue.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { TurnWatch } from "../../turn/running/turn-ports.ts";
 import { PostponedRequests } from "./postponed-requests.ts";
+import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
+import { upcomingServices } from "./upcoming-services.ts";
+
+/** After this many misses, the turn of an input waits for the disk. */
+const maxMisses = 3;
 
 type DeferredInput = Extract<TurnInput, { kind: "deferred" }>;
 
@@ -54,6 +59,14 @@ export interface TurnQueuePorts {
   note(note: Note): void;
   /** Answers a request that needs no turn. The answer may repeat one that is not durable yet. */
   answer(request: number, outcome: Outcome<unknown>): void;
+  /** Undefined in a kernel whose keys never sleep. */
+  sleep(): SleepingTimerSource | undefined;
+}
+
+export interface SleepingTimerSource {
+  readonly firstTimer: SleepingTimer | undefined;
+  readonly sweeper: { readonly isBehind: boolean };
+  wakingFor(timer: SleepingTimer): SystemInput;
 }
 
 export class TurnQueue {
@@ -66,6 +79,10 @@ export class TurnQueue {
   readonly #postponed = new PostponedRequests((requests) => this.#admitFirst(requests));
   readonly #effectOutcomes = new OutcomeQueue();
   readonly #systemTurns = new Queue<{ readonly input: SystemInput; readonly operation: number | undefined }>();
+  /** Stands for the lane of timers in the turn that wakes a key for its timer. That turn consumes nothing. */
+  readonly #waking = makeLane("timers", false, { isEmpty: () => true, peek: () => undefined, take: () => {} });
+  /** The lane of the last input that `next` has returned. */
+  #current = this.#waking;
   readonly #channelLanes = new Map<Channel, Lane>();
   /**
    * The lane for each kind of input, except the kinds that only come from peers. After a restart, `restore` refills the
@@ -93,7 +110,7 @@ export class TurnQueue {
       take: () => this.#shiftLocal(),
     }),
     timer: makeLane("timers", true, {
-      isEmpty: () => this.#timers.dueAt > this.#ports.now(),
+      isEmpty: () => this.#timersDueAt > this.#ports.now(),
       peek: () => this.#peekTimer(),
       take: () => void this.#timers.shift(),
     }),
@@ -231,11 +248,57 @@ export class TurnQueue {
     for (let lane = this.#lanes.next(); lane !== undefined; lane = this.#lanes.next()) {
       const input = lane.peek();
       if (input === undefined) continue;
-      const operation = lane === this.#laneOf.system ? this.#systemTurns.peek()?.operation : undefined;
-      return { lane, input, channel: lane.channel, operation };
+      this.#current = lane;
+      if (input.kind === "system") return this.#systemTurn(lane, input);
+      return { lane, input, channel: lane.channel, operation: undefined };
     }
     return undefined;
   }
+
+  #systemTurn(lane: Lane, input: SystemInput): NextTurn {
+    const operation = lane === this.#laneOf.system ? this.#systemTurns.peek()?.operation : undefined;
+    if (lane !== this.#laneOf.timer) return { lane, input, channel: lane.channel, operation };
+    this.#lanes.wake(lane);
+    return { lane: this.#waking, input, channel: undefined, operation };
+  }
+
+  // ---- inputs that are not ready
+
+  /** Whether the running input may wait in its lane. Nothing may overtake a deferred message, and system turns always run. */
+  get mayWaitForRoom(): boolean {
+    return this.#current !== this.#laneOf.deferred && this.#current !== this.#laneOf.system;
+  }
+
+  get mayDeferReads(): boolean {
+    return this.mayWaitForRoom && this.#current.misses < maxMisses;
+  }
+
+  /** The input stays at the head of its lane until `resumeUnready`, so nothing overtakes it. */
+  pauseUnready({ lane }: NextTurn, hasMissed: boolean): void {
+    if (hasMissed) lane.misses++;
+    this.#lanes.pauseUnready(lane);
+  }
+
+  resumeUnready(): void {
+    this.#lanes.resumeUnready();
+  }
+
+  /** The head of the lane after a key has woken for it. The input may now have to stay behind one that has failed. */
+  peekAgain(next: NextTurn): NextTurn | undefined {
+    if (next.input.kind === "system") return next;
+    const input = next.lane.peek();
+    return input && { ...next, input };
+  }
+
+  /** The services of the next requests in a lane, as their senders have named them. */
+  upcomingServices(lane: Lane, max: number): string[] {
+    const { local } = this.#ports.state();
+    if (lane === this.#laneOf.request) return upcomingServices.ofRequests(this.#ports.requests.queue, max);
+    if (lane === this.#laneOf.local) return upcomingServices.ofLocal(this.#localIds, local, max);
+    return lane.channel === undefined ? [] : upcomingServices.ofInbox(lane.channel, max);
+  }
+
+  // ---- after a turn
 
   /** Refuses the requests from outside that were accepted before memory became short. */
   #refuseRequests(why: string): void {
@@ -250,12 +313,14 @@ export class TurnQueue {
    */
   #nextOfSystem(): NextTurn | undefined {
     const first = this.#systemTurns.peek();
+    this.#current = this.#laneOf.system;
     return first && { lane: this.#laneOf.system, input: first.input, channel: undefined, operation: first.operation };
   }
 
   /** Called when the turn has consumed its input. `wrote`: the turn changed state, so guards may hold now. */
   consumed({ lane, input }: NextTurn, wrote: boolean): void {
     lane.attempts = 0;
+    lane.misses = 0;
     lane.take(input);
     if (!wrote) return;
     if (this.#deferred.length > 0) this.#lanes.wake(this.#laneOf.deferred);
@@ -295,7 +360,7 @@ export class TurnQueue {
 
   /** Wakes the lanes whose timers or pauses are due. */
   advance(): void {
-    if (this.#timers.dueAt <= this.#ports.now()) this.#lanes.wake(this.#laneOf.timer);
+    if (this.#timersDueAt <= this.#ports.now()) this.#lanes.wake(this.#laneOf.timer);
     this.#lanes.resume(this.#ports.now());
   }
 
@@ -306,7 +371,11 @@ export class TurnQueue {
   /** When the next timer or the end of a pause is due, in node time; Infinity when nothing is. */
   get nextDueAt(): number {
     if (this.#ports.memory.verdict.isPaused) return Infinity;
-    return Math.min(this.#timers.dueAt, this.#lanes.nextResumeAt);
+    return Math.min(this.#laneOf.timer.pausedUntil === 0 ? this.#timersDueAt : Infinity, this.#lanes.nextResumeAt);
+  }
+
+  get #timersDueAt(): number {
+    return Math.min(this.#timers.dueAt, this.#ports.sleep()?.firstTimer?.dueAt ?? Infinity);
   }
 
   get timerCount(): number {
@@ -372,12 +441,18 @@ export class TurnQueue {
 
   #peekTimer(): TurnInput | undefined {
     const { timers } = this.#ports.state();
+    const sleep = this.#ports.sleep();
+    const asleep = sleep?.firstTimer;
     while (this.#timers.dueAt <= this.#ports.now()) {
       const next = this.#timers.next!;
+      if (asleep !== undefined && isDueBefore(asleep, next)) break;
       const input = { kind: "timer", id: next.id } as const;
       if (timers.get(next.id)?.dueAt === next.dueAt && this.#aside.laneFor(input) === undefined) return input;
       this.#timers.shift();
     }
+    if (asleep === undefined || asleep.dueAt > this.#ports.now()) return undefined;
+    if (!sleep!.sweeper.isBehind) return sleep!.wakingFor(asleep);
+    this.#lanes.pauseUnready(this.#laneOf.timer);
     return undefined;
   }
 

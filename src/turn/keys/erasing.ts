@@ -30,7 +30,8 @@ import type { TurnInput } from "../running/turn-input.ts";
 import { eraseAnswers } from "./erased-answers.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { senderWithin } from "./key-work.ts";
-import { objectsOfKey, openAnswersAmong } from "./open-answers.ts";
+import { callerOf, objectsOfKey, openAnswersAmong } from "./open-answers.ts";
+import { sleeperTag } from "../sorted/sleeper-format.ts";
 
 /** Searching this many objects of a key takes as long as removing one entry from a table. */
 const objectsPerEntry = 4;
@@ -74,8 +75,13 @@ export function eraseInput(
   const name = request === undefined ? owner && lastNameOf(owner) : kinds.storedName(request.service);
   const root = name === undefined ? undefined : erasureOf(state, kinds, name);
   if (root === undefined || (sent !== undefined && !isSentWithin(kinds, message!, root))) return false;
-  new KeyErasure(turn, indexes, name!, root).run();
+  eraseKey(turn, indexes, name!, root);
   return true;
+}
+
+/** Erases one key of an erasure that is under way, before its batch. */
+export function eraseKey(turn: ActiveTurn, indexes: KeyIndexes, name: string, root: string): void {
+  new KeyErasure(turn, indexes, name, root).run();
 }
 
 /** Erases some of the keys below `root`. Returns whether none is left. */
@@ -90,11 +96,12 @@ function eraseBatch(turn: ActiveTurn, indexes: KeyIndexes, root: string): boolea
 }
 
 /** The indexes change only after the commit, so the turn may erase while it reads them. */
-function* namesBelow({ kinds, names, work }: KeyIndexes, root: string): Iterable<string> {
+function* namesBelow({ kinds, names, work, sleepers }: KeyIndexes, root: string): Iterable<string> {
   const key = kinds.keyOf(root);
   const below = key === undefined ? [] : kinds.below(key.kind);
   for (const kind of below) yield* work.namesWith(prefixBelow(kind, key!.params[0]!));
   for (const kind of below) yield* names.withPrefix(kind, prefixBelow(kind, key!.params[0]!));
+  for (const kind of below) yield* sleepers.names(kind.name, prefixBelow(kind, key!.params[0]!));
 }
 
 /** Whether a key at or below `root` has sent the message within its path. */
@@ -139,8 +146,24 @@ class KeyErasure {
     this.#refuseMessages();
     this.#entries += eraseAnswers(this.#turn, work, name);
     for (const service of ended) state.ended!.delete(service);
-    if (state.keyed!.delete(name)) this.#entries += lists.remove(this.#turn, name);
+    if (state.keyed!.delete(name) || this.#removeSleeper()) this.#entries += lists.remove(this.#turn, name) + 1;
     return this.#entries;
+  }
+
+  /** A sleeping key does not wake for this: its timers and calls go with its entries. Returns whether there was one. */
+  #removeSleeper(): boolean {
+    const { sleepers } = this.#indexes;
+    const sleeper = sleepers.find(this.#name);
+    if (sleeper === undefined) return false;
+    sleepers.remove(sleeper);
+    if (!sleeper.tags.includes(sleeperTag.callers)) return true;
+    const { objects } = sleepers.load(sleeper, { decodes: false });
+    this.#entries += Math.ceil(objects.length / objectsPerEntry);
+    // A handler may defer its reply and then wait. Its caller gets one answer.
+    for (const origin of new Set(objects.map(callerOf)))
+      if (origin !== undefined && this.#turn.isAnswered(origin))
+        this.#turn.answer(origin, { ok: false, error: this.#failure() }, this.#name, true);
+    return true;
   }
 
   #counted<T>(entries: T[]): T[] {

@@ -7,6 +7,9 @@ import type { NodeState } from "../state/node-state.ts";
 import { indexServiceNames } from "../state/service-table.ts";
 import { TableWatcher } from "../state/table-watcher.ts";
 import { KeyWork } from "./key-work.ts";
+import type { Sleepers } from "../sorted/sleepers.ts";
+import { RecentKeys } from "./recent-keys.ts";
+import type { WaitingReplies } from "../running/waiting-replies.ts";
 
 export class KeyIndexes {
   readonly kinds: Kinds;
@@ -14,13 +17,16 @@ export class KeyIndexes {
   readonly work: KeyWork;
   readonly lists: Lists;
   readonly watcher: TableWatcher;
+  readonly sleepers: Sleepers;
+  readonly recent = new RecentKeys();
   /** False on a standby, whose state changes without turns. Its indexes stay empty. */
   readonly isLive: boolean;
   readonly #heap: Heap;
   /** The calls whose replies the open turn has dropped. */
   readonly #dropped: number[] = [];
 
-  constructor(heap: Heap, kinds: Kinds, isLive: boolean) {
+  constructor(heap: Heap, kinds: Kinds, sleepers: Sleepers, isLive: boolean) {
+    this.sleepers = sleepers;
     this.#heap = heap;
     this.kinds = kinds;
     this.isLive = isLive;
@@ -47,10 +53,9 @@ export class KeyIndexes {
     this.#dropped.push(call);
   }
 
-  /** `forget` is called for each call whose reply the turn has dropped. */
-  didCommit(forget: (call: number) => void): void {
+  didCommit(replies: WaitingReplies): void {
     this.watcher.didCommit();
-    for (const call of this.#dropped) forget(call);
+    for (const call of this.#dropped) replies.settled(call);
     if (this.isLive) this.watch();
   }
 

@@ -19,7 +19,7 @@ import type { ActiveTurn } from "../running/active-turn.ts";
 import type { AspectWatcher } from "../running/aspects.ts";
 import { callHook } from "../running/call-handler.ts";
 import { entryOf } from "../running/dispatch.ts";
-import { postponeTurn } from "../running/postponing.ts";
+import { postponeTurn, waitUntilReady } from "../running/postponing.ts";
 import { validateService } from "../running/service-check.ts";
 import type { NewService, Owned, TurnKeys } from "../running/turn-keys.ts";
 import type { AwakeServices } from "../running/turn-ports.ts";
@@ -28,11 +28,15 @@ import type { NodeState, RequestMessage, TimerState } from "../state/node-state.
 import { indexServiceNames, isNamed, lastNameOf, nameOfService, noteKeyed } from "../state/service-table.ts";
 import { ContentCopy, hasNewObjects } from "./content-copy.ts";
 import { endedOfOldReleases, settleEnded } from "./ending.ts";
-import { beginErasure } from "./erasing.ts";
+import { beginErasure, eraseKey } from "./erasing.ts";
 import { KeyIndexes } from "./key-indexes.ts";
 import { Newborn, requireCreating } from "./newborn.ts";
 import { adoptPromises, ownerOf, ownerOfCall } from "./promise-owners.ts";
 import { scheduleErasure } from "./upkeep.ts";
+import { Sleepers } from "../sorted/sleepers.ts";
+import type { SortedStore } from "../sorted/sorted-store.ts";
+import type { WaitingReplies } from "../running/waiting-replies.ts";
+import { SleepingKeys } from "./sleeping-keys.ts";
 
 export class KeyedServices implements TurnKeys<ActiveTurn> {
   readonly kinds: Kinds;
@@ -42,6 +46,9 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
   readonly #aspects: AspectWatcher;
   /** The services that were made, or have run `restarted()`, since the process began. */
   readonly #awake: AwakeServices;
+  readonly #sleepers: Sleepers;
+  readonly #sleeping: SleepingKeys;
+  readonly #hasSleepingKeys: boolean;
   /** The class of the service that `keyed(make)` made last. */
   #unnamedType: ServiceClass | undefined;
 
@@ -51,13 +58,26 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
   #unowned: Owned[] | undefined;
   #newborn: Newborn | undefined;
   /** The service that is used for the first time since the restart. */
-  #woken: object | undefined;
+  #restarted: object | undefined;
   #ended: Set<object> | undefined;
   #erased: Set<string> | undefined;
 
-  constructor(app: AppDefinition, heap: Heap, aspects: AspectWatcher, awake: AwakeServices = new WeakSet()) {
+  constructor(
+    app: AppDefinition,
+    heap: Heap,
+    aspects: AspectWatcher,
+    store: SortedStore,
+    awake: AwakeServices = new WeakSet(),
+  ) {
+    const sleepers = new Sleepers(heap, store);
+    const enter = (service: object): void => {
+      this.owner = service;
+    };
     this.kinds = app.kinds;
-    this.indexes = new KeyIndexes(heap, app.kinds, false);
+    this.indexes = new KeyIndexes(heap, app.kinds, sleepers, false);
+    this.#sleepers = sleepers;
+    this.#sleeping = new SleepingKeys({ heap, sleepers, appVersion: app.version, enter });
+    this.#hasSleepingKeys = app.hasSleepingKeys && store.isAvailable;
     this.#awake = awake;
     this.#app = app;
     this.#heap = heap;
@@ -66,13 +86,18 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
 
   /** Builds the indexes, for a state that was loaded or is about to be born. */
   index(): void {
-    this.indexes = new KeyIndexes(this.#heap, this.kinds, true);
+    this.indexes = new KeyIndexes(this.#heap, this.kinds, this.#sleepers, true);
     if (!this.#heap.isPlanted) return;
     const state = this.#heap.root as NodeState;
     indexServiceNames(state);
     for (const [service, name] of endedOfOldReleases(state)) noteKeyed(service, name);
     adoptPromises(state);
     this.indexes.watch();
+    if (this.#hasSleepingKeys) for (const name of state.keyed?.keys() ?? []) this.#noteUse(name);
+  }
+
+  #noteUse(name: string): void {
+    if (this.#app.maySleep(name)) this.indexes.recent.use(name);
   }
 
   get lists(): Lists {
@@ -106,10 +131,43 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
       throw postponeTurn(turn, `${formatName(erasure)} is still being erased`);
     }
     const known = turn.state.keyed!.get(name);
-    if (known === undefined) return this.#make(turn, request);
+    if (known === undefined) return this.#readCopy(turn, request) ?? this.#make(turn, request);
     if (!this.indexes.isLive) noteKeyed(known, name);
-    this.#wake(known);
+    this.#enterAwake(known);
     return known;
+  }
+
+  /** Undefined if the key does not sleep. Has the turn run again if the key must wake. */
+  #readCopy(turn: ActiveTurn, request: RequestMessage): object | undefined {
+    if (turn.ports.isCrowded?.() === true) throw waitUntilReady(turn, { kind: "room" });
+    if (turn.state.sleep === undefined) return undefined;
+    const copy = this.#sleeping.open(turn, request, this.kinds.keyOf(request.service)?.kind.type);
+    if (copy !== undefined) this.#enterAwake(copy);
+    return copy;
+  }
+
+  requireAwake(turn: ActiveTurn, name: string): void {
+    if (turn.state.keyed!.has(name) || this.#sleepers.find(name, turn) === undefined) return;
+    throw waitUntilReady(turn, { kind: "key", name });
+  }
+
+  /** Call it for an outcome for which no awake service waits. */
+  requireWaiterAwake(turn: ActiveTurn, call: number): void {
+    const name = this.#sleepers.waiterOf(call, turn);
+    if (name === undefined) return;
+    throw waitUntilReady(turn, turn.ports.isCrowded?.() === true ? { kind: "room" } : { kind: "key", name });
+  }
+
+  /** A key that is being erased is erased now, because none of its code may run. */
+  wake(turn: ActiveTurn, name: string): void {
+    const root = erasureOf(turn.state, this.kinds, name);
+    if (root === undefined) this.#sleeping.wake(turn, name);
+    else eraseKey(turn, this.indexes, name, root);
+  }
+
+  nameOfCopy(service: object): string | undefined {
+    const { copy } = this.#sleeping;
+    return copy?.service === service ? copy.name : undefined;
   }
 
   #make(turn: ActiveTurn, request: RequestMessage): object | undefined {
@@ -148,7 +206,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
 
   /** Call it before a timer or continuation of any service runs. */
   enter(turn: ActiveTurn, service: object): void {
-    if (!isNamed(turn.state, service)) this.#wake(service);
+    if (!isNamed(turn.state, service)) this.#enterAwake(service);
   }
 
   /** Call it before the functions that wait for the promise are resumed. */
@@ -167,15 +225,15 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
   enterOwner(turn: ActiveTurn, service: object | undefined): void {
     if (service === undefined) return;
     if (nameOfService(turn.state, service) === undefined) this.owner = service;
-    else this.#wake(service);
+    else this.#enterAwake(service);
   }
 
-  #wake(service: object): void {
+  #enterAwake(service: object): void {
     this.owner = service;
     this.#aspects.enter(service);
     if (this.#awake.has(service)) return;
     callHook(service, "restarted");
-    this.#woken = service;
+    this.#restarted = service;
   }
 
   // ---- while the program runs
@@ -210,7 +268,8 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     else if (this.owner !== undefined) work.owner = this.owner;
   }
 
-  timersOf(name: string): readonly TimerState[] | undefined {
+  timersOf(turn: ActiveTurn, name: string): readonly TimerState[] | undefined {
+    this.#sleeping.requireNoCopy(turn);
     return this.indexes.isLive ? this.indexes.work.timers.of(name).map(([, timer]) => timer) : undefined;
   }
 
@@ -238,13 +297,14 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
   /** Puts the service that the turn has made into the table. Returns false if it is not kept: then the turn must be undone. */
   keepNewborn(turn: ActiveTurn): boolean {
     const newborn = this.#newborn;
+    if (this.#sleeping.copy !== undefined) this.#sleeping.requireOnlyRead(turn);
     if (newborn === undefined) return true;
     if (!newborn.isKept(turn)) return false;
     const { state } = turn;
     const { name, service } = newborn;
     state.keyed!.set(name, service);
     if (state.minFormat === undefined && (isPathName(name) || !isName(name))) touch(state).minFormat = "kinds";
-    this.#woken = service;
+    this.#restarted = service;
     return true;
   }
 
@@ -265,6 +325,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     const { state } = turn;
     const { indexes } = this;
     indexes.work.addUncommitted();
+    if (this.#erased !== undefined) this.#sleeping.forgetCopies();
     for (const name of this.#erased ?? []) beginErasure(turn, indexes, name);
     if (this.#erased !== undefined) scheduleErasure(turn, indexes);
     for (const service of this.#ended ?? []) {
@@ -300,22 +361,29 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     this.indexes.watcher.willCommit();
   }
 
-  /** `forget` is called for each call whose reply the turn has dropped. */
-  didCommit(forget: (call: number) => void): void {
-    this.indexes.didCommit(forget);
+  didCommit(replies: WaitingReplies): void {
+    this.indexes.didCommit(replies);
+    for (const woken of this.#sleeping.woken ?? []) {
+      for (const reply of woken.replies) replies.loaded(reply);
+      this.#noteUse(woken.name);
+    }
   }
 
   /** The turn is over, and what it did counts. */
   done(): void {
-    if (this.#woken !== undefined) this.#awake.add(this.#woken);
+    if (this.#restarted !== undefined) this.#awake.add(this.#restarted);
+    const name = this.#hasSleepingKeys && this.#sleeping.copy === undefined ? this.ownerName : undefined;
+    if (name !== undefined) this.#noteUse(name);
+    this.#sleeping.endTurn(this.indexes.isLive);
     this.undone();
   }
 
   undone(): void {
+    this.#sleeping.endTurn(false);
     this.owner = null;
     this.#unowned = undefined;
     this.#newborn = undefined;
-    this.#woken = undefined;
+    this.#restarted = undefined;
     this.#ended = undefined;
     this.#erased = undefined;
     this.indexes.forgetTurn();

@@ -25,7 +25,8 @@ export function runUpkeep(turn: ActiveTurn, indexes: KeyIndexes, { method, args 
   } else if (method === "rebuild") {
     indexes.lists.rebuild.step(turn);
     scheduleRebuild(turn, indexes);
-  } else if (method === "resend") beginRebuild(turn, indexes, args[0] as string, "part 0 needs its rows");
+  } else if (method === "wake") turn.keys!.wake(turn, args[0] as string);
+  else if (method === "resend") beginRebuild(turn, indexes, args[0] as string, "part 0 needs its rows");
   else receiveCopy(turn, [method, ...args] as unknown as CopyMessage);
 }
 
@@ -49,6 +50,15 @@ export function scheduleRebuild(turn: ActiveTurn, indexes: KeyIndexes): void {
 function schedule(turn: ActiveTurn, { work }: KeyIndexes, method: "erase" | "rebuild"): void {
   work.addUncommitted();
   if (work.local.of(`${upkeepService}.${method}`).length > 0) return;
+  send(turn, method, []);
+}
+
+/** Wakes a key by a message, which is tried again and parked if that fails. */
+export function wakeLater(turn: ActiveTurn, name: string): void {
+  send(turn, "wake", [name]);
+}
+
+function send(turn: ActiveTurn, method: string, args: readonly unknown[]): void {
   const origin = { kind: "local", call: 0 } as const;
-  turn.addLocal({ request: { service: upkeepService, method, args: [], origin, sender: { kind: "self" } } });
+  turn.addLocal({ request: { service: upkeepService, method, args, origin, sender: { kind: "self" } } });
 }

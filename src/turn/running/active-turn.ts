@@ -66,6 +66,7 @@ import type { TurnClock, TurnPorts } from "./turn-ports.ts";
 import { listsOf, type TurnKeys } from "./turn-keys.ts";
 import type { ListDefinition } from "../../service/list.ts";
 import { Kinds } from "../../service/kinds.ts";
+import type { Unready } from "./postponing.ts";
 
 /** A message sent in this turn. Complete, except that it is not yet known whether somebody waits for its outcome. */
 interface PendingSend extends OutgoingMessage {
@@ -150,7 +151,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
    */
   constructing: string | undefined;
   /** Why the input cannot run yet (postponing.ts). */
-  postponed: MaceKenError | undefined;
+  postponed: MaceKenError | Unready | undefined;
   /** Names the guard, selector or list function that runs now. Such code may depend on nothing but its service. */
   pureCode: string | undefined;
   /** The outcome that the running request has got in this turn. */
@@ -258,7 +259,8 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     // On a standby, `nameOfService` would search all keys for the one that is being made.
     const isBeingMade = this.constructing !== undefined && lastNameOf(service) === undefined;
     if (isBeingMade && !isNamed(this.state, service)) return this.constructing;
-    return nameOfService(this.state, service) ?? this.state.ended?.get(service)?.name ?? this.constructing;
+    const name = nameOfService(this.state, service) ?? this.state.ended?.get(service)?.name;
+    return name ?? this.keys?.nameOfCopy(service) ?? this.constructing;
   }
 
   /** `sender`: the original sender of a request that is forwarded. */
@@ -419,7 +421,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     const { timers } = this.state;
     const isMeant = (timer: TimerState): boolean =>
       timer.service === service && timer.timetable?.name === name && timers.get(timer.id) === timer;
-    const committed = this.keys?.timersOf(this.knownName(service) ?? "") ?? timers.values();
+    const committed = this.keys?.timersOf(this, this.knownName(service) ?? "") ?? timers.values();
     for (const timer of committed) if (isMeant(timer)) return timer;
     return this.#namedTimers?.get(service)?.find(isMeant);
   }

@@ -1,14 +1,42 @@
 /**
  * Inputs that cannot run yet, because their key is being erased or a list that they read is being rebuilt. The turn is undone, even if the
- * program catches the error, and the kernel tries the input again later. This is no failure of the handler.
+ * program catches the error, and the kernel tries the input again later. This is no failure of the handler. An input that is only
+ * *unready*, because its data are on disk, keeps its place in its lane.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { isFull } from "../state/dead-letters.ts";
+import type { SortedRead } from "../../base/sorted-files.ts";
+
+/** What an input needs before it can run: its key awake, a read done, or room in the heap for one more key. */
+export type Need =
+  | { readonly kind: "key"; readonly name: string }
+  | { readonly kind: "read"; readonly read: SortedRead }
+  | { readonly kind: "room" };
+
+/** Thrown in a turn. It is no Error, because a stack would cost more than waking a key. */
+export class Unready {
+  readonly need: Need;
+
+  constructor(need: Need) {
+    this.need = need;
+  }
+}
+
+export interface PostponedTurn {
+  postponed: MaceKenError | Unready | undefined;
+}
+
+/** Marks the turn, and returns what to throw. */
+export function waitUntilReady(turn: PostponedTurn, need: Need): Unready {
+  const unready = new Unready(need);
+  turn.postponed ??= unready;
+  return unready;
+}
 
 const postponements = new WeakSet<object>();
 
 /** Marks the turn, and returns the error to throw. */
-export function postponeTurn(turn: { postponed: MaceKenError | undefined }, why: string): MaceKenError {
+export function postponeTurn(turn: PostponedTurn, why: string): MaceKenError {
   const error = new MaceKenError("MK_HELD_BACK", why);
   postponements.add(error);
   turn.postponed ??= error;
@@ -16,7 +44,7 @@ export function postponeTurn(turn: { postponed: MaceKenError | undefined }, why:
 }
 
 export function isPostponed(error: unknown): boolean {
-  return error instanceof MaceKenError && postponements.has(error);
+  return error instanceof Unready || (error instanceof MaceKenError && postponements.has(error));
 }
 
 /** Nothing is wrong with the input: it keeps its place, and runs when there is room or its key is ready. */

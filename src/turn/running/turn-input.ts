@@ -37,6 +37,10 @@ export interface SystemInput {
   readonly kind: "system";
   readonly what: string;
   run(): void;
+  /** The turn runs no code of the program, and the kernel depends on it. A failure is a bug, and ends the node. */
+  readonly cannotFail?: true;
+  /** Called right after the turn, unless it has failed. */
+  committed?(): void;
 }
 
 /**

@@ -33,7 +33,13 @@ export interface TurnKeys<Turn> {
   /** Stores in a new promise or deferred reply which key it belongs to. */
   assignOwner(work: Owned): void;
   /** The committed timers of a key, or those with a name of a named service. Undefined on a standby, which has no index of them. */
-  timersOf(name: string): readonly TimerState[] | undefined;
+  timersOf(turn: Turn, name: string): readonly TimerState[] | undefined;
+  /** The name of the sleeping key, if the turn reads a copy of one and this is its service. */
+  nameOfCopy(service: object): string | undefined;
+  /** Has the turn undone and run again with this key awake, if the key sleeps. */
+  requireAwake(turn: Turn, name: string): void;
+  /** Wakes a key in this turn, if it sleeps. The rest of the turn must run no code of the key. */
+  wake(turn: Turn, name: string): void;
   /** The keyed service that the turn has made, if any. */
   newService(): NewService | undefined;
   /** What a message of the node to itself must say about the key that sends it. `isOwn`: it was sent with `this.turn.send`. */

@@ -1,6 +1,7 @@
 /** What turns need from whoever runs them: the kernel, the model checker, or the reference run of a simulation. Only types. */
 import type { NodePart } from "../../base/part.ts";
 import type { LetterLimits } from "../state/dead-letters.ts";
+import type { SortedReader } from "../../base/sorted-files.ts";
 
 /**
  * Tells a driver which handler runs, and when its turn is over. The turn itself knows no time: the driver decides how
@@ -90,6 +91,12 @@ export interface TurnPorts extends LetterLimits {
   readonly watch: TurnWatch | undefined;
   /** Notified before a rebuild runs the function of a list for a key, and with undefined after the last key of the batch. */
   rebuilds?(key: RebuiltKey | undefined): void;
+  /** Absent where no key sleeps. */
+  readonly sorted?: SortedReader | undefined;
+  /** Whether the running turn may be undone, so that it need not wait for the disk. Default: no. */
+  mayDeferReads?(): boolean;
+  /** Whether the running turn has to wait before it brings another key into the heap. Default: no. */
+  isCrowded?(): boolean;
   /** Absent unless the program is traced. */
   readonly tracer?: TurnTracer | undefined;
 }

@@ -1,0 +1,155 @@
+/**
+ * Finds out which groups of objects nothing else refers to, in slices between turns. First each group *claims* the objects that it
+ * reaches. Then a walk from the root *keeps* all that it meets, without following the tables' entries for the groups. An object is also
+ * kept if two groups claim it, or if a patch changes it or refers to it meanwhile. A group without a kept object can leave the heap.
+ */
+import { Writer } from "../../codec/writer.ts";
+import type { Heap } from "../heap.ts";
+import { IdSet } from "../objects/id-set.ts";
+import { idOf, shapeIn } from "../objects/mark.ts";
+import type { Shape } from "../objects/shapes.ts";
+import { ImageWriter } from "./image-writer.ts";
+import { isLarge } from "./large-image.ts";
+import { objectBytes, textBytes } from "./load-size.ts";
+import type { PatchWatcher } from "./logged-objects.ts";
+
+export class SharingCheck extends ImageWriter<Heap> implements PatchWatcher {
+  /** How many objects and slots were visited, as a measure of time. */
+  work = 0;
+  readonly #firstNewId: number;
+  readonly #tables: ReadonlySet<object>;
+  readonly #isListed: (object: object) => boolean;
+  readonly #claimed = new IdSet();
+  /** The claimed objects that stand in a table for their group. */
+  readonly #listed = new IdSet();
+  readonly #kept = new IdSet();
+  /** The objects of the group that is claiming; undefined during the walk. */
+  #group: Set<object> | undefined;
+  /** The kept objects whose children are not kept yet. */
+  readonly #pending: object[] = [];
+  /** The rest of the children of a large collection. */
+  #children: Iterator<unknown> | undefined;
+  #isInTable = false;
+
+  /**
+   * `tables`: the Maps and Sets that list the roots of the groups. `isListed`: whether an object that is no root has an entry there
+   * that leaves with its group.
+   */
+  constructor(heap: Heap, tables: readonly object[], isListed: (object: object) => boolean) {
+    super(new Writer(4096), heap);
+    this.#firstNewId = heap.nextId;
+    this.#tables = new Set(tables);
+    this.#isListed = isListed;
+    heap.logged.sharingCheck = this;
+    this.keep(heap.root);
+  }
+
+  /** Returns about how much memory the group takes. All groups must claim before the walk begins. */
+  claim(roots: readonly object[]): number {
+    const group = new Set<object>();
+    this.#group = group;
+    this.loadBytes = 0;
+    for (const root of roots) {
+      this.#listed.add(idOf(root));
+      this.writeSlot(root);
+    }
+    // The loop also visits the objects that it adds.
+    for (const object of group) {
+      if (this.#isListed(object)) this.#listed.add(idOf(object));
+      this.#visit(object, shapeIn(object)!);
+    }
+    this.#group = undefined;
+    return this.loadBytes;
+  }
+
+  keep(object: object): void {
+    this.see(object, idOf(object));
+  }
+
+  see(object: object, id: number): void {
+    // A patch has shown all that a newer object refers to.
+    if (id !== 0 && id < this.#firstNewId && this.#kept.add(id)) this.#pending.push(object);
+  }
+
+  /** Walks until `work` has reached the limit. Returns whether nothing is left. */
+  walk(maxWork: number): boolean {
+    while (this.work < maxWork) {
+      if (this.#children !== undefined) this.#keepNextChild(this.#children);
+      else if (this.#pending.length > 0) this.#keepChildren(this.#pending.pop()!);
+      else return true;
+    }
+    return false;
+  }
+
+  #keepChildren(object: object): void {
+    // A constant has no ID of its own, and neither has an object that has left the heap since it was kept.
+    if (idOf(object) === 0) return;
+    const shape = shapeIn(object)!;
+    this.#isInTable = this.#tables.has(object);
+    if (this.#isInTable || (isLarge(object, shape) && shape.keys.length === 0 && !shape.hasPrivates))
+      this.#children = elementsOf(object, shape);
+    if (this.#children === undefined) this.#visit(object, shape);
+  }
+
+  #keepNextChild(children: Iterator<unknown>): void {
+    const { done, value } = children.next();
+    if (done === true) this.#children = undefined;
+    else if (this.#isInTable && typeof value === "object" && this.#listed.has(idOf(value as object))) this.work++;
+    else this.writeSlot(value);
+  }
+
+  /** Whether only its group refers to a claimed object. The answer holds after a complete walk, until the next turn. */
+  isExclusive(object: object): boolean {
+    const id = idOf(object);
+    return this.#claimed.has(id) && !this.#kept.has(id);
+  }
+
+  end(): void {
+    this.heap.logged.sharingCheck = undefined;
+  }
+
+  #visit(object: object, shape: Shape): void {
+    this.work++;
+    this.loadBytes += objectBytes(shape);
+    this.writer.reset();
+    if (shape.kind === "typedArray") this.writeSlot((object as ArrayBufferView).buffer);
+    if (shape.kind === "arrayBuffer") this.loadBytes += (object as ArrayBuffer).byteLength;
+    else this.writeContent(object, shape);
+  }
+
+  /** Writes nothing: the image writer only serves to enumerate slots. */
+  override writeSlot(value: unknown): void {
+    this.work++;
+    if (typeof value === "string") this.loadBytes += textBytes(value.length);
+    if (typeof value !== "object" || value === null) return;
+    // Refs, constants and encoded values have no ID. Nobody changes them, so each group can take a copy.
+    const id = idOf(value);
+    if (id !== 0 && this.heap.owns(value)) this.writeReference(value, id);
+  }
+
+  protected override writeReference(object: object, id: number): void {
+    const group = this.#group;
+    if (group?.has(object) === true) return;
+    if (group !== undefined && !this.#kept.has(id) && this.#claimed.add(id) && id < this.#firstNewId) group.add(object);
+    else this.#keepAlso(object, id);
+  }
+
+  /** A new object is not walked, but it still keeps the group that has it. */
+  #keepAlso(object: object, id: number): void {
+    if (id >= this.#firstNewId) this.#kept.add(id);
+    else this.see(object, id);
+  }
+
+  protected override writeShape(): void {}
+}
+
+/** Turns may change the collection meanwhile. What they add, their patches show. An array is copied, because its elements can move. */
+function elementsOf(collection: object, { kind }: Shape): Iterator<unknown> | undefined {
+  if (kind === "denseArray") return Array.prototype.values.call([...Array.prototype.values.call(collection)]);
+  if (kind === "set") return Set.prototype.values.call(collection);
+  return kind === "map" ? keysAndValues(collection as Map<unknown, unknown>) : undefined;
+}
+
+function* keysAndValues(map: Map<unknown, unknown>): Iterator<unknown> {
+  for (const entry of Map.prototype.entries.call(map)) yield* entry as unknown[];
+}

@@ -1,0 +1,114 @@
+/**
+ * Makes new objects from the image of a group (images/group-image.ts). They have no marks, so the turn that stores them writes them
+ * as new, and a recovery needs no image.
+ */
+import type { Reader } from "../../codec/reader.ts";
+import { isTracked, track } from "../changes/tracked-collections.ts";
+import type { ConstructedFields } from "../classes/constructed-fields.ts";
+import type { Content } from "../classes/encoded-values.ts";
+import { makeVolatiles } from "./make-volatiles.ts";
+import { noteUnusual } from "../classes/unusual-objects.ts";
+import type { Heap } from "../heap.ts";
+import { mark } from "../objects/mark.ts";
+import { restoreIntegrity } from "../objects/own-properties.ts";
+import type { Shape } from "../objects/shapes.ts";
+import { decodeLoaded, undecodable } from "./decode-loaded.ts";
+import { ImageReader, isProgramConstant } from "./image-reader.ts";
+import { OutdatedObjects } from "./outdated-objects.ts";
+
+/** The objects of an image as they were stored, without the program's constants. */
+export interface StoredGroup {
+  readonly roots: readonly object[];
+  readonly objects: readonly object[];
+  readonly shapes: readonly Shape[];
+}
+
+/** The reader keeps the objects of an image until the next one replaces them. It lets go of a larger group at once. */
+const maxKeptObjects = 1_000;
+
+export class GroupReader {
+  readonly #heap: Heap;
+  /** All images give the same IDs, which the reader takes for IDs that are used again. */
+  #images: ImageReader;
+
+  constructor(heap: Heap) {
+    this.#heap = heap;
+    this.#images = new ImageReader(heap.shapes);
+  }
+
+  /**
+   * Runs no code of the program, unless `decodes` is given: then encoded values are decoded, and errors begin with this name.
+   * Errors: MK_CODEC_INVALID.
+   */
+  read(reader: Reader, decodes?: string): StoredGroup {
+    const images = this.#images;
+    // A reader that has failed in the middle of an image is not used again.
+    this.#images = undefined as never;
+    try {
+      const group = this.#read(images, reader, decodes);
+      if (group.objects.length > maxKeptObjects) images.release();
+      this.#images = images;
+      return group;
+    } finally {
+      this.#images ??= new ImageReader(this.#heap.shapes);
+    }
+  }
+
+  #read(images: ImageReader, reader: Reader, decodes: string | undefined): StoredGroup {
+    images.highestId = 0;
+    images.patch(reader, 1);
+    reader.expectEnd();
+    const { loaded } = images;
+    const objects: object[] = [];
+    const shapes: Shape[] = [];
+    for (let id = 2; id <= images.highestId; id++) {
+      const index = loaded.find(id);
+      if (isProgramConstant(loaded.shapes.at(index))) continue;
+      objects.push(loaded.objects.at(index));
+      shapes.push(loaded.shapes.at(index));
+    }
+    const group = { roots: images.root as object[], objects, shapes };
+    if (!shapes.some(({ record }) => record?.info?.codec !== undefined)) return group;
+    if (decodes !== undefined)
+      for (const [content, failure] of decodeLoaded(this.#heap.encoded, loaded, "all", new Map()))
+        throw undecodable(`a value of ${decodes}`, content as Content, failure, []);
+    images.release();
+    return group;
+  }
+
+  /** The objects of the group whose classes have changed since it was stored. Undefined if there are none. */
+  findOutdated(
+    { objects, shapes }: StoredGroup,
+    constructed: ConstructedFields | undefined,
+  ): OutdatedObjects | undefined {
+    let outdated: OutdatedObjects | undefined;
+    for (let i = 0; i < objects.length; i++) {
+      const shape = shapes[i]!;
+      if (shape.record === undefined || this.#current.has(shape)) continue;
+      outdated ??= new OutdatedObjects(this.#heap.shapes, constructed);
+      if (shape.isCurrent && !outdated.concerns(shape)) this.#current.add(shape);
+      else outdated.see(objects[i]!, shape);
+    }
+    return outdated !== undefined && outdated.count > 0 ? outdated : undefined;
+  }
+
+  /** The shapes whose objects need no change. */
+  readonly #current = new Set<Shape>();
+}
+
+/** Call it when the objects have all their stored fields: makes volatile fields, and freezes what was frozen. */
+export function completeGroup({ objects, shapes }: StoredGroup): void {
+  for (let i = 0; i < objects.length; i++) {
+    const object = objects[i]!;
+    const shape = shapes[i]!;
+    if (isTracked(shape.kind)) track(object, shape.kind);
+    if (shape.attributes !== "") noteUnusual(object);
+  }
+  for (let i = 0; i < objects.length; i++) if (shapes[i]!.record !== undefined) makeVolatiles(objects[i]!, shapes[i]!);
+  for (let i = 0; i < objects.length; i++) if (shapes[i]!.integrity !== 0) restoreIntegrity(objects[i]!, shapes[i]!);
+}
+
+/** Lets the barrier see writes to a group that is only read. Its objects get no IDs, so they are not part of the heap. */
+export function watchGroup({ objects, shapes }: StoredGroup): void {
+  for (let i = 0; i < objects.length; i++) mark(objects[i]!, 0, shapes[i]!);
+}

@@ -1,0 +1,46 @@
+/** Lets idempotency keys and sessions expire, in system turns of a limited size. */
+import type { NodeState } from "../../turn/state/node-state.ts";
+import { expireKeys, oldestKeyAt } from "../../turn/state/request-keys.ts";
+import type { SystemInput } from "../../turn/running/turn-input.ts";
+import type { KernelClock } from "../time/kernel-clock.ts";
+
+const intervalMs = 60_000;
+const expiredPerTurn = 10_000;
+
+export interface ExpiryPorts {
+  readonly state: NodeState;
+  readonly clock: KernelClock;
+  readonly limits: { readonly idempotencyKeepMs: number };
+  readonly queue: { addSystem(input: SystemInput): void };
+}
+
+export class KeyExpiry {
+  readonly #ports: ExpiryPorts;
+  #nextAt = 0;
+
+  constructor(ports: ExpiryPorts) {
+    this.#ports = ports;
+  }
+
+  /** When `advance` has to be called, in node time. An idle node without keys or sessions needs no alarm. */
+  get dueAt(): number {
+    const { keys, sessions } = this.#ports.state;
+    return keys.size + sessions.size > 0 ? this.#nextAt : Infinity;
+  }
+
+  advance(): void {
+    const { clock } = this.#ports;
+    if (clock.now < this.#nextAt) return;
+    const { state, limits, queue } = this.#ports;
+    this.#nextAt = clock.now + intervalMs;
+    const keepMs = limits.idempotencyKeepMs;
+    const before = clock.certainlyBefore(keepMs);
+    if (oldestKeyAt(state) > before) return;
+    const run = (): void => {
+      const gone = expireKeys(state, before + keepMs, keepMs, expiredPerTurn);
+      // More keys may have expired: after a start, the keys of a whole day may be due.
+      if (gone === expiredPerTurn) this.#nextAt = clock.now;
+    };
+    queue.addSystem({ kind: "system", what: "keys expire", run });
+  }
+}

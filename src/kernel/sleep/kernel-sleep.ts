@@ -1,0 +1,147 @@
+/**
+ * Sleeping keys, as the kernel sees them: it is told when to sweep and merge, which sleeping key's timer is next, and what to do for a
+ * turn that was not ready. A kernel has this only if it can read sorted files. docs/internals/sleep.md describes the whole.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { formatName } from "../../base/service-key.ts";
+import type { SortedRead } from "../../base/sorted-files.ts";
+import { wakeLater } from "../../turn/keys/upkeep.ts";
+import { activeTurn } from "../../turn/running/active-turn.ts";
+import type { SystemInput } from "../../turn/running/turn-input.ts";
+import { afterAllTimers, sleeperKey } from "../../turn/sorted/sleeper-format.ts";
+import { type SleepingTimer, SleepingTimers } from "../../turn/sorted/sleeping-timers.ts";
+import type { NextTurn } from "../waiting/turn-queue.ts";
+import type { SleepPorts } from "./sleep-ports.ts";
+import { type Listed, SortedFileList } from "./sorted-file-list.ts";
+import { Sweeper } from "./sweeper.ts";
+import type { Need } from "../../turn/running/postponing.ts";
+import type { Operation } from "../contract/kernel-input.ts";
+
+/** After the entries of timers could not be read, they are left alone for this long. */
+const unreadableBackoffMs = 60_000;
+/** When a turn has to wait for the disk, the keys of this many inputs behind it are read too. */
+const readAhead = 64;
+
+export class KernelSleep {
+  readonly files: SortedFileList;
+  readonly sweeper: Sweeper;
+  /** How many keys have woken in this process. */
+  wokenCount = 0;
+  readonly #ports: SleepPorts;
+  readonly #timers: SleepingTimers;
+  /** Nothing is written before this turn is durable. It is the first turn of the process; 0 once it is durable. */
+  #beginsAfter: number;
+  #noTimersBefore = 0;
+  /** The entry that `firstTimer` has found last. Only a sweep adds entries, and the kernel asks again before the next sweep. */
+  #knownFirst: string | undefined;
+  /** The entry of the timer whose key the last turn for a timer tried to wake. */
+  #triedEntry: string | undefined;
+
+  /** Make it after the first turn of the process. */
+  constructor(ports: SleepPorts) {
+    this.#beginsAfter = ports.executed;
+    this.#ports = ports;
+    this.#timers = new SleepingTimers(ports.executor.sorted);
+    this.files = new SortedFileList(ports);
+    this.sweeper = new Sweeper(ports, this.files, () => this.#firstTimerEntry());
+  }
+
+  /** Call it after the turns of each step, unless the node has ended. Returns when it has to be called again, in node time. */
+  afterTurns(): number {
+    const { durable, clock } = this.#ports;
+    if (durable < this.#beginsAfter) return Infinity;
+    if (this.#beginsAfter > 0) this.files.begin();
+    this.#beginsAfter = 0;
+    if (clock.now >= this.files.dueAt) this.files.advance();
+    this.sweeper.considerSweep();
+    const timersAt = clock.now < this.#noTimersBefore ? this.#noTimersBefore : Infinity;
+    return Math.min(this.files.dueAt, this.sweeper.dueAt, timersAt);
+  }
+
+  /** Returns false if the operation is not about sorted files. */
+  takeOperation(request: number, { kind }: Operation): boolean {
+    if (kind !== "flushSorted" && kind !== "compact") return false;
+    const compacts = kind === "compact";
+    const answer: Listed = (failure) =>
+      this.#ports.emitWhenDurable({ kind: "answer", request, outcome: outcomeOf(failure) });
+    this.sweeper.flush((failure) => (failure === undefined && compacts ? this.files.compact(answer) : answer(failure)));
+    return true;
+  }
+
+  // ---- turns that were not ready
+
+  /** Lets the lane of an input wait for room, or for a read. */
+  wait(next: NextTurn, need: Need): void {
+    this.#ports.queue.pauseUnready(next, need.kind === "read");
+    if (need.kind === "read") this.#prefetch(need.read, next);
+  }
+
+  /** Has a read done in the background, and those that the next inputs of the lane will need. */
+  #prefetch(read: SortedRead, { lane }: NextTurn): void {
+    const { state, queue, options } = this.#ports;
+    const names = queue.upcomingServices(lane, readAhead).flatMap((asked) => options.app.nameOf(asked) ?? []);
+    const asleep = names.filter((name) => options.app.isKeyed(name) && !state.keyed!.has(name));
+    const reads = [...new Set([read, ...asleep.map(sleeperKey)])];
+    this.#ports.emit({ kind: "prefetch", files: state.sorted!.files, reads });
+  }
+
+  /** The turn that wakes a key. */
+  wakingOf(name: string): SystemInput {
+    return {
+      kind: "system",
+      what: `the key ${formatName(name)} wakes`,
+      run: () => this.#ports.executor.wake(name),
+      committed: () => this.wokenCount++,
+    };
+  }
+
+  // ---- timers
+
+  /** The first timer of a sleeping key. Call it only between turns. */
+  get firstTimer(): SleepingTimer | undefined {
+    const { state, clock } = this.#ports;
+    if (state.sleep === undefined || clock.now < this.#noTimersBefore) return undefined;
+    try {
+      this.#knownFirst = undefined;
+      const first = this.#timers.first(state);
+      this.#knownFirst = first?.entry ?? afterAllTimers;
+      return first;
+    } catch (error) {
+      if (!(error instanceof MaceKenError)) throw error;
+      this.#noTimersBefore = clock.now + unreadableBackoffMs;
+      const message = `the timers of sleeping keys cannot be read, so they do not fire: ${error.message}`;
+      this.#ports.note({ level: "error", code: error.code, message, fields: { remedy: error.remedy } });
+      return undefined;
+    }
+  }
+
+  #firstTimerEntry(): string {
+    return this.#knownFirst ?? this.#ports.state.sleep?.timersFrom ?? afterAllTimers;
+  }
+
+  /**
+   * The turn that wakes the key of a timer that is due. If that turn fails, the next one replaces the timer's entry by a message, which is
+   * tried again and parked like any other.
+   */
+  wakingFor({ entry, name }: SleepingTimer): SystemInput {
+    const waking = this.wakingOf(name);
+    const run = (): void => {
+      const hasFailed = this.#triedEntry === entry;
+      this.#triedEntry = entry;
+      if (!hasFailed) return waking.run();
+      this.#ports.executor.sorted.delete(entry);
+      wakeLater(activeTurn("a timer"), name);
+    };
+    const committed = (): void => {
+      this.#triedEntry = undefined;
+      waking.committed!();
+    };
+    return { ...waking, run, committed };
+  }
+}
+
+function outcomeOf(failure: MaceKenError | null | undefined): Outcome<unknown> {
+  if (failure === undefined) return { ok: true, value: null };
+  return { ok: false, error: failure ?? new MaceKenError("MK_CLIENT_STOPPED", "the node has stopped") };
+}

@@ -1,0 +1,25 @@
+/** What the files of this folder need of their kernel. Only types. */
+import type { Heap } from "../../heap/heap.ts";
+import type { TurnExecutor } from "../../turn/executor.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import type { KernelEffect, Note } from "../contract/kernel-effect.ts";
+import type { KernelLimits, KernelOptions } from "../contract/kernel-options.ts";
+import type { MemoryUse } from "../waiting/memory-use.ts";
+import type { TurnQueue } from "../waiting/turn-queue.ts";
+
+export interface SleepPorts {
+  readonly options: KernelOptions;
+  readonly limits: KernelLimits;
+  readonly heap: Heap;
+  readonly state: NodeState;
+  readonly clock: { readonly now: number };
+  readonly executed: number;
+  readonly durable: number;
+  readonly executor: TurnExecutor;
+  readonly queue: TurnQueue;
+  readonly memory: MemoryUse;
+  note(note: Note): void;
+  emit(effect: KernelEffect): void;
+  /** Emits the effect when the last executed turn is durable. */
+  emitWhenDurable(effect: Extract<KernelEffect, { kind: "keepSorted" | "answer" }>): void;
+}

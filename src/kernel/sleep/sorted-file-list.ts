@@ -1,0 +1,168 @@
+/**
+ * Changes the state's list of sorted files: has new files written and old ones merged, lists each in a system turn once it is durable, and
+ * lets the driver remove a file once the turn that has replaced it is durable. So a recovery finds every file that its state lists.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { hash53 } from "../../base/hash.ts";
+import type { SortedEntry, SortedFileId, SortedFileInfo, SortedFileSize } from "../../base/sorted-files.ts";
+import { Writer } from "../../codec/writer.ts";
+import type { SortedBatch } from "../../turn/sorted/sorted-store.ts";
+import { planMerge } from "./merge-policy.ts";
+import type { SleepPorts } from "./sleep-ports.ts";
+
+/** After a merge has failed, none begins for this long. */
+const mergeBackoffMs = 60_000;
+/** The policy also merges files for their age, so it is asked at this interval. */
+const policyIntervalMs = 3_600_000;
+
+/** Null if the file was given up without an error. */
+export type WriteResult = SortedFileSize | MaceKenError | null;
+/** Called when a new file is listed, with undefined, or with the reason why it is not. */
+export type Listed = (failure: MaceKenError | null | undefined) => void;
+
+export class SortedFileList {
+  /** When `advance` has to be called, in node time. */
+  dueAt = Infinity;
+  readonly #ports: SleepPorts;
+  #lastFile = 0;
+  /** The files that are being written, or wait for their turn. */
+  readonly #unlisted = new Map<number, (result: WriteResult) => void>();
+  readonly #merging = new Set<number>();
+  /** The callers that wait until all files are merged into one. */
+  #compactions: Listed[] = [];
+  #noMergeBefore = 0;
+
+  constructor(ports: SleepPorts) {
+    this.#ports = ports;
+  }
+
+  get isMerging(): boolean {
+    return this.#merging.size > 0;
+  }
+
+  get #files(): readonly SortedFileInfo[] {
+    return this.#ports.state.sorted?.files ?? [];
+  }
+
+  /** Call it when the first turn of the process is durable, before any file is written. A process that died may have left files. */
+  begin(): void {
+    this.#lastFile = this.#ports.state.sorted?.lastFile ?? 0;
+    const needed = new Set(this.#files.map(({ number }) => number));
+    this.#ports.emit({ kind: "keepSorted", last: Infinity, needed });
+    this.advance();
+  }
+
+  /** `tombstones`: keys in `deleted` that the file hides for good. */
+  add(batch: SortedBatch, tombstones: readonly string[], listed: Listed): void {
+    const keys = [...batch.entries.keys(), ...tombstones].sort();
+    const entries = keys.map((key): SortedEntry => [key, batch.entries.get(key) ?? null]);
+    const file = this.#newFile(this.#ports.clock.now, listed, {
+      what: "data move into a sorted file",
+      run: (info) => {
+        this.#ports.executor.sorted.addFile(info, keys);
+        batch.commit();
+      },
+      committed: () => batch.committed?.(),
+    });
+    this.#ports.emit({ kind: "writeSorted", file, entries });
+  }
+
+  /** Merges all files into one, as soon as no other merge is under way. */
+  compact(listed: Listed): void {
+    this.#compactions.push(listed);
+    this.advance();
+  }
+
+  /** Begins the merges that are due. */
+  advance(): void {
+    const { now } = this.#ports.clock;
+    if (this.#compactions.length > 0) this.#compactIfIdle();
+    else if (now >= this.#noMergeBefore) while (this.#beginPlannedMerge(now));
+    const hasDeadEntries = this.#files.length > 1 || this.#files.some(({ tombstones }) => tombstones > 0);
+    this.dueAt = now < this.#noMergeBefore ? this.#noMergeBefore : hasDeadEntries ? now + policyIntervalMs : Infinity;
+  }
+
+  #compactIfIdle(): void {
+    if (this.isMerging) return;
+    const waiting = this.#compactions;
+    this.#compactions = [];
+    const tell: Listed = (failure) => {
+      for (const listed of waiting) listed(failure);
+    };
+    if (this.#files.length === 0) tell(undefined);
+    else this.#merge(this.#files, tell);
+  }
+
+  #beginPlannedMerge(now: number): boolean {
+    const sources = planMerge(this.#files, this.#merging, now);
+    if (sources !== undefined) this.#merge(sources, () => {});
+    return sources !== undefined;
+  }
+
+  #merge(sources: readonly SortedFileInfo[], listed: Listed): void {
+    const { clock, executor } = this.#ports;
+    const dropsTombstones = sources.at(-1) === this.#files.at(-1);
+    for (const { number } of sources) this.#merging.add(number);
+    const ended: Listed = (failure) => {
+      for (const { number } of sources) this.#merging.delete(number);
+      if (failure === undefined) this.#releaseReplaced();
+      else this.#mergeFailed(failure);
+      listed(failure);
+    };
+    // A merge down to the oldest file leaves no dead entry, so the age of its result begins anew.
+    const since = dropsTombstones ? clock.now : Math.min(...sources.map((file) => file.since));
+    const run = (merged: SortedFileInfo): void => executor.sorted.replaceFiles(sources, merged);
+    const into = this.#newFile(since, ended, { what: "sorted files are merged", run });
+    this.#ports.emit({ kind: "mergeSorted", merge: { files: sources, into, dropsTombstones } });
+  }
+
+  #mergeFailed(error: MaceKenError | null): void {
+    if (error === null) return;
+    this.#noMergeBefore = this.#ports.clock.now + mergeBackoffMs;
+    const message = `sorted files could not be merged, and stay as they are: ${error.message}`;
+    this.#ports.note({ level: "error", code: error.code, message, fields: { remedy: error.remedy } });
+  }
+
+  #releaseReplaced(): void {
+    const needed = new Set([...this.#files.map(({ number }) => number), ...this.#unlisted.keys()]);
+    this.#ports.emitWhenDurable({ kind: "keepSorted", last: this.#lastFile, needed });
+  }
+
+  /** Names a new file, and arranges for the turn that lists it. */
+  #newFile(
+    since: number,
+    listed: Listed,
+    turn: { readonly what: string; run(file: SortedFileInfo): void; committed?(): void },
+  ): SortedFileId {
+    this.#lastFile++;
+    const id = { number: this.#lastFile, salt: this.#newSalt() };
+    const end: Listed = (failure) => {
+      this.#unlisted.delete(id.number);
+      listed(failure);
+      this.advance();
+    };
+    this.#unlisted.set(id.number, (result) => {
+      if (result === null || result instanceof MaceKenError) return end(result);
+      const { bytes, entries, tombstones } = result;
+      const run = (): void => turn.run({ ...id, bytes, entries, tombstones, since });
+      const committed = (): void => {
+        turn.committed?.();
+        end(undefined);
+      };
+      this.#ports.queue.addSystem({ kind: "system", what: turn.what, run, cannotFail: true, committed });
+    });
+    return id;
+  }
+
+  /** It draws no random number, because the program's own would then depend on when keys sleep. */
+  #newSalt(): number {
+    const { state, clock, executed } = this.#ports;
+    const writer = new Writer(128);
+    writer.string(`${state.incarnation} ${this.#lastFile} ${clock.now} ${executed}`);
+    return hash53(writer.view()) >>> 0;
+  }
+
+  written(file: number, result: WriteResult): void {
+    this.#unlisted.get(file)!(result);
+  }
+}

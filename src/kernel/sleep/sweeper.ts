@@ -1,0 +1,185 @@
+/**
+ * Decides when a sweep begins, and runs it, one slice for each tick. A *sweep* moves data from the heap into sorted files: idle keys
+ * (turn/keys/falling-asleep.ts), and then the tombstones of deleted entries. There is at most one at a time.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { type AwakeReason, FallingAsleep, type StuckKeys } from "../../turn/keys/falling-asleep.ts";
+import { maxBatch, type SortedBatch } from "../../turn/sorted/sorted-store.ts";
+import type { SleepPorts } from "./sleep-ports.ts";
+import type { Listed, SortedFileList } from "./sorted-file-list.ts";
+import { StuckNotes } from "./stuck-notes.ts";
+
+/** After a file could not be written, no sweep begins for this long. */
+const backoffMs = 5_000;
+/** A key with a timer that is due this soon stays awake, unless all keys are to sleep. */
+const soonMs = 5_000;
+/** A deleted entry gets its tombstone after this time at the latest, so that a merge can remove its data. */
+const maxDeletedMs = 3_600_000;
+/** A start knows only the number of the awake keys, and assumes this size for each. */
+const assumedKeyBytes = 2_048;
+
+/** Why a sweep runs. "memory": the awake keys may need too much. "all": every key that can sleep does. "flush": no key falls asleep. */
+type Purpose = "memory" | "all" | "flush";
+
+/** What a sweep yields: nothing after a slice, or the contents of a file. */
+type SweepStep = { readonly batch: SortedBatch; readonly tombstones: readonly string[] } | undefined;
+
+interface Sweep {
+  readonly steps: Generator<SweepStep, void>;
+  readonly keys: FallingAsleep | undefined;
+  readonly waiting: readonly Listed[];
+  isWriting: boolean;
+}
+
+export class Sweeper {
+  /** How many keys have fallen asleep in this process. */
+  sleptCount = 0;
+  /** The idle keys that the last sweep could not put to sleep. */
+  stuck: ReadonlyMap<AwakeReason, Readonly<StuckKeys>> = new Map();
+  readonly #ports: SleepPorts;
+  readonly #files: SortedFileList;
+  readonly #firstTimerEntry: () => string;
+  readonly #notes: StuckNotes;
+  #sweep: Sweep | undefined;
+  /** The callers that wait for a sweep which has not begun. */
+  #waiting: Listed[] = [];
+  /** The next sweep is due when the kernel's `addedBytes` have reached this. */
+  #dueAtBytes = 0;
+  /** The kernel's `addedBytes` when the last sweep began. */
+  #beganAtBytes = 0;
+  #deletedSince = Infinity;
+  #noSweepBefore = 0;
+  #hasSweptForShortage = false;
+
+  constructor(ports: SleepPorts, files: SortedFileList, firstTimerEntry: () => string) {
+    this.#ports = ports;
+    this.#files = files;
+    this.#firstTimerEntry = firstTimerEntry;
+    this.#notes = new StuckNotes(ports);
+    const { executor, limits, memory } = ports;
+    const assumedBytes = (executor.keyIndexes?.recent.size ?? 0) * assumedKeyBytes;
+    this.#dueAtBytes = memory.addedBytes + limits.awakeBytes / 2 - assumedBytes;
+  }
+
+  get isSweeping(): boolean {
+    return this.#sweep !== undefined;
+  }
+
+  /** Whether a tick would let the sweep go on. */
+  get hasSlice(): boolean {
+    return this.#sweep !== undefined && !this.#sweep.isWriting;
+  }
+
+  /** Whether further keys must wait, because the heap fills faster than the sweep empties it (backpressure). */
+  get isBehind(): boolean {
+    if (this.#sweep?.keys === undefined) return false;
+    const { memory, limits } = this.#ports;
+    return memory.addedBytes - this.#beganAtBytes - this.#sweep.keys.freedBytes > limits.awakeBytes / 2;
+  }
+
+  /** When `considerSweep` has to be called although no turn runs, in node time. */
+  get dueAt(): number {
+    if (this.#sweep !== undefined) return Infinity;
+    const { now } = this.#ports.clock;
+    return now < this.#noSweepBefore ? this.#noSweepBefore : this.#deletedSince + maxDeletedMs;
+  }
+
+  /** Calls back when all entries that are deleted now have their tombstones. */
+  flush(listed: Listed): void {
+    this.#waiting.push(listed);
+  }
+
+  /** Call it after the turns of each step. */
+  considerSweep(): void {
+    if (this.#sweep !== undefined) return;
+    const purpose = this.#purpose();
+    if (purpose === undefined) return;
+    const keys = purpose === "flush" ? undefined : this.#fallingAsleep(purpose);
+    this.#sweep = { steps: this.#steps(keys), keys, waiting: this.#waiting, isWriting: false };
+    this.#waiting = [];
+    if (purpose !== "flush") this.#beganAtBytes = this.#ports.memory.addedBytes;
+    this.#deletedSince = Infinity;
+    // The first slice runs at once, so that no turn comes between the making of the sweep and its beginning.
+    this.slice();
+  }
+
+  #purpose(): Purpose | undefined {
+    const { state, clock, memory, options, executor } = this.#ports;
+    if (this.#deletedSince === Infinity && (state.sorted?.deleted.size ?? 0) > 0) this.#deletedSince = clock.now;
+    if (this.#waiting.length > 0) return "flush";
+    if (clock.now < this.#noSweepBefore) return undefined;
+    const isShort = memory.verdict.shortage !== undefined;
+    const isNewShortage = isShort && !this.#hasSweptForShortage;
+    this.#hasSweptForShortage = isShort;
+    if (isNewShortage || (executor.keyIndexes?.recent.hasNews === true && options.sleepsNow?.() === true)) return "all";
+    if (memory.addedBytes >= this.#dueAtBytes) return "memory";
+    return clock.now >= this.#deletedSince + maxDeletedMs ? "flush" : undefined;
+  }
+
+  #fallingAsleep(purpose: "memory" | "all"): FallingAsleep | undefined {
+    const { heap, executor, limits, clock, memory } = this.#ports;
+    const indexes = executor.keyIndexes;
+    if (indexes === undefined || indexes.recent.size === 0) {
+      this.#dueAtBytes = memory.addedBytes + limits.awakeBytes / 2;
+      return undefined;
+    }
+    const awakeBytes = purpose === "all" ? 0 : limits.awakeBytes;
+    return new FallingAsleep(heap, indexes, executor.replies, {
+      keepBytes: awakeBytes / 2,
+      enoughBytes: awakeBytes * 0.75,
+      dueBy: () => clock.now + (purpose === "all" ? 0 : soonMs),
+      firstTimerEntry: this.#firstTimerEntry,
+    });
+  }
+
+  *#steps(keys: FallingAsleep | undefined): Generator<SweepStep, void> {
+    // A key that falls asleep again replaces its deleted entries, so fewer tombstones are left afterwards.
+    for (const batch of keys?.run() ?? []) yield batch && { batch, tombstones: this.#fewTombstonesBeside(batch) };
+    const deleted = [...(this.#ports.state.sorted?.deleted ?? [])];
+    for (let at = 0; at < deleted.length; at += maxBatch.entries)
+      yield { batch: { entries: new Map(), commit: () => {} }, tombstones: deleted.slice(at, at + maxBatch.entries) };
+  }
+
+  /** A small sweep then needs only one file. */
+  #fewTombstonesBeside({ entries }: SortedBatch): string[] {
+    const deleted = this.#ports.state.sorted?.deleted;
+    if (deleted === undefined || deleted.size + entries.size > maxBatch.entries) return [];
+    return [...deleted].filter((key) => !entries.has(key));
+  }
+
+  slice(): void {
+    const sweep = this.#sweep!;
+    const { done, value } = sweep.steps.next();
+    if (done === true) return this.#end(sweep, undefined);
+    if (value === undefined) return;
+    sweep.isWriting = true;
+    this.#files.add(value.batch, value.tombstones, (failure) => {
+      sweep.isWriting = false;
+      if (failure !== undefined) this.#end(sweep, failure);
+      this.#ports.queue.resumeUnready();
+    });
+  }
+
+  #end({ steps, keys, waiting }: Sweep, failure: MaceKenError | null | undefined): void {
+    const { queue, limits, clock } = this.#ports;
+    steps.return();
+    this.#sweep = undefined;
+    queue.resumeUnready();
+    for (const listed of waiting) listed(failure);
+    if (failure instanceof MaceKenError) {
+      this.#noSweepBefore = clock.now + backoffMs;
+      const message = `a sorted file could not be written, so its data stay in memory: ${failure.message}`;
+      this.#ports.note({ level: "error", code: failure.code, message, fields: { remedy: failure.remedy } });
+    }
+    if (keys === undefined) return;
+    this.sleptCount += keys.sleptCount;
+    // The queue still has the timers of the keys that have left.
+    if (keys.sleptCount > 0) queue.timersMoved();
+    if (failure !== undefined) return;
+    this.stuck = keys.stuck;
+    this.#notes.report(keys.stuck.get("shared"));
+    // Keys that cannot sleep may fill the limit alone. Sweeps then follow at a distance that keeps their cost in proportion.
+    const roomBytes = Math.max(limits.awakeBytes - keys.awakeBytes, keys.awakeBytes / 4);
+    this.#dueAtBytes = this.#beganAtBytes + roomBytes;
+  }
+}

@@ -1,0 +1,32 @@
+/** Connects a kernel's turns to its options, limits, channels and sleeping keys. */
+import type { TurnPorts } from "../turn/running/turn-ports.ts";
+import type { KernelCore } from "./kernel-core.ts";
+
+export function turnPortsOf(kernel: KernelCore): TurnPorts {
+  const { options, limits, channels, outboxes } = kernel;
+  const { outboxQuotaBytes } = limits;
+  return {
+    nodeName: options.name,
+    part: options.part,
+    random: () => options.random(),
+    maxDeferred: limits.maxDeferred,
+    maxSuspended: limits.maxSuspended,
+    maxDeadLetters: limits.maxDeadLetters,
+    maxDeadLetterBytes: limits.maxDeadLetterBytes,
+    isListed: (node) => options.peering.listed.has(node),
+    drains: options.drains === true,
+    maxMessageBytesTo: (node) => Math.min(limits.maxMessageBytes, channels.get(node)?.peerMaxMessageBytes ?? Infinity),
+    watch: options.watch,
+    rebuilds: (key) => kernel.filter?.rebuilds?.(key),
+    tracer: options.tracer,
+    outboxRoomBytes: (node, isFromOutside) => {
+      const outbox = channels.get(node)?.outbox;
+      if (outbox === undefined) return outboxQuotaBytes;
+      return isFromOutside && outboxes.crowded.has(outbox) ? 0 : outboxQuotaBytes - outbox.weightBytes;
+    },
+    sorted: options.sorted,
+    // While inputs are watched after a crash, a try that is undone would clear the count of a poison message.
+    mayDeferReads: () => kernel.filter === undefined && kernel.queue.mayDeferReads,
+    isCrowded: () => kernel.sleep?.sweeper.isBehind === true && kernel.queue.mayWaitForRoom,
+  };
+}

@@ -1,0 +1,265 @@
+/**
+ * Moves idle keys from the heap into sorted files, with their timers and suspended calls, in slices between turns. It measures the awake
+ * keys, finds those that share no object with the rest of the state, and makes batches of their entries. kernel/sleep/sweeper.ts writes each
+ * batch as a file. A key that is used before that file is listed stays awake, and its entries are deleted again.
+ */
+import { Writer } from "../../codec/writer.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import type { Heap } from "../../heap/heap.ts";
+import { GroupImageWriter, markAsleep } from "../../heap/images/group-image.ts";
+import { SharingCheck } from "../../heap/images/sharing.ts";
+import { isHeldLetter } from "../failures/held-calls.ts";
+import type { WaitingReplies } from "../running/waiting-replies.ts";
+import {
+  afterAllTimers,
+  callKey,
+  encodeSleeper,
+  encodeTexts,
+  type SleeperHeader,
+  sleeperKey,
+  sleeperTag,
+  spaceOf,
+} from "../sorted/sleeper-format.ts";
+import { entryOfFirstTimer } from "../sorted/sleeping-timers.ts";
+import { maxBatch, type SortedBatch } from "../sorted/sorted-store.ts";
+import { erasureOf } from "../state/erasures.ts";
+import { EventState, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
+import { SuspendedCall } from "../state/suspended-call.ts";
+import type { KeyIndexes } from "./key-indexes.ts";
+import { callerOf, isForwardedEvent } from "./open-answers.ts";
+
+/** About how many objects and slots a slice visits. That takes a few milliseconds. */
+const sliceWork = 30_000;
+/** Writing the image of a key takes about this many times as long as visiting its objects. */
+const imageWorkFactor = 20;
+/** What the tables and indexes need for a key, beside its objects. */
+const bytesPerKey = 400;
+
+/** Why an idle key stays awake. */
+export type AwakeReason = "shared" | "effect" | "deferred" | "exclusive" | "held" | "ended" | "timer" | "erasing";
+
+export interface StuckKeys {
+  count: number;
+  /** One of these keys, and for "shared" an object that it shares. */
+  readonly name: string;
+  readonly object: object | undefined;
+}
+
+export interface SleepPlan {
+  /** The most recently used keys stay awake as long as they fit into this. */
+  readonly keepBytes: number;
+  /** No key falls asleep if all of them fit into this. */
+  readonly enoughBytes: number;
+  /** Node time. A key with a timer that is due by this time stays awake. */
+  dueBy(): number;
+  /** The key of the first entry of a timer, as far as it is known; `afterAllTimers` if there is none. */
+  firstTimerEntry(): string;
+}
+
+interface Candidate {
+  readonly name: string;
+  readonly bytes: number;
+}
+
+/** A key whose entries are in a batch. */
+interface PackedKey extends Candidate {
+  readonly roots: readonly object[];
+  readonly objects: readonly object[];
+  readonly header: SleeperHeader;
+  readonly timerEntry: string | undefined;
+}
+
+export class FallingAsleep {
+  /** The memory of the keys that may sleep and are awake, as far as they were measured. */
+  awakeBytes = 0;
+  freedBytes = 0;
+  sleptCount = 0;
+  readonly stuck = new Map<AwakeReason, StuckKeys>();
+  readonly #heap: Heap;
+  readonly #state: NodeState;
+  readonly #indexes: KeyIndexes;
+  readonly #replies: WaitingReplies;
+  readonly #plan: SleepPlan;
+  readonly #sharing: SharingCheck;
+  readonly #images: GroupImageWriter;
+  readonly #image = new Writer(4096);
+  #sliceEnd = sliceWork;
+
+  constructor(heap: Heap, indexes: KeyIndexes, replies: WaitingReplies, plan: SleepPlan) {
+    const state = heap.root as NodeState;
+    this.#heap = heap;
+    this.#state = state;
+    this.#indexes = indexes;
+    this.#replies = replies;
+    this.#plan = plan;
+    this.#images = new GroupImageWriter(this.#image, heap);
+    const tables = [state.keyed!, state.timers, state.calls, ...(state.suspended ? [state.suspended] : [])];
+    this.#sharing = new SharingCheck(heap, tables, isForwardedEvent);
+    // A key that refers to a named service then claims none of that service's objects.
+    for (const service of state.services.values()) this.#sharing.keep(service);
+  }
+
+  /** Yields undefined after each slice, and otherwise a batch, which must be committed before the next step. */
+  *run(): Generator<SortedBatch | undefined, void> {
+    const { recent } = this.#indexes;
+    try {
+      const candidates = yield* this.#measure(recent.beginSweep());
+      if (candidates.length === 0 || this.awakeBytes <= this.#plan.enoughBytes) return;
+      while (!this.#sharing.walk(this.#sliceEnd)) yield this.#endSlice();
+      while (candidates.length > 0) {
+        const batch = yield* this.#nextBatch(candidates);
+        if (batch.entries.size > 0) yield batch;
+      }
+    } finally {
+      recent.endSweep();
+      this.#sharing.end();
+    }
+  }
+
+  #endSlice(): undefined {
+    this.#sliceEnd = this.#sharing.work + sliceWork;
+  }
+
+  /** Returns the keys that should sleep, the least recently used last. */
+  *#measure(names: readonly string[]): Generator<undefined, Candidate[]> {
+    const candidates: Candidate[] = [];
+    for (const name of names) {
+      if (this.#sharing.work >= this.#sliceEnd) yield this.#endSlice();
+      this.#sharing.work += imageWorkFactor;
+      if (!this.#state.keyed!.has(name)) {
+        this.#indexes.recent.forget(name);
+        continue;
+      }
+      const bytes = this.#sharing.claim(this.#rootsOf(name)) + bytesPerKey;
+      this.awakeBytes += bytes;
+      if (this.awakeBytes > this.#plan.keepBytes) candidates.push({ name, bytes });
+    }
+    return candidates;
+  }
+
+  /** The service, and the key's entries in the node's tables. */
+  #rootsOf(name: string): object[] {
+    const { timers, calls, suspended } = this.#indexes.work;
+    const entries = [...timers.of(name), ...calls.of(name), ...suspended.of(name)];
+    return [this.#state.keyed!.get(name)!, ...entries.map(([, work]) => work)];
+  }
+
+  *#nextBatch(candidates: Candidate[]): Generator<undefined, SortedBatch> {
+    const entries = new Map<string, Uint8Array>();
+    const packed: PackedKey[] = [];
+    let bytes = 0;
+    while (candidates.length > 0 && entries.size < maxBatch.entries && bytes < maxBatch.bytes) {
+      if (this.#sharing.work >= this.#sliceEnd) yield this.#endSlice();
+      const key = this.#pack(candidates.pop()!, entries);
+      this.#sharing.work += imageWorkFactor * (key?.objects.length ?? 1);
+      if (key === undefined) continue;
+      packed.push(key);
+      bytes += this.#image.length;
+    }
+    let left: readonly PackedKey[] = [];
+    const commit = (): void => {
+      left = this.#leave(packed);
+    };
+    return { entries, commit, committed: () => this.#forget(left) };
+  }
+
+  /** Adds the entries of a key to a batch. Undefined if the key stays awake. */
+  #pack(candidate: Candidate, entries: Map<string, Uint8Array>): PackedKey | undefined {
+    const { name } = candidate;
+    if (!this.#isIdle(name)) return undefined;
+    const roots = this.#rootsOf(name);
+    this.#image.reset();
+    const objects = this.#images.write(this.#image, roots);
+    if (objects === undefined) return undefined;
+    const shared = objects.find((object) => !this.#sharing.isExclusive(object));
+    if (shared !== undefined) return this.#noteStuck("shared", name, shared);
+    const shifts = this.#state.sleep?.shifts ?? [];
+    const own = new Map<string, Uint8Array>();
+    const timers = roots.filter((root) => root instanceof TimerState);
+    const timerEntry = entryOfFirstTimer(timers, shifts);
+    if (timerEntry !== undefined) own.set(timerEntry, encodeTexts([name]));
+    const calls = objects.filter((object) => this.#awaitsOutcome(object));
+    for (const { call, node, what } of calls) own.set(callKey(call), encodeTexts([name, node, what]));
+    const { version } = this.#state;
+    const tags = [sleeperTag.space(spaceOf(name)), sleeperTag.version(version)];
+    if (timers.length > 0) tags.push(sleeperTag.timers);
+    if (calls.length > 0) tags.push(sleeperTag.calls);
+    if (roots.some((root) => root instanceof SuspendedCall)) tags.push(sleeperTag.suspended);
+    if (objects.some((object) => callerOf(object) !== undefined)) tags.push(sleeperTag.callers);
+    const header: SleeperHeader = { version, shifts: shifts.length, tags, entries: [...own.keys()] };
+    entries.set(sleeperKey(name), encodeSleeper(header, this.#image.view()));
+    for (const [key, value] of own) entries.set(key, value);
+    return { ...candidate, roots, objects, header, timerEntry };
+  }
+
+  /** Whether an outcome will come that names only the number of this reply's call. Only the key itself can settle its events. */
+  #awaitsOutcome(object: object): object is ReplyState {
+    if (!(object instanceof ReplyState) || (object instanceof EventState && object.outcome === null)) return false;
+    return this.#replies.to(object.call) === object;
+  }
+
+  #isIdle(name: string): boolean {
+    if (this.#indexes.recent.isUsedInSweep(name) || !this.#state.keyed!.has(name)) return false;
+    const reason = this.#whyAwake(name);
+    if (reason !== undefined) this.#noteStuck(reason, name);
+    return reason === undefined;
+  }
+
+  #whyAwake(name: string): AwakeReason | undefined {
+    const { work, kinds } = this.#indexes;
+    if (work.effects.has(name)) return "effect";
+    if (work.deferred.has(name)) return "deferred";
+    if (this.#state.holds?.has(name) === true) return "exclusive";
+    if (work.dead.of(name).some(([, { input }]) => isHeldLetter(input))) return "held";
+    if (work.ended.has(name)) return "ended";
+    if (erasureOf(this.#state, kinds, name) !== undefined) return "erasing";
+    const dueBy = this.#plan.dueBy();
+    return work.timers.of(name).some(([, { dueAt }]) => dueAt <= dueBy) ? "timer" : undefined;
+  }
+
+  #noteStuck(reason: AwakeReason, name: string, object?: object): undefined {
+    const known = this.stuck.get(reason);
+    if (known === undefined) this.stuck.set(reason, { count: 1, name, object });
+    else known.count++;
+  }
+
+  /** In the turn that lists the file. Returns the keys that have left the heap. */
+  #leave(packed: readonly PackedKey[]): PackedKey[] {
+    const state = this.#state;
+    const { sleepers } = this.#indexes;
+    this.#sharing.walk(Infinity);
+    const left = packed.filter((key) => this.#isUnchanged(key));
+    const leaving = new Set(left);
+    for (const key of packed) if (!leaving.has(key)) sleepers.deleteEntries(key.name, key.header);
+    let timersFrom = this.#plan.firstTimerEntry();
+    for (const { name, roots, objects, header, timerEntry = afterAllTimers } of left) {
+      sleepers.add(header);
+      if (timerEntry < timersFrom) timersFrom = timerEntry;
+      state.keyed!.delete(name);
+      for (const root of roots) {
+        if (root instanceof TimerState) state.timers.delete(root.id);
+        else if (root instanceof SuspendedCall) state.suspended!.delete(root);
+      }
+      for (const object of objects) if (object instanceof ReplyState) this.#indexes.dropReply(object.call);
+    }
+    if (state.sleep !== undefined) touch(state.sleep).timersFrom = timersFrom;
+    return left;
+  }
+
+  #isUnchanged({ name, roots, objects, header }: PackedKey): boolean {
+    if (!this.#isIdle(name) || header.shifts !== (this.#state.sleep?.shifts.length ?? 0)) return false;
+    const now = this.#rootsOf(name);
+    if (now.length !== roots.length || now.some((root, at) => root !== roots[at])) return false;
+    return objects.every((object) => this.#sharing.isExclusive(object));
+  }
+
+  #forget(left: readonly PackedKey[]): void {
+    for (const { name, bytes, objects } of left) {
+      markAsleep(this.#heap, objects);
+      this.#indexes.recent.forget(name);
+      this.awakeBytes -= bytes;
+      this.freedBytes += bytes;
+    }
+    this.sleptCount += left.length;
+  }
+}

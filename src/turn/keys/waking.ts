@@ -1,0 +1,56 @@
+/**
+ * Brings a sleeping key back into the heap, as if only this key had been restarted. The turn's patch has all its objects as new ones, so a
+ * recovery or a standby never reads a sorted file.
+ */
+import { appended } from "../../base/short-list.ts";
+import { DurablePromise } from "../../async/durable-promise.ts";
+import type { Heap } from "../../heap/heap.ts";
+import { completeGroup, type StoredGroup } from "../../heap/loading/group-reader.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import type { Sleeper } from "../sorted/sleeper-format.ts";
+import type { Sleepers } from "../sorted/sleepers.ts";
+import { ReplyState, TimerState } from "../state/node-state.ts";
+import { noteKeyed } from "../state/service-table.ts";
+import { getOrCreateSuspended, SuspendedCall } from "../state/suspended-call.ts";
+import { isForwardedEvent } from "./open-answers.ts";
+import { upgradeWoken } from "./woken-upgrade.ts";
+
+export interface WakingPorts {
+  readonly heap: Heap;
+  readonly sleepers: Sleepers;
+  readonly appVersion: number;
+  /** Called before code of the program runs for the key. */
+  enter(service: object): void;
+}
+
+/** Returns the key's replies, which wait again once the turn has committed. */
+export function wakeKey(turn: ActiveTurn, ports: WakingPorts, sleeper: Sleeper): ReplyState[] {
+  const { sleepers } = ports;
+  const group = sleepers.load(sleeper, { decodes: true });
+  const service = group.roots[0]!;
+  sleepers.remove(sleeper);
+  noteKeyed(service, sleeper.name);
+  turn.state.keyed!.set(sleeper.name, service);
+  restoreWork(turn, ports.heap, group);
+  upgradeWoken(turn, ports, sleeper, group, () => completeGroup(group));
+  return group.objects.filter((object) => object instanceof ReplyState);
+}
+
+function restoreWork({ state, outputs }: ActiveTurn, heap: Heap, { roots, objects }: StoredGroup): void {
+  const [service, ...work] = roots;
+  const adopt = (promise: unknown): void => {
+    // A promise of a release before 0.4.0 stores no owner, and the one that the start has found is lost with the object.
+    if (promise instanceof DurablePromise && promise.owner === undefined) promise.owner = service!;
+  };
+  const timers = work.filter((each) => each instanceof TimerState);
+  for (const timer of timers) {
+    state.timers.set(timer.id, timer);
+    outputs.timers = appended(outputs.timers, timer);
+    adopt(timer.service);
+  }
+  for (const each of work) if (each instanceof SuspendedCall) getOrCreateSuspended(state, heap).add(each);
+  for (const reply of [...work.filter((each) => each instanceof ReplyState), ...objects.filter(isForwardedEvent)]) {
+    state.calls.set(reply.call, reply);
+    adopt(reply.promise);
+  }
+}

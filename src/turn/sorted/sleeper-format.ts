@@ -1,0 +1,137 @@
+/**
+ * The entries that a sleeping key has in the sorted files. Stored data depend on this format.
+ *
+ *   k SPACE " " NAME   a header, then the image of the key's objects (heap/images/group-image.ts)
+ *   t DUE ID           for the key's first timer: NAME
+ *   c CALL             for each call whose outcome the key waits for: NAME, the node that was called, and what the call was
+ *
+ * SPACE is the kind in a path, and empty for other names, so the keys of a kind are neighbours. Numbers have a fixed width.
+ */
+import { isPathName, pathSeparator } from "../../base/service-key.ts";
+import type { KeyRange } from "../../base/sorted-files.ts";
+import { Reader } from "../../codec/reader.ts";
+import { Writer } from "../../codec/writer.ts";
+import { afterAll } from "../state/sorted-texts.ts";
+
+export interface SleeperHeader {
+  /** The version of the app under which the key fell asleep. */
+  readonly version: number;
+  /** How many changes of the clock its timers had followed then. */
+  readonly shifts: number;
+  /** Facts that the state counts over all sleeping keys, so that a start or an operator need not read the keys. */
+  readonly tags: readonly string[];
+  /** The keys of its other entries, which are deleted with it. */
+  readonly entries: readonly string[];
+}
+
+export interface Sleeper extends SleeperHeader {
+  readonly name: string;
+  readonly image: Uint8Array;
+}
+
+export const sleeperTag = {
+  space: (space: string): string => `keys ${space}`,
+  version: (version: number): string => `version ${version}`,
+  timers: "timers",
+  /** The key waits for the outcome of a call. */
+  calls: "calls",
+  /** The key has a suspended handler. */
+  suspended: "suspended",
+  /** Somebody may wait for an answer of the key. */
+  callers: "callers",
+} as const;
+
+export function spaceOf(name: string): string {
+  return isPathName(name) ? name.split(pathSeparator).at(-2)! : "";
+}
+
+export function sleeperKey(name: string): string {
+  return `k${spaceOf(name)} ${name}`;
+}
+
+export function nameInSleeperKey(key: string): string {
+  return key.slice(key.indexOf(" ") + 1);
+}
+
+/** The keys of one space whose names begin with `prefix` and sort behind `after`. */
+export function sleeperRange(space: string, prefix = "", after = ""): KeyRange {
+  const from = after < prefix || after === "" ? prefix : `${after}\0`;
+  return { from: `k${space} ${from}`, below: `k${space} ${prefix}${afterAll}` };
+}
+
+export const allSleepers: KeyRange = { from: "k", below: "l" };
+
+export function encodeSleeper({ version, shifts, tags, entries }: SleeperHeader, image: Uint8Array): Uint8Array {
+  scratch.reset();
+  scratch.uint(version);
+  scratch.uint(shifts);
+  writeTexts(tags);
+  writeTexts(entries);
+  const bytes = new Uint8Array(scratch.length + image.length);
+  bytes.set(scratch.view());
+  bytes.set(image, scratch.length);
+  return bytes;
+}
+
+export function decodeSleeper(name: string, bytes: Uint8Array): Sleeper {
+  const reader = new Reader(bytes);
+  const version = reader.uint();
+  const shifts = reader.uint();
+  const tags = readTexts(reader);
+  const entries = readTexts(reader);
+  return { name, version, shifts, tags, entries, image: reader.raw(reader.remaining) };
+}
+
+// ---- timers and calls
+
+/** Any safe integer fits into this many digits of base 36. */
+const numberWidth = 11;
+
+function fixedWidth(value: number): string {
+  return value.toString(36).padStart(numberWidth, "0");
+}
+
+export const afterAllTimers = "u";
+
+export function timerKey(dueAt: number, id: number): string {
+  return `t${fixedWidth(Math.floor(dueAt))}${fixedWidth(id)}`;
+}
+
+export function timeInTimerKey(key: string): { readonly dueAt: number; readonly id: number } {
+  const dueAt = Number.parseInt(key.slice(1, 1 + numberWidth), 36);
+  return { dueAt, id: Number.parseInt(key.slice(1 + numberWidth), 36) };
+}
+
+export const allCalls: KeyRange = { from: "c", below: "d" };
+
+export function callKey(call: number): string {
+  return `c${fixedWidth(call)}`;
+}
+
+export function callInKey(key: string): number {
+  return Number.parseInt(key.slice(1), 36);
+}
+
+/** The value of a timer's or a call's entry. */
+export function encodeTexts(texts: readonly string[]): Uint8Array {
+  scratch.reset();
+  writeTexts(texts);
+  return scratch.copy();
+}
+
+export function decodeTexts(bytes: Uint8Array): string[] {
+  return readTexts(new Reader(bytes));
+}
+
+const scratch = new Writer(1024);
+
+function writeTexts(texts: readonly string[]): void {
+  scratch.uint(texts.length);
+  for (const text of texts) scratch.string(text);
+}
+
+function readTexts(reader: Reader): string[] {
+  const texts: string[] = [];
+  for (let left = reader.count(); left > 0; left--) texts.push(reader.string());
+  return texts;
+}

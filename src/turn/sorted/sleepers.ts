@@ -1,0 +1,142 @@
+/**
+ * The table of sleeping keys, which lies in the sorted files. A key is either here or in the heap, never in both: waking and erasing take
+ * it out of this table, and a sweep puts it back (keys/waking.ts, keys/falling-asleep.ts).
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { formatName } from "../../base/service-key.ts";
+import { Reader } from "../../codec/reader.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import type { Heap } from "../../heap/heap.ts";
+import { GroupReader, type StoredGroup } from "../../heap/loading/group-reader.ts";
+import type { PostponedTurn } from "../running/postponing.ts";
+import type { SleepState } from "../state/key-tables.ts";
+import { type NodeState, TimerState } from "../state/node-state.ts";
+import {
+  afterAllTimers,
+  allCalls,
+  allSleepers,
+  callInKey,
+  callKey,
+  decodeSleeper,
+  decodeTexts,
+  nameInSleeperKey,
+  type Sleeper,
+  type SleeperHeader,
+  sleeperKey,
+  sleeperRange,
+  sleeperTag,
+  spaceOf,
+} from "./sleeper-format.ts";
+import { followShifts } from "./sleeping-timers.ts";
+import type { SortedStore } from "./sorted-store.ts";
+
+export class Sleepers {
+  readonly store: SortedStore;
+  readonly groups: GroupReader;
+  readonly #heap: Heap;
+
+  constructor(heap: Heap, store: SortedStore) {
+    this.#heap = heap;
+    this.store = store;
+    this.groups = new GroupReader(heap);
+  }
+
+  get #state(): SleepState | undefined {
+    return (this.#heap.root as NodeState).sleep;
+  }
+
+  // ---- reading. All of it may throw MK_LOG_DAMAGED.
+
+  /** How many sleeping keys have this tag. */
+  count(tag: string): number {
+    return this.#state?.counts.get(tag) ?? 0;
+  }
+
+  /** With `turn`, that turn may be undone while the entry is read (sorted-store.ts). */
+  find(name: string, turn?: PostponedTurn): Sleeper | undefined {
+    if (this.#state === undefined || this.count(sleeperTag.space(spaceOf(name))) === 0) return undefined;
+    const bytes = this.#get(sleeperKey(name), turn);
+    return bytes && decodeSleeper(name, bytes);
+  }
+
+  #get(key: string, turn: PostponedTurn | undefined): Uint8Array | undefined {
+    return turn === undefined ? this.store.get(key) : this.store.getInTurn(turn, key);
+  }
+
+  /** The names in one space that begin with `prefix` and sort behind `after`, in order. */
+  *names(space: string, prefix = "", after = ""): Iterable<string> {
+    if (this.count(sleeperTag.space(space)) === 0) return;
+    for (const [key] of this.store.scan(sleeperRange(space, prefix, after))) yield nameInSleeperKey(key);
+  }
+
+  /** Reads lazily, in the order of the files. */
+  *all(range = allSleepers): Iterable<Sleeper> {
+    for (const [key, bytes] of this.store.scan(range)) yield decodeSleeper(nameInSleeperKey(key), bytes);
+  }
+
+  /** The name of the sleeping key that waits for the outcome of this call. */
+  waiterOf(call: number, turn?: PostponedTurn): string | undefined {
+    const bytes = this.count(sleeperTag.calls) === 0 ? undefined : this.#get(callKey(call), turn);
+    return bytes && decodeTexts(bytes)[0];
+  }
+
+  /** Like `waiterOf`, but never throws. If the files cannot be read, the turn of the outcome reports that. */
+  mayWaitFor(call: number): boolean {
+    try {
+      return this.waiterOf(call) !== undefined;
+    } catch (error) {
+      if (!(error instanceof MaceKenError)) throw error;
+      return true;
+    }
+  }
+
+  /** The calls to a peer whose outcomes sleeping keys wait for. */
+  *callsTo(peer: string): Iterable<{ readonly call: number; readonly what: string }> {
+    if (this.count(sleeperTag.calls) === 0) return;
+    for (const [key, bytes] of this.store.scan(allCalls)) {
+      const [, node, what] = decodeTexts(bytes);
+      if (node === peer) yield { call: callInKey(key), what: what! };
+    }
+  }
+
+  /** New objects for a sleeper, whose first root is its service. Without `decodes`, no code of the program runs. */
+  load(sleeper: Sleeper, { decodes }: { readonly decodes: boolean }): StoredGroup {
+    const group = this.groups.read(new Reader(sleeper.image), decodes ? formatName(sleeper.name) : undefined);
+    const shifts = this.#state!.shifts.slice(sleeper.shifts);
+    if (shifts.length > 0) for (const root of group.roots) if (root instanceof TimerState) followShifts(root, shifts);
+    return group;
+  }
+
+  // ---- in a turn
+
+  /** Takes a key out of the table. */
+  remove(sleeper: Sleeper): void {
+    this.deleteEntries(sleeper.name, sleeper);
+    this.#addToCounts(sleeper, -1);
+  }
+
+  /** Deletes the entries of a key that is not counted. */
+  deleteEntries(name: string, { entries }: SleeperHeader): void {
+    this.store.delete(sleeperKey(name));
+    for (const key of entries) this.store.delete(key);
+  }
+
+  /** Counts a key whose entries have come with a new file. */
+  add(header: SleeperHeader): void {
+    const state = this.#heap.root as NodeState;
+    if (state.sleep === undefined) {
+      touch(state).sleep = { counts: new Map(), timersFrom: afterAllTimers, shifts: [] };
+      this.#heap.declareUnordered(state.sleep!.counts);
+    }
+    this.#addToCounts(header, 1);
+  }
+
+  #addToCounts({ tags }: SleeperHeader, change: number): void {
+    const { counts } = this.#state!;
+    for (const tag of tags) {
+      const count = (counts.get(tag) ?? 0) + change;
+      if (count === 0) counts.delete(tag);
+      else counts.set(tag, count);
+    }
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * Finds the sleeping key whose timer is due first. A key wakes before any later timer fires, so timers keep their order.
+ *
+ * A change of the clock moves timers, but files do not change. So an entry only promises that its timer is not due earlier. A key that
+ * wakes too early follows the changes then, and gets a new entry when it falls asleep again.
+ */
+import { Queue } from "../../base/queue.ts";
+import type { SleepState, SortedState, StoredShift } from "../state/key-tables.ts";
+import type { NodeState, TimerState } from "../state/node-state.ts";
+import { afterAllTimers, decodeTexts, timeInTimerKey, timerKey } from "./sleeper-format.ts";
+import type { SortedStore } from "./sorted-store.ts";
+
+/** How many entries are read at once. */
+const readAhead = 100;
+
+export interface SleepingTimer {
+  /** The key of its entry, and the name of the key that has set it. */
+  readonly entry: string;
+  readonly name: string;
+  readonly dueAt: number;
+  readonly id: number;
+}
+
+export class SleepingTimers {
+  readonly #store: SortedStore;
+  readonly #next = new Queue<SleepingTimer>();
+  /** Where reading goes on behind `#next`. */
+  #from = afterAllTimers;
+  /** What `#next` was read for. */
+  #files: SortedState["files"] | undefined;
+  #shifts: SleepState["shifts"] | undefined;
+
+  constructor(store: SortedStore) {
+    this.#store = store;
+  }
+
+  /** Call it only between turns. Errors: MK_LOG_DAMAGED. */
+  first({ sleep, sorted }: NodeState): SleepingTimer | undefined {
+    if (sleep === undefined) return undefined;
+    if (sorted!.files !== this.#files || sleep.shifts !== this.#shifts) {
+      this.#files = sorted!.files;
+      this.#shifts = sleep.shifts;
+      this.#from = sleep.timersFrom;
+      this.#next.clear();
+    }
+    while (this.#next.length > 0 && sorted!.deleted.has(this.#next.peek()!.entry)) this.#next.shift();
+    if (this.#next.length === 0 && this.#from !== afterAllTimers) this.#readMore(earliestShiftMs(sleep.shifts));
+    return this.#next.peek();
+  }
+
+  #readMore(shiftMs: number): void {
+    for (const [entry, bytes] of this.#store.scan({ from: this.#from, below: afterAllTimers })) {
+      const { dueAt, id } = timeInTimerKey(entry);
+      this.#next.push({ entry, name: decodeTexts(bytes)[0]!, dueAt: dueAt + shiftMs, id });
+      this.#from = `${entry}\0`;
+      if (this.#next.length === readAhead) return;
+    }
+    this.#from = afterAllTimers;
+  }
+}
+
+/** The key of the entry for the first of these timers; undefined if there are none. */
+export function entryOfFirstTimer(timers: readonly TimerState[], shifts: readonly StoredShift[]): string | undefined {
+  const shiftMs = earliestShiftMs(shifts);
+  const keys = timers.map(({ dueAt, id }) => timerKey(dueAt - shiftMs, id));
+  return keys.length === 0 ? undefined : keys.reduce((a, b) => (a < b ? a : b));
+}
+
+/** The most that the changes have moved any timer towards the past, as a number that is not positive. */
+function earliestShiftMs(shifts: readonly StoredShift[]): number {
+  return shifts.reduce((sum, { ms, olderMs }) => sum + Math.min(0, ms, olderMs), 0);
+}
+
+/** By how much a change of the clock moves a timer. A cron timer is due at a time of the calendar, so it stays. */
+export function shiftOf(timer: TimerState, { olderId, olderMs, ms }: StoredShift): number {
+  if (timer.timetable?.cron !== undefined) return 0;
+  return timer.id <= olderId ? olderMs : ms;
+}
+
+export function followShifts(timer: TimerState, shifts: readonly StoredShift[]): void {
+  for (const shift of shifts) timer.dueAt += shiftOf(timer, shift);
+}
