@@ -65,6 +65,6 @@ export interface SortedMerge {
   readonly into: SortedFileId;
   /** True if there is no older file, so that tombstones have nothing left to hide. */
   readonly dropsTombstones: boolean;
-  /** An entry for which this returns true is treated as a tombstone. */
+  /** An entry for which this returns true is treated as a tombstone. Of a longer value, it gets only the first MiB. */
   readonly isExpired?: (key: string, value: Uint8Array) => boolean;
 }

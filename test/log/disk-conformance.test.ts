@@ -54,6 +54,29 @@ for (const [name, make] of Object.entries(subjects)) {
         subject.settle();
       });
 
+    test("reads without blocking, up to the end of the file", async () => {
+      const subject = make();
+      const { disk, root } = subject;
+      const file = disk.create(`${root}/a`);
+      disk.write(file, 0, bytes("hello"), 0, 5);
+      for (const [position, length, expected] of [
+        [1, 3, "ell"],
+        [3, 9, "lo"],
+        [7, 2, ""],
+      ] as const) {
+        const into = new Uint8Array(length);
+        let found: string | undefined;
+        const error = await wait(subject, (callback) =>
+          disk.readLater(file, position, into, (error, count) => {
+            found = text(into.subarray(0, count));
+            callback(error);
+          }),
+        );
+        assert.deepEqual([error, found], [null, expected]);
+      }
+      disk.close(file);
+    });
+
     test("writes at a position, reads up to the end of the file", () => {
       const { disk, root } = make();
       const file = disk.create(`${root}/a`);

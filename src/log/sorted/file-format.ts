@@ -1,6 +1,7 @@
 /**
  * The layout of a sorted file (an SSTable with a partitioned index). docs/internals/sorted-files.md describes it.
  *
+ *     the header: "MKT1", u32 salt
  *     for each partition: data blocks and long values, then the partition's Bloom filter, then its index block
  *     the top index
  *     the footer: pointer to the top index, u48 entries, u48 tombstones, u32 salt, "MKT1"
@@ -19,6 +20,8 @@ export const checksumBytes = 4;
 export const valueChunkBytes = 1024 * 1024;
 /** A u48 position and a u32 length. */
 export const pointerBytes = 10;
+/** Lookups do not read the header. It identifies a file that is still being written. */
+export const sortedHeader: FilePointer = { position: 0, length: 8 };
 export const footerBytes = pointerBytes + 20;
 export const footerSaltAt = footerBytes - 8;
 /** Later formats must keep these four bytes at the same distance from the end of the file. */
@@ -59,6 +62,11 @@ export function readPointer(bytes: Uint8Array, at: number): FilePointer {
   return { position: getU48(bytes, at), length: getU32(bytes, at + 6) };
 }
 
+export function writeHeader(out: Writer, salt: number): void {
+  out.u32(sortedMagic);
+  out.u32(salt);
+}
+
 export function writeFooter(out: Writer, { top, entries, tombstones, salt }: SortedFooter): void {
   writePointer(out, top);
   writeU48(out, entries);
@@ -85,8 +93,9 @@ export function* chunksOf({ position, length }: FilePointer): Generator<FilePoin
     };
 }
 
+/** A backup's copy lacks the tombstones, so beside the node's own older files it would bring deleted keys back. */
 const remedy =
-  "Stop the node, and copy this file from a backup or a standby that has it: a sorted file never changes. If there is no copy, restore the node from a backup or an archive. `maceken verify` checks all files.";
+  "Stop the node, and replace this file by the same one from a standby, or from a directory that `maceken restore` has made from the archive, but never from a backup. With --log, remove the file and start the node. Otherwise restore the node. `maceken verify` names the keys that are affected.";
 
 export function damagedSortedFile(number: number, offset: number, what: string): MaceKenError {
   const file = sortedName(number);

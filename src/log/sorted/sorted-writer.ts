@@ -8,7 +8,14 @@ import { Writer } from "../../codec/writer.ts";
 import type { Disk, DiskFile } from "../disk/disk.ts";
 import { BlockBuilder, entryKinds, type EntryKind } from "./block-format.ts";
 import { buildFilter } from "./bloom-filter.ts";
-import { blockChecksum, valueChunkBytes, writeFooter, writePointer, type FilePointer } from "./file-format.ts";
+import {
+  blockChecksum,
+  valueChunkBytes,
+  writeFooter,
+  writeHeader,
+  writePointer,
+  type FilePointer,
+} from "./file-format.ts";
 import { KeyBytes } from "./key-bytes.ts";
 
 const blockBytes = 4096;
@@ -46,6 +53,8 @@ export class SortedFileWriter {
     this.#disk = disk;
     this.#file = file;
     this.#salt = salt;
+    writeHeader(this.#out, salt);
+    this.#seal(0);
   }
 
   /** The bytes that were passed to the disk so far. */

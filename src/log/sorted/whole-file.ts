@@ -3,12 +3,23 @@
  * of file. Errors: MK_LOG_DAMAGED, MK_DIRECTORY_FORMAT, and the errors of a disk as MK_LOG_… errors.
  */
 import type { SortedEntry, SortedFileId, SortedFileSize, SortedMerge } from "../../base/sorted-files.ts";
-import { closeFile, DiskError, pathIn, type Disk } from "../disk/disk.ts";
+import { closeFile, DiskError, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
 import { listLogFiles, sortedName } from "../disk/file-names.ts";
 import { withLogErrors } from "../disk/log-error.ts";
+import { getU32 } from "../format/group-format.ts";
 import { entryCount } from "./block-format.ts";
 import { FileCursor, pointerAt } from "./file-cursor.ts";
-import { damagedSortedFile, missingSortedFile, pointerBytes, readFooter } from "./file-format.ts";
+import {
+  blockChecksum,
+  checksumBytes,
+  damagedSortedFile,
+  footerBytes,
+  missingSortedFile,
+  pointerBytes,
+  readFooter,
+  sortedHeader,
+  type FilePointer,
+} from "./file-format.ts";
 import { KeyBytes } from "./key-bytes.ts";
 import { mergeSteps } from "./merge-files.ts";
 import { SequentialFile } from "./sequential-file.ts";
@@ -100,6 +111,7 @@ export function verifySortedFile(disk: Disk, directory: string, id: SortedFileId
 function verify(source: SequentialFile): SortedFileSize {
   const { file } = source;
   const top = source.top();
+  file.read(sortedHeader);
   for (let slot = 0; slot < entryCount(top); slot++) file.read(pointerAt(top, slot, pointerBytes));
   const cursor = new FileCursor(source);
   const previous = new KeyBytes();
@@ -133,6 +145,28 @@ export function readSortedFileId(disk: Disk, directory: string, number: number):
   } finally {
     file.close();
   }
+}
+
+/**
+ * For a file that may still be growing: its salt, and whether its footer is there. Undefined if it has no whole header yet.
+ * Throws DiskErrors.
+ */
+export function peekSortedFile(
+  disk: Disk,
+  file: DiskFile,
+): { readonly salt: number; readonly isComplete: boolean } | undefined {
+  const read = ({ position, length }: FilePointer): Uint8Array => {
+    const bytes = new Uint8Array(length + checksumBytes);
+    disk.read(file, position, bytes);
+    return bytes;
+  };
+  const header = read(sortedHeader);
+  const salt = getU32(header, 4);
+  const isWhole = ({ position, length }: FilePointer, bytes: Uint8Array): boolean =>
+    getU32(bytes, length) === blockChecksum(disk, salt, position, bytes.subarray(0, length));
+  if (!isWhole(sortedHeader, header)) return undefined;
+  const footer = { position: disk.size(file) - footerBytes - checksumBytes, length: footerBytes };
+  return { salt, isComplete: footer.position > 0 && isWhole(footer, read(footer)) };
 }
 
 /** Checks only that the files exist, and opens none: damage in a file concerns only the keys in the damaged block. */

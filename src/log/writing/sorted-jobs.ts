@@ -14,10 +14,17 @@ import { mergeSteps } from "../sorted/merge-files.ts";
 import { SortedFileWriter, type WritingSteps } from "../sorted/sorted-writer.ts";
 
 const mebibyte = 1024 * 1024;
-/** A job waits when it has this much that is not synced, because the log's own syncs would have to wait for it. */
-const maxUnsyncedBytes = 4 * mebibyte;
-/** The lower limit for a disk with `isInOrder`, where each group of the log waits for all earlier writes. */
-const maxUnsyncedInOrderBytes = mebibyte / 2;
+/** A job syncs its file after this much, so that no sync is long. */
+const syncEveryBytes = mebibyte;
+/** The jobs wait when together they have this much that is not synced, because the log's own syncs would have to wait. */
+const maxUnsyncedBytes = 8 * mebibyte;
+/**
+ * The limit on a disk with `isInOrder`, where each group of the log waits for all earlier writes. It is given for each ms of a
+ * slice: a busy process has longer slices, and its requests wait longer in any case.
+ */
+const inOrderBytesPerMs = 128 * 1024;
+/** With this many merges, they take turns with new files instead of waiting for them. That slows the source of the backlog. */
+const backlogMerges = 3;
 /** Each merge has a descriptor and a buffer for each of its sources. Further merges wait. */
 const maxRunningMerges = 4;
 /** Ends a slice also on a simulated disk, whose clock stands still during it. */
@@ -56,20 +63,19 @@ export class SortedJobs {
   readonly #disk: Disk;
   readonly #work: DiskWork;
   readonly #options: SortedJobsOptions;
-  readonly #maxUnsyncedBytes: number;
+  #maxUnsyncedBytes = maxUnsyncedBytes;
   /** The job whose last slice is longest ago comes first. */
   readonly #jobs = new Set<Job>();
   /** Files that are being removed. A job must not create a file with such a number yet. */
   readonly #removing = new Set<number>();
   /** Files that were retired and still exist, because the archive needs them. */
-  readonly #retired = new Set<number>();
+  readonly #retired = new Map<number, () => void>();
   #isStopped = false;
 
   constructor(disk: Disk, work: DiskWork, options: SortedJobsOptions) {
     this.#disk = disk;
     this.#work = work;
     this.#options = options;
-    this.#maxUnsyncedBytes = disk.isInOrder === true ? maxUnsyncedInOrderBytes : maxUnsyncedBytes;
   }
 
   /** Calls `done` exactly once; at once if the log is closed. */
@@ -100,22 +106,28 @@ export class SortedJobs {
 
   #nextJob(): Job | undefined {
     const jobs = [...this.#jobs];
-    const mayBeginMerge = jobs.filter((job) => job.isMerge && job.open !== undefined).length < maxRunningMerges;
+    const merges = jobs.filter((job) => job.isMerge);
+    const mayBeginMerge = merges.filter((job) => job.open !== undefined).length < maxRunningMerges;
     const runnable = jobs.filter(
       (job) => this.#canContinue(job) && (mayBeginMerge || !job.isMerge || job.open !== undefined),
     );
+    if (merges.length >= backlogMerges) return runnable[0];
     return runnable.find((job) => !job.isMerge) ?? runnable[0];
   }
 
   #canContinue(job: Job): boolean {
     if (!this.#jobs.has(job) || job.size !== undefined) return false;
     if (job.open === undefined) return !this.#removing.has(job.id.number);
-    return job.open.writer.writtenBytes - job.syncedBytes < this.#maxUnsyncedBytes;
+    if (!job.isSyncing && this.#disk.isInOrder !== true) return true;
+    let unsyncedBytes = 0;
+    for (const { open, syncedBytes } of this.#jobs) unsyncedBytes += (open?.writer.writtenBytes ?? 0) - syncedBytes;
+    return unsyncedBytes < this.#maxUnsyncedBytes;
   }
 
   /** Works for about this long, or until all jobs wait for the disk. */
   runSlice(durationMs: number): void {
     const untilMs = this.#disk.nowMs() + durationMs;
+    if (this.#disk.isInOrder === true) this.#maxUnsyncedBytes = durationMs * inOrderBytesPerMs;
     let steps = durationMs * stepsPerMs;
     for (let job = this.#nextJob(); job !== undefined; job = this.#nextJob()) {
       this.#jobs.delete(job);
@@ -176,7 +188,8 @@ export class SortedJobs {
     const { file, writer } = job.open!;
     const { size } = job;
     const upTo = writer.writtenBytes;
-    if (job.isSyncing || (size === undefined && upTo - job.syncedBytes < this.#maxUnsyncedBytes / 2)) return;
+    const minBytes = this.#disk.isInOrder === true ? 1 : syncEveryBytes;
+    if (job.isSyncing || (size === undefined && upTo - job.syncedBytes < minBytes)) return;
     if (size === undefined) this.#requireSpace(job);
     job.isSyncing = true;
     this.#work.sync(file, (error) => {
@@ -254,10 +267,14 @@ export class SortedJobs {
   /** Removes a file that nothing in this process needs any more, as soon as the archive has read it. */
   retire(number: number): void {
     if (this.#isStopped) return;
-    this.#retired.add(number);
-    this.#work.retire(this.#pathOf(number), () => {
-      if (this.#retired.delete(number)) this.#remove(number);
-    });
+    const release = (): void => {
+      // A new file may have taken the number meanwhile.
+      if (this.#retired.get(number) !== release) return;
+      this.#retired.delete(number);
+      this.#remove(number);
+    };
+    this.#retired.set(number, release);
+    this.#work.retireSorted(this.#pathOf(number), release);
   }
 
   #pathOf(number: number): string {
