@@ -3,6 +3,7 @@
  * object's name has everything that must be known before the object is read. Its numbers have a fixed width, so that
  * names sort by position in the log.
  */
+import type { SortedFileId } from "../base/sorted-files.ts";
 import type { StoredObject } from "./object-store.ts";
 
 /** A position in the log: a turn, and the node time of that turn. */
@@ -63,6 +64,14 @@ export interface AnswersObject extends StoredObject {
   readonly number: number;
 }
 
+/** A chunk of a sorted file. It was archived before group `last` of the log. */
+export interface SortedChunk extends SortedFileId, StoredObject {
+  readonly offset: number;
+  /** The size of the whole file in its last chunk, and 0 in the others. */
+  readonly fileBytes: number;
+  readonly last: number;
+}
+
 const width = 15;
 const digits = (value: number): string => String(value).padStart(width, "0");
 
@@ -89,6 +98,15 @@ export function chunkName(turn: number, number: number): string {
 
 export function answersObjectName(last: number, number: number): string {
   return `answers-${digits(last)}-${digits(number)}`;
+}
+
+/** The beginning of the names of a sorted file's chunks. Its number alone would not do: a crash may free it for another file. */
+export function sortedLabel({ number, salt }: SortedFileId): string {
+  return `sorted-${digits(number)}-${digits(salt)}`;
+}
+
+export function sortedChunkName(chunk: Omit<SortedChunk, "name" | "bytes">): string {
+  return `${sortedLabel(chunk)}-${digits(chunk.offset)}-${digits(chunk.fileBytes)}-${digits(chunk.last)}`;
 }
 
 /**
@@ -125,4 +143,9 @@ export function turnOfChunk({ name }: StoredObject): number {
 export function answersObjectOf(object: StoredObject): AnswersObject {
   const [last = 0, number = 0] = numbersIn(object.name);
   return { ...object, last, number };
+}
+
+export function sortedChunkOf(object: StoredObject): SortedChunk {
+  const [number = 0, salt = 0, offset = 0, fileBytes = 0, last = 0] = numbersIn(object.name);
+  return { ...object, number, salt, offset, fileBytes, last };
 }

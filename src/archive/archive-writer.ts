@@ -24,6 +24,7 @@ import { Cleaner, type CleanerPorts } from "./cleaner.ts";
 import { framesOfPiece } from "./log-pieces.ts";
 import { getChecked, putChecked } from "./object-store.ts";
 import { costOf, type LinePorts, OpenLine } from "./open-line.ts";
+import { sortedFilesIn } from "./sorted-chunks.ts";
 
 export interface ArchiveWriterPorts extends LinePorts, CleanerPorts {
   readonly incarnation: string;
@@ -60,7 +61,7 @@ export class ArchiveWriter {
       }
       // Without a first snapshot, nothing can be restored.
       if (isLast) return !line.hasSnapshot && (await line.copySnapshot());
-      return (await line.copySnapshot()) || (await this.#cleaner.step());
+      return (await line.copySnapshot()) || (await line.copySortedAhead()) || (await this.#cleaner.step());
     } catch (error) {
       // Reopen the line in the next step, which detects the gap if the node has removed files that were not read yet.
       if (!(error instanceof MaceKenError && error.code === "MK_ARCHIVE_UNAVAILABLE")) this.#line = undefined;
@@ -76,13 +77,26 @@ export class ArchiveWriter {
     );
     const continued = mine && (await this.#continue(mine.folder, salt));
     if (continued !== undefined) return continued;
-    const { folder } = lineOf(name, nowMs(), incarnation);
+    const isResumed = mine !== undefined && (await this.#hasOnlyUploads(mine.folder));
+    const { folder } = isResumed ? mine : lineOf(name, nowMs(), incarnation);
     await store.makeFolder(folder);
-    const hasGap = mine !== undefined && (await this.#linkTo(mine.folder, folder));
+    const hasGap = mine !== undefined && !isResumed && (await this.#linkTo(mine.folder, folder));
+    const sorted = isResumed ? await sortedFilesIn(store, folder) : new Map();
     await takeSnapshot();
-    const line = OpenLine.begin(this.#ports, folder, salt);
+    const line = OpenLine.begin(this.#ports, folder, salt, sorted);
     onLine(hasGap);
     return line;
+  }
+
+  /**
+   * Whether a line was interrupted while it uploaded its first sorted files, which may take hours. Its folder is then used
+   * again, unless the node may have grown since: that changes the content of its files.
+   */
+  async #hasOnlyUploads(folder: string): Promise<boolean> {
+    const { store, grownAfterTurn } = this.#ports;
+    const has = async (prefix: string): Promise<boolean> => (await store.list(folder, prefix)).length > 0;
+    if (grownAfterTurn !== undefined || !(await has("sorted-"))) return false;
+    return !(await has("log-")) && !(await has("part-"));
   }
 
   /**
@@ -120,6 +134,7 @@ export class ArchiveWriter {
         // The last file counts as not archived: if a crash lost the record that would have named it, its number is used
         // again.
         answers: answers.filter((number) => number < highest),
+        sorted: await sortedFilesIn(store, folder),
       });
     }
     return undefined;

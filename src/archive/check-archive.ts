@@ -1,13 +1,20 @@
 /** Reads every object that a restore may need, and names those that are damaged or missing. */
 import { MaceKenError } from "../base/error.ts";
-import { getChecked, type ObjectStore } from "./object-store.ts";
+import { getChecked, type ObjectStore, type StoredObject } from "./object-store.ts";
 import { readSnapshotObject } from "./snapshot-copy.ts";
+import { sortedFilesIn, sortedMissing } from "./sorted-chunks.ts";
 import type { Stretch } from "./stretches.ts";
 
 const readAtOnce = 16;
+/** Chunks of sorted files are large, so fewer are in memory at a time. */
+const sortedAtOnce = 4;
 
-/** Returns the errors of single objects. Throws MK_ARCHIVE_UNAVAILABLE. */
-export async function checkArchive(store: ObjectStore, stretches: readonly Stretch[]): Promise<MaceKenError[]> {
+/** Returns the errors of single objects. `onRead` gets the size of each object. Throws MK_ARCHIVE_UNAVAILABLE. */
+export async function checkArchive(
+  store: ObjectStore,
+  stretches: readonly Stretch[],
+  onRead: (bytes: number) => void = () => {},
+): Promise<MaceKenError[]> {
   const problems: MaceKenError[] = [];
   const check = async (action: () => Promise<unknown>): Promise<void> => {
     try {
@@ -17,22 +24,38 @@ export async function checkArchive(store: ObjectStore, stretches: readonly Stret
       problems.push(error);
     }
   };
-  const checkAll = async (folder: string, names: readonly string[]): Promise<void> => {
-    for (let at = 0; at < names.length; at += readAtOnce)
-      await Promise.all(names.slice(at, at + readAtOnce).map((name) => check(() => getChecked(store, folder, name))));
+  const read = async (folder: string, name: string): Promise<void> =>
+    onRead((await getChecked(store, folder, name)).length);
+  const checkAll = async (folder: string, names: readonly string[], atOnce = readAtOnce): Promise<void> => {
+    for (let at = 0; at < names.length; at += atOnce)
+      await Promise.all(names.slice(at, at + atOnce).map((name) => check(() => read(folder, name))));
   };
+  /** The sorted files that were in each folder when one of its snapshots was taken. */
+  const expected = new Map<string, Set<string>>();
   for (const { folder, pieces, snapshots } of stretches) {
-    await checkAll(
-      folder,
-      pieces.map(({ name }) => name),
-    );
+    const labels = expected.get(folder) ?? new Set<string>();
+    expected.set(folder, labels);
+    await checkAll(folder, namesOf(pieces));
     for (const snapshot of snapshots)
-      await check(async () => checkAll(folder, (await readSnapshotObject(store, folder, snapshot)).parts));
+      await check(async () => {
+        const { parts, sorted } = await readSnapshotObject(store, folder, snapshot);
+        for (const label of sorted?.archived ?? []) labels.add(label);
+        await checkAll(folder, parts);
+      });
   }
-  for (const folder of new Set(stretches.map((stretch) => stretch.folder)))
-    await checkAll(
-      folder,
-      (await store.list(folder, "answers-")).map(({ name }) => name),
-    );
+  for (const [folder, labels] of expected) {
+    await checkAll(folder, namesOf(await store.list(folder, "answers-")));
+    const files = await sortedFilesIn(store, folder);
+    for (const [label, { hasGap }] of files) if (hasGap) labels.add(label);
+    for (const label of labels)
+      if (files.get(label)?.isComplete !== true) problems.push(sortedMissing(folder, label, files.get(label)));
+    // A file without its last chunk was given up, or is being uploaded.
+    const chunks = [...files.values()].flatMap((file) => (file.isComplete ? file.chunks : []));
+    await checkAll(folder, namesOf(chunks), sortedAtOnce);
+  }
   return problems;
+}
+
+function namesOf(objects: readonly StoredObject[]): string[] {
+  return objects.map(({ name }) => name);
 }

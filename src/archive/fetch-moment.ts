@@ -1,19 +1,21 @@
 /**
  * Makes a backup from an archive: a directory with the state after one turn, as `maceken backup` would have made it at
  * that time. The bytes are those that the node wrote; only the last group is rewritten, if it also contains later
- * turns. Files of answers are fetched afterwards, once it is known which of them the state needs.
+ * turns. Files of answers and sorted files are fetched afterwards, once it is known which of them the state needs.
  */
+import type { SortedFileId } from "../base/sorted-files.ts";
 import { turnsIn } from "../kernel/kernel-loader.ts";
 import { readManifest, writeManifest } from "../log/disk/data-directory.ts";
 import { closeFile, pathIn, type Disk, type DiskFile } from "../log/disk/disk.ts";
-import { answersName, segmentName } from "../log/disk/file-names.ts";
+import { answersName, segmentName, sortedName } from "../log/disk/file-names.ts";
 import { GroupBuffer } from "../log/writing/group-writer.ts";
 import type { Frame } from "../log/format/segment-walk.ts";
 import { alignFrame, frameHeaderBytes, sealFrame } from "../log/format/group-format.ts";
-import { answersObjectOf, type Moment } from "./archive-names.ts";
+import { answersObjectOf, type Moment, sortedLabel } from "./archive-names.ts";
 import { framesOfPiece, type PieceFrame } from "./log-pieces.ts";
 import { archiveDamaged, getChecked, type ObjectStore } from "./object-store.ts";
 import { readSnapshotObject } from "./snapshot-copy.ts";
+import { sortedFilesIn, sortedMissing } from "./sorted-chunks.ts";
 import type { Stretch, Wanted } from "./stretches.ts";
 
 export interface FetchedMoment extends Moment {
@@ -23,6 +25,8 @@ export interface FetchedMoment extends Moment {
 
 /** Objects are fetched concurrently, because latency dominates the time for small ones. */
 const fetchedAtOnce = 16;
+/** Chunks of sorted files are large, so fewer are in memory at a time. */
+const sortedAtOnce = 4;
 
 /** Fills the directory, which is empty. Errors: MK_ARCHIVE_UNAVAILABLE, MK_ARCHIVE_DAMAGED, MK_DIRECTORY_FORMAT. */
 export async function fetchMoment(
@@ -107,10 +111,36 @@ export async function fetchAnswers(
     writeWhole(disk, pathIn(directory, answersName(objects[at++]!.number)), bytes);
 }
 
+/** Fetches the sorted files that the state lists. Errors: MK_ARCHIVE_UNAVAILABLE, MK_ARCHIVE_DAMAGED. */
+export async function fetchSorted(
+  store: ObjectStore,
+  { folder }: Stretch,
+  listed: readonly SortedFileId[],
+  disk: Disk,
+  directory: string,
+  onFetched: (bytes: number) => void = () => {},
+): Promise<void> {
+  if (listed.length === 0) return;
+  const there = await sortedFilesIn(store, folder);
+  const found = listed.map((id) => {
+    const file = there.get(sortedLabel(id));
+    if (file?.isComplete !== true) throw sortedMissing(folder, sortedLabel(id), file);
+    return { ...file, name: sortedName(id.number) };
+  });
+  const get = async ({ name }: { readonly name: string }): Promise<Uint8Array> => {
+    const bytes = await getChecked(store, folder, name);
+    onFetched(bytes.length);
+    return bytes;
+  };
+  const chunks = found.flatMap((file) => file.chunks);
+  await writeFiles(disk, directory, found, inOrder(chunks, get, sortedAtOnce));
+}
+
 /** Fetches several items concurrently, and yields them in order. */
 async function* inOrder<T>(
   items: readonly T[],
   get: (item: T) => Promise<Uint8Array>,
+  atOnce = fetchedAtOnce,
 ): AsyncGenerator<Uint8Array, void> {
   const coming: Promise<Uint8Array>[] = [];
   for (const item of items) {
@@ -118,7 +148,7 @@ async function* inOrder<T>(
     // Avoid an unhandled rejection; the error is thrown when the promise is awaited below.
     one.catch(() => {});
     coming.push(one);
-    if (coming.length === fetchedAtOnce) yield await coming.shift()!;
+    if (coming.length === atOnce) yield await coming.shift()!;
   }
   for (const one of coming) yield await one;
 }

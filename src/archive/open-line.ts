@@ -1,7 +1,7 @@
 /**
  * The open *line* of an archive: the folder, with a gapless sequence of turns, to which a running node's log is being
  * added. Tails the log and stores its durable groups in batches, called pieces. Each piece is stored after the files of
- * answers that it names. From time to time a snapshot is copied too.
+ * answers and the sorted files that it names. From time to time a snapshot is copied too.
  */
 import { statSync } from "node:fs";
 import { MaceKenError } from "../base/error.ts";
@@ -17,6 +17,8 @@ import { newestSnapshot } from "../log/reading/snapshot-reader.ts";
 import { answersObjectName, logPieceName, type Moment } from "./archive-names.ts";
 import { type ObjectStore, putChecked } from "./object-store.ts";
 import { SnapshotCopy } from "./snapshot-copy.ts";
+import type { ArchivedSorted } from "./sorted-chunks.ts";
+import { SortedUploads } from "./sorted-uploads.ts";
 
 export interface LinePorts {
   readonly directory: string;
@@ -45,6 +47,7 @@ export interface LineEnd extends Moment {
   readonly sinceSnapshotBytes: number;
   /** The numbers of the files of answers whose current content is archived. */
   readonly answers: readonly number[];
+  readonly sorted: ReadonlyMap<string, ArchivedSorted>;
 }
 
 interface ReadGroup extends Moment {
@@ -91,6 +94,9 @@ export class OpenLine {
   /** The modification times of the segments at the last read; empty if the next read must not be skipped. */
   #seen = "";
   readonly #answers: Map<number, string>;
+  readonly #sorted: SortedUploads;
+  /** The size of the sorted files that the log has waited for since it was last caught up. */
+  #backlogBytes = 0;
   /** Whether the line has a complete snapshot. */
   hasSnapshot: boolean;
   #copy: SnapshotCopy | undefined;
@@ -106,7 +112,7 @@ export class OpenLine {
    * Begins a line with the node's newest snapshot and the last group before it. That group lets the next process check
    * whether it can continue the line. Errors: MK_LOG_READ_FAILED, MK_LOG_DAMAGED.
    */
-  static begin(ports: LinePorts, folder: string, salt: number): OpenLine {
+  static begin(ports: LinePorts, folder: string, salt: number, sorted: LineEnd["sorted"]): OpenLine {
     const { disk, directory } = ports;
     const snapshot = newestSnapshot(disk, directory, salt);
     if (snapshot === null) throw new MaceKenError("MK_LOG_READ_FAILED", "the node has not taken a snapshot yet");
@@ -114,7 +120,7 @@ export class OpenLine {
     const { turn, now: ms } = readSnapshotBeginning(new Reader(beginning!));
     const group = snapshot.position.group - 2;
     const log = new LogFollower(disk, directory, salt, group);
-    const end = { group, turn, ms, snapshot: undefined, sinceSnapshotBytes: 0, answers: [] };
+    const end = { group, turn, ms, snapshot: undefined, sinceSnapshotBytes: 0, answers: [], sorted };
     return new OpenLine(ports, folder, salt, log, end);
   }
 
@@ -132,6 +138,7 @@ export class OpenLine {
     this.#lastSnapshotMs = end.snapshot?.ms ?? 0;
     this.#sinceSnapshotBytes = end.sinceSnapshotBytes;
     this.#answers = new Map(end.answers.map((number) => [number, asItIs]));
+    this.#sorted = new SortedUploads(ports, folder, end.sorted);
     this.#reportProgress();
   }
 
@@ -140,6 +147,7 @@ export class OpenLine {
       group: this.#group,
       files: this.#copy === undefined ? this.#group : this.#copy.group - 1,
       turn: this.#stored.turn,
+      backlogBytes: this.#backlogBytes,
       waitingSinceMs: this.#unreadSinceMs ?? (this.#waiting.length === 0 ? null : this.#waitingSinceMs),
     });
   }
@@ -163,6 +171,7 @@ export class OpenLine {
     }
     // Throws if a snapshot has removed unread turns. Without this check, a gap would look like an idle node.
     if (!this.#isFull) this.#log.seesSnapshot();
+    if (!this.#isFull) this.#backlogBytes = 0;
     const wasBehind = this.#unreadSinceMs !== null;
     this.#unreadSinceMs = this.#isFull ? (this.#unreadSinceMs ?? this.#ports.nowMs()) : null;
     if (wasEmpty && this.#waiting.length > 0) this.#waitingSinceMs = this.#ports.nowMs();
@@ -211,6 +220,7 @@ export class OpenLine {
     const groups = this.#waiting.filter(({ group }) => group <= durableGroup);
     const { group, turn, ms } = groups.at(-1)!;
     await this.#storeAnswers(group);
+    await this.#storeSorted();
     const bytes = Buffer.concat(groups.map((each) => each.bytes));
     await putChecked(store, this.#folder, logPieceName({ last: group, first: groups[0]!.group, turn, ms }), bytes);
     this.#waiting.splice(0, groups.length);
@@ -246,6 +256,21 @@ export class OpenLine {
     while (files.length > 0) await Promise.all(files.splice(0, storedAtOnce).map(storeOne));
   }
 
+  /** Stores the sorted files that the durable turns may list. They are durable before these turns, and kept like answers. */
+  async #storeSorted(): Promise<void> {
+    const due = this.#sorted.due();
+    if (due.length === 0) return;
+    const dueBytes = due.reduce((sum, { bytes }) => sum + bytes, 0);
+    this.#backlogBytes = Math.max(this.#backlogBytes, dueBytes);
+    this.#reportProgress();
+    await this.#sorted.store(due, this.#group + 1);
+  }
+
+  /** Copies one chunk of a large sorted file before the log needs it. Returns false if there is none. Errors: MK_ARCHIVE_UNAVAILABLE. */
+  copySortedAhead(): Promise<boolean> {
+    return this.#sorted.storeAhead(this.#group + 1);
+  }
+
   /**
    * Copies one chunk of a snapshot, if a snapshot is due. Returns true if more work is ready. Errors:
    * MK_ARCHIVE_UNAVAILABLE; MK_LOG_READ_FAILED and DiskErrors if the node has removed a file.
@@ -272,9 +297,12 @@ export class OpenLine {
     if (snapshot === null) return undefined;
     this.#isAwaited = this.#stored.turn < snapshot.end.durableTurn;
     if (this.#isAwaited) return undefined;
+    // A line that has no piece yet may lack the files that its first state lists.
+    if (!this.hasSnapshot) await this.#storeSorted();
     const group = this.#group;
     const moment = this.#stored;
-    const copy = new SnapshotCopy({ disk, directory, snapshot, also, group, moment, chunkBytes: batchBytes });
+    const sorted = this.#sorted.inventory();
+    const copy = new SnapshotCopy({ disk, directory, snapshot, also, sorted, group, moment, chunkBytes: batchBytes });
     this.#lastSnapshot = moment;
     this.#lastSnapshotMs = this.#ports.nowMs();
     this.#sinceSnapshotBytes = 0;

@@ -5,7 +5,15 @@
  * old they are.
  */
 import { answersName } from "../log/disk/file-names.ts";
-import { answersObjectOf, linesIn, logPieceOf, snapshotObjectOf, turnOfChunk } from "./archive-names.ts";
+import {
+  answersObjectOf,
+  linesIn,
+  logPieceOf,
+  snapshotObjectOf,
+  sortedChunkOf,
+  sortedLabel,
+  turnOfChunk,
+} from "./archive-names.ts";
 import type { ObjectStore, StoredObject } from "./object-store.ts";
 import { readSnapshotObject } from "./snapshot-copy.ts";
 
@@ -36,7 +44,8 @@ async function beforeSnapshot(store: ObjectStore, folder: string, sinceMs: numbe
   const snapshots = (await store.list(folder, "snapshot-")).map(snapshotObjectOf);
   const oldest = snapshots.findLast(({ ms }) => ms <= sinceMs);
   if (oldest === undefined) return [];
-  const { answers, group } = await readSnapshotObject(store, folder, oldest);
+  const { answers, group, sorted } = await readSnapshotObject(store, folder, oldest);
+  const labels = new Set([...(sorted?.archived ?? []), ...(sorted?.others ?? [])]);
   return [
     ...snapshots.filter(({ turn }) => turn < oldest.turn),
     ...(await store.list(folder, "part-")).filter((chunk) => turnOfChunk(chunk) < oldest.turn),
@@ -46,5 +55,8 @@ async function beforeSnapshot(store: ObjectStore, folder: string, sinceMs: numbe
     ...(await store.list(folder, "answers-"))
       .map(answersObjectOf)
       .filter(({ last, number }) => last <= group && !answers.includes(answersName(number))),
+    ...(await store.list(folder, "sorted-"))
+      .map(sortedChunkOf)
+      .filter((chunk) => chunk.last <= group && !labels.has(sortedLabel(chunk))),
   ];
 }

@@ -1,5 +1,5 @@
 /**
- * Copies a snapshot into an archive, with the other files that a state needs besides the log and long answers:
+ * Copies a snapshot into an archive, with the other files that a state needs besides the log, long answers and sorted files:
  * manifest, key, and blocks of messages. The files are concatenated and cut into chunks (stored as `parts`), so that
  * each upload is short and the log can be archived in between. A final object lists the chunks and thereby commits the
  * copy.
@@ -11,6 +11,7 @@ import { manifestName } from "../log/disk/manifest.ts";
 import type { SnapshotReader } from "../log/reading/snapshot-reader.ts";
 import { type Moment, chunkName, type SnapshotObject, snapshotObjectName } from "./archive-names.ts";
 import { getChecked, type ObjectStore, putChecked } from "./object-store.ts";
+import type { SortedInventory } from "./sorted-uploads.ts";
 
 /** The format version of an archive's own objects. The log and the node's files have their own versions. */
 export const archiveFormat = 1;
@@ -24,6 +25,8 @@ export interface SnapshotContent {
   /** Files of answers that existed when the copy was begun, and the last group that was in the archive then. */
   readonly answers: readonly string[];
   readonly group: number;
+  /** The sorted files that existed then. Absent if there were none. */
+  readonly sorted?: SortedInventory;
 }
 
 /** Errors: MK_ARCHIVE_DAMAGED, MK_DIRECTORY_FORMAT. */
@@ -44,6 +47,7 @@ export interface SnapshotToCopy {
   readonly snapshot: SnapshotReader;
   /** Files of other rooms that a node needs. */
   readonly also: readonly string[];
+  readonly sorted: SortedInventory;
   /** The last group and turn that are in the archive. The snapshot shows no later turn. */
   readonly group: number;
   readonly moment: Moment;
@@ -83,7 +87,7 @@ export class SnapshotCopy {
    * again.
    */
   async copy(store: ObjectStore, folder: string): Promise<boolean> {
-    const { moment, snapshot, group } = this.#from;
+    const { moment, snapshot, group, sorted } = this.#from;
     // Keep the chunk until it is stored, so that a failed upload can be retried.
     this.#chunk ??= this.#read();
     if (this.#chunk.length > 0) {
@@ -97,6 +101,7 @@ export class SnapshotCopy {
       parts: this.#chunks,
       answers: this.#answers,
       group,
+      ...(sorted.archived.length + sorted.others.length > 0 && { sorted }),
     };
     const name = snapshotObjectName({ ...moment, first: snapshot.position.group });
     await putChecked(store, folder, name, new TextEncoder().encode(JSON.stringify(content)));

@@ -19,6 +19,7 @@ export const commands: Readonly<Record<string, () => Promise<{ readonly command:
   backup: () => import("./data/backup.ts"),
   archive: () => import("./data/archive.ts"),
   restore: () => import("./data/restore.ts"),
+  compact: () => import("./operate/compact.ts"),
   upgrade: () => import("./data/upgrade.ts"),
   dead: () => import("./operate/dead.ts"),
   peers: () => import("./operate/peers.ts"),

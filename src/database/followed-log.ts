@@ -5,7 +5,7 @@
 import { askOwner } from "./heartbeat-thread.ts";
 import type { BothClocks } from "./both-clocks.ts";
 import { pollMs, type OwnerSeen, OwnerWatch } from "./claim.ts";
-import { FileCopy } from "./working-copy.ts";
+import { FileCopy, type OnFetched } from "./working-copy.ts";
 import type { FoundDatabase, OwnedLog } from "./owned-log.ts";
 import { noReplicaNamed } from "./diagnosis.ts";
 import { isOutage, troubleOf, unavailable } from "./failures.ts";
@@ -30,8 +30,8 @@ export class FollowedLog {
   constructor(found: FoundDatabase) {
     this.#found = found;
     this.#watch = new OwnerWatch(found.url, found.node);
-    found.url.ports.clear(found.directory);
-    this.#files = new FileCopy(found.node, found.directory);
+    found.url.ports.clear(found.directory, true);
+    this.#files = new FileCopy(found.node, found.directory, { keepsReplaced: true });
   }
 
   /**
@@ -55,15 +55,20 @@ export class FollowedLog {
    * Polls the owner, and then copies what it has written. Returns undefined while the database cannot be reached.
    * Throws HistoryChanged. Errors: MK_LOG_ROLLED_BACK, MK_DATABASE_TABLE.
    */
-  poll(): Promise<OwnerSeen | undefined> {
+  poll(onFetched?: OnFetched): Promise<OwnerSeen | undefined> {
     return this.#ask(async (session) => {
       const seen = await this.#watch.poll(session);
       if (seen.seq < this.#seq) throw new HistoryChanged();
-      if (seen.seq > this.#seq) await this.#files.update(session);
+      if (seen.seq > this.#seq) await this.#files.update(session, onFetched);
       this.#seq = seen.seq;
       if (seen.free === undefined) this.#claimTrouble = seen.isCareful ? "" : noReplicaNamed;
       return seen;
     });
+  }
+
+  /** Removes the sorted files that the owner has removed. Call this when the loaded state has caught up with the last poll. */
+  dropReplaced(): void {
+    this.#files.dropReplaced(this.#found.url.ports.disk);
   }
 
   /**
@@ -94,6 +99,7 @@ export class FollowedLog {
       // The last commits of the former owner are copied, however long the database is away.
       let isUpdated: boolean | undefined;
       while (isUpdated !== true) isUpdated = await this.#ask((session) => this.#files.update(session).then(() => true));
+      this.dropReplaced();
       const session = this.#session;
       this.#session = undefined;
       return { files: this.#files, session };

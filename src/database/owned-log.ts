@@ -9,6 +9,7 @@ import type { Ownership } from "../driver/ports.ts";
 import type { CrashNote } from "../kernel/contract/crash-note.ts";
 import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { pathIn } from "../log/disk/disk.ts";
+import { isSortedFile } from "../log/disk/file-names.ts";
 import { type FileStore, MirroredDisk } from "../log/disk/mirrored-disk.ts";
 import { HeartbeatThread, RunningNote } from "./heartbeat-thread.ts";
 import {
@@ -23,7 +24,7 @@ import {
   rolledBack,
   withSession,
 } from "./claim.ts";
-import { FileCopy, type LaidOut, layOut } from "./working-copy.ts";
+import { FileCopy, type LaidOut, layOut, type OnFetched } from "./working-copy.ts";
 import { Lease } from "./lease.ts";
 import { type LogUrl, parseLogUrl } from "./log-url.ts";
 import { cautions, whyWaiting } from "./diagnosis.ts";
@@ -112,16 +113,24 @@ export class OwnedLog implements Ownership {
   #diagnosisDueMs = 0;
   #cautionsDueMs = 0;
   #cautioned: readonly string[] = [];
+  /** Whether sorted files stay in the working directory for the next start. A command leaves them only where it has found some. */
+  #keepsSorted = true;
 
   /** Errors: MK_DIRECTORY_LOCKED, MK_LOG_ONE_COPY, and those of findDatabase. */
-  static async open(found: FoundDatabase, onNote: (note: Note) => void, acceptsLoss = false): Promise<OwnedLog> {
+  static async open(
+    found: FoundDatabase,
+    onNote: (note: Note) => void,
+    acceptsLoss = false,
+    onFetched?: OnFetched,
+  ): Promise<OwnedLog> {
     const { url, node, untilMs, directory } = found;
     const log = new OwnedLog(found, onNote);
+    log.#keepsSorted = hasSortedFiles(found);
     const claimed = await withSession(url, untilMs, (session) => claimLog(session, url, node, untilMs, acceptsLoss));
     await log.own(claimed, () =>
       withSession(url, untilMs, async (session) => {
-        url.ports.clear(directory);
-        return { files: await layOut(session, node, directory) };
+        url.ports.clear(directory, true);
+        return { files: await layOut(session, node, directory, { onFetched }) };
       }),
     );
     return log;
@@ -394,7 +403,7 @@ export class OwnedLog implements Ownership {
   async takeBack(isOurs: () => boolean): Promise<boolean> {
     const { url, node, directory } = this.found;
     const { last } = this.#owned.store;
-    const files = new FileCopy(node, directory, { ...last, sizes: this.disk.sizes });
+    const files = new FileCopy(node, directory, { known: { ...last, sizes: this.disk.sizes } });
     const watch = this.#watch ?? new OwnerWatch(url, node);
     this.#watch = undefined;
     // Reserve segments are removed, because they exist only here and the other process may have used their names.
@@ -425,8 +434,9 @@ export class OwnedLog implements Ownership {
    */
   async release(isWanted = false): Promise<void> {
     const { url, directory } = this.found;
+    const clear = (): void => url.ports.clear(directory, this.#keepsSorted && hasSortedFiles(this.found));
     this.#heartbeats?.stop();
-    if (this.#own === undefined) return url.ports.clear(directory);
+    if (this.#own === undefined) return clear();
     this.#stopPolling();
     if (!isWanted) await this.settle();
     const { lease, store, claimed } = this.#own;
@@ -440,8 +450,12 @@ export class OwnedLog implements Ownership {
           message: `the log could not be released, so the next start has to wait a second: ${messageOf(error)}`,
         }),
       );
-    url.ports.clear(directory);
+    clear();
   }
+}
+
+function hasSortedFiles({ url, directory }: FoundDatabase): boolean {
+  return url.ports.disk.list(directory).some(isSortedFile);
 }
 
 function takenOver({ node, url }: FoundDatabase): MaceKenError {

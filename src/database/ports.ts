@@ -22,8 +22,8 @@ export interface DatabasePorts {
   thread(program: string, data: object): DatabaseThread;
   /** The disk that has the working directory. */
   readonly disk: Disk;
-  /** Removes everything in the working directory but locks. */
-  clear(directory: string): void;
+  /** Removes everything in the working directory but locks. With `keepsSorted`, sorted files may stay too. */
+  clear(directory: string, keepsSorted: boolean): void;
 }
 
 export type DatabaseResult = Pg.QueryResult<Record<string, unknown>>;

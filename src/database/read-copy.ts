@@ -1,12 +1,12 @@
 /** A copy of a node's log in PostgreSQL, for commands that only read. Making the copy blocks no writer. */
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { MaceKenError } from "../base/error.ts";
 import type { LockOwner } from "../log/disk/data-directory.ts";
 import { lockOwner } from "../log/disk/directory-lock-node.ts";
 import { hostName, processOf, withSession } from "./claim.ts";
-import { layOut } from "./working-copy.ts";
+import { layOut, type OnFetched } from "./working-copy.ts";
 import { parseLogUrl } from "./log-url.ts";
 import { errorStateOf } from "./failures.ts";
 import { workingNames } from "./working-directory.ts";
@@ -17,15 +17,23 @@ export interface ReadCopy {
   remove(): void;
 }
 
+export interface ReadCopyOptions {
+  /** The working directory of a standby on this machine will also do. */
+  readonly orStandby?: boolean | undefined;
+  /** The caller reads no sorted files, so a copy need not have them. */
+  readonly skipsSorted?: boolean | undefined;
+  readonly onFetched?: OnFetched | undefined;
+}
+
 const answerMs = 10_000;
+const beginReading = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
 
 /**
- * If the node runs on this machine, this returns its own working directory, so that the node can be asked. With
- * `orStandby`, that of a standby will also do. Errors: those of a start, and MK_FILE_NOT_FOUND if the database has no
- * log of this node.
+ * If the node runs on this machine, this returns its own working directory, so that the node can be asked.
+ * Errors: those of a start, and MK_FILE_NOT_FOUND if the database has no log of this node.
  */
-export function readCopy(text: string, node: string, orStandby = false): Promise<ReadCopy> {
-  return copyUnless(text, node, (id, owner) => directoryInUse(id, owner, orStandby));
+export function readCopy(text: string, node: string, options: ReadCopyOptions = {}): Promise<ReadCopy> {
+  return copyUnless(text, node, (id, owner) => directoryInUse(id, owner, options.orStandby === true), options);
 }
 
 /** Always makes a copy, because a working directory is emptied when its node moves. Errors: those of `readCopy`. */
@@ -37,6 +45,7 @@ async function copyUnless(
   text: string,
   node: string,
   inUse: (id: string, owner: string) => Promise<string | undefined>,
+  options: ReadCopyOptions = {},
 ): Promise<ReadCopy> {
   const url = parseLogUrl(text);
   return withSession(url, 0, async (session) => {
@@ -54,9 +63,42 @@ async function copyUnless(
     const directory = mkdtempSync(join(tmpdir(), `maceken-${node}-`));
     const remove = (): void => rmSync(directory, { recursive: true, force: true });
     try {
-      await session.query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", [], answerMs);
-      await layOut(session, node, directory);
+      await session.query(beginReading, [], answerMs);
+      await layOut(session, node, directory, options);
       return { directory, remove };
+    } catch (error) {
+      remove();
+      throw error;
+    }
+  });
+}
+
+/**
+ * Copies the logs of several nodes as they were at one instant, if they have sorted files. Fetching those takes so long that
+ * copies made one after the other would not fit together. Otherwise returns undefined. Errors: those of a start.
+ */
+export function copiesAtOneInstant(
+  text: string,
+  nodes: readonly string[],
+  onFetched: OnFetched,
+): Promise<{ readonly directories: readonly string[]; remove(): void } | undefined> {
+  return withSession(parseLogUrl(text), 0, async (session) => {
+    await session.query(beginReading, [], answerMs);
+    const query = "SELECT FROM maceken_files WHERE node = ANY($1) AND name LIKE 'sorted-%' LIMIT 1";
+    if ((await session.query(query, [nodes], answerMs)).count === 0) return undefined;
+    const parent = mkdtempSync(join(tmpdir(), `maceken-${nodes[0]!}-`));
+    const remove = (): void => rmSync(parent, { recursive: true, force: true });
+    try {
+      const directories = nodes.map((_, index) => join(parent, String(index)));
+      let earlierBytes = 0;
+      for (const [index, directory] of directories.entries()) {
+        mkdirSync(directory);
+        const { sizes } = await layOut(session, nodes[index]!, directory, {
+          onFetched: (bytes) => onFetched(earlierBytes + bytes),
+        });
+        for (const bytes of sizes.values()) earlierBytes += bytes;
+      }
+      return { directories, remove };
     } catch (error) {
       remove();
       throw error;

@@ -1,16 +1,29 @@
 /**
  * Writes the files of a log in PostgreSQL into a directory, as they were after a commit, and updates them
- * incrementally. The database is only read.
+ * incrementally. The database is only read. Pieces arrive in the order of their commits, so a sorted file is complete before
+ * the record that lists it.
  */
-import { messageOf } from "../base/error.ts";
 import { type Disk, type DiskFile, pathIn } from "../log/disk/disk.ts";
-import type { DatabaseSession, Row } from "./session.ts";
-import { unusable } from "./working-directory.ts";
+import { isSortedFile } from "../log/disk/file-names.ts";
+import { findReusable, inDirectory } from "./reusable-files.ts";
+import type { DatabaseSession, QueryAnswer, Row } from "./session.ts";
 
 export interface LaidOut {
   readonly ids: ReadonlyMap<string, string>;
   readonly sizes: ReadonlyMap<string, number>;
 }
+
+export interface FileCopyOptions {
+  /** The files that the directory has after commit `seq`. Without it, the directory may have only sorted files of the log. */
+  readonly known?: LaidOut & { readonly seq: number };
+  /** Leaves out the sorted files, for a reader that needs none. */
+  readonly skipsSorted?: boolean | undefined;
+  /** Sorted files that the owner has removed stay until `dropReplaced`, because a state in memory may still list them. */
+  readonly keepsReplaced?: boolean;
+}
+
+/** Called after each portion of an update that is not its last, with the bytes that the update has fetched so far. */
+export type OnFetched = (bytes: number) => void;
 
 /** A query scans twice as many pieces as the last answer had, within these bounds. */
 const firstPieces = 32;
@@ -25,39 +38,59 @@ const maxParts = 2 ** 31 - 1;
  * Reads the names of all files, and the next pieces of their content in the order in which they were written. A single
  * statement sees a consistent commit.
  */
-const text = `SELECT name, file, NULL::bigint AS seq, NULL::int AS part, NULL::bigint AS position, NULL::bytea AS bytes FROM maceken_files WHERE node = $1
+const piecesAfter = (
+  after: string,
+  ofFiles = "",
+): string => `SELECT name, file, NULL::bigint AS seq, NULL::int AS part, NULL::bigint AS position, NULL::bytea AS bytes FROM maceken_files WHERE node = $1
   UNION ALL (SELECT NULL, file, seq, part, position, bytes FROM (
     SELECT *, sum(length(bytes)) OVER (ORDER BY seq, part ROWS UNBOUNDED PRECEDING) - length(bytes) AS before FROM (
       SELECT next.* FROM maceken_files named, LATERAL (
-        SELECT file, seq, part, position, bytes FROM maceken_pieces WHERE node = $1 AND file = named.file AND (seq, part) > ($2, $3) ORDER BY seq, part LIMIT $4
-      ) next WHERE named.node = $1 ORDER BY seq, part LIMIT $4
+        SELECT file, seq, part, position, bytes FROM maceken_pieces WHERE node = $1 AND file = named.file AND (seq, part) > (${after}) ORDER BY seq, part LIMIT $4
+      ) next WHERE named.node = $1${ofFiles} ORDER BY seq, part LIMIT $4
     ) found
   ) counted WHERE before < $5 ORDER BY seq, part)`;
 
+const allPieces = piecesAfter("$2, $3");
+const piecesWithoutSorted = piecesAfter("$2, $3", " AND named.name NOT LIKE 'sorted-%'");
+/** For a file that was in the directory already, `$6` has the commit up to which it is complete. */
+const reusedSeq = "($6::jsonb ->> named.file)::bigint";
+const piecesNotReused = piecesAfter(
+  `greatest($2::bigint, ${reusedSeq}), CASE WHEN ${reusedSeq} >= $2::bigint THEN ${maxParts} ELSE $3::int END`,
+);
+
 /** The log must not change during the call, so the caller has to own it or to read within one transaction. */
-export async function layOut(session: DatabaseSession, node: string, directory: string): Promise<LaidOut> {
-  const copy = new FileCopy(node, directory);
-  await copy.update(session);
+export async function layOut(
+  session: DatabaseSession,
+  node: string,
+  directory: string,
+  options: FileCopyOptions & { readonly onFetched?: OnFetched | undefined } = {},
+): Promise<LaidOut> {
+  const copy = new FileCopy(node, directory, options);
+  await copy.update(session, options.onFetched);
   return copy;
 }
 
 export class FileCopy implements LaidOut {
   readonly #node: string;
   readonly #directory: string;
+  readonly #options: FileCopyOptions;
   readonly #sizes = new Map<string, number>();
   /** The last piece that was written. */
   #last: readonly unknown[] = [0, 0];
   #maxPieces = firstPieces;
+  /** For each file that was in the directory already, its last commit there. Undefined until the directory was examined. */
+  #reused: Map<string, number> | undefined;
+  /** The names of sorted files that are in the directory, but no longer in the log. */
+  readonly #replaced = new Set<string>();
   ids: ReadonlyMap<string, string> = new Map();
 
-  /**
-   * `known` describes the files that the directory has after commit `seq`. Without it, the directory must have no files
-   * of a log.
-   */
-  constructor(node: string, directory: string, known?: LaidOut & { readonly seq: number }) {
+  constructor(node: string, directory: string, options: FileCopyOptions = {}) {
     this.#node = node;
     this.#directory = directory;
+    this.#options = options;
+    const { known } = options;
     if (known === undefined) return;
+    this.#reused = new Map();
     this.ids = known.ids;
     for (const [name, file] of known.ids) this.#sizes.set(file, known.sizes.get(name)!);
     this.#last = [known.seq, maxParts];
@@ -68,23 +101,44 @@ export class FileCopy implements LaidOut {
   }
 
   /** Brings the files to the state of the last commit, or of one during the call. Errors: MK_DIRECTORY_UNUSABLE. */
-  async update(session: DatabaseSession): Promise<void> {
-    for (;;) {
+  async update(session: DatabaseSession, onFetched?: OnFetched): Promise<void> {
+    this.#reused ??= await this.#reuse(session);
+    const { disk } = session.ports;
+    const isWanted = (name: string): boolean => this.#options.skipsSorted !== true || !isSortedFile(name);
+    for (let fetchedBytes = 0; ; ) {
       const asked = this.#maxPieces;
-      const values = [this.#node, ...this.#last, asked, portionBytes];
-      const { rows } = await session.query(text, values, answerMs, "maceken_pieces");
+      const { rows } = await this.#ask(session, this.#reused, [this.#node, ...this.#last, asked, portionBytes]);
       const pieces = rows.filter(({ name }) => name === null);
       const ids = rows.flatMap(({ name, file }) => (name === null ? [] : [[name as string, file as string] as const]));
-      let bytes: number;
-      try {
-        this.#arrange(session.ports.disk, new Map(ids));
-        bytes = this.#write(session.ports.disk, pieces);
-      } catch (error) {
-        throw unusable(this.#directory, messageOf(error), error);
-      }
+      const bytes = inDirectory(this.#directory, () => {
+        this.#arrange(disk, new Map(ids.filter(([name]) => isWanted(name))));
+        return this.#write(disk, pieces);
+      });
       this.#maxPieces = Math.min(maxPieces, Math.max(firstPieces, 2 * pieces.length));
       if (pieces.length < asked && bytes < portionBytes) return;
+      fetchedBytes += bytes;
+      onFetched?.(fetchedBytes);
     }
+  }
+
+  async #reuse(session: DatabaseSession): Promise<Map<string, number>> {
+    const found = await findReusable(session, this.#node, this.#directory);
+    this.ids = new Map(found.map(({ name, file }) => [name, file]));
+    for (const { file, bytes } of found) this.#sizes.set(file, bytes);
+    return new Map(found.map(({ file, seq }) => [file, seq]));
+  }
+
+  #ask(session: DatabaseSession, reused: Map<string, number>, values: unknown[]): Promise<QueryAnswer> {
+    if (this.#options.skipsSorted === true) return session.query(piecesWithoutSorted, values, answerMs);
+    for (const [file, seq] of reused) if (seq < Number(this.#last[0])) reused.delete(file);
+    if (reused.size === 0) return session.query(allPieces, values, answerMs, "maceken_pieces");
+    return session.query(piecesNotReused, [...values, JSON.stringify(Object.fromEntries(reused))], answerMs);
+  }
+
+  /** Call this when the state in memory has caught up with the files. Errors: MK_DIRECTORY_UNUSABLE. */
+  dropReplaced(disk: Disk): void {
+    for (const name of this.#replaced) inDirectory(this.#directory, () => disk.unlink(pathIn(this.#directory, name)));
+    this.#replaced.clear();
   }
 
   /** Gives the files their names, and removes those that have none any more. */
@@ -98,11 +152,14 @@ export class FileCopy implements LaidOut {
         disk.rename(path(name), path(`moved ${file}`));
         moved.add(file);
       } else {
-        disk.unlink(path(name));
+        if (this.#options.keepsReplaced === true && isSortedFile(name)) this.#replaced.add(name);
+        else disk.unlink(path(name));
         this.#sizes.delete(file);
       }
     }
     for (const [name, file] of ids) {
+      // After a crash, the number of a file that no state has listed is used again.
+      if (this.#replaced.delete(name)) disk.unlink(path(name));
       if (moved.has(file)) disk.rename(path(`moved ${file}`), path(name));
       else if (!this.#sizes.has(file)) {
         disk.close(disk.create(path(name)));

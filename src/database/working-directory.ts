@@ -1,12 +1,14 @@
 /**
  * The local working directory of a node whose log is in a database. It is only a copy, which the next start makes
- * again, here or elsewhere. Commands on this machine find the node by the directory's name.
+ * again, here or elsewhere, except for the sorted files that it finds. Commands on this machine find the node by the directory's name.
  */
-import { lstatSync, mkdirSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir, uptime } from "node:os";
 import { join, resolve } from "node:path";
 import { MaceKenError, messageOf } from "../base/error.ts";
-import { isLockFile } from "../log/disk/data-directory.ts";
+import { wallMs } from "../base/timers-node.ts";
+import { bootName, isLockFile } from "../log/disk/data-directory.ts";
+import { isSortedFile } from "../log/disk/file-names.ts";
 
 /** At most this many processes on one machine can own or follow a node. */
 export const maxWorkingDirectories = 16;
@@ -41,7 +43,34 @@ export function unusable(path: string, why: string, cause?: unknown): MaceKenErr
   });
 }
 
-/** The caller must have locked the directory. */
-export function clearWorkingDirectory(path: string): void {
-  for (const name of readdirSync(path)) if (!isLockFile(name)) rmSync(join(path, name), { recursive: true });
+/**
+ * The caller must have locked the directory. With `keepsSorted`, sorted files stay if they were written since the machine has
+ * started. The working copy is never synced, so older ones may have holes.
+ */
+export function clearWorkingDirectory(path: string, keepsSorted: boolean): void {
+  const boot = keepsSorted ? currentBoot() : undefined;
+  const marker = join(path, bootName);
+  const isSameBoot = boot !== undefined && readIfThere(marker) === boot;
+  const stays = (name: string): boolean =>
+    isLockFile(name) || (isSameBoot && (isSortedFile(name) || name === bootName));
+  for (const name of readdirSync(path)) if (!stays(name)) rmSync(join(path, name), { recursive: true });
+  if (boot === undefined || isSameBoot) return;
+  try {
+    writeFileSync(marker, boot);
+  } catch {
+    // Without the marker, the next start fetches all files.
+  }
+}
+
+/** Identifies this run of the operating system. Outside Linux it is the time of the boot, which changes when the clock is set. */
+function currentBoot(): string {
+  return readIfThere("/proc/sys/kernel/random/boot_id") ?? String(Math.round((wallMs() / 1_000 - uptime()) / 10));
+}
+
+function readIfThere(path: string): string | undefined {
+  try {
+    return readFileSync(path, "utf8");
+  } catch {
+    return undefined;
+  }
 }

@@ -28,6 +28,7 @@ import {
   warningNote,
 } from "./start/upgrade-facts.ts";
 import {
+  kindsRecordFormat,
   requireKnownRecordFormat,
   readChannel,
   readHeadBeginning,
@@ -57,15 +58,25 @@ export function readSnapshotBeginning(reader: Reader): Record<"turn" | "lastId" 
  * Yields the turn of each record, the time since the turn before, and the offset of the record's end, without decoding
  * the rest.
  */
-export function* turnsIn(records: Uint8Array): Generator<{ turn: number; elapsedMs: number; end: number }, void> {
+export function* turnsIn(
+  records: Uint8Array,
+): Generator<Pick<RecordHead, "turn" | "elapsedMs" | "format"> & { end: number }, void> {
   const reader = new Reader(records);
   while (!reader.done) {
     const end = reader.at + 4 + reader.u32();
     const patchBytes = reader.u32();
-    const { turn, elapsedMs } = readHeadBeginning(new Reader(records, reader.at + patchBytes, end));
-    yield { turn, elapsedMs, end };
+    const { turn, elapsedMs, format } = readHeadBeginning(new Reader(records, reader.at + patchBytes, end));
+    yield { turn, elapsedMs, format, end };
     reader.at = end;
   }
+}
+
+/** Whether a log has the format in which a state can list sorted files. `firstChunk`: of its snapshot. Decodes no patch. */
+export function mayListSorted(firstChunk: Uint8Array | undefined, appends: Iterable<{ bytes: Uint8Array }>): boolean {
+  if (firstChunk !== undefined && new Reader(firstChunk).uint() >= kindsRecordFormat) return true;
+  for (const { bytes } of appends)
+    for (const { format = 0 } of turnsIn(bytes)) if (format >= kindsRecordFormat) return true;
+  return false;
 }
 
 /** The heads of several records. The first record must begin a run of the process, or follow a snapshot. */

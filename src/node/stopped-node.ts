@@ -87,6 +87,7 @@ export class StoppedNode {
       },
       snapshot: () => Promise.resolve(),
       status: () => ({}),
+      isStopped: true,
     });
   }
 

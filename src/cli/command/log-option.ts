@@ -3,9 +3,13 @@
  * command reads a copy of the log, or asks the node if it runs on this machine. `withNode` finds the logs that a
  * command line means.
  */
+import type { ReadCopyOptions } from "../../database/read-copy.ts";
 import type { CommandInput, CommandSpec, OptionSpec } from "./command.ts";
 import type { NodeLogs } from "./each-part.ts";
 import type { LogLocation } from "../../node/stopped-node.ts";
+
+/** What a command needs of a log that is in a database. */
+export type CopyNeeds = Pick<ReadCopyOptions, "orStandby" | "skipsSorted">;
 
 /** For each directory that holds only a copy of a log, the location of the original in its database. */
 export const copiedLogs = new Map<string, Extract<LogLocation, { readonly url: string }>>();
@@ -35,12 +39,12 @@ export function withLogOption(command: CommandSpec): CommandSpec {
 /**
  * Calls `action` with the node that DIR and --log name, as a list of one or more parts. A single log is copied from its
  * database once, for the whole command. The logs of several parts are left there, and `withDirectory` copies each when
- * it is needed. `orStandby`: see `readCopy`.
+ * it is needed.
  */
 export async function withNode<T>(
   input: CommandInput,
   action: (node: NodeLogs) => Promise<T>,
-  orStandby = false,
+  needs: CopyNeeds = {},
 ): Promise<T> {
   const { nameOfLog, partsAt } = await import("./each-part.ts");
   const { log } = input.values;
@@ -50,22 +54,26 @@ export async function withNode<T>(
     return action({ whole, log, parts: whole.places.map((location, index) => ({ index, place: location })) });
   const inDirectory = (location: string): Promise<T> =>
     action({ whole, log: undefined, parts: [{ index: undefined, place: location }] });
-  return withDirectory(log === undefined ? given : await nameOfLog(given, log), log, inDirectory, orStandby);
+  return withDirectory(log === undefined ? given : await nameOfLog(given, log), log, inDirectory, needs);
 }
 
 /**
  * Calls `action` with a directory in which the log can be read: `location` itself, or with `log` the working directory of
- * that node, or a copy that is removed afterwards. `orStandby`: see `readCopy`.
+ * that node, or a copy that is removed afterwards.
  */
 export async function withDirectory<T>(
   location: string,
   log: string | undefined,
   action: (directory: string) => Promise<T>,
-  orStandby = false,
+  needs: CopyNeeds = {},
 ): Promise<T> {
   if (log === undefined) return action(location);
   const { readCopy } = await import("../../database/read-copy.ts");
-  const copy = await readCopy(log, location, orStandby);
+  const { ByteProgress } = await import("./byte-progress.ts");
+  const progress = new ByteProgress("fetched from the database");
+  const copy = await readCopy(log, location, { ...needs, onFetched: (bytes) => progress.set(bytes) }).finally(() =>
+    progress.end(),
+  );
   copiedLogs.set(copy.directory, { url: log, node: location });
   try {
     return await action(copy.directory);

@@ -5,6 +5,7 @@
 import { resolve } from "node:path";
 import type { Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { ByteProgress } from "./byte-progress.ts";
 import type { CommandInput } from "./command.ts";
 
 export interface TargetDirectory {
@@ -32,7 +33,9 @@ export async function withTarget<T>(
   }
   const { findDatabase, OwnedLog } = await import("../../database/owned-log.ts");
   const found = await findDatabase(log, location, 0);
-  const owned = await OwnedLog.open(found, () => {}, acceptsLoss);
+  const progress = new ByteProgress("fetched from the database");
+  const onFetched = (bytes: number): void => progress.set(bytes);
+  const owned = await OwnedLog.open(found, () => {}, acceptsLoss, onFetched).finally(() => progress.end());
   const { disk } = owned;
   try {
     const done = await action({

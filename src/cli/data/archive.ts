@@ -1,9 +1,12 @@
 /** `maceken archive`: lists the turns and times that can be restored from an archive. Changes nothing. */
 import { openStore } from "../../archive/archive-location.ts";
 import { checkArchive } from "../../archive/check-archive.ts";
+import type { ObjectStore } from "../../archive/object-store.ts";
 import { type Period, periodsOf } from "../../archive/periods.ts";
 import { gapsBetween, minLagMs, type Stretch, stretchesIn, wholeNodeOf } from "../../archive/stretches.ts";
+import type { MaceKenError } from "../../base/error.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
+import { ByteProgress } from "../command/byte-progress.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { print, printError, printJson, table } from "../command/output.ts";
@@ -24,6 +27,7 @@ export const command: CommandSpec = {
     "markers. If the store refuses to delete, the node reports it and continues to archive.",
     "An archive is a quarter larger than the log (maceken_log_bytes_total). A node that works all day uploads 8,640 objects, and",
     "one more for every 8 MiB of log: about 5 cents at Amazon. An idle node uploads nothing.",
+    "Each sorted file with sleeping keys is uploaded once, also those that merges write, in objects of 8 MiB.",
   ].join("\n"),
   arguments: [{ name: "ARCHIVE", help: "what the node was given with --archive: a directory, or s3://BUCKET/PREFIX" }],
   options: {
@@ -38,7 +42,8 @@ async function run(input: CommandInput): Promise<number> {
   const store = openStore(input.arguments["ARCHIVE"]!);
   const stretches = await stretchesIn(store);
   const gaps = gapsBetween(stretches);
-  const problems = input.flags["verify"] === true ? await checkArchive(store, stretches) : [];
+  const problems = input.flags["verify"] === true ? await verify(store, stretches) : [];
+  const sortedBytes = await sortedBytesByFolder(store, stretches);
   const parts = nodesInParts(stretches);
   if (input.flags["json"] === true)
     await printJson({
@@ -49,6 +54,7 @@ async function run(input: CommandInput): Promise<number> {
         from: { turn: each.from.turn, at: timeOf(each.from.ms) },
         to: { turn: each.to.turn, at: timeOf(each.to.ms) },
         bytes: sizeOf(each),
+        ...(sortedBytes.has(each.folder) && { sortedBytes: sortedBytes.get(each.folder) }),
       })),
       gaps: gaps.map(({ node, after, before }) => ({
         name: node,
@@ -61,6 +67,8 @@ async function run(input: CommandInput): Promise<number> {
   else {
     if (stretches.length === 0) await print(`there is nothing to restore in ${store.shown}\n`);
     else await print(table(["NODE", "DATA ID", "FROM TURN", "TO TURN", "FROM", "TO", "LOG"], stretches.map(row)));
+    const allSortedBytes = [...sortedBytes.values()].reduce((sum, bytes) => sum + bytes, 0);
+    if (allSortedBytes > 0) await print(`sorted files, with sleeping keys: ${readableBytes(allSortedBytes)}\n`);
     for (const node of parts) await print(formatNodeTimes(node));
     for (const { node, after, before } of gaps)
       await print(
@@ -69,6 +77,19 @@ async function run(input: CommandInput): Promise<number> {
     for (const problem of problems) printError(problem, false);
   }
   return problems.length === 0 ? exitCode.ok : exitCodeOf(problems[0]);
+}
+
+async function verify(store: ObjectStore, stretches: readonly Stretch[]): Promise<MaceKenError[]> {
+  const progress = new ByteProgress("checked");
+  return checkArchive(store, stretches, (bytes) => progress.add(bytes)).finally(() => progress.end());
+}
+
+/** Has only the folders with sorted files. */
+async function sortedBytesByFolder(store: ObjectStore, stretches: readonly Stretch[]): Promise<Map<string, number>> {
+  const sizes = new Map<string, number>();
+  for (const folder of new Set(stretches.map((each) => each.folder)))
+    for (const { bytes } of await store.list(folder, "sorted-")) sizes.set(folder, (sizes.get(folder) ?? 0) + bytes);
+  return sizes;
 }
 
 /** The times at which the archive has all parts of a node. */

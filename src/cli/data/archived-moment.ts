@@ -6,7 +6,7 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { openStore } from "../../archive/archive-location.ts";
-import { fetchAnswers, fetchMoment } from "../../archive/fetch-moment.ts";
+import { fetchAnswers, fetchMoment, fetchSorted } from "../../archive/fetch-moment.ts";
 import type { ObjectStore } from "../../archive/object-store.ts";
 import { periodsOf } from "../../archive/periods.ts";
 import {
@@ -23,6 +23,7 @@ import { readManifest } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { readDirectory } from "../../observe/log/read-directory.ts";
+import { ByteProgress } from "../command/byte-progress.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart } from "../command/each-part.ts";
 import { parseMoment } from "../command/moment-option.ts";
@@ -44,7 +45,7 @@ export interface ArchivedMoment {
   readonly completeUntilMs: number;
   /** The marks after the last turn. */
   readonly peers: ReadonlyMap<string, PeerMarks>;
-  /** Fetches the answer files that the state refers to. Call this before the directory is copied. */
+  /** Fetches the answer files and sorted files that the state refers to. Call this before the directory is copied. */
   complete(kernel: KernelView): Promise<void>;
 }
 
@@ -139,7 +140,14 @@ async function fetchOne(
     last: withLaterParts(all, stretch, newest.to),
     completeUntilMs: stretch.to.turn === fetched.turn ? fetched.ms : Infinity,
     peers: isLast || !hasPeers ? new Map() : await lastMarks(store, newest, dirname(directory)),
-    complete: ({ state }) => fetchAnswers(store, stretch, fetched, state.answers?.files.keys() ?? [], disk, directory),
+    async complete({ state }) {
+      await fetchAnswers(store, stretch, fetched, state.answers?.files.keys() ?? [], disk, directory);
+      const progress = new ByteProgress("fetched from the archive");
+      const listed = state.sorted?.files ?? [];
+      await fetchSorted(store, stretch, listed, disk, directory, (bytes) => progress.add(bytes)).finally(() =>
+        progress.end(),
+      );
+    },
   };
 }
 

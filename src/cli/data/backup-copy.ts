@@ -3,7 +3,8 @@
  * renamed when it is durable, so an interrupted backup is never mistaken for a complete one.
  *
  * All parts that run on this machine take their snapshots before the first log is copied. Each copy then has the turns around
- * one common instant, and a restore finds a consistent cut through them (parts-cut.ts).
+ * one common instant, and a restore finds a consistent cut through them (parts-cut.ts). Sorted files take long, so they are
+ * only pinned while the logs are copied, and follow afterwards (backup-sorted.ts).
  */
 import { existsSync, rmSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
@@ -12,7 +13,6 @@ import { clearUnfinished, copyDirectory, type Copied } from "../../log/reading/c
 import { lockDirectory, type DirectoryLock } from "../../log/disk/directory-lock-node.ts";
 import { ensureDirectory } from "../../log/disk/data-directory.ts";
 import type { Disk } from "../../log/disk/disk.ts";
-import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { listPastFiles } from "../../log/disk/file-names.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
@@ -26,9 +26,11 @@ import { identityName } from "../../transport/identity-node.ts";
 import type { CommandSpec } from "../command/command.ts";
 import type { NodeLogs } from "../command/each-part.ts";
 import { usage } from "../command/parse.ts";
+import { atOneInstant, flushSorted, SortedBackup } from "./backup-sorted.ts";
 import { mapParts } from "./map-parts.ts";
 import { findCut } from "./parts-cut.ts";
 import { isOfParts, writePartsFile } from "./parts-files.ts";
+import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
 
 export interface BackupCopy {
   readonly parts: readonly CopiedPart[];
@@ -49,10 +51,12 @@ export interface CopiedPart extends Copied {
 
 /** A part may take another snapshot just before it is copied. Its copy then begins too late for a cut, and the backup is retried. */
 const maxAttempts = 3;
+/** It is also retried if the node has written and replaced a sorted file before it could be pinned. */
+const maxAttemptsToPin = 10;
 
 /** Errors: MK_USAGE, MK_DIRECTORY_NOT_EMPTY, and those of reading and writing a log. */
 export async function backUp(command: CommandSpec, node: NodeLogs, target: string): Promise<BackupCopy> {
-  const disk = new NodeDisk();
+  const disk = new PinningDisk();
   const { whole, log } = node;
   // If both the node and the target are wrong, the order of these checks decides the exit code, which scripts rely on.
   if (whole !== undefined) assertNew(target);
@@ -60,39 +64,64 @@ export async function backUp(command: CommandSpec, node: NodeLogs, target: strin
   assertNew(target);
   const local = await localDirectories(node);
   const erasing = await awaitErasures(local);
+  const isFlushed = await flushSorted(disk, local);
   const statuses = await awaitDurable(local);
   let snapshots = await takeSnapshots(node);
+  /** Returns undefined if another attempt is needed. */
+  const tryOnce = async (source: NodeLogs, partial: string, attempt: number): Promise<BackupCopy | undefined> => {
+    if (whole !== undefined) clearPartialParts(disk, partial);
+    for (const directory of local) disk.pin(directory);
+    const { copies, mayHaveErased } = await copyParts(command, disk, source, snapshots, statuses, partial);
+    const directories = copies.map(({ to }) => to);
+    const { fits, turns } =
+      whole === undefined ? { fits: true, turns: [copies[0]!.part.turn] } : findCut(whole.name, directories);
+    const mayChange = log !== undefined || copies.some(({ part }) => part.running);
+    if (!fits && mayChange && attempt < maxAttempts) return undefined;
+    const sorted = await SortedBackup.plan(
+      disk,
+      copies.map(({ part, from, to }, index) => ({ from, to, lastTurn: part.turn, cutTurn: turns[index]! })),
+    );
+    if (!sorted.isPinned && mayChange && attempt < maxAttemptsToPin) return undefined;
+    const sortedBytes = sorted.copy();
+    if (whole !== undefined) writePartsFile(disk, partial, whole.name, copies.length);
+    const parts = copies.map(({ part }, index) => ({
+      ...part,
+      turn: turns[index]!,
+      bytes: part.bytes + sortedBytes[index]!,
+    }));
+    return { parts, mayHaveErased: mayHaveErased || !isFlushed, fits, erasing };
+  };
   return withPartial(disk, target, async (partial) => {
-    if (whole === undefined)
-      return { ...(await copyParts(command, disk, node, snapshots, statuses, partial)), fits: true, erasing };
-    const directories = node.parts.map((_, index) => partDirectory(partial, index));
     for (let attempt = 1; ; attempt++) {
-      clearPartialParts(disk, partial);
-      const { parts: copies, mayHaveErased } = await copyParts(command, disk, node, snapshots, statuses, partial);
-      const { fits, turns } = findCut(whole.name, directories);
-      const mayChange = log !== undefined || copies.some(({ running }) => running);
-      if (fits || !mayChange || attempt === maxAttempts) {
-        writePartsFile(disk, partial, whole.name, copies.length);
-        return { parts: copies.map((copy, index) => ({ ...copy, turn: turns[index]! })), fits, erasing, mayHaveErased };
-      }
+      const copy = await atOneInstant(node, local, (source) => tryOnce(source, partial, attempt)).finally(() =>
+        disk.unpin(),
+      );
+      if (copy !== undefined) return copy;
       snapshots = await takeSnapshots(node);
     }
   });
 }
 
+/** The copy of one part's log, still without sorted files. */
+interface LogCopy {
+  readonly part: CopiedPart;
+  readonly from: string;
+  readonly to: string;
+}
+
 /** A part that is not running stays locked until all parts are copied, so that it cannot start in between. */
 async function copyParts(
   command: CommandSpec,
-  disk: Disk,
+  disk: PinningDisk,
   node: NodeLogs,
   snapshots: Snapshots,
   statuses: Statuses,
   partial: string,
-): Promise<Pick<BackupCopy, "parts" | "mayHaveErased">> {
+): Promise<{ readonly copies: readonly LogCopy[]; readonly mayHaveErased: boolean }> {
   let mayHaveErased = false;
   const locks: (DirectoryLock | undefined)[] = [];
   try {
-    const parts = await mapParts(node, async (directory, index) => {
+    const copies = await mapParts(node, async (directory, index): Promise<LogCopy> => {
       const original = openOriginal(command, disk, directory);
       const lock = await lockUnlessRunning(original.directory);
       // A copy from a database is removed as soon as this part is done.
@@ -105,9 +134,9 @@ async function copyParts(
       const copied = await copyLog(disk, original, to, running, status !== undefined && hasKeys(status));
       if (!isPurged(disk, to, original.manifest, status)) mayHaveErased = true;
       const history = hasHistory(disk, original.directory, snapshots.get(original.directory));
-      return { name: original.manifest.name, ...copied, running, history };
+      return { part: { name: original.manifest.name, ...copied, running, history }, from: original.directory, to };
     });
-    return { parts, mayHaveErased };
+    return { copies, mayHaveErased };
   } finally {
     for (const lock of locks) await lock?.release();
   }
@@ -286,7 +315,7 @@ async function withPartial<T>(disk: Disk, target: string, fill: (partial: string
 }
 
 function copyLog(
-  disk: Disk,
+  disk: PinningDisk,
   { directory: from, manifest }: Original,
   to: string,
   isRunning: boolean,
@@ -297,7 +326,9 @@ function copyLog(
   const copy = (): Copied => {
     clearPartialLog(disk, to, [identityName]);
     const made = (turn: number): Manifest => ({ ...manifest, backup: { turn, wallMs: Date.now() } });
-    return copyDirectory(disk, { from, to, salt: manifest.salt, also, omitsReplaced, manifest: made });
+    const onSegmentRead = (): void => disk.pin(from);
+    disk.pin(from);
+    return copyDirectory(disk, { from, to, salt: manifest.salt, also, omitsReplaced, onSegmentRead, manifest: made });
   };
   return whileRunning(from, copy, async () => isRunning);
 }

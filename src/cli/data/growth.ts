@@ -170,7 +170,7 @@ async function readIfThere(
   read: (directory: string) => string | undefined,
 ): Promise<string | undefined> {
   try {
-    return await withDirectory(location, log, async (directory) => read(directory));
+    return await withDirectory(location, log, async (directory) => read(directory), { skipsSorted: true });
   } catch (error) {
     if (isUnreadable(error)) return undefined;
     throw error;

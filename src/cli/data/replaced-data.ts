@@ -8,6 +8,7 @@ import { withLogErrors } from "../../log/disk/log-error.ts";
 import { copyAsItIs, isUnfinished, markUnfinished } from "../../log/reading/copy-directory.ts";
 import { partDirectory, readParts } from "../../node/discovery/parts-directory.ts";
 import { identityName } from "../../transport/identity-node.ts";
+import { ByteProgress } from "../command/byte-progress.ts";
 import type { CommandInput } from "../command/command.ts";
 import { finishParts } from "./parts-files.ts";
 
@@ -46,8 +47,10 @@ export function assertWritable(disk: Disk, path: string, remedy?: string): void 
 /** Copies the logs in the directories `old`, one for each part, into a backup at `path`. The backup is durable on return. */
 export function keepReplaced(name: string, old: readonly string[], path: string): void {
   const disk = new NodeDisk();
+  const progress = new ByteProgress("of the old data saved");
   const copy = (from: string, to: string): void => {
-    copyAsItIs(disk, { from, to, also: [identityName], wallMs: Date.now() });
+    copyAsItIs(disk, { from, to, also: [identityName], wallMs: Date.now() }, (bytes) => progress.add(bytes));
+    progress.end();
     disk.syncDirectoryNow(dirname(to));
   };
   withLogErrors(() => {

@@ -4,6 +4,7 @@
  */
 import { readDirectory } from "../../observe/log/read-directory.ts";
 import type { GrowthPlan } from "./growth.ts";
+import { requireIntactFiles } from "./listed-files.ts";
 import { assertComplete, type Restored, type RestoreSource, whatIsLost, wrongPart } from "./restore-report.ts";
 import type { ReadyLog, WrittenLog } from "./restore-target.ts";
 
@@ -23,14 +24,18 @@ export interface RestorePlan {
 /** `keyFiles`: the names of the files with the node's key. Errors: MK_PARTS_DIFFER, and those of reading a log. */
 export async function planCopy(source: RestoreSource, keyFiles: readonly string[]): Promise<RestorePlan> {
   const { directory, manifest, archived } = source;
-  const { view } = readDirectory(directory).kernel;
+  const { kernel, sorted: reader } = readDirectory(directory);
+  reader.close();
+  const { view } = kernel;
   if (view.state.part !== undefined) throw wrongPart(source, view.state.part, true);
   assertComplete(manifest, view.executed);
   await archived?.complete(view);
+  const sorted = view.state.sorted?.files ?? [];
+  requireIntactFiles(directory, sorted);
   return {
     turns: [view.executed],
     time: { at: manifest.backup === undefined ? null : new Date(manifest.backup.wallMs).toISOString() },
     forPeers: { peers: whatIsLost(view, archived) },
-    withLogs: (action) => action([{ directory, manifest, also: keyFiles }]),
+    withLogs: (action) => action([{ directory, manifest, also: keyFiles, sorted }]),
   };
 }

@@ -12,14 +12,15 @@ import { MaceKenError } from "../../base/error.ts";
 import { nameOfPart } from "../../base/part.ts";
 import { ensureDirectory, isLockFile, partsName, readManifest } from "../../log/disk/data-directory.ts";
 import { requireUnlocked, type DirectoryLock, lockDirectory } from "../../log/disk/directory-lock-node.ts";
-import type { Disk } from "../../log/disk/disk.ts";
+import { type Disk, DiskError, pathIn, sizeOfFile } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
-import { isLogFile } from "../../log/disk/file-names.ts";
-import { withLogErrors } from "../../log/disk/log-error.ts";
+import { isLogFile, listLogFiles, sortedName } from "../../log/disk/file-names.ts";
+import { logFailure, withLogErrors } from "../../log/disk/log-error.ts";
 import { type Manifest, manifestName, unfinishedName } from "../../log/disk/manifest.ts";
 import {
   clearUnfinished,
   copyDirectory,
+  copyInSteps,
   isUnfinished,
   markFinished,
   markUnfinished,
@@ -28,6 +29,7 @@ import { partDirectory, readParts } from "../../node/discovery/parts-directory.t
 import { crashNoteName } from "../../node/process/crash-note-file.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
 import { identityName } from "../../transport/identity-node.ts";
+import { ByteProgress } from "../command/byte-progress.ts";
 import type { CommandInput } from "../command/command.ts";
 import { type TargetDirectory, withTarget, withTargets } from "../command/target-directory.ts";
 import { type GrowthPlan, markReplaced } from "./growth.ts";
@@ -51,6 +53,8 @@ export interface ReadyLog {
   readonly manifest: Manifest;
   /** The names of the files with the node's key. */
   readonly also: readonly string[];
+  /** The sorted files that the state lists. Default: all in the directory. */
+  readonly sorted?: readonly { readonly number: number }[];
   /** The incarnation in the log's state, if the node keeps it. Otherwise the first start applies a new one. */
   readonly incarnation?: string;
 }
@@ -125,7 +129,9 @@ class DirectoryTarget implements RestoreTarget {
       for (const lock of locks.splice(1)) await lock.release();
       if (involvesParts)
         for (const entry of this.#entries().filter(isOfParts)) rmSync(join(directory, entry), { recursive: true });
-      const parts = logDirectories(directory, this.#count).map((to, index) => writeLog(disk, to, logs[index]!));
+      const parts: WrittenLog[] = [];
+      for (const [index, to] of logDirectories(directory, this.#count).entries())
+        parts.push(await writeLog({ disk, directory: to, store: async () => {} }, logs[index]!));
       if (this.#count > 1) finishParts(disk, directory, this.#name, this.#count);
       return { directory, parts, replaced };
     } finally {
@@ -230,7 +236,7 @@ class DatabaseTarget implements RestoreTarget {
         options,
       );
       const parts = involvesParts ? await this.#writeOtherParts(oldCount, logs) : [];
-      parts[0] = writeLog(first.disk, first.directory, logs[0]!);
+      parts[0] = await writeLog(first, logs[0]!);
       return { directory: first.shown, parts, replaced };
     };
     const withLock = async (first: TargetDirectory): Promise<WrittenNode> => {
@@ -276,18 +282,19 @@ class DatabaseTarget implements RestoreTarget {
   /** Stores the new number of parts, and writes all logs but that of part 0. Returns them by the index of their part. */
   async #writeOtherParts(oldCount: number, logs: readonly ReadyLog[]): Promise<WrittenLog[]> {
     const { replacePartsInDatabase } = await import("../../node/discovery/parts-table.ts");
-    for (let index = oldCount; index < this.#count; index++) await this.#withPart(index, clearLog);
+    for (let index = oldCount; index < this.#count; index++)
+      await this.#withPart(index, async ({ disk, directory }) => withLogErrors(() => clearLog(disk, directory)));
     await replacePartsInDatabase(this.#log, this.#name, this.#count);
     const parts: WrittenLog[] = [];
     for (let index = this.#count - 1; index > 0; index--)
-      parts[index] = await this.#withPart(index, (disk, directory) => writeLog(disk, directory, logs[index]!));
+      parts[index] = await this.#withPart(index, (target) => writeLog(target, logs[index]!));
     return parts;
   }
 
-  #withPart<T>(index: number, action: (disk: Disk, directory: string) => T): Promise<T> {
-    const run = async ({ disk, directory }: TargetDirectory): Promise<T> => {
-      ensureDirectory(disk, directory);
-      return withLogErrors(() => action(disk, directory));
+  #withPart<T>(index: number, action: (target: TargetDirectory) => Promise<T>): Promise<T> {
+    const run = async (target: TargetDirectory): Promise<T> => {
+      ensureDirectory(target.disk, target.directory);
+      return action(target);
     };
     return withTarget(this.#inputFor(index), run, { acceptsLoss: true });
   }
@@ -329,11 +336,45 @@ function clearLog(disk: Disk, directory: string): void {
   clearUnfinished(disk, directory, [identityName, crashNoteName]);
 }
 
+type LogTarget = Pick<TargetDirectory, "disk" | "directory" | "store">;
+
 /** Copies a log into a directory that is missing or has been cleared, and gives it the manifest of a restored node. */
-function writeLog(disk: Disk, to: string, { directory: from, manifest, also, incarnation }: ReadyLog): WrittenLog {
+async function writeLog(target: LogTarget, log: ReadyLog): Promise<WrittenLog> {
+  const { disk, directory: to } = target;
+  const { directory: from, manifest, also, incarnation } = log;
+  const sortedBytes = await writeSortedFiles(target, log);
   const { backup: _, ...kept } = manifest;
   const restoredAs = incarnation ?? newIncarnation();
   const restored = (): Manifest => ({ ...kept, born: true, restoredAs });
   const { bytes } = withLogErrors(() => copyDirectory(disk, { from, to, salt: kept.salt, also, manifest: restored }));
-  return { bytes, incarnation: restoredAs };
+  return { bytes: bytes + sortedBytes, incarnation: restoredAs };
+}
+
+/** Changes for a database wait in memory until they are stored. */
+const maxUnstoredBytes = 8 * 1024 * 1024;
+
+/** Returns their size. */
+async function writeSortedFiles({ disk, directory: to, store }: LogTarget, log: ReadyLog): Promise<number> {
+  const from = log.directory;
+  const files = log.sorted ?? withLogErrors(() => listLogFiles(disk, from).sorted);
+  const names = files.map(({ number }) => sortedName(number));
+  const totalBytes = withLogErrors(() => names.reduce((sum, name) => sum + sizeOfFile(disk, pathIn(from, name)), 0));
+  const progress = new ByteProgress("written", totalBytes);
+  let unstoredBytes = 0;
+  try {
+    markUnfinished(disk, to);
+    for (const name of names)
+      for (const bytes of copyInSteps(disk, pathIn(from, name), pathIn(to, name))) {
+        progress.add(bytes);
+        unstoredBytes += bytes;
+        if (unstoredBytes < maxUnstoredBytes) continue;
+        await store();
+        unstoredBytes = 0;
+      }
+    return totalBytes;
+  } catch (error) {
+    throw error instanceof DiskError ? logFailure(error) : error;
+  } finally {
+    progress.end();
+  }
 }

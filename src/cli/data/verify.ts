@@ -1,7 +1,10 @@
 /** `maceken verify`: reads everything in a data directory's log and reports any damage. Changes nothing. */
 import { MaceKenError } from "../../base/error.ts";
 import { nameOfPart } from "../../base/part.ts";
-import { NodeDisk } from "../../log/disk/disk-node.ts";
+import type { SortedFileId } from "../../base/sorted-files.ts";
+import { lockOwner } from "../../log/disk/directory-lock-node.ts";
+import { listLogFiles } from "../../log/disk/file-names.ts";
+import { withLogErrors } from "../../log/disk/log-error.ts";
 import { verifyLog, type FileReport, type LogReport } from "../../log/reading/verify.ts";
 import { misplacedPart } from "../../node/discovery/parts-directory.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
@@ -9,13 +12,17 @@ import { inPart, type NodeLogs, type PartLog } from "../command/each-part.ts";
 import { withDirectory, withNode } from "../command/log-option.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { print, printError, printJson, table, errorAsJson } from "../command/output.ts";
-import { requireDirectory } from "../../observe/log/read-directory.ts";
+import { requireDirectory, whileRunning } from "../../observe/log/read-directory.ts";
+import { checkListedFiles, sortedViewOf } from "./listed-files.ts";
+import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
 
 export const command: CommandSpec = {
   name: "verify",
   summary: "check a data directory for damage",
-  description:
+  description: [
     "Applies the same checks as a start. While the node is running, the end of the log may look cut off: that is not damage.",
+    "It also reads the sorted files with the sleeping keys, which a start does not, and names the keys that any damage concerns.",
+  ].join("\n"),
   arguments: [{ name: "DIR", help: "the data directory" }],
   options: { json: { type: "boolean", help: "print JSON" } },
   example: "maceken verify ./bank-data",
@@ -23,9 +30,14 @@ export const command: CommandSpec = {
 };
 
 const columns = ["FILE", "KIND", "BYTES", "USED", "GROUPS", "RECORDS", "LAST TURN", "REMARK"];
+const maxAttempts = 10;
 const unproved = "damage to the last group cannot be told from a write that a crash cut short";
 
-type Verified = LogReport & { readonly name: string };
+interface Verified extends LogReport {
+  readonly name: string;
+  /** The damaged ranges of sorted files that follow `problem`. */
+  readonly moreProblems?: readonly MaceKenError[];
+}
 
 async function run(input: CommandInput, node: NodeLogs): Promise<number> {
   const parts: Verified[] = [];
@@ -36,14 +48,15 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
   else {
     await print(table(columns, total.files.map(row)));
     if (total.problem === null) await print(formatSuccess(total, parts.length));
-    for (const { problem } of parts) if (problem !== null) printError(problem, false);
+    for (const { problem, moreProblems = [] } of parts)
+      for (const each of problem === null ? [] : [problem, ...moreProblems]) printError(each, false);
   }
   return total.problem === null ? exitCode.ok : exitCodeOf(total.problem);
 }
 
 /** An unreadable part becomes a problem in its report, so that the other parts are still checked. */
 async function verifyPart({ whole, log }: NodeLogs, { index, place }: PartLog): Promise<Verified> {
-  const reading = withDirectory(place, log, async (directory) => verifyDirectory(directory));
+  const reading = withDirectory(place, log, verifyDirectory);
   if (whole === undefined || index === undefined) return reading;
   const name = nameOfPart(whole.name, index);
   const report = await reading.catch((error: unknown): Verified => {
@@ -51,13 +64,56 @@ async function verifyPart({ whole, log }: NodeLogs, { index, place }: PartLog): 
     return { name, files: [], lastTurn: 0, lastGroup: 0, lastGroupProved: true, problem: error };
   });
   const problem = report.name === name ? report.problem : misplacedPart(place, report.name, name);
-  return { ...report, problem: inPart(index, problem) };
+  const moreProblems = report.moreProblems?.map((each) => inPart(index, each));
+  return { ...report, problem: inPart(index, problem), ...(moreProblems && { moreProblems }) };
 }
 
-function verifyDirectory(path: string): Verified {
-  const disk = new NodeDisk();
+async function verifyDirectory(path: string): Promise<Verified> {
+  const disk = new PinningDisk();
   const { directory, manifest } = requireDirectory(disk, path);
-  return { name: manifest.name, ...verifyLog(disk, directory, manifest.salt, manifest.born) };
+  const report = { name: manifest.name, ...verifyLog(disk, directory, manifest.salt, manifest.born) };
+  if (report.problem !== null || report.lastTurn === 0) return report;
+  try {
+    const listed = await pinListedFiles(disk, directory);
+    const unlisted = withLogErrors(() => listLogFiles(disk, directory)).sorted.flatMap(({ name, number }) => {
+      const sizeBytes = disk.pinnedBytes(directory, number);
+      return sizeBytes === undefined || listed.some((id) => id.number === number)
+        ? []
+        : [{ ...notListed, name, sizeBytes }];
+    });
+    const { reports, problems } = checkListedFiles(disk, directory, listed);
+    const [problem = null, ...moreProblems] = problems;
+    const files = [...report.files, ...reports.toReversed(), ...unlisted];
+    return { ...report, files, problem, ...(moreProblems.length > 0 && { moreProblems }) };
+  } finally {
+    disk.unpin();
+  }
+}
+
+const notListed: Omit<FileReport, "name" | "sizeBytes"> = {
+  kind: "sorted",
+  usedBytes: 0,
+  groups: 0,
+  marks: 0,
+  records: 0,
+  lastTurn: null,
+  remark: "the state does not list it: it is unfinished or replaced",
+};
+
+/** A running node may write and replace a file while its state is being loaded. So a file counts as missing only if two states list it. */
+async function pinListedFiles(disk: PinningDisk, directory: string): Promise<readonly SortedFileId[]> {
+  const { installRuntime } = await import("../../async/install.ts");
+  installRuntime();
+  const missed = new Set<number>();
+  for (let attempt = 1; ; attempt++) {
+    const { files } = await whileRunning(directory, () => sortedViewOf(directory, Infinity, disk));
+    const missing = files
+      .map(({ number }) => number)
+      .filter((number) => disk.pinnedBytes(directory, number) === undefined);
+    const isCertain = missing.every((number) => missed.has(number)) || (await lockOwner(directory)) === undefined;
+    if (isCertain || attempt === maxAttempts) return files;
+    for (const number of missing) missed.add(number);
+  }
 }
 
 /** Adds up the turns and groups of all parts. The problem is that of the first part that has one. */
@@ -73,7 +129,8 @@ function sumOf(name: string, parts: readonly Verified[]): Verified {
 }
 
 function asJson(report: Verified): object {
-  return { ...report, problem: report.problem && errorAsJson(report.problem) };
+  const moreProblems = report.moreProblems?.map((each) => errorAsJson(each));
+  return { ...report, problem: report.problem && errorAsJson(report.problem), moreProblems };
 }
 
 function formatSuccess({ name, lastTurn, lastGroup, lastGroupProved }: Verified, partCount: number): string {

@@ -183,9 +183,10 @@ function hasEnded(error: unknown): boolean {
 export function asUnknown(error: unknown, { command }: ControlRequest): unknown {
   if (!(error instanceof MaceKenError) || error.code !== "MK_NODE_SILENT") return error;
   const listCommand = `\`maceken ${command.split(" ")[0]!} ls DIR\``;
-  const remedy = hasEnded(error)
+  let remedy = hasEnded(error)
     ? `Start the node again and check the result (${listCommand}) before you repeat it.`
     : `${error.remedy} Check the result (${listCommand}) before you repeat it.`;
+  if (command === "compact") remedy = "Repeat the command when the node answers again. That does no harm.";
   return new MaceKenError("MK_NODE_SILENT", `${error.message}; it is not known whether \`${command}\` was done`, {
     details: error.details,
     remedy,

@@ -19,7 +19,7 @@ import type { EntryId } from "../../node/operators/listing.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart, type NodeInParts, type NodeLogs, type PartLog } from "../command/each-part.ts";
 import { exitCode } from "../command/exit-codes.ts";
-import { withNode } from "../command/log-option.ts";
+import { type CopyNeeds, withNode } from "../command/log-option.ts";
 import { errorAsJson } from "../command/output.ts";
 import { usage, wholeNumber } from "../command/parse.ts";
 import { ask, type NodeAnswer, type Done, operate, type Order } from "./ask.ts";
@@ -251,18 +251,20 @@ function partAt({ index, place }: PartLog): AskedPart {
   };
 }
 
-/** Makes a command's `run` from a function that gets the node which DIR and --log name. `orStandby`: see `readCopy`. */
+/** Makes a command's `run` from a function that gets the node which DIR and --log name. */
 export function onNode(
   action: (input: CommandInput, node: AskedNode) => Promise<void>,
-  { orStandby = false }: { readonly orStandby?: boolean } = {},
+  needs: CopyNeeds = {},
 ): CommandSpec["run"] {
   const run = async (input: CommandInput, { parts, log, whole }: NodeLogs): Promise<number> => {
     const names = parts.map(({ place }) => place);
     const asked =
-      log === undefined ? parts.map(partAt) : await (await import("./database-parts.ts")).partsWithLog(log, names);
+      log === undefined
+        ? parts.map(partAt)
+        : await (await import("./database-parts.ts")).partsWithLog(log, names, needs);
     const node = new AskedNode(asked, whole);
     await action(input, node);
     return node.end(input.flags["json"] === true);
   };
-  return (input) => withNode(input, (logs) => run(input, logs), orStandby);
+  return (input) => withNode(input, (logs) => run(input, logs), needs);
 }

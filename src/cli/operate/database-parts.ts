@@ -6,12 +6,16 @@ import { MaceKenError } from "../../base/error.ts";
 import { ownersOfLogs } from "../../database/read-copy.ts";
 import type { ControlRequest } from "../../node/operators/command-table.ts";
 import { callControl } from "../../node/operators/control-socket.ts";
-import { withDirectory } from "../command/log-option.ts";
+import { type CopyNeeds, withDirectory } from "../command/log-option.ts";
 import { ask, asUnknown, type NodeAnswer, type Done, operate, type Order } from "./ask.ts";
 import type { AskedPart } from "./asked-node.ts";
 
 /** `names` are those of the parts' logs. Errors: those of reading the database. */
-export async function partsWithLog(log: string, names: readonly string[]): Promise<AskedPart[]> {
+export async function partsWithLog(
+  log: string,
+  names: readonly string[],
+  { skipsSorted }: CopyNeeds = {},
+): Promise<AskedPart[]> {
   const owners = await ownersOfLogs(log, names);
   const local = [...owners.values()].flatMap(({ directory }) => directory ?? []);
   let relay: Promise<string | undefined> | undefined;
@@ -33,11 +37,11 @@ export async function partsWithLog(log: string, names: readonly string[]): Promi
           if (!hasCode(error, "MK_NODE_SILENT")) throw error;
         });
         if (answer !== undefined) return { answer: answer as T, running: true, unknownClasses: [] };
-        return withDirectory(name, log, (directory) => ask<T>(directory, request, app, timeoutMs));
+        return withDirectory(name, log, (directory) => ask<T>(directory, request, app, timeoutMs), { skipsSorted });
       },
       async operate<T>(action: (order: Order) => Promise<T>): Promise<Done<T>> {
         if ((await forward({ command: "status" })) === undefined)
-          return withDirectory(name, log, (directory) => operate(directory, action));
+          return withDirectory(name, log, (directory) => operate(directory, action), { skipsSorted: true });
         const order = async (request: ControlRequest): Promise<unknown> => {
           const answer = await forward(request).catch((error: unknown) => {
             throw asUnknown(error, request);

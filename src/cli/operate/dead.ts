@@ -47,7 +47,7 @@ export const command: CommandSpec = {
     json: { type: "boolean", help: "print JSON" },
   },
   example: "maceken dead retry ./bank-data 17",
-  run: onNode(run),
+  run: onNode(run, { skipsSorted: true }),
 };
 
 /** The size of a request to a node is limited, and a command line may contain more IDs than fit. */

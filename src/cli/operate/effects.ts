@@ -42,7 +42,7 @@ export const command: CommandSpec = {
     json: { type: "boolean", help: "print JSON" },
   },
   example: "maceken effects retry ./shop-data --effect sendMail",
-  run: onNode(run),
+  run: onNode(run, { skipsSorted: true }),
 };
 
 /** The size of a request to a node is limited. */

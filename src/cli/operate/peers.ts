@@ -26,7 +26,7 @@ export const command: CommandSpec = {
   ],
   options: { json: { type: "boolean", help: "print JSON" } },
   example: "maceken peers forget ./bank-data shipper",
-  run: onNode(run),
+  run: onNode(run, { skipsSorted: true }),
 };
 
 async function run(input: CommandInput, node: AskedNode): Promise<void> {

@@ -33,7 +33,7 @@ export const command: CommandSpec = {
   arguments: [{ name: "DIR", help: "the data directory" }],
   options: { json: { type: "boolean", help: "print JSON" } },
   example: "maceken status ./bank-data",
-  run: onNode(run, { orStandby: true }),
+  run: onNode(run, { orStandby: true, skipsSorted: true }),
 };
 
 async function run(input: CommandInput, node: AskedNode): Promise<void> {

@@ -50,7 +50,7 @@ async function keyInLog({ values: { log }, arguments: { DIR: node } }: CommandIn
   if (log === undefined) return undefined;
   const { readCopy } = await import("../../database/read-copy.ts");
   try {
-    const { directory, remove } = await readCopy(log, node!);
+    const { directory, remove } = await readCopy(log, node!, { skipsSorted: true });
     const key = keyInManifest(new NodeDisk(), directory);
     remove();
     return key === "" ? undefined : key;

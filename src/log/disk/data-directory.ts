@@ -24,11 +24,13 @@ const probeName = "maceken.probe";
 export const ownerName = "maceken.owner";
 /** A directory with this file is not a data directory: it holds one for each part of a node (node/discovery/parts-directory.ts). */
 export const partsName = "maceken.parts";
+/** In the working copy of a log in a database: says during which run of the machine its files were written. */
+export const bootName = "maceken.boot";
 /**
  * Files that a directory may contain and still count as empty: those that we create first, and those that file systems
  * put at their root.
  */
-const beginnings = new Set([temporaryName, probeName, ownerName, "lost+found"]);
+const beginnings = new Set([temporaryName, probeName, ownerName, bootName, "lost+found"]);
 /** Sockets of processes that use the directory, or used it when they were killed (shared-lock-node.ts). */
 export const lockFilePattern = /^maceken\.lock-(\d+)-(\d+)-[a-z0-9]+(\.new)?$/;
 

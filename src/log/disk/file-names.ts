@@ -54,8 +54,11 @@ function digits(value: number): string {
   return String(value).padStart(10, "0");
 }
 
+/** In a backup, and in a directory restored from one: has the turn for which the sorted files were filtered. */
+export const filteredName = "maceken.filtered";
+
 export function isLogFile(name: string): boolean {
-  return pattern.test(name) || pastPattern.test(name);
+  return pattern.test(name) || pastPattern.test(name) || name === filteredName;
 }
 
 export function isSortedFile(name: string): boolean {

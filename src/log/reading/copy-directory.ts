@@ -5,12 +5,12 @@
  * an interrupted copy is never taken for a data directory (K8). A running node can be copied: files may appear and
  * vanish meanwhile, so the result is either a whole prefix of the node's turns, or is found damaged and must be tried
  * again. The copy is checked in the same way as at a start. Whether the directory may be copied is for the caller to
- * decide.
+ * decide. The caller also copies the sorted files, because only the state says which of them count.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { readManifest, writeManifest } from "../disk/data-directory.ts";
-import { closeFile, pathIn, type Disk, withFile, writeWholeFile } from "../disk/disk.ts";
-import { blockName, isLogFile, listLogFiles, type NumberedFile } from "../disk/file-names.ts";
+import { closeFile, pathIn, type Disk, type DiskFile, writeWholeFile } from "../disk/disk.ts";
+import { blockName, filteredName, isLogFile, listLogFiles, type NumberedFile } from "../disk/file-names.ts";
 import { frameHeaderBytes, sealFrame } from "../format/group-format.ts";
 import { damaged } from "../disk/log-error.ts";
 import { manifestName, unfinishedName, type Manifest } from "../disk/manifest.ts";
@@ -29,6 +29,8 @@ export interface CopyOptions {
   readonly also: readonly string[];
   /** Leaves out the groups that the snapshot has replaced, which may hold data that were erased since. */
   readonly omitsReplaced?: boolean;
+  /** Called right after each segment has been read, while the files that its records list are still there. */
+  onSegmentRead?(): void;
   /** Makes the manifest of the copy, given its last turn. */
   manifest(turn: number): Manifest;
 }
@@ -59,6 +61,7 @@ export function copyDirectory(disk: Disk, options: CopyOptions): Copied {
   const answersNow = [...answers, ...listLogFiles(disk, from).answers].map(({ name }) => name);
   const names = [...also, ...new Set(answersNow)];
   if (snapshot !== null) names.push(newest!.name, ...snapshot.blocks.map(blockName));
+  if (disk.kind(pathIn(from, filteredName)) !== null) names.push(filteredName);
   for (const name of names) bytes += copyFile(disk, pathIn(from, name), pathIn(to, name));
   const { problem, lastTurn } = verifyLog(disk, to, salt);
   if (problem !== null) throw problem;
@@ -76,10 +79,11 @@ export function copyDirectory(disk: Disk, options: CopyOptions): Copied {
 export function copyAsItIs(
   disk: Disk,
   { from, to, also, wallMs }: Pick<CopyOptions, "from" | "to" | "also"> & { readonly wallMs: number },
+  onCopied?: (bytes: number) => void,
 ): void {
   markUnfinished(disk, to);
   clearUnfinished(disk, to, also);
-  const copy = (name: string): number => copyFile(disk, pathIn(from, name), pathIn(to, name));
+  const copy = (name: string): number => copyFile(disk, pathIn(from, name), pathIn(to, name), onCopied);
   for (const name of disk.list(from))
     if ((isLogFile(name) && !name.startsWith("free-")) || also.includes(name)) copy(name);
   disk.syncDirectoryNow(to);
@@ -131,11 +135,12 @@ export function clearUnfinished(disk: Disk, directory: string, also: readonly st
  */
 function copySegment(
   disk: Disk,
-  { from, to, salt }: CopyOptions,
+  { from, to, salt, onSegmentRead }: CopyOptions,
   { name, number: use }: NumberedFile,
   lastOmitted: number,
 ): number {
   const walk = new SegmentWalk(disk, salt, use, readSegment(disk, pathIn(from, name), null));
+  onSegmentRead?.();
   let length = 0;
   let omitted: Frame | undefined;
   for (let frame = walk.next(); frame !== null; frame = walk.next()) {
@@ -162,18 +167,33 @@ function copySegment(
 }
 
 /** Copies a file and returns its size. The content is durable on return, but the name is not. */
-export function copyFile(disk: Disk, from: string, to: string): number {
-  return withFile(disk, from, "read", (file) => {
-    const size = disk.size(file);
-    writeWholeFile(disk, to, pieces());
-    return size;
-    function* pieces(): Iterable<Uint8Array> {
-      for (let at = 0; at < size; at += pieceBytes) {
-        const piece = new Uint8Array(Math.min(pieceBytes, size - at));
-        if (disk.read(file, at, piece) !== piece.length)
-          throw new MaceKenError("MK_LOG_READ_FAILED", `${from} was cut short while it was being read`);
-        yield piece;
-      }
+export function copyFile(disk: Disk, from: string, to: string, onCopied?: (bytes: number) => void): number {
+  let total = 0;
+  for (const bytes of copyInSteps(disk, from, to)) {
+    total += bytes;
+    onCopied?.(bytes);
+  }
+  return total;
+}
+
+/** Like `copyFile`, but yields the size of each piece that it has written, so that the caller can wait for a slow disk. */
+export function* copyInSteps(disk: Disk, from: string, to: string): Generator<number, void> {
+  const source = disk.open(from, "read");
+  let target: DiskFile | undefined;
+  try {
+    const size = disk.size(source);
+    target = disk.create(to);
+    const buffer = new Uint8Array(Math.min(pieceBytes, size));
+    for (let at = 0; at < size; at += pieceBytes) {
+      const piece = buffer.subarray(0, Math.min(pieceBytes, size - at));
+      if (disk.read(source, at, piece) !== piece.length)
+        throw new MaceKenError("MK_LOG_READ_FAILED", `${from} was cut short while it was being read`);
+      disk.write(target, at, piece, 0, piece.length);
+      yield piece.length;
     }
-  });
+    disk.syncNow(target);
+  } finally {
+    closeFile(disk, source);
+    if (target !== undefined) closeFile(disk, target);
+  }
 }

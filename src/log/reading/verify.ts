@@ -1,7 +1,7 @@
 /**
  * Reads the whole log of a data directory and reports on each file, for `maceken verify` and `maceken log`. Changes
  * nothing. Uses the same chain as recovery, so it reports damage exactly where a start would be refused. The salt is in
- * the manifest.
+ * the manifest. Sorted files are left to the caller (sorted-damage.ts), because only the state says which of them count.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { pathIn, type Disk, sizeOfFile } from "../disk/disk.ts";
@@ -17,13 +17,13 @@ import { SnapshotReader, newestSnapshot } from "./snapshot-reader.ts";
 
 export interface FileReport {
   readonly name: string;
-  readonly kind: "segment" | "snapshot" | "free" | "unfinished" | "outbox" | "answers";
+  readonly kind: "segment" | "snapshot" | "free" | "unfinished" | "outbox" | "answers" | "sorted";
   readonly sizeBytes: number;
   /** Bytes up to the end of the last whole group or mark. */
   usedBytes: number;
   groups: number;
   marks: number;
-  /** Appends in a segment, chunks in a snapshot. */
+  /** Appends in a segment, chunks in a snapshot, entries in a sorted file. */
   records: number;
   /** The last turn in the file; null if there is none. */
   lastTurn: number | null;

@@ -20,6 +20,7 @@ import type { KernelView } from "../../kernel/kernel-view.ts";
 import { StandbyReads } from "../../kernel/standby-reads.ts";
 import { readManifest } from "../../log/disk/data-directory.ts";
 import { KnownSegments } from "../../log/format/scan.ts";
+import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import type { HttpAddresses } from "../server/node-http.ts";
 import type { RequestTaker } from "./conversation.ts";
 import type { DeploymentGate } from "./deployment-gate.ts";
@@ -37,6 +38,8 @@ const closeMs = 2_000;
 const awayMs = 2_000;
 /** The owner is asked again only after this time, because it needs a while to stop. */
 const betweenAsksMs = 5_000;
+/** How often the operator is told how much a long start has fetched. */
+const betweenNotesMs = 10_000;
 
 export interface StandbyOptions {
   readonly found: FoundDatabase;
@@ -114,8 +117,15 @@ export class Standby implements Predecessor {
     const { found, followed, log, hasSeenOwner, waitMs, gate } = this.#options;
     // A standby begins again after a failover, when the new primary may not know its replicas yet.
     const untilMs = hasSeenOwner === true && waitMs === Infinity ? Infinity : found.untilMs;
+    let noteDueMs = this.#ports.nowMs() + betweenNotesMs;
+    const noteProgress = (bytes: number): void => {
+      this.#requireNotAborted();
+      if (this.#ports.nowMs() < noteDueMs) return;
+      noteDueMs = this.#ports.nowMs() + betweenNotesMs;
+      onNote({ level: "info", message: `fetching the data from the database: ${readableBytes(bytes)} so far` });
+    };
     for (;;) {
-      const seen = await this.#poll();
+      const seen = await this.#poll(noteProgress);
       if (seen?.isCareful === false && this.#ports.nowMs() > untilMs) throw oneCopy(found.url);
       this.#noteTrouble(onNote);
       const mustFollow = gate !== undefined || (hasSeenOwner === true && seen?.free === "silent");
@@ -196,6 +206,7 @@ export class Standby implements Predecessor {
       const whole = sweeping === undefined ? seen : undefined;
       if (whole !== undefined && (this.#ports.nowMs() > this.#pausedUntilMs || whole.free !== undefined)) {
         follower.catchUp(this.#options.memory);
+        followed.dropReplaced();
         this.#currentAt = followed.currentAt;
         const beginMs = this.#ports.nowMs();
         follower.prepare();
@@ -273,10 +284,15 @@ export class Standby implements Predecessor {
     );
   }
 
-  async #poll(): Promise<OwnerSeen | undefined> {
-    const seen = await this.#options.followed.poll();
+  async #poll(onFetched?: (bytes: number) => void): Promise<OwnerSeen | undefined> {
+    const seen = await this.#options.followed.poll(onFetched);
     this.#hasSeenOwner ||= seen?.hasStirred === true;
-    if (this.#options.signal?.aborted !== true) return seen;
+    this.#requireNotAborted();
+    return seen;
+  }
+
+  #requireNotAborted(): void {
+    if (this.#options.signal?.aborted !== true) return;
     throw new MaceKenError("MK_CLIENT_STOPPED", "the start was given up before this process had the node");
   }
 

@@ -37,6 +37,8 @@ export interface NodeWriter extends NodeReader {
   /** Runs the operation as a system turn. A running node resolves the promise when that turn is durable. */
   readonly operate: (operation: Operation) => Promise<void>;
   snapshot(): Promise<{ readonly done: boolean; readonly keepsHistory: boolean }>;
+  /** True for a node that does not run, in which no operation can go on in the background. */
+  readonly isStopped: boolean;
 }
 
 export interface PartAnswer<Answer> {

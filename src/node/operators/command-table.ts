@@ -46,6 +46,7 @@ import { keyCommands } from "./key-commands.ts";
 import { listing } from "./listing.ts";
 import { mergeInspections, mergePeers, type PeerRow } from "./merge-answers.ts";
 import { mergeStatus, statusOf } from "./node-status.ts";
+import { sortedCommands } from "./sorted-commands.ts";
 import type { PartCommands } from "../parts/part-commands.ts";
 
 const after = optional(naturalNumber);
@@ -75,6 +76,7 @@ export const commandTable = {
   snapshot: writes({ arguments: {}, answer: (node) => node.snapshot() }),
 
   ...keyCommands,
+  ...sortedCommands,
 
   "timers ls": listing({
     field: "timers",

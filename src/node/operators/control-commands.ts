@@ -29,6 +29,8 @@ export interface ControlTarget extends PartTarget {
   snapshot(): Promise<void>;
   /** Whether turns that a snapshot replaces are kept. */
   readonly keepsHistory?: boolean;
+  /** Set if the commands are carried out on the log of a node that does not run. */
+  readonly isStopped?: true;
   /** More fields for the answer to `status`, such as the node's addresses. */
   status(): object;
 }
@@ -50,6 +52,7 @@ export function controlHandler(target: ControlTarget): (request: unknown) => Pro
     process: { effects, status: () => target.status(), part },
     operate: (operation) => operateDurably(target, operation),
     snapshot: sharedSnapshot(target),
+    isStopped: target.isStopped === true,
   };
   return async (request) => validRow(request).answer(node, request);
 }

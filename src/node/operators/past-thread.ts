@@ -57,7 +57,7 @@ parentPort!.on("message", ({ number, question }: { readonly number: number; read
 function answerTo(question: PastQuestion): unknown {
   if (question.command === "turns") return turnsUpTo(question.upTo);
   if (question.command === "find") {
-    if (lastReadMs < quickMs.state && (known?.kernel.view.executed ?? 0) < question.durable) known = undefined;
+    if (lastReadMs < quickMs.state && (known?.kernel.view.executed ?? 0) < question.durable) forgetState();
     const state = stateAt(undefined);
     return findStored(directory, state, question, lastReadMs < quickMs.turns);
   }
@@ -69,10 +69,15 @@ function answerTo(question: PastQuestion): unknown {
   return { ...answer, turn: kernel.view.executed };
 }
 
+function forgetState(): void {
+  known?.sorted.close();
+  known = undefined;
+}
+
 function stateAt(turn: number | undefined): DirectoryState {
   if (known !== undefined && known.turn === turn && performance.now() < known.staleAtMs) return known;
   // Two states may be more than there is memory for.
-  known = undefined;
+  forgetState();
   const beginMs = performance.now();
   const read = readDirectory(directory, turn);
   const endMs = performance.now();

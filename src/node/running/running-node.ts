@@ -186,7 +186,7 @@ export class RunningNode {
     ));
   }
 
-  #controlTarget(): Required<ControlTarget> {
+  #controlTarget(): Required<Omit<ControlTarget, "isStopped">> {
     const { lockedLog } = this.#parts;
     return {
       kernel: this.kernel.view,

@@ -6,6 +6,7 @@
 import { resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import type { NodePart } from "../../base/part.ts";
+import type { SortedReader } from "../../base/sorted-files.ts";
 import { delay } from "../../base/timers-node.ts";
 import { Reader } from "../../codec/reader.ts";
 import { Kernel } from "../../kernel/kernel.ts";
@@ -19,11 +20,13 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { logFailure, withLogErrors } from "../../log/disk/log-error.ts";
 import { followFrom } from "../../log/reading/history-start.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
+import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
 import type { LogFollower } from "../../log/reading/log-follower.ts";
 import { verifyLog } from "../../log/reading/verify.ts";
 import { AppDefinition } from "../../service/app.ts";
 // The state may contain refs. Here, no program is loaded that would import the module that creates them.
 import "../../service/ref.ts";
+import { StoredReader } from "./stored-reader.ts";
 
 export interface DirectoryState {
   readonly kernel: Kernel;
@@ -31,6 +34,8 @@ export interface DirectoryState {
   readonly nowMs: number;
   /** Classes that the data mention but that no loaded module contains. */
   readonly unknownClasses: readonly string[];
+  /** The kernel's reader. A process that goes on must close it, or replaced files keep their space. */
+  readonly sorted: StoredReader;
 }
 
 /** Errors: MK_FILE_NOT_FOUND, MK_DIRECTORY_FOREIGN, MK_DIRECTORY_FORMAT, MK_DIRECTORY_UNUSABLE, MK_COPY_UNFINISHED. */
@@ -80,22 +85,26 @@ function isTransient(error: unknown): boolean {
 }
 
 /**
- * The state after turn `upTo`, or after the last one. Load the app first if its classes matter. Errors: those of
+ * The state after turn `upTo`, or after the last one. Load the app first if its classes matter. The sorted files stay open
+ * on `disk`, so they can be read although a running node replaces them. Errors: those of
  * `requireDirectory`, MK_LOG_DAMAGED, MK_LOG_READ_FAILED, and MK_USAGE for a turn that is not in the log.
  */
-export function readDirectory(path: string, upTo = Infinity): DirectoryState {
-  const disk = new NodeDisk();
+export function readDirectory(path: string, upTo = Infinity, disk = new PinningDisk()): DirectoryState {
   const { directory, manifest } = requireDirectory(disk, path);
   requireIntactLog(disk, directory, manifest, path);
-  const kernel = kernelWithoutApp(manifest);
+  const sorted = new StoredReader(disk, directory);
+  const kernel = kernelWithoutApp(manifest, undefined, undefined, sorted);
   const loader = new KernelLoader(kernel);
   loadInto(loader, disk, directory, manifest.salt, upTo);
   if (upTo !== Infinity && kernel.view.executed !== upTo)
     throw new MaceKenError("MK_USAGE", `the log does not show the state after turn ${upTo}`, {
       remedy: `It begins ${kernel.view.executed > upTo ? "after" : "before"} turn ${kernel.view.executed}: --history-quota says how much is kept of older turns.`,
     });
+  // The files are pinned at once, because the last record that was read is the newest only for a moment.
+  disk.pin(directory);
   const unknownClasses = loader.finishForInspection();
-  return { kernel, nowMs: loader.nowMs, unknownClasses };
+  if (upTo !== Infinity) sorted.showsPast(upTo, kernel.view.state.sorted?.files ?? []);
+  return { kernel, nowMs: loader.nowMs, unknownClasses, sorted };
 }
 
 /** The last turn that had run at this node time. Errors: those of `readDirectory`, and MK_USAGE if the log begins later. */
@@ -136,10 +145,12 @@ export function kernelWithoutApp(
   { name, meta }: Manifest,
   newIncarnation: () => string = () => "",
   part?: NodePart,
+  sorted?: SortedReader,
 ): Kernel {
   return new Kernel({
     name,
     part,
+    sorted,
     app: new AppDefinition({ version: 1 }),
     peering: { ...noPeers, key: String.fromCharCode(...meta) },
     random: () => 0,

@@ -1,0 +1,125 @@
+/** The steps of a backup (backup-copy.ts) that only a node with sorted files needs. */
+import { MaceKenError } from "../../base/error.ts";
+import type { Disk } from "../../log/disk/disk.ts";
+import { isSortedFile } from "../../log/disk/file-names.ts";
+import { withLogErrors } from "../../log/disk/log-error.ts";
+import { copyLiveEntries, type SortedView } from "../../log/reading/live-entries.ts";
+import { callControl } from "../../node/operators/control-socket.ts";
+import type { NodeStatus } from "../../node/operators/node-status.ts";
+import type { SortedAnswer } from "../../node/operators/sorted-commands.ts";
+import { ByteProgress } from "../command/byte-progress.ts";
+import { inPart, type NodeLogs } from "../command/each-part.ts";
+import { sortedViewOf } from "./listed-files.ts";
+import type { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
+
+/**
+ * Has the running parts write their pending tombstones. Until then their states have the names of erased keys, and so would
+ * the snapshots for the backup. Returns false if a part could not do it, as on a full disk: the backup is valid all the same.
+ */
+export async function flushSorted(disk: Disk, directories: readonly string[]): Promise<boolean> {
+  const flush = async (directory: string): Promise<boolean> => {
+    const status = (await callControl(directory, { command: "status" })) as NodeStatus | undefined;
+    if (status === undefined) return true;
+    // Any other node has nothing to flush, and may be of a version that does not know the command.
+    if (status.kinds === undefined && !withLogErrors(() => disk.list(directory)).some(isSortedFile)) return true;
+    try {
+      for (let job: string | undefined; ; ) {
+        job = ((await callControl(directory, { command: "sorted flush", job })) as SortedAnswer | undefined)?.job;
+        if (job === undefined) return true;
+      }
+    } catch (error) {
+      if (error instanceof MaceKenError && error.code !== "MK_NODE_SILENT") return false;
+      throw error;
+    }
+  };
+  return (await Promise.all(directories.map(flush))).every(Boolean);
+}
+
+/**
+ * Calls `action` with the node. If some of its parts have to be fetched from a database, and it has sorted files, the action
+ * gets copies of all parts instead. `local`: the directories of the parts that run on this machine.
+ */
+export async function atOneInstant<T>(
+  node: NodeLogs,
+  local: readonly string[],
+  action: (source: NodeLogs) => Promise<T>,
+): Promise<T> {
+  const { log, parts } = node;
+  if (log === undefined || local.length === parts.length) return action(node);
+  const { copiesAtOneInstant } = await import("../../database/read-copy.ts");
+  const progress = new ByteProgress("fetched from the database");
+  const names = parts.map(({ place }) => place);
+  const copies = await copiesAtOneInstant(log, names, (bytes) => progress.set(bytes)).finally(() => progress.end());
+  if (copies === undefined) return action(node);
+  try {
+    return await action({
+      ...node,
+      log: undefined,
+      parts: copies.directories.map((place, index) => ({ index, place })),
+    });
+  } finally {
+    copies.remove();
+  }
+}
+
+/** A log that has been copied. */
+export interface CopiedLog {
+  readonly from: string;
+  readonly to: string;
+  readonly lastTurn: number;
+  /** The turn at which the parts fit together. A restore uses this state, and other commands use the last one. */
+  readonly cutTurn: number;
+}
+
+interface PlannedLog extends CopiedLog {
+  readonly views: readonly SortedView[];
+  /** The size of each listed file, or undefined if it is not pinned. */
+  readonly sizes: readonly (number | undefined)[];
+}
+
+export class SortedBackup {
+  readonly #disk: PinningDisk;
+  readonly #logs: readonly PlannedLog[];
+
+  private constructor(disk: PinningDisk, logs: readonly PlannedLog[]) {
+    this.#disk = disk;
+    this.#logs = logs;
+  }
+
+  /** Reads from the copied logs which files they list. Errors: those of reading a log. */
+  static async plan(disk: PinningDisk, logs: readonly CopiedLog[]): Promise<SortedBackup> {
+    const { installRuntime } = await import("../../async/install.ts");
+    installRuntime();
+    const planned = logs.map((log): PlannedLog => {
+      const views = [sortedViewOf(log.to)];
+      if (log.cutTurn !== log.lastTurn) views.push(sortedViewOf(log.to, log.cutTurn));
+      const numbers = new Set(views.flatMap(({ files }) => files.map(({ number }) => number)));
+      return { ...log, views, sizes: Array.from(numbers, (number) => disk.pinnedBytes(log.from, number)) };
+    });
+    return new SortedBackup(disk, planned);
+  }
+
+  /** Whether all listed files can be read. */
+  get isPinned(): boolean {
+    return this.#logs.every(({ sizes }) => !sizes.includes(undefined));
+  }
+
+  /** Returns the bytes that each log's copy has gained. Errors: MK_LOG_DAMAGED, and those of a disk. */
+  copy(): number[] {
+    const logs = this.#logs;
+    const totalBytes = logs.flatMap(({ sizes }) => sizes).reduce((sum: number, bytes = 0) => sum + bytes, 0);
+    const progress = new ByteProgress("of sorted files read", totalBytes);
+    const onRead = (bytes: number): void => progress.add(bytes);
+    try {
+      return logs.map(({ from, to, views, sizes, lastTurn: turn }, index) => {
+        try {
+          return sizes.length === 0 ? 0 : copyLiveEntries(this.#disk, { from, to, views, turn, onRead });
+        } catch (error) {
+          throw inPart(logs.length === 1 ? undefined : index, error);
+        }
+      });
+    } finally {
+      progress.end();
+    }
+  }
+}
