@@ -38,7 +38,7 @@ import type { SimulatedProcess, Tampering } from "./machines/simulated-process.t
 import { Timeline, type TraceLine } from "./time/timeline.ts";
 import { TurnHistory } from "./judges/turn-history.ts";
 import { installTraps } from "./time/turn-traps.ts";
-import { drawClock, maxDrift, type WorldSettings } from "./machines/world-settings.ts";
+import { drawClock, maxDrift, sleepAtRandom, type WorldSettings } from "./machines/world-settings.ts";
 import { type ClientCall, everythingEnds, type WorldDefinition } from "./world/world-definition.ts";
 import { ListWatch } from "./judges/list-watch.ts";
 import { askedName } from "./world/keys-of-kinds.ts";
@@ -213,6 +213,7 @@ export class World {
         namesOfParts(nodes, node),
       ),
       limits: settings.limits,
+      sleepsNow: sleepAtRandom(choices),
       log: settings.log,
       snapshots: settings.snapshots,
       tampering,

@@ -10,13 +10,13 @@ import { classOfInstance, namesakesOf } from "../heap/classes/class-registry.ts"
 import { isOfRetiredModule } from "../heap/loading/retired-classes.ts";
 import type { AppDefinition } from "../service/app.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
-import { allServices } from "../turn/state/service-table.ts";
+import { everyService } from "../sim/world/whole-state.ts";
 
 /** Errors: MK_UPGRADE_FAILED when a service would stay with the class of another copy of its module. */
 export function requireNewClasses(state: NodeState, app: AppDefinition, node: string): void {
   const made: Record<string, unknown> = Object.fromEntries(state.services);
   const seen = new Set<unknown>();
-  for (const [name, service] of allServices(state)) {
+  for (const [name, service] of everyService(state)) {
     const old = classOfInstance(service);
     if (old === undefined || seen.has(old) || isOfRetiredModule(old)) continue;
     seen.add(old);

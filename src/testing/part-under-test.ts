@@ -132,12 +132,14 @@ export class PartUnderTest {
       roundMs: moment.round,
       // The clocks of this machine are right, and it is never suspended.
       longestAlarmMs: Infinity,
+      sleepsNow: (isIdle) => isIdle,
       listener: (machine) => ({
         started: (kernel) => {
           machine.kernel = kernel;
         },
         recovered: (lastTurn) => sent.cut(name, lastTurn),
         begins: (input, { kind }, { turnNumber }) => {
+          if (kind === "system" && machine.kernel!.view.state.sorted !== undefined) return;
           sent.begins(member, turnNumber, input);
           if (kind === "call" && !system.isFakeBusy()) system.livelocks.testHasCalled();
           const livelock = system.livelocks.begins(
@@ -157,6 +159,9 @@ export class PartUnderTest {
         acknowledged() {},
         postponed: ({ consumed }) => {
           if (consumed.kind === "call") sent.postponed(name);
+        },
+        unready: ({ kind }) => {
+          if (kind === "call") sent.postponed(name);
         },
         failed: (input, error) => {
           system.thrown.add(error);

@@ -11,7 +11,7 @@ import { bytesOf, valuesOf } from "../sim/world/message-copies.ts";
 import { entryOf } from "../turn/running/dispatch.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
 import { readPayload } from "../turn/state/payload.ts";
-import { findService } from "../turn/state/service-table.ts";
+import { findAnyService } from "../sim/world/whole-state.ts";
 import type { TurnInput } from "../turn/running/turn-input.ts";
 import type { TurnOutputs } from "../turn/running/turn-outputs.ts";
 import type { Kinds } from "../service/kinds.ts";
@@ -63,7 +63,7 @@ export class SentMessages {
       const message = state.local.get(id);
       if (message === undefined || !("request" in message)) continue;
       const { service, method, args } = message.request;
-      const found = findService(state, service);
+      const found = findAnyService(state, service);
       // A service may also send itself methods that are not in `messages`. These are left out.
       if (found === undefined || entryOf(classOfService(found), method) !== undefined)
         this.#add(member, turn, `${member.node}/${service}`, method, args);

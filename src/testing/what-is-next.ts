@@ -1,6 +1,6 @@
 /** Says what an idle system waits for, for the messages of tests that wait in vain. */
 import { span } from "../base/span.ts";
-import { handlerOf } from "../turn/running/turn-input.ts";
+import { everyTimer } from "../sim/world/whole-state.ts";
 import type { PartUnderTest } from "./part-under-test.ts";
 import { formatTarget } from "../sim/world/format-values.ts";
 
@@ -39,10 +39,10 @@ export function whatIsNext(nodes: ReadonlyMap<string, PartUnderTest>, nowMs: num
       if (!isThere) absent.add(peer);
       cutOff.push(`${node} waits for ${peer}, which ${isThere ? "it cannot reach" : "is not in this system"}`);
     }
-    for (const [id, { dueAt }] of state.timers) {
-      const inMs = dueAt - nowMs;
+    for (const each of everyTimer(state)) {
+      const inMs = each.timer.dueAt - nowMs;
       if (timer !== undefined && timer.inMs <= inMs) continue;
-      const handler = formatTarget(handlerOf({ kind: "timer", id }, state));
+      const handler = formatTarget(each.handler());
       timer = { inMs, words: `next is a timer of ${node}, ${handler}, in ${span(inMs)}` };
     }
     for (const { key, name: effect } of state.effects.values()) {

@@ -1,6 +1,7 @@
 /** Makes the volatile fields of an object that was loaded. */
 import { setOwn } from "../objects/own-properties.ts";
 import type { Shape } from "../objects/shapes.ts";
+import { idOf, shapeIn } from "../objects/mark.ts";
 
 export function makeVolatiles(object: object, shape: Shape): void {
   for (const [name, make] of shape.record!.volatiles) {
@@ -8,4 +9,14 @@ export function makeVolatiles(object: object, shape: Shape): void {
     // For a private field, `make` has already set the field.
     if (!name.startsWith("#")) setOwn(object, name, value);
   }
+}
+
+/** Between turns: makes the volatile fields of persistent objects again, without counting that as a change. */
+export function renewVolatiles(heap: { uncounted(run: () => void): void }, objects: Iterable<object>): void {
+  heap.uncounted(() => {
+    for (const object of objects) {
+      const shape = idOf(object) === 0 ? undefined : shapeIn(object);
+      if (shape?.record !== undefined && shape.integrity === 0) makeVolatiles(object, shape);
+    }
+  });
 }

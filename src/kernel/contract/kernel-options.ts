@@ -58,9 +58,9 @@ export interface KernelOptions {
   readonly sorted?: SortedReader | undefined;
   /**
    * Asked after steps that have used keys: whether all keys that can sleep should do so now, although there is enough memory.
-   * Tests and development use it, so that mistakes show early.
+   * Tests and development use it, so that mistakes show early. `isIdle`: no input is ready to run.
    */
-  readonly sleepsNow?: (() => boolean) | undefined;
+  readonly sleepsNow?: ((isIdle: boolean) => boolean) | undefined;
 }
 
 export interface MemoryVerdict {

@@ -104,14 +104,18 @@ export class Sweeper {
   }
 
   #purpose(): Purpose | undefined {
-    const { state, clock, memory, options, executor } = this.#ports;
+    const { state, clock, memory, options, executor, queue } = this.#ports;
     if (this.#deletedSince === Infinity && (state.sorted?.deleted.size ?? 0) > 0) this.#deletedSince = clock.now;
     if (this.#waiting.length > 0) return "flush";
     if (clock.now < this.#noSweepBefore) return undefined;
     const isShort = memory.verdict.shortage !== undefined;
     const isNewShortage = isShort && !this.#hasSweptForShortage;
     this.#hasSweptForShortage = isShort;
-    if (isNewShortage || (executor.keyIndexes?.recent.hasNews === true && options.sleepsNow?.() === true)) return "all";
+    if (
+      isNewShortage ||
+      (executor.keyIndexes?.recent.hasNews === true && options.sleepsNow?.(!queue.hasReady) === true)
+    )
+      return "all";
     if (memory.addedBytes >= this.#dueAtBytes) return "memory";
     return clock.now >= this.#deletedSince + maxDeletedMs ? "flush" : undefined;
   }

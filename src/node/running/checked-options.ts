@@ -82,6 +82,7 @@ export function checkedOptions(
   if ((options.log ?? options.archive) !== undefined && !durable)
     throw new MaceKenError("MK_USAGE", "a node without durability keeps no log: not in a database, nor in an archive");
   const print = warningsToStderr();
+  const isDevelopment = options.dev !== undefined || process.env["NODE_ENV"] === "development";
   return {
     kernel: {
       name,
@@ -89,7 +90,8 @@ export function checkedOptions(
       app,
       limits: limitsOf(options),
       audit: options.audit ?? (isUnderTest() ? "amortised" : "rolling"),
-      givesHints: options.dev !== undefined || process.env["NODE_ENV"] === "development",
+      givesHints: isDevelopment,
+      sleepsNow: isDevelopment ? (isIdle) => isIdle : undefined,
       durable,
       drains: options.drainFrames === true,
       takesBack: options.takeBack === true,

@@ -43,6 +43,11 @@ function differenceOf(
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return `${shown(a)} and ${shown(b)}`;
   if (asRecovered(a) !== a || asRecovered(b) !== b)
     return void pairs.push({ path, a: asRecovered(a), b: asRecovered(b) });
+  const left = shownAs(a);
+  const right = shownAs(b);
+  // Such values never change, so it does not count which of them are one object. Each sleeping key takes copies.
+  if (left !== undefined && right !== undefined && Object.getPrototypeOf(a) === Object.getPrototypeOf(b))
+    return void pairs.push({ path: `${path}.encoded`, a: left.encoded, b: right.encoded });
   const partner = partners.get(a);
   if (partner === b) return undefined;
   if (partner !== undefined || taken.has(b)) return "one object in one, two in the other";
@@ -53,9 +58,6 @@ function differenceOf(
   if (Object.getPrototypeOf(a) !== Object.getPrototypeOf(b)) return `${shown(a)} and ${shown(b)}`;
   const compare = (label: string, left: unknown, right: unknown): undefined =>
     void pairs.push({ path: `${path}${label}`, a: left, b: right });
-  const left = shownAs(a);
-  const right = shownAs(b);
-  if (left !== undefined && right !== undefined) return compare(".encoded", left.encoded, right.encoded);
   if (unordered.has(a)) return tableOf(a as Map<unknown, unknown>, b as Map<unknown, unknown>, compare);
   return insidesOf(a, b, compare) ?? privatesOf(a, b, compare) ?? propertiesOf(a, b, compare);
 }

@@ -132,7 +132,7 @@ export class InvariantWatch implements TapListener {
   ran(ran: TappedTurn): void {
     const { history, timeline } = this.#ports;
     const { name } = this.#machine;
-    const { clock, wallMs, randoms, consumed, outputs, parked } = ran;
+    const { clock, wallMs, randoms, loaded, consumed, outputs, parked } = ran;
     this.#ports.committed(ran);
     history.add(this.#history, {
       order: history.nextOrder(),
@@ -140,6 +140,7 @@ export class InvariantWatch implements TapListener {
       clock,
       wallMs,
       randoms,
+      loaded,
       consumed,
       outputs,
       parked,

@@ -6,6 +6,7 @@ import { handlerOf } from "../../turn/running/turn-input.ts";
 import type { SimulatedClient } from "./simulated-client.ts";
 import type { SimulatedMachine } from "../machines/simulated-machine.ts";
 import { formatTarget } from "../world/format-values.ts";
+import { everySuspendedCall, everyTimer } from "../world/whole-state.ts";
 
 /** Maps a name, which stays the same while the work is pending, to a description. */
 export type Pending = ReadonlyMap<string, string>;
@@ -77,12 +78,9 @@ function addNode(
   for (const [key, effect] of state.effects)
     pending.set(`effect ${name} ${key}`, `an effect of ${name}: ${effect.name}`);
   const until = kernel.view.clock.now + timersWithinMs;
-  for (const [id, timer] of state.timers)
+  for (const { timer, handler } of everyTimer(state))
     if (timer.dueAt <= (timer.periodMs === 0 ? until : kernel.view.clock.now - timer.periodMs))
-      pending.set(
-        `timer ${name} ${id} ${timer.dueAt}`,
-        `a timer of ${name}: ${formatTarget(handlerOf({ kind: "timer", id }, state))}`,
-      );
+      pending.set(`timer ${name} ${timer.id} ${timer.dueAt}`, `a timer of ${name}: ${formatTarget(handler())}`);
 }
 
 /** The one-shot timer that is due first. */
@@ -93,10 +91,11 @@ export function nextTimer(
   for (const { name, kernel, hasDeparted } of machines) {
     if (kernel === undefined || hasDeparted) continue;
     const { state, clock } = kernel.view;
-    for (const [id, { dueAt, periodMs }] of state.timers) {
+    for (const { timer, handler } of everyTimer(state)) {
+      const { dueAt, periodMs } = timer;
       const inMs = dueAt - clock.now;
       if (periodMs === 0 && inMs > 0 && inMs < (next?.inMs ?? Infinity))
-        next = { inMs, what: `a timer of ${name}, ${formatTarget(handlerOf({ kind: "timer", id }, state))}` };
+        next = { inMs, what: `a timer of ${name}, ${formatTarget(handler())}` };
     }
   }
   return next;
@@ -112,8 +111,8 @@ export function untilPeriodicTimersMs(machines: Iterable<SimulatedMachine>): num
   let ms: number | undefined;
   for (const { kernel, hasDeparted } of machines) {
     if (kernel === undefined || hasDeparted) continue;
-    for (const { periodMs, dueAt } of kernel.view.state.timers.values())
-      if (periodMs > 0) ms = Math.max(ms ?? 0, dueAt - kernel.view.clock.now);
+    for (const { timer } of everyTimer(kernel.view.state))
+      if (timer.periodMs > 0) ms = Math.max(ms ?? 0, timer.dueAt - kernel.view.clock.now);
   }
   return ms;
 }
@@ -121,6 +120,8 @@ export function untilPeriodicTimersMs(machines: Iterable<SimulatedMachine>): num
 /** The async functions that wait, such as `shop/orders.place`. */
 export function waitingHandlers(machines: Iterable<SimulatedMachine>): string[] {
   return [...machines].flatMap(({ name, kernel }) =>
-    Array.from(kernel?.view.state.suspended ?? [], ({ what }) => formatTarget(`${name}/${what}`)),
+    Array.from(kernel === undefined ? [] : everySuspendedCall(kernel.view.state), ({ what }) =>
+      formatTarget(`${name}/${what}`),
+    ),
   );
 }

@@ -1,6 +1,6 @@
 /**
  * The most important check of a simulation. The turns that have survived a run with faults are run again, in their
- * order, on nodes without faults, log, network or kernel.
+ * order, on nodes without faults, log, network or kernel, whose keys never sleep.
  *
  * Each turn must send the same messages and give the same answers, and in the end all heaps must be alike. Any
  * difference means that a turn was lost, doubled, reordered or half done (K1, K3, K4, K9, K10).
@@ -28,6 +28,9 @@ import type { EncodedCall } from "./simulated-client.ts";
 import { stepAside } from "../../turn/set-aside.ts";
 import { isPostponed } from "../../turn/running/postponing.ts";
 import { askedName, tablesByKeyName } from "../world/keys-of-kinds.ts";
+import { everySuspendedCall, wholeTables } from "../world/whole-state.ts";
+import { renewVolatiles } from "../../heap/loading/make-volatiles.ts";
+import { objectsOfKey } from "../../turn/keys/open-answers.ts";
 
 /** The arguments of a client's calls, as bytes. */
 export type EncodedCalls = ReadonlyMap<string, readonly EncodedCall[]>;
@@ -88,10 +91,37 @@ export function referenceDifference(
   }
   for (const [name, state] of final) {
     const { state: reference } = nodes.get(name)!;
-    const difference = graphDifference(state, reference, name, tablesOf(state));
+    const difference =
+      state.sorted === undefined
+        ? graphDifference(state, reference, name, tablesOf(state))
+        : differenceWithSleepers(state, reference, name);
     if (difference !== undefined) return `the state is not that of a run without failures: ${difference}`;
   }
   return undefined;
+}
+
+/** Rows and idempotency keys that are on disk are not compared. The judges of lists and of calls have checked them. */
+function differenceWithSleepers(state: NodeState, reference: NodeState, name: string): string | undefined {
+  const comparable = (each: NodeState): Record<string, unknown> => {
+    const { services, local, deferred, effects, sessions, dead, holds, ended, erasing } = each;
+    const suspended = Array.from(everySuspendedCall(each), ({ what }) => what).sort();
+    return {
+      services,
+      ...wholeTables(each),
+      local,
+      deferred,
+      effects,
+      sessions,
+      dead,
+      holds,
+      ended,
+      erasing,
+      suspended,
+    };
+  };
+  const whole = comparable(state);
+  const { keyed, timers, calls } = whole as ReturnType<typeof wholeTables>;
+  return graphDifference(whole, comparable(reference), name, new Set([keyed, timers, calls, ...tablesOf(state)]));
 }
 
 /** Tables that are only read by key. Their order does not count: an undone delete may have moved an entry. */
@@ -113,6 +143,8 @@ class ReferenceNode {
   #executor: TurnExecutor;
   #randoms: readonly number[] = [];
   #nextRandom = 0;
+  /** The keys that have noticed the last restart or sleep. */
+  readonly #awake = new WeakSet<object>();
 
   constructor({ name, app, part }: Member, calls: EncodedCalls) {
     this.#part = part;
@@ -136,6 +168,7 @@ class ReferenceNode {
       maxMessageBytesTo: () => maxMessageBytes,
       outboxRoomBytes: () => Infinity,
       watch: undefined,
+      awake: this.#awake,
     });
     return [heap, executor];
   }
@@ -163,12 +196,22 @@ class ReferenceNode {
     try {
       return runTrapped({ wallMs, random: () => this.#random() }, () => {
         if (input === undefined) return this.#firstTurn(turn);
+        for (const name of turn.loaded) this.#restartKey(name);
         if (parked === undefined) return this.#executor.run(input, writer, clock, { mustRecord: true });
         return this.#executor.park(input, parked.outcome, writer, clock, parked.options);
       });
     } catch (error) {
       return { kind: "failed", error, outputs: turn.outputs };
     }
+  }
+
+  /** A key that has slept has new volatile fields, and runs `restarted()` when it is next used. */
+  #restartKey(name: string): void {
+    const { state } = this;
+    const service = state.keyed!.get(name);
+    if (service === undefined) return;
+    this.#awake.delete(service);
+    renewVolatiles(this.#heap, objectsOfKey(state, this.#executor.keyIndexes!.work, name, service));
   }
 
   #firstTurn({ consumed, clock }: RecordedTurn): TurnResult {

@@ -10,7 +10,7 @@ import { moduleWrites } from "../../heap/module-writes.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { handlerOf, taskOf, type TurnInput } from "../../turn/running/turn-input.ts";
 import { type NodeState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
-import { allServices } from "../../turn/state/service-table.ts";
+import { everyService, wholeTables } from "../world/whole-state.ts";
 import { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import type { TappedTurn } from "../machines/kernel-tap.ts";
 
@@ -122,14 +122,15 @@ class CircleTest {
 
 /** Whether a service of the node has changed a variable of a module. It may count there, outside of the state. */
 function writesToModules(state: NodeState): boolean {
-  const classes = new Set(Array.from(allServices(state), ([, service]) => ` ${classOfService(service).name}.`));
+  const classes = new Set(Array.from(everyService(state), ([, service]) => ` ${classOfService(service).name}.`));
   return [...moduleWrites.values()].some(({ stack = "" }) => [...classes].some((name) => stack.includes(name)));
 }
 
 /** The node's services and its pending work, without the IDs under which the tables keep it. */
 function contentOf(state: NodeState): unknown[] {
-  const tables = [state.timers, state.calls, state.local, state.deferred];
-  return [[...allServices(state)], ...tables.map((table) => [...table.values()])];
+  const { keyed, timers, calls } = wholeTables(state);
+  const tables = [timers, calls, state.local, state.deferred];
+  return [[...state.services, ...keyed], ...tables.map((table) => [...table.values()])];
 }
 
 function fingerprintOfInput(input: TurnInput, state: NodeState): string {

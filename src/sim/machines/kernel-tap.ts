@@ -16,7 +16,8 @@ import { type TrappedTurn, runTrapped } from "../time/turn-traps.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import type { TurnClock } from "../../turn/running/turn-ports.ts";
-import { isPostponed } from "../../turn/running/postponing.ts";
+import { isPostponed, Unready } from "../../turn/running/postponing.ts";
+import { SleeperMirror } from "../world/sleeper-mirror.ts";
 
 type NextTurn = NonNullable<ReturnType<KernelCore["queue"]["next"]>>;
 
@@ -46,6 +47,8 @@ export interface TappedTurn {
   readonly randoms: readonly number[];
   readonly consumed: Consumed;
   readonly outputs: TurnOutputs;
+  /** The sleeping keys for which the turn has made new objects, to wake or to read them. */
+  readonly loaded: readonly string[];
   /** Set if the input was consumed without running its handler, or if this outcome replaced the work of the handler. */
   readonly parked: { readonly outcome: Outcome<unknown>; readonly options: ParkOptions } | undefined;
 }
@@ -65,6 +68,8 @@ export interface TapListener {
   failed(input: TurnInput, error: unknown): void;
   /** The turn was undone, because its input has to wait for an erasure or a rebuild. The input comes again. */
   postponed(turn: TappedTurn, why: string): void;
+  /** The turn was undone, because its data were on disk. The input comes again. */
+  unready?(consumed: Consumed): void;
   /** Called between two turns: heap, channels and tables are consistent. */
   settled(): void;
 }
@@ -92,6 +97,8 @@ export class KernelTap {
   readonly #trapped: TrappedTurn;
   readonly #random: () => number;
   #randoms: number[] = [];
+  #loaded: string[] = [];
+  #mirror: SleeperMirror | undefined;
   #turnWallMs = 0;
   #next: NextTurn | undefined;
   /** A turn has run and the kernel may not have recorded it yet. */
@@ -147,6 +154,11 @@ export class KernelTap {
       this.#settle();
       return effects;
     };
+    const emit = kernel.emit.bind(kernel);
+    kernel.emit = (effect) => {
+      if (effect.kind === "writeSorted") this.#mirror?.writes(effect.file.number, effect.entries);
+      emit(effect);
+    };
   }
 
   #tapChannels(): void {
@@ -164,6 +176,11 @@ export class KernelTap {
     const next = queue.next.bind(queue);
     queue.next = () => {
       this.#next = this.#ask(next);
+      return this.#next;
+    };
+    const peekAgain = queue.peekAgain.bind(queue);
+    queue.peekAgain = (first) => {
+      this.#next = this.#ask(() => peekAgain(first));
       return this.#next;
     };
   }
@@ -192,7 +209,8 @@ export class KernelTap {
       const consumed = this.#consumed(input);
       this.#listener.begins(input, consumed, clock);
       const result = this.#turn(() => run(input, writer, clock, options));
-      if (result.kind === "failed" && isPostponed(result.error))
+      if (result.kind === "failed" && result.error instanceof Unready) this.#listener.unready?.(consumed);
+      else if (result.kind === "failed" && isPostponed(result.error))
         this.#listener.postponed(this.#tapped(consumed, clock, result, undefined), messageOf(result.error));
       else if (result.kind === "failed") this.#listener.failed(input, result.error);
       else {
@@ -224,12 +242,26 @@ export class KernelTap {
 
   #firstTurn(consumed: Consumed, clock: TurnClock, run: () => TurnResult): TurnResult {
     const result = this.#turn(run);
+    this.#tapSleepers();
     this.#listener.started(this.#kernel);
     this.#ran(consumed, clock, result, undefined);
     return result;
   }
 
+  #tapSleepers(): void {
+    const { executor, state } = this.#kernel;
+    const sleepers = executor.keyIndexes?.sleepers;
+    if (sleepers === undefined) return;
+    this.#mirror = new SleeperMirror(state, sleepers);
+    const load = sleepers.load.bind(sleepers);
+    sleepers.load = (sleeper, options) => {
+      if (this.#isRunning && options.decodes) this.#loaded.push(sleeper.name);
+      return load(sleeper, options);
+    };
+  }
+
   #turn(run: () => TurnResult): TurnResult {
+    if (this.#loaded.length > 0) this.#loaded = [];
     this.#turnWallMs = this.#wallMs();
     if (this.#randoms.length > 0) this.#randoms = [];
     this.#isRunning = true;
@@ -246,11 +278,12 @@ export class KernelTap {
     if (result.kind === "read") return;
     assert(result.kind === "committed", "a failed turn is undone");
     this.#unsettled = true;
+    this.#mirror?.follow();
     this.#listener.ran(this.#tapped(consumed, clock, result, parked));
   }
 
   #tapped(consumed: Consumed, clock: TurnClock, { outputs }: TurnResult, parked: TappedTurn["parked"]): TappedTurn {
-    return { clock, wallMs: this.#turnWallMs, randoms: this.#randoms, consumed, outputs, parked };
+    return { clock, wallMs: this.#turnWallMs, randoms: this.#randoms, loaded: this.#loaded, consumed, outputs, parked };
   }
 
   #consumed(input: TurnInput): Consumed {

@@ -56,6 +56,8 @@ export interface SimulatedNode {
   /** The time until the next round of the event loop. Default 0.005. */
   readonly roundMs?: number;
   readonly longestAlarmMs?: number;
+  /** When keys fall asleep (KernelOptions). */
+  sleepsNow(isIdle: boolean): boolean;
   runEffect(
     process: SimulatedProcess,
     key: string,
@@ -329,6 +331,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
       durable: this.#ports.hasDisk,
       crashNote: this.#ports.crashNote,
       sorted: this.#sorted,
+      sleepsNow: this.#ports.sleepsNow,
       ...(part === undefined ? {} : { part }),
       ...(restoredAs === undefined ? {} : { restoredAs }),
     });

@@ -74,3 +74,12 @@ export function drawClock(choices: ChoiceSource): ClockSetting {
     offsetMs: between(choices, -3_600_000, 3_600_000, "clock"),
   };
 }
+
+/** Decides when the keys of one node fall asleep. Nothing is drawn for a node whose keys never sleep, so its seeds keep their course. */
+export function sleepAtRandom(choices: ChoiceSource): () => boolean {
+  let oneIn: number | undefined;
+  return () => {
+    oneIn ??= oneOf(choices, [30, 5, 2], "sleep");
+    return choices.choose(oneIn, "sleep") === oneIn - 1;
+  };
+}

@@ -3,20 +3,20 @@ import { isPathName, keyOfName } from "../../base/service-key.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { erasureOf } from "../../turn/state/erasures.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import { findService } from "../../turn/state/service-table.ts";
+import { everyService, findAnyService } from "./whole-state.ts";
 
 export type FoundService = readonly [name: string, service: object];
 
 /** The service with this stored name. A key counts as gone from the turn that erases its owner, although it is removed later. */
 export function visibleService(state: NodeState, { kinds }: AppDefinition, name: string): object | undefined {
-  return erasureOf(state, kinds, name) === undefined ? findService(state, name) : undefined;
+  return erasureOf(state, kinds, name) === undefined ? findAnyService(state, name) : undefined;
 }
 
 /** The keys of the kind with this name, or else the one service with this name. */
 export function servicesCalled(state: NodeState, app: AppDefinition, name: string): FoundService[] {
   const kind = app.kinds.all.get(name);
   const found: FoundService[] = [];
-  for (const stored of kind === undefined ? [name] : (state.keyed?.keys() ?? [])) {
+  for (const stored of kind === undefined ? [name] : Array.from(everyService(state), ([each]) => each)) {
     if (kind !== undefined && app.kinds.keyOf(stored)?.kind !== kind) continue;
     const service = visibleService(state, app, stored);
     if (service !== undefined) found.push([stored, service]);

@@ -30,8 +30,9 @@ import type { TurnInput } from "../running/turn-input.ts";
 import { eraseAnswers } from "./erased-answers.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { senderWithin } from "./key-work.ts";
-import { callerOf, objectsOfKey, openAnswersAmong } from "./open-answers.ts";
-import { sleeperTag } from "../sorted/sleeper-format.ts";
+import { objectsOfKey, openAnswersAmong } from "./open-answers.ts";
+import { restoreKey } from "./waking.ts";
+import { mergeSorted } from "../state/sorted-texts.ts";
 
 /** Searching this many objects of a key takes as long as removing one entry from a table. */
 const objectsPerEntry = 4;
@@ -100,8 +101,11 @@ function* namesBelow({ kinds, names, work, sleepers }: KeyIndexes, root: string)
   const key = kinds.keyOf(root);
   const below = key === undefined ? [] : kinds.below(key.kind);
   for (const kind of below) yield* work.namesWith(prefixBelow(kind, key!.params[0]!));
-  for (const kind of below) yield* names.withPrefix(kind, prefixBelow(kind, key!.params[0]!));
-  for (const kind of below) yield* sleepers.names(kind.name, prefixBelow(kind, key!.params[0]!));
+  for (const kind of below) {
+    const prefix = prefixBelow(kind, key!.params[0]!);
+    // The order must not depend on which keys sleep.
+    yield* mergeSorted(names.withPrefix(kind, prefix), sleepers.names(kind.name, prefix));
+  }
 }
 
 /** Whether a key at or below `root` has sent the message within its path. */
@@ -134,6 +138,7 @@ class KeyErasure {
     const { work, lists } = this.#indexes;
     const name = this.#name;
     const state = this.#state;
+    this.#restoreIfAsleep();
     const live = state.keyed!.get(name);
     // Keys of this name that have ended may still have calls.
     const ended = this.#counted(work.ended.of(name)).map(([service]) => service);
@@ -146,24 +151,17 @@ class KeyErasure {
     this.#refuseMessages();
     this.#entries += eraseAnswers(this.#turn, work, name);
     for (const service of ended) state.ended!.delete(service);
-    if (state.keyed!.delete(name) || this.#removeSleeper()) this.#entries += lists.remove(this.#turn, name) + 1;
+    if (state.keyed!.delete(name)) this.#entries += lists.remove(this.#turn, name);
     return this.#entries;
   }
 
-  /** A sleeping key does not wake for this: its timers and calls go with its entries. Returns whether there was one. */
-  #removeSleeper(): boolean {
-    const { sleepers } = this.#indexes;
-    const sleeper = sleepers.find(this.#name);
-    if (sleeper === undefined) return false;
-    sleepers.remove(sleeper);
-    if (!sleeper.tags.includes(sleeperTag.callers)) return true;
-    const { objects } = sleepers.load(sleeper, { decodes: false });
-    this.#entries += Math.ceil(objects.length / objectsPerEntry);
-    // A handler may defer its reply and then wait. Its caller gets one answer.
-    for (const origin of new Set(objects.map(callerOf)))
-      if (origin !== undefined && this.#turn.isAnswered(origin))
-        this.#turn.answer(origin, { ok: false, error: this.#failure() }, this.#name, true);
-    return true;
+  /** Puts a sleeping key back into the tables as it was stored, so that it is erased like any other. None of its code runs. */
+  #restoreIfAsleep(): void {
+    const { sleepers, work } = this.#indexes;
+    const sleeper = this.#state.keyed!.has(this.#name) ? undefined : sleepers.find(this.#name);
+    if (sleeper === undefined) return;
+    const { roots } = restoreKey(this.#turn, sleepers, sleeper, { decodes: false });
+    if (roots.length > 1) work.addUncommitted();
   }
 
   #counted<T>(entries: T[]): T[] {

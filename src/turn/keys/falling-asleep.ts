@@ -26,7 +26,7 @@ import { erasureOf } from "../state/erasures.ts";
 import { EventState, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
 import { SuspendedCall } from "../state/suspended-call.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
-import { callerOf, isForwardedEvent } from "./open-answers.ts";
+import { isForwardedEvent } from "./open-answers.ts";
 
 /** About how many objects and slots a slice visits. That takes a few milliseconds. */
 const sliceWork = 30_000;
@@ -185,7 +185,6 @@ export class FallingAsleep {
     if (timers.length > 0) tags.push(sleeperTag.timers);
     if (calls.length > 0) tags.push(sleeperTag.calls);
     if (roots.some((root) => root instanceof SuspendedCall)) tags.push(sleeperTag.suspended);
-    if (objects.some((object) => callerOf(object) !== undefined)) tags.push(sleeperTag.callers);
     const header: SleeperHeader = { version, shifts: shifts.length, tags, entries: [...own.keys()] };
     entries.set(sleeperKey(name), encodeSleeper(header, this.#image.view()));
     for (const [key, value] of own) entries.set(key, value);

@@ -25,15 +25,25 @@ export interface WakingPorts {
 
 /** Returns the key's replies, which wait again once the turn has committed. */
 export function wakeKey(turn: ActiveTurn, ports: WakingPorts, sleeper: Sleeper): ReplyState[] {
-  const { sleepers } = ports;
-  const group = sleepers.load(sleeper, { decodes: true });
+  const group = restoreKey(turn, ports.sleepers, sleeper, { decodes: true });
+  upgradeWoken(turn, ports, sleeper, group, () => completeGroup(group));
+  return group.objects.filter((object) => object instanceof ReplyState);
+}
+
+/** Moves a key and its work from the table of sleepers into the node's other tables. */
+export function restoreKey(
+  turn: ActiveTurn,
+  sleepers: Sleepers,
+  sleeper: Sleeper,
+  options: { readonly decodes: boolean },
+): StoredGroup {
+  const group = sleepers.load(sleeper, options);
   const service = group.roots[0]!;
   sleepers.remove(sleeper);
   noteKeyed(service, sleeper.name);
   turn.state.keyed!.set(sleeper.name, service);
-  restoreWork(turn, ports.heap, group);
-  upgradeWoken(turn, ports, sleeper, group, () => completeGroup(group));
-  return group.objects.filter((object) => object instanceof ReplyState);
+  restoreWork(turn, sleepers.heap, group);
+  return group;
 }
 
 function restoreWork({ state, outputs }: ActiveTurn, heap: Heap, { roots, objects }: StoredGroup): void {

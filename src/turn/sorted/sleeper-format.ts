@@ -37,8 +37,6 @@ export const sleeperTag = {
   calls: "calls",
   /** The key has a suspended handler. */
   suspended: "suspended",
-  /** Somebody may wait for an answer of the key. */
-  callers: "callers",
 } as const;
 
 export function spaceOf(name: string): string {

@@ -33,16 +33,16 @@ import type { SortedStore } from "./sorted-store.ts";
 export class Sleepers {
   readonly store: SortedStore;
   readonly groups: GroupReader;
-  readonly #heap: Heap;
+  readonly heap: Heap;
 
   constructor(heap: Heap, store: SortedStore) {
-    this.#heap = heap;
+    this.heap = heap;
     this.store = store;
     this.groups = new GroupReader(heap);
   }
 
   get #state(): SleepState | undefined {
-    return (this.#heap.root as NodeState).sleep;
+    return (this.heap.root as NodeState).sleep;
   }
 
   // ---- reading. All of it may throw MK_LOG_DAMAGED.
@@ -123,10 +123,10 @@ export class Sleepers {
 
   /** Counts a key whose entries have come with a new file. */
   add(header: SleeperHeader): void {
-    const state = this.#heap.root as NodeState;
+    const state = this.heap.root as NodeState;
     if (state.sleep === undefined) {
       touch(state).sleep = { counts: new Map(), timersFrom: afterAllTimers, shifts: [] };
-      this.#heap.declareUnordered(state.sleep!.counts);
+      this.heap.declareUnordered(state.sleep!.counts);
     }
     this.#addToCounts(header, 1);
   }

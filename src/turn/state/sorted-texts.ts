@@ -57,3 +57,14 @@ export class SortedTexts {
     return this.#tree.keys();
   }
 }
+
+/** Merges two ordered sequences lazily. */
+export function* mergeSorted(first: Iterable<string>, second: Iterable<string>): Iterable<string> {
+  const others = second[Symbol.iterator]();
+  let other = others.next();
+  for (const text of first) {
+    for (; other.done !== true && other.value < text; other = others.next()) yield other.value;
+    yield text;
+  }
+  for (; other.done !== true; other = others.next()) yield other.value;
+}

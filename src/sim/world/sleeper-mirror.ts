@@ -1,0 +1,99 @@
+/**
+ * The sleeping keys of a simulated node, for tests, properties and judges, which read a node as if all its keys were awake. They must not
+ * read its disk, because that would change the course of the run, and the process may be dead. So the mirror follows the entries that
+ * the kernel writes, and makes read-only objects from them on demand.
+ */
+import type { SortedEntry } from "../../base/sorted-files.ts";
+import { completeGroup, watchGroup } from "../../heap/loading/group-reader.ts";
+import { isForwardedEvent } from "../../turn/keys/open-answers.ts";
+import { allSleepers, decodeSleeper, nameInSleeperKey, sleeperKey } from "../../turn/sorted/sleeper-format.ts";
+import type { Sleepers } from "../../turn/sorted/sleepers.ts";
+import { type NodeState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
+import { SuspendedCall } from "../../turn/state/suspended-call.ts";
+
+export interface MirroredKey {
+  readonly name: string;
+  readonly service: object;
+  readonly timers: readonly TimerState[];
+  readonly calls: readonly ReplyState[];
+  readonly suspended: readonly SuspendedCall[];
+}
+
+const mirrors = new WeakMap<object, SleeperMirror>();
+
+/** The sleeping keys of a state, in no particular order. */
+export function sleepersOf(state: NodeState): Iterable<MirroredKey> {
+  return state.sleep === undefined ? [] : (mirrors.get(state)?.all() ?? []);
+}
+
+export function findSleeper(state: NodeState, name: string): MirroredKey | undefined {
+  return state.sleep === undefined ? undefined : mirrors.get(state)?.find(name);
+}
+
+export class SleeperMirror {
+  readonly #state: NodeState;
+  readonly #sleepers: Sleepers;
+  /** The entries of keys in the listed files. */
+  readonly #entries = new Map<string, Uint8Array>();
+  /** The entries of the files that are not listed yet. */
+  readonly #unlisted = new Map<number, readonly SortedEntry[]>();
+  #made = new WeakMap<Uint8Array, MirroredKey>();
+  /** The changes of the clock that the timers in `#made` have followed. */
+  #shifts = 0;
+
+  /** Make it right after the first turn of a process. */
+  constructor(state: NodeState, sleepers: Sleepers) {
+    this.#state = state;
+    this.#sleepers = sleepers;
+    for (const [key, value] of sleepers.store.scan(allSleepers)) this.#entries.set(key, value);
+    mirrors.set(state, this);
+  }
+
+  writes(file: number, entries: readonly SortedEntry[]): void {
+    this.#unlisted.set(file, entries);
+  }
+
+  /** Call it after each turn. A new file is listed in front. */
+  follow(): void {
+    const newest = this.#state.sorted?.files[0]?.number ?? 0;
+    for (const [key, value] of this.#unlisted.get(newest) ?? []) {
+      if (key < allSleepers.from || key >= allSleepers.below) continue;
+      if (value === null) this.#entries.delete(key);
+      else this.#entries.set(key, value);
+    }
+    this.#unlisted.delete(newest);
+  }
+
+  find(name: string): MirroredKey | undefined {
+    const key = sleeperKey(name);
+    const bytes = this.#state.sorted!.deleted.has(key) ? undefined : this.#entries.get(key);
+    if (bytes === undefined) return undefined;
+    const shifts = this.#state.sleep!.shifts.length;
+    if (shifts !== this.#shifts) this.#made = new WeakMap();
+    this.#shifts = shifts;
+    if (!this.#made.has(bytes)) this.#made.set(bytes, this.#make(name, bytes));
+    return this.#made.get(bytes);
+  }
+
+  *all(): Iterable<MirroredKey> {
+    for (const key of this.#entries.keys()) {
+      const found = this.find(nameInSleeperKey(key));
+      if (found !== undefined) yield found;
+    }
+  }
+
+  #make(name: string, bytes: Uint8Array): MirroredKey {
+    const group = this.#sleepers.load(decodeSleeper(name, bytes), { decodes: true });
+    const { roots, objects } = group;
+    this.#sleepers.groups.findOutdated(group, this.#state.constructed)?.bringUpToDate();
+    completeGroup(group);
+    watchGroup(group);
+    return {
+      name,
+      service: roots[0]!,
+      timers: roots.filter((root) => root instanceof TimerState),
+      calls: [...roots.filter((root) => root instanceof ReplyState), ...objects.filter(isForwardedEvent)],
+      suspended: roots.filter((root) => root instanceof SuspendedCall),
+    };
+  }
+}

@@ -1,0 +1,49 @@
+/** Reads the tables of a simulated node together with what its sleeping keys have taken out of them. */
+import { handlerOf } from "../../turn/running/turn-input.ts";
+import type { NodeState, TimerState } from "../../turn/state/node-state.ts";
+import { allServices, findService } from "../../turn/state/service-table.ts";
+import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
+import { findSleeper, sleepersOf } from "./sleeper-mirror.ts";
+
+export interface NamedTimer {
+  readonly timer: TimerState;
+  /** Such as `orders.expire`. */
+  handler(): string;
+}
+
+export function findAnyService(state: NodeState, name: string): object | undefined {
+  return findService(state, name) ?? findSleeper(state, name)?.service;
+}
+
+export function* everyService(state: NodeState): Iterable<[name: string, service: object]> {
+  yield* allServices(state);
+  for (const { name, service } of sleepersOf(state)) yield [name, service];
+}
+
+export function* everyTimer(state: NodeState): Iterable<NamedTimer> {
+  for (const [id, timer] of state.timers) yield { timer, handler: () => handlerOf({ kind: "timer", id }, state) };
+  for (const { name, service, timers, suspended } of sleepersOf(state))
+    for (const timer of timers) {
+      const handler = (): string =>
+        timer.service === service ? `${name}.${timer.method}` : (suspended[0]?.what ?? name);
+      yield { timer, handler };
+    }
+}
+
+export function* everySuspendedCall(state: NodeState): Iterable<SuspendedCall> {
+  yield* state.suspended ?? [];
+  for (const { suspended } of sleepersOf(state)) yield* suspended;
+}
+
+/** The tables of keys and their work, as they would be if no key slept. */
+export function wholeTables(state: NodeState): Pick<Required<NodeState>, "keyed" | "timers" | "calls"> {
+  const keyed = new Map(state.keyed);
+  const timers = new Map(state.timers);
+  const calls = new Map(state.calls);
+  for (const sleeper of sleepersOf(state)) {
+    keyed.set(sleeper.name, sleeper.service);
+    for (const timer of sleeper.timers) timers.set(timer.id, timer);
+    for (const reply of sleeper.calls) calls.set(reply.call, reply);
+  }
+  return { keyed, timers, calls };
+}
