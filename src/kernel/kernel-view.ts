@@ -4,11 +4,15 @@ import type { Channel } from "../protocol/channel.ts";
 import type { Outbox } from "../protocol/outbox.ts";
 import type { KeyIndexes } from "../turn/keys/key-indexes.ts";
 import type { RowIndex } from "../turn/lists/row-index.ts";
+import type { Sleepers } from "../turn/sorted/sleepers.ts";
+import type { SortedFailures } from "../turn/sorted/sorted-failures.ts";
+import type { SortedStore } from "../turn/sorted/sorted-store.ts";
 import type { RowTable } from "../turn/state/key-tables.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
 import type { KernelCounters, KernelLimits, KernelOptions } from "./contract/kernel-options.ts";
 import type { Reach } from "./peers/peers.ts";
 import type { RunLedger } from "./records/run-ledger.ts";
+import type { Sweeper } from "./sleep/sweeper.ts";
 import type { MemoryUse } from "./waiting/memory-use.ts";
 
 export type { Reach };
@@ -65,7 +69,18 @@ export interface KernelView {
   readonly memory: Readonly<Pick<MemoryUse, "snapshot" | "addedBytes" | "verdict">>;
   readonly heap: HeapView;
   /** `keyIndexes` is undefined if the app has no keys. */
-  readonly executor: { readonly keyIndexes: KeyIndexesView | undefined };
+  readonly executor: { readonly keyIndexes: KeyIndexesView | undefined; readonly sleepers: SleepersView };
+  /** Undefined unless the kernel runs, and may have sorted files. */
+  readonly sleep: SleepView | undefined;
+}
+
+export interface SleepersView extends Pick<Sleepers, "count" | "find" | "names" | "all" | "load"> {
+  readonly store: Pick<SortedStore, "get" | "scan"> & { readonly failures: Pick<SortedFailures, "counts" | "last"> };
+}
+
+export interface SleepView {
+  readonly wokenCount: number;
+  readonly sweeper: Readonly<Pick<Sweeper, "sleptCount" | "stuck">>;
 }
 
 export interface KeyIndexesView extends Pick<KeyIndexes, "kinds" | "isLive"> {

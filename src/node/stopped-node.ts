@@ -11,6 +11,7 @@ import { StoppedKernel } from "../kernel/stopped-kernel.ts";
 import { isBackup, readManifest } from "../log/disk/data-directory.ts";
 import type { Disk } from "../log/disk/disk.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
+import { SortedFiles } from "../log/sorted/sorted-files.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
 import { kernelWithoutApp, neverStarted } from "../observe/log/read-directory.ts";
 import { controlHandler } from "./operators/control-commands.ts";
@@ -39,6 +40,7 @@ export class StoppedNode {
   readonly #location: OwnedLocation;
   readonly #log: FoundLog;
   readonly #kernel: StoppedKernel;
+  readonly #sorted: SortedFiles;
   /** Answers commands like a running node (control-commands.ts). Nothing is durable before `commit`. */
   readonly answer: (request: unknown) => Promise<unknown>;
   #durable: (turn: number) => void = () => {};
@@ -69,7 +71,8 @@ export class StoppedNode {
     );
     this.#log = log;
     if (log.empty) throw neverStarted(directory);
-    const kernel = kernelWithoutApp(manifest, newIncarnation);
+    this.#sorted = new SortedFiles(disk, directory, { defers: () => false });
+    const kernel = kernelWithoutApp(manifest, newIncarnation, undefined, this.#sorted);
     const loader = new KernelLoader(kernel);
     log.load(loader);
     loader.finishForInspection();
@@ -114,6 +117,7 @@ export class StoppedNode {
 
   /** Releases the log, so that another process can own the node. */
   release(): Promise<void> {
+    this.#sorted.close();
     return this.#location.release();
   }
 }

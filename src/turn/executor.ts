@@ -56,6 +56,7 @@ import type { TurnClock, TurnPorts } from "./running/turn-ports.ts";
 import { postponeFunctions } from "./returned-work.ts";
 import type { KeyIndexes } from "./keys/key-indexes.ts";
 import { isUpkeep } from "./keys/upkeep.ts";
+import { Sleepers } from "./sorted/sleepers.ts";
 import { SortedStore } from "./sorted/sorted-store.ts";
 
 export type TurnResult =
@@ -96,6 +97,7 @@ export class TurnExecutor {
   readonly #keyed: KeyedServices | undefined;
   readonly replies = new WaitingReplies(() => this.state);
   readonly sorted: SortedStore;
+  #sleepersWithoutApp: Sleepers | undefined;
   /** Whether all that turns change is undone when they end: the state belongs to another process. */
   changesNothing = false;
   readonly #inputs: InputRunner;
@@ -114,7 +116,8 @@ export class TurnExecutor {
       effectNames: new Set(Object.keys(app.effects)),
       routes: ports.part && new Routes(ports.part, app),
       keys: this.#keyed,
-      isWaitedFor: (call) => this.replies.to(call) !== undefined || this.keyIndexes?.sleepers.mayWaitFor(call) === true,
+      isWaitedFor: (call) =>
+        this.replies.to(call) !== undefined || (this.state.sleep !== undefined && this.sleepers.mayWaitFor(call)),
     };
     this.#inputs = new InputRunner(heap, ports, this.replies, this.#keyed, this);
   }
@@ -136,6 +139,13 @@ export class TurnExecutor {
   /** The indexes of keys and lists, which are only to be read. Undefined if the app has no keys. */
   get keyIndexes(): KeyIndexes | undefined {
     return this.#keyed?.indexes;
+  }
+
+  /** The table of sleeping keys. A node that was loaded without its app has it too. */
+  get sleepers(): Sleepers {
+    if (this.#keyed !== undefined) return this.#keyed.indexes.sleepers;
+    this.#sleepersWithoutApp ??= new Sleepers(this.#heap, this.sorted);
+    return this.#sleepersWithoutApp;
   }
 
   /** For simulations: describes a key whose stored rows differ from what the function of a list returns now. Changes nothing. */
@@ -450,7 +460,7 @@ export class TurnExecutor {
   /** Inside a system turn: every call that waits for the peer gets MK_PEER_LOST. */
   losePeer(peer: string): void {
     const turn = activeTurn("losing a peer");
-    for (const reply of [...this.replies.of(peer), ...(this.keyIndexes?.sleepers.callsTo(peer) ?? [])]) {
+    for (const reply of [...this.replies.of(peer), ...this.sleepers.callsTo(peer)]) {
       const error = new MaceKenError(
         "MK_PEER_LOST",
         `${peer} restarted with other data or was removed before it answered ${reply.what}`,

@@ -56,7 +56,7 @@ export class SortedFileList {
   add(batch: SortedBatch, tombstones: readonly string[], listed: Listed): void {
     const keys = [...batch.entries.keys(), ...tombstones].sort();
     const entries = keys.map((key): SortedEntry => [key, batch.entries.get(key) ?? null]);
-    const file = this.#newFile(this.#ports.clock.now, listed, {
+    const file = this.#newFile("sweep", this.#ports.clock.now, listed, {
       what: "data move into a sorted file",
       run: (info) => {
         this.#ports.executor.sorted.addFile(info, keys);
@@ -112,7 +112,7 @@ export class SortedFileList {
     // A merge down to the oldest file leaves no dead entry, so the age of its result begins anew.
     const since = dropsTombstones ? clock.now : Math.min(...sources.map((file) => file.since));
     const run = (merged: SortedFileInfo): void => executor.sorted.replaceFiles(sources, merged);
-    const into = this.#newFile(since, ended, { what: "sorted files are merged", run });
+    const into = this.#newFile("merge", since, ended, { what: "sorted files are merged", run });
     this.#ports.emit({ kind: "mergeSorted", merge: { files: sources, into, dropsTombstones } });
   }
 
@@ -130,6 +130,7 @@ export class SortedFileList {
 
   /** Names a new file, and arranges for the turn that lists it. */
   #newFile(
+    work: "sweep" | "merge",
     since: number,
     listed: Listed,
     turn: { readonly what: string; run(file: SortedFileInfo): void; committed?(): void },
@@ -138,6 +139,7 @@ export class SortedFileList {
     const id = { number: this.#lastFile, salt: this.#newSalt() };
     const end: Listed = (failure) => {
       this.#unlisted.delete(id.number);
+      this.#ports.executor.sorted.failures.ended(work, failure);
       listed(failure);
       this.advance();
     };

@@ -27,6 +27,7 @@ import { EventState, type NodeState, ReplyState, TimerState } from "../state/nod
 import { SuspendedCall } from "../state/suspended-call.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { isForwardedEvent } from "./open-answers.ts";
+import { workTagsOf } from "./sleeper-work.ts";
 
 /** About how many objects and slots a slice visits. That takes a few milliseconds. */
 const sliceWork = 30_000;
@@ -185,6 +186,7 @@ export class FallingAsleep {
     if (timers.length > 0) tags.push(sleeperTag.timers);
     if (calls.length > 0) tags.push(sleeperTag.calls);
     if (roots.some((root) => root instanceof SuspendedCall)) tags.push(sleeperTag.suspended);
+    for (const tag of workTagsOf(roots, objects)) tags.push(tag);
     const header: SleeperHeader = { version, shifts: shifts.length, tags, entries: [...own.keys()] };
     entries.set(sleeperKey(name), encodeSleeper(header, this.#image.view()));
     for (const [key, value] of own) entries.set(key, value);

@@ -39,6 +39,19 @@ export const sleeperTag = {
   suspended: "suspended",
 } as const;
 
+/** A header has one of these tags for each timer and call of its key, so that the state counts them and not their keys. */
+export const workTag = {
+  /** Set by `schedule` or `every`. */
+  timer: "+timer",
+  awaitedTimer: "+sleep",
+  /** A reply for which a continuation or a caller waits. */
+  continuation: "+then",
+  awaitedReply: "+reply",
+  handler: "+handler",
+  /** A suspended function that no handler awaits. */
+  unawaitedCall: "+loose",
+} as const;
+
 export function spaceOf(name: string): string {
   return isPathName(name) ? name.split(pathSeparator).at(-2)! : "";
 }

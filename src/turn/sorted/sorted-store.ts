@@ -19,6 +19,7 @@ import { type PostponedTurn, waitUntilReady } from "../running/postponing.ts";
 import type { TurnPorts } from "../running/turn-ports.ts";
 import type { SortedState } from "../state/key-tables.ts";
 import { type NodeState, raiseFormat } from "../state/node-state.ts";
+import { SortedFailures } from "./sorted-failures.ts";
 
 /** A scan that begins with more deleted entries than this remembers where they end. */
 const maxSkipped = 64;
@@ -36,6 +37,7 @@ export interface SortedBatch {
 export const maxBatch = { entries: 8_000, bytes: 8 * 1024 * 1024 } as const;
 
 export class SortedStore {
+  readonly failures = new SortedFailures();
   readonly #heap: Heap;
   readonly #ports: Pick<TurnPorts, "sorted" | "mayDeferReads">;
   /** For scans, by their range: the range without the deleted entries at its beginning. Only a new file can bring entries back. */
@@ -75,7 +77,13 @@ export class SortedStore {
 
   #get(key: string, mayDefer: boolean): Uint8Array | undefined {
     const sorted = this.#state;
-    return sorted === undefined || sorted.deleted.has(key) ? undefined : this.#reader.get(sorted.files, key, mayDefer);
+    if (sorted === undefined || sorted.deleted.has(key)) return undefined;
+    try {
+      return this.#reader.get(sorted.files, key, mayDefer);
+    } catch (error) {
+      this.failures.failed("read", error);
+      throw error;
+    }
   }
 
   /** Reads lazily, and waits for the disk if necessary. The open turn may delete entries meanwhile. Errors: MK_LOG_DAMAGED. */
@@ -101,15 +109,20 @@ export class SortedStore {
     const name = JSON.stringify(range);
     // The deletions of the open turn may be undone, so nothing is remembered about them.
     let skipped = stateOf(deleted) < 0 ? -Infinity : 0;
-    for (const entry of this.#reader.scan(files, this.#narrowed.get(name) ?? range, mayDefer)) {
-      const [key] = entry;
-      if (deleted.has(key)) {
-        skipped++;
-        if (skipped > maxSkipped) this.#narrowed.set(name, behind(range, key));
-        continue;
+    try {
+      for (const entry of this.#reader.scan(files, this.#narrowed.get(name) ?? range, mayDefer)) {
+        const [key] = entry;
+        if (deleted.has(key)) {
+          skipped++;
+          if (skipped > maxSkipped) this.#narrowed.set(name, behind(range, key));
+          continue;
+        }
+        skipped = -Infinity;
+        yield entry;
       }
-      skipped = -Infinity;
-      yield entry;
+    } catch (error) {
+      this.failures.failed("read", error);
+      throw error;
     }
   }
 

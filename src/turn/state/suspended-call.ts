@@ -69,8 +69,10 @@ export interface WaitingCall {
   readonly call: SuspendedCall | undefined;
 }
 
+type CallTables = Pick<NodeState, "timers" | "calls" | "suspended">;
+
 /** Every suspended call: those of handlers, and those that no code awaits, such as a loop that `born` has started. */
-export function* waitingCalls(state: NodeState): Iterable<WaitingCall> {
+export function* waitingCalls(state: CallTables): Iterable<WaitingCall> {
   for (const found of waitingCallsByStep(state)) if (found !== undefined) yield found;
 }
 
@@ -81,7 +83,7 @@ export function findWaitingCall(state: NodeState, id: number): WaitingCall | und
 }
 
 /** The same as `waitingCalls` for a caller that searches in slices: undefined after each step that has found none. */
-export function* waitingCallsByStep(state: NodeState): Iterable<WaitingCall | undefined> {
+export function* waitingCallsByStep(state: CallTables): Iterable<WaitingCall | undefined> {
   for (const call of state.suspended ?? []) yield { promise: call.promise, call };
   const told = new Set<DurablePromise>();
   for (const awaited of awaitedPromises(state)) {
@@ -97,7 +99,7 @@ export function* waitingCallsByStep(state: NodeState): Iterable<WaitingCall | un
 }
 
 /** The promises that replies and timers will settle. */
-function* awaitedPromises({ calls, timers }: NodeState): Iterable<DurablePromise> {
+function* awaitedPromises({ calls, timers }: CallTables): Iterable<DurablePromise> {
   for (const { promise } of calls.values()) if (promise !== undefined) yield promise;
   for (const { service } of timers.values()) if (service instanceof DurablePromise) yield service;
 }

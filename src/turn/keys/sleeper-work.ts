@@ -1,0 +1,52 @@
+/** The timers and calls of keys that are not in the heap: their tables, and the tags by which the state counts them. */
+import { sleeperTag, workTag } from "../sorted/sleeper-format.ts";
+import { type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
+import { SuspendedCall, waitingCalls } from "../state/suspended-call.ts";
+import { TimedPromise } from "../state/timed-promises.ts";
+import { isForwardedEvent } from "./open-answers.ts";
+
+export type WorkTables = Required<Pick<NodeState, "timers" | "calls" | "suspended">>;
+
+/** The entries that the node's tables have for a key, given the roots and objects of its image. */
+export function workTablesOf(roots: readonly object[], objects: readonly object[]): WorkTables {
+  const tables: WorkTables = { timers: new Map(), calls: new Map(), suspended: new Set() };
+  for (const work of [...roots, ...objects.filter(isForwardedEvent)]) {
+    if (work instanceof TimerState) tables.timers.set(work.id, work);
+    else if (work instanceof ReplyState) tables.calls.set(work.call, work);
+    else if (work instanceof SuspendedCall) tables.suspended.add(work);
+  }
+  return tables;
+}
+
+/** One tag for each timer and call of a key. */
+export function workTagsOf(roots: readonly object[], objects: readonly object[]): string[] {
+  if (roots.length === 1 && !objects.some(isForwardedEvent)) return [];
+  const tables = workTablesOf(roots, objects);
+  const tags: string[] = [];
+  for (const { service } of tables.timers.values())
+    tags.push(service instanceof TimedPromise ? workTag.awaitedTimer : workTag.timer);
+  for (const { promise } of tables.calls.values())
+    tags.push(promise === undefined ? workTag.continuation : workTag.awaitedReply);
+  for (const { call } of waitingCalls(tables)) tags.push(call === undefined ? workTag.unawaitedCall : workTag.handler);
+  return tags;
+}
+
+/** The sizes of the node's tables as they would be if all keys were awake. */
+export function totalsOf(state: NodeState): Readonly<Record<"keys" | "timers" | "calls" | "suspended", number>> {
+  return {
+    keys: (state.keyed?.size ?? 0) + countSleepers(state),
+    timers: state.timers.size + countTags(state, workTag.timer, workTag.awaitedTimer),
+    calls: state.calls.size + countTags(state, workTag.continuation, workTag.awaitedReply),
+    suspended: (state.suspended?.size ?? 0) + countTags(state, workTag.handler),
+  };
+}
+
+export function countTags({ sleep }: Pick<NodeState, "sleep">, ...tags: string[]): number {
+  return tags.reduce((sum, tag) => sum + (sleep?.counts.get(tag) ?? 0), 0);
+}
+
+export function countSleepers({ sleep }: Pick<NodeState, "sleep">): number {
+  let sum = 0;
+  for (const [tag, count] of sleep?.counts ?? []) if (tag.startsWith(sleeperTag.space(""))) sum += count;
+  return sum;
+}
