@@ -32,6 +32,11 @@ function isFrame(source: object): source is CallFrame {
   return Object.hasOwn(source, "$at");
 }
 
+export function isSuspended(frame: object): boolean {
+  const { $awaits, $result } = frame as CallFrame;
+  return $awaits?.state === pending && $result.state === pending;
+}
+
 /** The promises that a `Promise.all` or the like waits for, or the one promise that another follows. */
 export function childrenOf(source: object): (DurablePromise | null)[] {
   if (source instanceof DurablePromise) return [source];

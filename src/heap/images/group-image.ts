@@ -47,6 +47,11 @@ export class GroupImageWriter extends ImageWriter<Heap> {
     }
   }
 
+  /** The shapes of all objects in the last image. */
+  get shapesOfImage(): readonly Shape[] {
+    return this.#shapes;
+  }
+
   #announce(object: object, shape: Shape, isCopy: boolean): void {
     const id = this.#shapes.push(shape);
     this.#copies.push(isCopy);

@@ -3,6 +3,7 @@
  * continuations, deferred messages and messages of the node to itself refer to. If something does not fit, the check
  * throws an error that lists it, and the data stay as they were.
  */
+import { isSuspended } from "../../async/suspended-calls.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { isFrameClass } from "../../base/frame-class.ts";
 import { type NodePart, partsDiffer } from "../../base/part.ts";
@@ -18,13 +19,7 @@ import { findLostWork, lostFrame, type LostWork } from "../../turn/failures/lost
 import { outdatedHeldFrames } from "../../turn/failures/held-calls.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { lostAgain, lostFramesAgain } from "../../turn/returned-work.ts";
-import {
-  fateOf,
-  type FrameFate,
-  formatCallFrame,
-  isSuspended,
-  type ResumedFrame,
-} from "../../turn/failures/outdated-frames.ts";
+import { fateOf, type FrameFate, formatCallFrame, type ResumedFrame } from "../../turn/failures/outdated-frames.ts";
 import { allServices, indexServiceNames } from "../../turn/state/service-table.ts";
 import { TimedPromise } from "../../turn/state/timed-promises.ts";
 import { checkKeyed } from "./check-keys.ts";

@@ -18,6 +18,7 @@ import { classOfService } from "../../service/service-class.ts";
 import { findMethod } from "../running/continuation.ts";
 import { entryOf } from "../running/dispatch.ts";
 import type { DeadInput } from "../running/turn-input.ts";
+import { countGiven } from "../sorted/code-tags.ts";
 import type { LastOutline } from "../state/code-outline.ts";
 import type { EffectState, NodeState } from "../state/node-state.ts";
 import { findService } from "../state/service-table.ts";
@@ -70,11 +71,6 @@ export function findOutdatedArguments(state: NodeState, app: AppDefinition, last
   return [...groups.values()]
     .filter((group) => group !== null)
     .map(({ found, keys, call }) => ({ ...found, remains: () => keys.some((key) => call.table.has(key)) }));
-}
-
-/** The number of arguments, without trailing ones that are undefined. */
-function countGiven(args: readonly unknown[]): number {
-  return args.findLastIndex((arg) => arg !== undefined) + 1;
 }
 
 function examine(

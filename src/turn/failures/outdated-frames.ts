@@ -4,7 +4,7 @@
  * the class names in `static resume` continues the function, or else the new text does (async/moved-frames.ts), or else
  * the call is lost.
  */
-import { type DurablePromise, pending, resolveWith, settle, unsubscribe } from "../../async/durable-promise.ts";
+import { type DurablePromise, resolveWith, settle, unsubscribe } from "../../async/durable-promise.ts";
 import { findMove, type FrameMove, moveFrame } from "../../async/moved-frames.ts";
 import { awaitNumberOf } from "../../async/same-awaits.ts";
 import { describeFrame } from "../../async/suspended-calls.ts";
@@ -54,11 +54,6 @@ export interface ResumedFrame {
 /** Whether the program no longer has the text of the function in which the frame waits. */
 export function isOutdated(frame: object): boolean {
   return classOfInstance(frame) instanceof StandInRecord && !isOfUnloadedClass(frame);
-}
-
-export function isSuspended(frame: object): boolean {
-  const { $awaits, $result } = frame as StoredFrame;
-  return $awaits?.state === pending && $result.state === pending;
 }
 
 /** `Bank.transfer, waiting at its await 1`, as a reader counts. */

@@ -10,6 +10,7 @@ import { GroupImageWriter, markAsleep } from "../../heap/images/group-image.ts";
 import { SharingCheck } from "../../heap/images/sharing.ts";
 import { isHeldLetter } from "../failures/held-calls.ts";
 import type { WaitingReplies } from "../running/waiting-replies.ts";
+import { codeTagsOf } from "../sorted/code-tags.ts";
 import {
   afterAllTimers,
   callKey,
@@ -187,6 +188,8 @@ export class FallingAsleep {
     if (calls.length > 0) tags.push(sleeperTag.calls);
     if (roots.some((root) => root instanceof SuspendedCall)) tags.push(sleeperTag.suspended);
     for (const tag of workTagsOf(roots, objects)) tags.push(tag);
+    const content = { roots, objects, shapes: this.#images.shapesOfImage };
+    for (const tag of codeTagsOf(this.#state.sleep?.era ?? 0, spaceOf(name), content)) tags.push(tag);
     const header: SleeperHeader = { version, shifts: shifts.length, tags, entries: [...own.keys()] };
     entries.set(sleeperKey(name), encodeSleeper(header, this.#image.view()));
     for (const [key, value] of own) entries.set(key, value);

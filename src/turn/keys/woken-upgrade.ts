@@ -1,11 +1,12 @@
 /** Does for one waking key what a start does for the awake ones: new fields, frames in changed code, and `upgraded(from)`. */
+import { isSuspended } from "../../async/suspended-calls.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { isFrameClass } from "../../base/frame-class.ts";
 import { formatName } from "../../base/service-key.ts";
 import { StandInRecord } from "../../heap/classes/class-registry.ts";
 import type { StoredGroup } from "../../heap/loading/group-reader.ts";
 import { methodOf } from "../../service/service-class.ts";
-import { applyFates, fateOf, type FrameFate, isSuspended } from "../failures/outdated-frames.ts";
+import { applyFates, fateOf, type FrameFate } from "../failures/outdated-frames.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { callHook } from "../running/call-handler.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";

@@ -3,6 +3,8 @@
  * lists, and sleeping keys. Only types. All are plain data in optional fields of the state (node-state.ts); keys/ and lists/ write them.
  */
 import type { SortedFileInfo } from "../../base/sorted-files.ts";
+import type { ConstructedFields } from "../../heap/classes/constructed-fields.ts";
+import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 
 /** A kind as the app declared it at the last start, for tools that read the data without the app. */
 export interface StoredKind {
@@ -73,6 +75,45 @@ export interface SleepState {
   timersFrom: string;
   /** Every change of the clock since the first key fell asleep. A key's timers follow them when it wakes. */
   shifts: readonly StoredShift[];
+  /** The era in which keys fall asleep now. Absent for 0. */
+  era?: number;
+  /** The eras that have ended, as long as keys of them sleep. */
+  eras?: ReadonlyMap<number, Era>;
+  /** Given while keys sleep that an upgrade has yet to wake (upgrades/upgrade-pass.ts). */
+  pass?: UpgradePass;
+}
+
+/**
+ * The time between two starts that would have changed sleeping keys, had they been awake. The rest of the state describes only the last
+ * start, so this keeps what the keys of that time have missed (upgrades/sleeper-plan.ts).
+ */
+export interface Era {
+  /** What the state said about constructors, and how many shapes the log had, when the era ended. */
+  readonly constructed: ConstructedFields | undefined;
+  readonly shapeCount: number;
+  /** By the number of a shape. */
+  readonly missed: ReadonlyMap<number, MissedChanges>;
+}
+
+export interface MissedChanges {
+  /** For the shape of a service: the argument with which its `upgraded` has yet to run. */
+  readonly upgradeFrom: number | undefined;
+  /** How the class differed from the shape at the last start. */
+  readonly change: ClassChange;
+  /** The new fields that all objects get alike, with the values of the version that has added them. */
+  readonly given: ReadonlyMap<string, unknown>;
+  /** The fields that hide a member of the class, unless the key's upgrade removes them. */
+  readonly hiding: readonly string[];
+}
+
+export interface UpgradePass {
+  /** The keys with one of these tags have to wake. */
+  readonly tags: readonly string[];
+  /** The key of the last entry that was visited; empty at the beginning, and null at the end. */
+  after: string | null;
+  /** How many keys the pass has woken, and how many could not wake. */
+  woken: number;
+  failed: number;
 }
 
 /** Timers up to the number `olderId` have moved by `olderMs`, and later ones by `ms`. */

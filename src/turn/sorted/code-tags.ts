@@ -1,0 +1,119 @@
+/**
+ * The tags that say which code a sleeping key depends on. Their counts let a start check a new version of the app against all sleepers
+ * without reading one. A tag has no data of its key, so their number is bounded by the program. Stored data depend on this format.
+ *
+ *   S ERA SHAPE SPACE            the key's service has this shape
+ *   C ERA SHAPE                  other objects of the key have this shape, which is that of a class or a constant
+ *   F SHAPE AT THIS FIELD…       for each suspended function: its await, the shape of its `this`, and the fields that kept no value
+ *   T SHAPE COUNT GIVEN METHOD   for each timer: the shape of its service, and its arguments with and without trailing undefined ones
+ *   W SHAPE COUNT GIVEN METHOD   the same for each callback
+ */
+import { isSuspended } from "../../async/suspended-calls.ts";
+import { isFrameClass } from "../../base/frame-class.ts";
+import { shapeIn } from "../../heap/objects/mark.ts";
+import type { Shape } from "../../heap/objects/shapes.ts";
+import { ReplyState, TimerState } from "../state/node-state.ts";
+import { TimedPromise } from "../state/timed-promises.ts";
+
+export interface ShapeTag {
+  readonly kind: "shape";
+  readonly era: number;
+  readonly shape: number;
+  /** Given if the shape is that of the key's service. */
+  readonly space?: string;
+}
+
+export interface FrameTag {
+  readonly kind: "frame";
+  readonly shape: number;
+  readonly at: number;
+  /** 0 if the function has no `this`. */
+  readonly shapeOfThis: number;
+  readonly notKept: readonly string[];
+}
+
+export interface MethodTag {
+  readonly kind: "timer" | "callback";
+  readonly shape: number;
+  readonly count: number;
+  readonly given: number;
+  readonly method: string;
+}
+
+/** What a key's image consists of. `shapes` also has those of constants and encoded values. */
+export interface ImageContent {
+  readonly roots: readonly object[];
+  readonly objects: readonly object[];
+  readonly shapes: readonly Shape[];
+}
+
+export function codeTagsOf(era: number, space: string, { roots, objects, shapes }: ImageContent): string[] {
+  const ofService = shapeIn(roots[0]!)!;
+  const tags = [`S ${era} ${ofService.number} ${space}`];
+  let hasFrames = false;
+  for (const shape of new Set(shapes)) {
+    if (isOfFrame(shape)) hasFrames = true;
+    else if (shape !== ofService && isOfProgram(shape)) tags.push(`C ${era} ${shape.number}`);
+  }
+  if (hasFrames)
+    for (const object of objects) if (isOfFrame(shapeIn(object)!) && isSuspended(object)) tags.push(frameTag(object));
+  for (const work of roots) {
+    if (work instanceof TimerState && !(work.service instanceof TimedPromise))
+      tags.push(methodTag("T", work.service, work.method, work.args));
+    else if (work instanceof ReplyState && work.service !== null)
+      tags.push(methodTag("W", work.service, work.method, work.context));
+  }
+  return tags;
+}
+
+export function isOfFrame({ record }: Shape): boolean {
+  return record !== undefined && isFrameClass(record.compiledName);
+}
+
+/** Whether the shape is that of a class or a constant of the program. */
+export function isOfProgram({ record, constant }: Shape): boolean {
+  return constant !== undefined || (record !== undefined && !record.name.startsWith("maceken#"));
+}
+
+function frameTag(frame: object): string {
+  const { $at, $this } = frame as { readonly $at: number; readonly $this: unknown };
+  const { number, keys } = shapeIn(frame)!;
+  const shapeOfThis = typeof $this === "object" && $this !== null ? shapeIn($this)?.number : undefined;
+  const notKept = keys.filter((key) => (frame as Record<string, unknown>)[key] === frame);
+  return ["F", number, $at, shapeOfThis ?? 0, ...notKept].join(" ");
+}
+
+function methodTag(letter: "T" | "W", service: object, method: string, args: readonly unknown[]): string {
+  return `${letter} ${shapeIn(service)!.number} ${args.length} ${countGiven(args)} ${method}`;
+}
+
+/** The number of arguments, without trailing ones that are undefined. */
+export function countGiven(args: readonly unknown[]): number {
+  return args.findLastIndex((arg) => arg !== undefined) + 1;
+}
+
+/** Undefined for the tags of other files. */
+export function parseCodeTag(tag: string): ShapeTag | FrameTag | MethodTag | undefined {
+  const [letter, ...words] = tag.split(" ");
+  const [first, second, third] = words.map(Number) as [number, number, number];
+  switch (letter) {
+    case "S":
+      return { kind: "shape", era: first, shape: second, space: words[2]! };
+    case "C":
+      return { kind: "shape", era: first, shape: second };
+    case "F":
+      return { kind: "frame", shape: first, at: second, shapeOfThis: third, notKept: words.slice(3) };
+    case "T":
+    case "W": {
+      const kind = letter === "T" ? "timer" : "callback";
+      return { kind, shape: first, count: second, given: third, method: words.slice(3).join(" ") };
+    }
+    default:
+      return undefined;
+  }
+}
+
+/** The tag of a sleeper's service. */
+export function serviceTagOf({ tags }: { readonly tags: readonly string[] }): ShapeTag {
+  return parseCodeTag(tags.find((tag) => tag.startsWith("S "))!) as ShapeTag;
+}
