@@ -38,6 +38,7 @@ import { InputRunner } from "./input-runner.ts";
 import { KeyedServices } from "./keys/keyed-services.ts";
 import { finishKeys } from "./keys/keys-at-start.ts";
 import { ownerOfInput } from "./keys/key-work.ts";
+import type { SleeperCopy } from "./lists/lists.ts";
 import { mustWait } from "./running/postponing.ts";
 import { runBirth, runRestart, type RestartWork } from "./birth-and-restart.ts";
 import { type TimerState, type NodeState, raiseFormat, type RequestMessage } from "./state/node-state.ts";
@@ -149,11 +150,11 @@ export class TurnExecutor {
   }
 
   /** For simulations: describes a key whose stored rows differ from what the function of a list returns now. Changes nothing. */
-  findListDrift(clock: TurnClock): string | undefined {
+  findListDrift(clock: TurnClock, asleep: readonly SleeperCopy[]): string | undefined {
     if (this.#keyed === undefined || this.#app.kinds.lists.size === 0) return undefined;
     const turn = this.#begin(this.state, { kind: "self" }, clock);
     try {
-      return this.#keyed.lists.findDrift(turn);
+      return this.#keyed.lists.findDrift(turn, asleep);
     } finally {
       this.#undo();
       this.#end();

@@ -6,6 +6,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { hash53 } from "../../base/hash.ts";
 import type { SortedEntry, SortedFileId, SortedFileInfo, SortedFileSize } from "../../base/sorted-files.ts";
 import { Writer } from "../../codec/writer.ts";
+import { findsDroppedRows } from "../../turn/lists/row-entries.ts";
 import type { SortedBatch } from "../../turn/sorted/sorted-store.ts";
 import { planMerge } from "./merge-policy.ts";
 import type { SleepPorts } from "./sleep-ports.ts";
@@ -113,7 +114,8 @@ export class SortedFileList {
     const since = dropsTombstones ? clock.now : Math.min(...sources.map((file) => file.since));
     const run = (merged: SortedFileInfo): void => executor.sorted.replaceFiles(sources, merged);
     const into = this.#newFile("merge", since, ended, { what: "sorted files are merged", run });
-    this.#ports.emit({ kind: "mergeSorted", merge: { files: sources, into, dropsTombstones } });
+    const isExpired = findsDroppedRows(this.#ports.state);
+    this.#ports.emit({ kind: "mergeSorted", merge: { files: sources, into, dropsTombstones, isExpired } });
   }
 
   #mergeFailed(error: MaceKenError | null): void {

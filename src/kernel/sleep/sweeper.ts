@@ -4,6 +4,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { type AwakeReason, FallingAsleep, type StuckKeys } from "../../turn/keys/falling-asleep.ts";
+import { moveCopiesToDisk } from "../../turn/lists/copies-on-disk.ts";
 import { maxBatch, type SortedBatch } from "../../turn/sorted/sorted-store.ts";
 import type { SleepPorts } from "./sleep-ports.ts";
 import type { Listed, SortedFileList } from "./sorted-file-list.ts";
@@ -95,7 +96,12 @@ export class Sweeper {
     const purpose = this.#purpose();
     if (purpose === undefined) return;
     const keys = purpose === "flush" ? undefined : this.#fallingAsleep(purpose);
-    this.#sweep = { steps: this.#steps(keys), keys, waiting: this.#waiting, isWriting: false };
+    this.#sweep = {
+      steps: this.#withRowCounts(this.#steps(keys, purpose)),
+      keys,
+      waiting: this.#waiting,
+      isWriting: false,
+    };
     this.#waiting = [];
     if (purpose !== "flush") this.#beganAtBytes = this.#ports.memory.addedBytes;
     this.#deletedSince = Infinity;
@@ -136,12 +142,28 @@ export class Sweeper {
     });
   }
 
-  *#steps(keys: FallingAsleep | undefined): Generator<SweepStep, void> {
+  *#steps(keys: FallingAsleep | undefined, purpose: Purpose): Generator<SweepStep, void> {
     // A key that falls asleep again replaces its deleted entries, so fewer tombstones are left afterwards.
     for (const batch of keys?.run() ?? []) yield batch && { batch, tombstones: this.#fewTombstonesBeside(batch) };
+    if (purpose !== "flush") for (const batch of this.#copiedRows(purpose)) yield batch && { batch, tombstones: [] };
     const deleted = [...(this.#ports.state.sorted?.deleted ?? [])];
     for (let at = 0; at < deleted.length; at += maxBatch.entries)
       yield { batch: { entries: new Map(), commit: () => {} }, tombstones: deleted.slice(at, at + maxBatch.entries) };
+  }
+
+  #copiedRows(purpose: "memory" | "all"): Iterable<SortedBatch | undefined> {
+    const { state, options, executor, limits } = this.#ports;
+    return moveCopiesToDisk(state, options.app.kinds, executor.sorted, purpose === "all" ? 0 : limits.awakeBytes / 8);
+  }
+
+  /** Each file gets the counts of the groups of lists whose rows it changes. */
+  *#withRowCounts(steps: Iterable<SweepStep>): Generator<SweepStep, void> {
+    const { state, executor } = this.#ports;
+    for (const step of steps) {
+      const counts = state.lists && executor.keyIndexes?.lists.stored.counts;
+      const emptied = step && counts ? yield* counts.addTo(state, step.batch.entries, step.tombstones) : [];
+      yield step && { ...step, tombstones: [...step.tombstones, ...emptied] };
+    }
   }
 
   /** A small sweep then needs only one file. */

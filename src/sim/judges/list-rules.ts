@@ -6,12 +6,16 @@ import { MaceKenError } from "../../base/error.ts";
 import { formatName } from "../../base/service-key.ts";
 import type { TurnExecutor } from "../../turn/executor.ts";
 import { isUpkeep } from "../../turn/keys/upkeep.ts";
-import { areSameRows, groupOfRow, rowsIn } from "../../turn/lists/row-format.ts";
+import { decodeCount, type DeletedRows } from "../../turn/lists/row-counts.ts";
+import { copiedRowsKey, countKeyOf, isRowKey, rowInEntry, rowPrefix } from "../../turn/lists/row-entries.ts";
+import { areSameRows, groupOfRow, rowsIn, storedRowsOf } from "../../turn/lists/row-format.ts";
 import type { RowSource } from "../../turn/running/turn-keys.ts";
-import type { RowTable } from "../../turn/state/key-tables.ts";
+import { decodeTexts } from "../../turn/sorted/sleeper-format.ts";
+import type { NumberedRows, RowTable } from "../../turn/state/key-tables.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { afterAll } from "../../turn/state/sorted-texts.ts";
 import { runTrapped } from "../time/turn-traps.ts";
+import { rowEntriesOf, sleepersOf } from "../world/sleeper-mirror.ts";
 
 /** The name of a property that every world has. */
 export const listsAreRight = "the rows of lists equal their functions";
@@ -24,7 +28,8 @@ export function findDrift(executor: TurnExecutor, nowMs: number): string | undef
   try {
     const clock = { now: nowMs, turnNumber: 0, lastId: 0 };
     // A function that uses chance must not draw from the choices of the world, or checking would change the run.
-    const drift = runTrapped({ wallMs: nowMs, random: () => 1 / Math.PI }, () => executor.findListDrift(clock));
+    const asleep = [...sleepersOf(executor.state)];
+    const drift = runTrapped({ wallMs: nowMs, random: () => 1 / Math.PI }, () => executor.findListDrift(clock, asleep));
     return drift && `${drift}; the function may only read stored fields of its own key`;
   } catch (error) {
     if (error instanceof MaceKenError && error.code === "MK_LIST_FAILED") return error.message;
@@ -32,11 +37,13 @@ export function findDrift(executor: TurnExecutor, nowMs: number): string | undef
   }
 }
 
-/** Describes the first list whose index in memory differs from its stored rows. */
+/** Describes the first list whose index in memory, or whose ordered entries on disk, differ from the stored rows of its keys. */
 export function findWrongIndex({ state, keyIndexes }: TurnExecutor): string | undefined {
-  for (const [id, { rows, copies }] of state.lists ?? []) {
-    const tables = [rows, ...Array.from(copies?.values() ?? [], (copy) => copy.rows)];
-    if (!tables.every((table) => isIndexOf(table, keyIndexes!.lists.stored.indexOf(table))))
+  for (const [id, list] of state.lists ?? []) {
+    const { stored } = keyIndexes!.lists;
+    const isRight = (table: NumberedRows): boolean =>
+      isIndexOf(table.rows, stored.indexOf(table.rows)) && hasRightEntries(state, table, stored.counts.deleted);
+    if (![list, ...(list.copies?.values() ?? [])].every(isRight))
       return `readers of the list ${id} get other rows or counts than are stored`;
   }
   return undefined;
@@ -50,6 +57,37 @@ function isIndexOf(table: RowTable, index: RowSource): boolean {
   return [...counts].every(([group, count]) => index.count(group) === count);
 }
 
+function hasRightEntries(state: NodeState, table: NumberedRows, deleted: DeletedRows): boolean {
+  const prefix = rowPrefix(table.table);
+  const found: string[] = [];
+  const counts = new Map<string, number>();
+  const addToCount = (key: string, change: number): unknown => counts.set(key, (counts.get(key) ?? 0) + change);
+  for (const [key, value] of rowEntriesOf(state)) {
+    if (!key.startsWith(prefix)) continue;
+    if (isRowKey(key)) {
+      found.push(rowInEntry(key, value));
+      addToCount(countKeyOf(key), -1);
+    } else addToCount(key, (decodeCount(value) ?? Number.NaN) - deleted.count(key));
+  }
+  const stored = [...rowsOnDisk(state, table).values()].flatMap(rowsIn).sort();
+  const areCountsRight = [...counts.values()].every((difference) => difference === 0 || Number.isNaN(difference));
+  return areCountsRight && stored.length === (table.rowsOnDisk ?? 0) && areSameRows(stored, found.sort());
+}
+
+/** The rows that sleepers, or in a copy the keys of another part, have in the sorted files. */
+function rowsOnDisk(state: NodeState, { table }: NumberedRows): RowTable {
+  const found: RowTable = new Map();
+  for (const { name, rows } of sleepersOf(state)) if (rows.has(table)) found.set(name, rows.get(table)!);
+  const prefix = copiedRowsKey(table, "");
+  for (const [key, value] of rowEntriesOf(state))
+    if (key.startsWith(prefix)) found.set(key.slice(prefix.length), storedRowsOf(decodeTexts(value))!);
+  return found;
+}
+
+function allRows(state: NodeState, table: NumberedRows): RowTable {
+  return new Map([...rowsOnDisk(state, table), ...table.rows]);
+}
+
 /**
  * Describes the first global list of which part 0 has other rows than the part that they come from. Call it only when no messages are on
  * their way between the two parts.
@@ -57,15 +95,18 @@ function isIndexOf(table: RowTable, index: RowSource): boolean {
 export function findStaleCopy(first: NodeState, other: NodeState): string | undefined {
   if (hasUpkeepMessage(first) || hasUpkeepMessage(other)) return undefined;
   const { index } = other.part!;
-  for (const [id, { isGlobal, source, rows }] of other.lists ?? []) {
+  for (const [id, list] of other.lists ?? []) {
+    const { isGlobal, source } = list;
     const collected = first.lists?.get(id);
     // During a deployment, the two parts may have different functions.
     if (!isGlobal || collected?.isGlobal !== true || collected.source !== source) continue;
     const copy = collected.copies?.get(index);
     if (copy?.isComplete !== true || copy.source !== source)
       return `part 0 waits for the rows of part ${index} in the list ${id}, and none are on their way`;
-    for (const name of [...rows.keys(), ...copy.rows.keys()])
-      if (!areSameRows(rows.get(name), copy.rows.get(name)))
+    const rows = allRows(other, list);
+    const copied = allRows(first, copy);
+    for (const name of [...rows.keys(), ...copied.keys()])
+      if (!areSameRows(rows.get(name), copied.get(name)))
         return `part 0 has other rows for ${formatName(name)} in the list ${id} than part ${index}, and none are on their way`;
   }
   return undefined;

@@ -21,10 +21,11 @@ export class ListWatch {
 
   /** Call it after each turn of a part. Returns what is wrong. `comparesCopies`: false if the numbers of messages may have gone back. */
   afterTurn(part: SimulatedMachine, comparesCopies: boolean): string | undefined {
-    const { lists, keyed } = part.kernel!.view.state;
+    const { lists, keyed, sorted } = part.kernel!.view.state;
     if (lists === undefined) return undefined;
     const turns = (this.#turnsSinceCheck.get(part) ?? 0) + 1;
-    const isDue = turns * keysPerTurn >= keyed!.size;
+    const onDisk = sorted?.files.reduce((sum, { entries }) => sum + entries, 0) ?? 0;
+    const isDue = turns * keysPerTurn >= keyed!.size + onDisk;
     this.#turnsSinceCheck.set(part, isDue ? 0 : turns);
     return isDue ? this.#check(part, comparesCopies) : undefined;
   }

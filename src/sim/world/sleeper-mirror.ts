@@ -3,10 +3,17 @@
  * read its disk, because that would change the course of the run, and the process may be dead. So the mirror follows the entries that
  * the kernel writes, and makes read-only objects from them on demand.
  */
-import type { SortedEntry } from "../../base/sorted-files.ts";
+import type { KeyRange, SortedEntry } from "../../base/sorted-files.ts";
 import { completeGroup, watchGroup } from "../../heap/loading/group-reader.ts";
 import { isForwardedEvent } from "../../turn/keys/open-answers.ts";
-import { allSleepers, decodeSleeper, nameInSleeperKey, sleeperKey } from "../../turn/sorted/sleeper-format.ts";
+import { allRowEntries } from "../../turn/lists/row-entries.ts";
+import {
+  allSleepers,
+  decodeSleeper,
+  nameInSleeperKey,
+  type Sleeper,
+  sleeperKey,
+} from "../../turn/sorted/sleeper-format.ts";
 import type { Sleepers } from "../../turn/sorted/sleepers.ts";
 import { type NodeState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
 import { SuspendedCall } from "../../turn/state/suspended-call.ts";
@@ -14,6 +21,7 @@ import { SuspendedCall } from "../../turn/state/suspended-call.ts";
 export interface MirroredKey {
   readonly name: string;
   readonly service: object;
+  readonly rows: Sleeper["rows"];
   readonly timers: readonly TimerState[];
   readonly calls: readonly ReplyState[];
   readonly suspended: readonly SuspendedCall[];
@@ -30,7 +38,13 @@ export function findSleeper(state: NodeState, name: string): MirroredKey | undef
   return state.sleep === undefined ? undefined : mirrors.get(state)?.find(name);
 }
 
+/** The entries of lists in the state's sorted files, in no particular order. Those in `deleted` are left out. */
+export function* rowEntriesOf(state: NodeState): Iterable<[key: string, value: Uint8Array]> {
+  for (const entry of mirrors.get(state)?.rowEntries ?? []) if (!state.sorted!.deleted.has(entry[0])) yield entry;
+}
+
 export class SleeperMirror {
+  readonly rowEntries = new Map<string, Uint8Array>();
   readonly #state: NodeState;
   readonly #sleepers: Sleepers;
   /** The entries of keys in the listed files. */
@@ -46,6 +60,8 @@ export class SleeperMirror {
     this.#state = state;
     this.#sleepers = sleepers;
     for (const [key, value] of sleepers.store.scan(allSleepers)) this.#entries.set(key, value);
+    for (const range of allRowEntries)
+      for (const [key, value] of sleepers.store.scan(range)) this.rowEntries.set(key, value);
     mirrors.set(state, this);
   }
 
@@ -57,9 +73,10 @@ export class SleeperMirror {
   follow(): void {
     const newest = this.#state.sorted?.files[0]?.number ?? 0;
     for (const [key, value] of this.#unlisted.get(newest) ?? []) {
-      if (key < allSleepers.from || key >= allSleepers.below) continue;
-      if (value === null) this.#entries.delete(key);
-      else this.#entries.set(key, value);
+      const isIn = ({ from, below }: KeyRange): boolean => from <= key && key < below;
+      const entries = isIn(allSleepers) ? this.#entries : allRowEntries.some(isIn) ? this.rowEntries : undefined;
+      if (value === null) entries?.delete(key);
+      else entries?.set(key, value);
     }
     this.#unlisted.delete(newest);
   }
@@ -83,7 +100,8 @@ export class SleeperMirror {
   }
 
   #make(name: string, bytes: Uint8Array): MirroredKey {
-    const group = this.#sleepers.load(decodeSleeper(name, bytes), { decodes: true });
+    const sleeper = decodeSleeper(name, bytes);
+    const group = this.#sleepers.load(sleeper, { decodes: true });
     const { roots, objects } = group;
     this.#sleepers.groups.findOutdated(group, this.#state.constructed)?.bringUpToDate();
     completeGroup(group);
@@ -91,6 +109,7 @@ export class SleeperMirror {
     return {
       name,
       service: roots[0]!,
+      rows: sleeper.rows,
       timers: roots.filter((root) => root instanceof TimerState),
       calls: [...roots.filter((root) => root instanceof ReplyState), ...objects.filter(isForwardedEvent)],
       suspended: roots.filter((root) => root instanceof SuspendedCall),

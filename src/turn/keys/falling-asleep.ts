@@ -9,6 +9,14 @@ import type { Heap } from "../../heap/heap.ts";
 import { GroupImageWriter, markAsleep } from "../../heap/images/group-image.ts";
 import { SharingCheck } from "../../heap/images/sharing.ts";
 import { isHeldLetter } from "../failures/held-calls.ts";
+import {
+  bytesOfRows,
+  deletePackedRows,
+  packRowsOfKey,
+  rowsFallAsleep,
+  rowsOfKey,
+  stillHasRows,
+} from "../lists/sleeper-rows.ts";
 import type { WaitingReplies } from "../running/waiting-replies.ts";
 import { codeTagsOf } from "../sorted/code-tags.ts";
 import {
@@ -132,7 +140,8 @@ export class FallingAsleep {
         this.#indexes.recent.forget(name);
         continue;
       }
-      const bytes = this.#sharing.claim(this.#rootsOf(name)) + bytesPerKey;
+      const rowBytes = bytesOfRows(rowsOfKey(this.#state, name).values());
+      const bytes = this.#sharing.claim(this.#rootsOf(name)) + rowBytes + bytesPerKey;
       this.awakeBytes += bytes;
       if (this.awakeBytes > this.#plan.keepBytes) candidates.push({ name, bytes });
     }
@@ -156,7 +165,7 @@ export class FallingAsleep {
       this.#sharing.work += imageWorkFactor * (key?.objects.length ?? 1);
       if (key === undefined) continue;
       packed.push(key);
-      bytes += this.#image.length;
+      bytes += this.#image.length + 2 * bytesOfRows(key.header.rows.values());
     }
     let left: readonly PackedKey[] = [];
     const commit = (): void => {
@@ -190,7 +199,8 @@ export class FallingAsleep {
     for (const tag of workTagsOf(roots, objects)) tags.push(tag);
     const content = { roots, objects, shapes: this.#images.shapesOfImage };
     for (const tag of codeTagsOf(this.#state.sleep?.era ?? 0, spaceOf(name), content)) tags.push(tag);
-    const header: SleeperHeader = { version, shifts: shifts.length, tags, entries: [...own.keys()] };
+    const rows = packRowsOfKey(this.#state, name, entries);
+    const header: SleeperHeader = { version, shifts: shifts.length, tags, entries: [...own.keys()], rows };
     entries.set(sleeperKey(name), encodeSleeper(header, this.#image.view()));
     for (const [key, value] of own) entries.set(key, value);
     return { ...candidate, roots, objects, header, timerEntry };
@@ -234,12 +244,16 @@ export class FallingAsleep {
     this.#sharing.walk(Infinity);
     const left = packed.filter((key) => this.#isUnchanged(key));
     const leaving = new Set(left);
-    for (const key of packed) if (!leaving.has(key)) sleepers.deleteEntries(key.name, key.header);
+    for (const { name, header } of packed.filter((key) => !leaving.has(key))) {
+      sleepers.deleteEntries(name, header);
+      deletePackedRows(sleepers.store, header.rows);
+    }
     let timersFrom = this.#plan.firstTimerEntry();
     for (const { name, roots, objects, header, timerEntry = afterAllTimers } of left) {
       sleepers.add(header);
       if (timerEntry < timersFrom) timersFrom = timerEntry;
       state.keyed!.delete(name);
+      rowsFallAsleep(state, name, header.rows);
       for (const root of roots) {
         if (root instanceof TimerState) state.timers.delete(root.id);
         else if (root instanceof SuspendedCall) state.suspended!.delete(root);
@@ -252,6 +266,7 @@ export class FallingAsleep {
 
   #isUnchanged({ name, roots, objects, header }: PackedKey): boolean {
     if (!this.#isIdle(name) || header.shifts !== (this.#state.sleep?.shifts.length ?? 0)) return false;
+    if (!stillHasRows(this.#state, name, header.rows)) return false;
     const now = this.#rootsOf(name);
     if (now.length !== roots.length || now.some((root, at) => root !== roots[at])) return false;
     return objects.every((object) => this.#sharing.isExclusive(object));

@@ -7,13 +7,16 @@ import type { NodeState } from "../state/node-state.ts";
 import { indexServiceNames } from "../state/service-table.ts";
 import { TableWatcher } from "../state/table-watcher.ts";
 import { KeyWork } from "./key-work.ts";
+import { AllKeyNames } from "../sorted/all-key-names.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import { RecentKeys } from "./recent-keys.ts";
 import type { WaitingReplies } from "../running/waiting-replies.ts";
 
 export class KeyIndexes {
   readonly kinds: Kinds;
+  /** Of the keys that are awake. */
   readonly names: KeyNames;
+  readonly allNames: AllKeyNames;
   readonly work: KeyWork;
   readonly lists: Lists;
   readonly watcher: TableWatcher;
@@ -32,8 +35,9 @@ export class KeyIndexes {
     this.isLive = isLive;
     this.watcher = new TableWatcher(heap);
     this.names = new KeyNames(kinds);
+    this.allNames = new AllKeyNames(this.names, sleepers);
     this.work = new KeyWork(() => heap.root as NodeState, kinds, this.watcher);
-    this.lists = new Lists(kinds, this.names, this.watcher, isLive);
+    this.lists = new Lists(kinds, this.allNames, this.watcher, sleepers, isLive);
   }
 
   /** Indexes the tables that are not indexed yet. Call it between turns, when the state may have got new ones. */

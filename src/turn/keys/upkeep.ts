@@ -27,7 +27,7 @@ export function runUpkeep(turn: ActiveTurn, indexes: KeyIndexes, { method, args 
     scheduleRebuild(turn, indexes);
   } else if (method === "wake") turn.keys!.wake(turn, args[0] as string);
   else if (method === "resend") beginRebuild(turn, indexes, args[0] as string, "part 0 needs its rows");
-  else receiveCopy(turn, [method, ...args] as unknown as CopyMessage);
+  else receiveCopy(turn, indexes.sleepers.store, [method, ...args] as unknown as CopyMessage);
 }
 
 /** Does nothing if the app has no such list. */

@@ -6,12 +6,16 @@
  * its own function. So no order of deployments, ways back and restores leaves a copy wrong for good.
  */
 import { MethodAddress } from "../../base/address.ts";
+import { MaceKenError } from "../../base/error.ts";
 import { nameOfPart } from "../../base/part.ts";
 import { upkeepService } from "../../base/service-key.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
+import type { SortedStore } from "../sorted/sorted-store.ts";
 import type { ListCopy, StoredList, StoredRows } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
+import { takeCopiedRows } from "./copies-on-disk.ts";
+import { newTable } from "./row-entries.ts";
 
 /** What another part says to part 0 about the list `id`. */
 export type CopyMessage =
@@ -29,11 +33,12 @@ export function sendToFirstPart(turn: ActiveTurn, [method, ...args]: CopyMessage
 }
 
 /** In part 0. A message about a list that it does not have is dropped, because it asks again when it gets the list. */
-export function receiveCopy({ state, outputs }: ActiveTurn, message: CopyMessage): void {
+export function receiveCopy(turn: ActiveTurn, store: SortedStore, message: CopyMessage): void {
+  const { state, outputs } = turn;
   const [method, id, part] = message;
   const copies = state.lists?.get(id)?.copies;
   if (method === "begin") {
-    copies?.set(part, { source: message[3], isComplete: false, rows: new Map() });
+    copies?.set(part, { source: message[3], isComplete: false, ...newTable(state) });
     return;
   }
   const copy = copies?.get(part);
@@ -41,8 +46,21 @@ export function receiveCopy({ state, outputs }: ActiveTurn, message: CopyMessage
   if (method === "end") {
     touch(copy).isComplete = true;
     outputs.endsPostponement = true;
-  } else if (message[4] === undefined) copy.rows.delete(message[3]);
-  else copy.rows.set(message[3], message[4]);
+    return;
+  }
+  const [, , , name, rows] = message;
+  try {
+    takeCopiedRows(turn, store, copy, name);
+  } catch (error) {
+    if (!(error instanceof MaceKenError) || error.code !== "MK_LOG_DAMAGED") throw error;
+    const why = `the rows of part ${part} in the list ${id} are requested again, because ${error.message}`;
+    outputs.note({ level: "error", message: why, fields: undefined });
+    copies!.delete(part);
+    requestRows(turn, id, part);
+    return;
+  }
+  if (rows === undefined) copy.rows.delete(name);
+  else copy.rows.set(name, rows);
 }
 
 /** The numbers of the parts whose rows of the list this part collects. */
@@ -54,7 +72,7 @@ function otherParts({ part }: NodeState, { isGlobal }: StoredList): number[] {
 /** At birth no part has keys, so every copy is complete. */
 export function startWithEmptyCopies(state: NodeState, list: StoredList): void {
   const parts = otherParts(state, list);
-  const emptyCopy = (): ListCopy => ({ source: list.source, isComplete: true, rows: new Map() });
+  const emptyCopy = (): ListCopy => ({ source: list.source, isComplete: true, ...newTable(state) });
   if (parts.length > 0) list.copies = new Map(parts.map((part) => [part, emptyCopy()]));
 }
 
@@ -68,9 +86,12 @@ export function planRequests(state: NodeState, list: StoredList): void {
 }
 
 export function sendRequests(turn: ActiveTurn, id: string, list: StoredList): void {
-  for (const part of list.partsToAsk ?? [])
-    void turn.send(new MethodAddress(`${nameOfPart(turn.ownNode, part)}/${upkeepService}`, "resend"), [id]);
+  for (const part of list.partsToAsk ?? []) requestRows(turn, id, part);
   delete touch(list).partsToAsk;
+}
+
+function requestRows(turn: ActiveTurn, id: string, part: number): void {
+  void turn.send(new MethodAddress(`${nameOfPart(turn.ownNode, part)}/${upkeepService}`, "resend"), [id]);
 }
 
 /** The first part whose rows have not all arrived; undefined if the list is complete. */

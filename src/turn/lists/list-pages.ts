@@ -66,12 +66,17 @@ function positionOfCursor(id: string, cursor: unknown): string {
 }
 
 export function readPage(sources: readonly RowSource[], group: string, { from, below, reverse, limit }: Range): Page {
-  // One more row shows whether there is a next page.
-  const read = (source: RowSource): string[] =>
-    reverse
-      ? source.last(limit + 1, group + from, group + below)
-      : source.first(limit + 1, group + from, group + below);
-  const found = sources.length === 1 ? read(sources[0]!) : merged(sources.flatMap(read), reverse);
+  let start = group + from;
+  let end = group + below;
+  let found: string[] = [];
+  for (const source of sources) {
+    // One more row shows whether there is a next page.
+    const read = reverse ? source.last(limit + 1, start, end) : source.first(limit + 1, start, end);
+    found = found.length === 0 ? read : merged([...found, ...read], reverse);
+    // Later sources need not search beyond a full page.
+    if (found.length > limit && reverse) start = found[limit]!;
+    else if (found.length > limit) end = found[limit]!;
+  }
   const rows = found.slice(0, limit).map((row) => valueOfRow(row, group));
   return { rows, last: found.length > limit ? positionOfRow(found[limit - 1]!, group) : undefined };
 }

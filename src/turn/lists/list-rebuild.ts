@@ -17,6 +17,7 @@ import type { NodeState } from "../state/node-state.ts";
 import { afterAll } from "../state/sorted-texts.ts";
 import { isReplicated, planRequests, sendRequests, sendToFirstPart, startWithEmptyCopies } from "./global-rows.ts";
 import { batchCost, costOfKey } from "./batches.ts";
+import { newTable, tablesOf } from "./row-entries.ts";
 import { areSameRows, computeRows, type ListedKey, rowsIn } from "./row-format.ts";
 import { storedList, type StoredLists } from "./stored-lists.ts";
 
@@ -47,12 +48,14 @@ export class ListRebuild {
     if (state.lists === undefined) touch(state).lists = new Map();
     const lists = state.lists!;
     for (const id of [...lists.keys()]) if (!declared.has(id)) lists.delete(id);
+    // The first data of format 5 have no numbers.
+    for (const rows of tablesOf(state)) if (rows.table === undefined) touch(rows).table = newTable(state).table;
     for (const list of declared.values()) {
       const source = hashOfFunction(list.definition);
       const stored = lists.get(list.id);
       // The groups of a global list could be taken for those of an owner, so its rows never stay when that changes.
       if (stored?.isGlobal !== list.isGlobal) {
-        const made: StoredList = { source, isGlobal: list.isGlobal, rows: new Map() };
+        const made: StoredList = { source, isGlobal: list.isGlobal, ...newTable(state) };
         lists.set(list.id, made);
         if (isBirth) startWithEmptyCopies(state, made);
         else this.#beginEdited(turn, list, "it is new");
@@ -78,7 +81,7 @@ export class ListRebuild {
   /** During a rebuild only the keys count that it has already done, because it will not come back to them. */
   #sampleDiffers(turn: ActiveTurn, list: DeclaredList): boolean {
     const { rows, rebuild } = storedList(turn.state, list.id);
-    const { names } = this.#lists;
+    const names = this.#lists.names.awake;
     const stride = Math.ceil(names.count(list.kind) / sampleSize);
     let differs = false;
     let at = 0;

@@ -9,7 +9,10 @@ import type { ListDefinition } from "../../service/list.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { postponeTurn } from "../running/postponing.ts";
 import { listOfNoKind, type RowSource, type TurnLists } from "../running/turn-keys.ts";
-import type { KeyNames } from "../state/key-names.ts";
+import type { AllKeyNames } from "../sorted/all-key-names.ts";
+import type { Sleeper } from "../sorted/sleeper-format.ts";
+import type { Sleepers } from "../sorted/sleepers.ts";
+import type { StoredRows } from "../state/key-tables.ts";
 import type { TableWatcher } from "../state/table-watcher.ts";
 import { incompletePart } from "./global-rows.ts";
 import { ListGroup } from "./list-group.ts";
@@ -17,6 +20,10 @@ import { ListRebuild, hashOfFunction } from "./list-rebuild.ts";
 import { areSameRows, computeRows, encodeGroup, type ListedKey, rowsIn } from "./row-format.ts";
 import { RowIndex } from "./row-index.ts";
 import { storedList, StoredLists } from "./stored-lists.ts";
+
+export interface SleeperCopy extends Pick<Sleeper, "name" | "rows"> {
+  readonly service: object;
+}
 
 export class Lists implements TurnLists<ActiveTurn> {
   readonly stored: StoredLists;
@@ -27,10 +34,10 @@ export class Lists implements TurnLists<ActiveTurn> {
   /** The rows that the first turn of a process has computed for its readers, by list and owner. */
   readonly #computed = new WeakMap<ActiveTurn, Map<string, RowIndex>>();
 
-  constructor(kinds: Kinds, names: KeyNames, watcher: TableWatcher, isIndexed: boolean) {
+  constructor(kinds: Kinds, names: AllKeyNames, watcher: TableWatcher, sleepers: Sleepers, isIndexed: boolean) {
     this.#kinds = kinds;
     this.#isIndexed = isIndexed;
-    this.stored = new StoredLists(kinds, names, watcher);
+    this.stored = new StoredLists(kinds, names, watcher, sleepers);
     this.rebuild = new ListRebuild(this.stored);
   }
 
@@ -51,17 +58,25 @@ export class Lists implements TurnLists<ActiveTurn> {
     return count;
   }
 
-  /** Describes the first key whose stored rows are not what the function returns now, in lists that are not being rebuilt. */
-  findDrift(turn: ActiveTurn): string | undefined {
+  /**
+   * Describes the first key whose stored rows are not what the function returns now, in lists that are not being rebuilt. `asleep`: copies of
+   * the sleeping keys. The simulator has them, and must not read the disk.
+   */
+  findDrift(turn: ActiveTurn, asleep: readonly SleeperCopy[]): string | undefined {
     for (const list of this.#kinds.lists.values()) {
-      const { rows, rebuild, hasFailed } = storedList(turn.state, list.id);
+      const { table, rows, rebuild, hasFailed } = storedList(turn.state, list.id);
       if (rebuild !== undefined || hasFailed === true) continue;
-      for (const name of new Set([...this.stored.names.all(list.kind), ...rows.keys()])) {
-        if (this.stored.isBeingErased(turn.state, name)) continue;
-        const key = this.stored.keyOf(turn.state, name);
-        if (areSameRows(key && computeRows(turn, list, key), rows.get(name))) continue;
+      const differs = (name: string, service: object | undefined, stored: StoredRows | undefined): boolean => {
+        if (this.stored.isBeingErased(turn.state, name)) return false;
+        return !areSameRows(service && computeRows(turn, list, this.stored.listedKey(name, service)), stored);
+      };
+      const awake = [...new Set([...this.stored.names.awake.all(list.kind), ...rows.keys()])];
+      const ofKind = asleep.filter(({ name }) => this.#kinds.keyOf(name)?.kind === list.kind);
+      const name =
+        awake.find((each) => differs(each, turn.state.keyed!.get(each), rows.get(each))) ??
+        ofKind.find((copy) => differs(copy.name, copy.service, copy.rows.get(table)))?.name;
+      if (name !== undefined)
         return `the list ${list.id} has other rows for ${formatName(name)} than its function returns`;
-      }
     }
     return undefined;
   }
@@ -131,16 +146,16 @@ export class Lists implements TurnLists<ActiveTurn> {
       throw refused(`the list ${id} no longer exists as it was when its group was chosen`, "Call the handler again.");
     if (!this.#isIndexed) throw postponeTurn(turn, `a standby cannot read the list ${id}`);
     const stored = storedList(turn.state, id);
-    const copies = Array.from(stored.copies?.values() ?? [], ({ rows }) => this.stored.indexOf(rows));
+    const copies = [...(stored.copies?.values() ?? [])];
     const prefix = owner === undefined ? "" : prefixBelow(list.kind, owner);
     const isDone = this.rebuild.requireDone(turn.state, list, prefix);
     // The first turn of a process cannot wait, because the rebuild comes after it.
-    if (turn.sender.kind === "birth")
-      return [isDone ? this.stored.indexOf(stored.rows) : this.#computeNow(turn, list, prefix), ...copies];
+    const isFirstTurn = turn.sender.kind === "birth";
+    if (isFirstTurn && !isDone) return [this.#computeNow(turn, list, prefix), ...this.stored.sourcesOf(turn, copies)];
     if (!isDone) throw postponeTurn(turn, `the list ${id} is being rebuilt, because ${stored.rebuild!.reason}`);
-    const part = incompletePart(turn.state, stored);
+    const part = isFirstTurn ? undefined : incompletePart(turn.state, stored);
     if (part !== undefined) throw postponeTurn(turn, `the list ${id} waits for the rows of part ${part}`);
-    return [this.stored.indexOf(stored.rows), ...copies];
+    return this.stored.sourcesOf(turn, [stored, ...copies]);
   }
 
   #computeNow(turn: ActiveTurn, list: DeclaredList, prefix: string): RowIndex {

@@ -96,7 +96,7 @@ function encodeRows(list: DeclaredList, params: readonly string[], returned: unk
     // Joining makes one flat string, where `+` would keep all pieces in memory.
     return [sortText, keyText, duplicate === 0 ? "" : encodeSortable(duplicate), terminator, encodeValue(row)].join("");
   });
-  return rows.length > 1 ? rows : rows[0];
+  return storedRowsOf(rows);
 }
 
 function checkedRow(listed: unknown): {
@@ -166,6 +166,10 @@ export function valueOfRow(row: string, group: string): unknown {
   const start = endOfSequence(row, group.length);
   for (let at = start; at < row.length; at++) rowBytes[at - start] = row.charCodeAt(at);
   return readMessageValue(new Reader(rowBytes, 0, row.length - start));
+}
+
+export function storedRowsOf(rows: readonly string[]): StoredRows | undefined {
+  return rows.length > 1 ? rows : rows[0];
 }
 
 export function rowsIn(rows: StoredRows | undefined): readonly string[] {

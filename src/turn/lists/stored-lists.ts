@@ -1,29 +1,40 @@
 /** The stored rows of a node's lists: writes those of a key, and has the indexes from which they are read. */
 import type { DeclaredList, Kinds } from "../../service/kinds.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
+import type { RowSource } from "../running/turn-keys.ts";
+import type { AllKeyNames } from "../sorted/all-key-names.ts";
+import type { Sleepers } from "../sorted/sleepers.ts";
 import { erasureOf } from "../state/erasures.ts";
-import type { KeyNames } from "../state/key-names.ts";
-import type { RowTable, StoredList, StoredRows } from "../state/key-tables.ts";
+import type { NumberedRows, RowTable, StoredList, StoredRows } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import type { TableWatcher } from "../state/table-watcher.ts";
 import { isReplicated, sendToFirstPart } from "./global-rows.ts";
+import { RowCounts } from "./row-counts.ts";
 import { areSameRows, type ListedKey } from "./row-format.ts";
 import { RowIndex } from "./row-index.ts";
+import { hasRowsOnDisk, RowsOnDisk } from "./rows-on-disk.ts";
 
 export class StoredLists {
   readonly kinds: Kinds;
-  readonly names: KeyNames;
+  readonly names: AllKeyNames;
+  readonly sleepers: Sleepers;
+  readonly counts: RowCounts;
   readonly #watcher: TableWatcher;
 
-  constructor(kinds: Kinds, names: KeyNames, watcher: TableWatcher) {
+  constructor(kinds: Kinds, names: AllKeyNames, watcher: TableWatcher, sleepers: Sleepers) {
+    this.sleepers = sleepers;
+    this.counts = new RowCounts(sleepers.store);
     this.kinds = kinds;
     this.names = names;
     this.#watcher = watcher;
   }
 
   /** Builds the indexes of the tables that have none yet, so that no turn has to index a large table. */
-  indexAll({ lists }: NodeState): void {
-    for (const { rows, copies } of lists?.values() ?? []) {
+  indexAll({ lists, sorted }: NodeState): void {
+    if (lists === undefined) return;
+    if (sorted !== undefined && this.#watcher.indexOf(sorted.deleted) === undefined)
+      this.#watcher.watch(sorted.deleted, this.counts.deleted);
+    for (const { rows, copies } of lists.values()) {
       this.indexOf(rows);
       for (const copy of copies?.values() ?? []) this.indexOf(copy.rows);
     }
@@ -38,6 +49,14 @@ export class StoredLists {
     return index;
   }
 
+  /** The sources of the rows of these tables. Those in the heap come first, because they narrow the range for the files. */
+  sourcesOf(turn: ActiveTurn, tables: readonly NumberedRows[]): RowSource[] {
+    const sources: RowSource[] = tables.map(({ rows }) => this.indexOf(rows));
+    for (const each of tables)
+      if (hasRowsOnDisk(each)) sources.push(new RowsOnDisk(turn, this.sleepers.store, this.counts, each.table));
+    return sources;
+  }
+
   isBeingErased(state: NodeState, name: string): boolean {
     return erasureOf(state, this.kinds, name) !== undefined;
   }
@@ -45,7 +64,11 @@ export class StoredLists {
   /** Undefined if the key no longer exists, or is being erased. */
   keyOf(state: NodeState, name: string): ListedKey | undefined {
     const service = this.isBeingErased(state, name) ? undefined : state.keyed!.get(name);
-    return service && { name, params: this.kinds.keyOf(name)!.params, service };
+    return service && this.listedKey(name, service);
+  }
+
+  listedKey(name: string, service: object): ListedKey {
+    return { name, params: this.kinds.keyOf(name)!.params, service };
   }
 
   /** Stores the rows of a key if they differ. `resends`: part 0 gets them in any case. */

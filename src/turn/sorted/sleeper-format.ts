@@ -11,6 +11,8 @@ import { isPathName, pathSeparator } from "../../base/service-key.ts";
 import type { KeyRange } from "../../base/sorted-files.ts";
 import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
+import { rowsIn, storedRowsOf } from "../lists/row-format.ts";
+import type { StoredRows } from "../state/key-tables.ts";
 import { afterAll } from "../state/sorted-texts.ts";
 
 export interface SleeperHeader {
@@ -22,6 +24,8 @@ export interface SleeperHeader {
   readonly tags: readonly string[];
   /** The keys of its other entries, which are deleted with it. */
   readonly entries: readonly string[];
+  /** Its rows, by the number of their table. Each has an entry too, which `entries` does not list (lists/sleeper-rows.ts). */
+  readonly rows: ReadonlyMap<number, StoredRows>;
 }
 
 export interface Sleeper extends SleeperHeader {
@@ -72,12 +76,17 @@ export function sleeperRange(space: string, prefix = "", after = ""): KeyRange {
 
 export const allSleepers: KeyRange = { from: "k", below: "l" };
 
-export function encodeSleeper({ version, shifts, tags, entries }: SleeperHeader, image: Uint8Array): Uint8Array {
+export function encodeSleeper({ version, shifts, tags, entries, rows }: SleeperHeader, image: Uint8Array): Uint8Array {
   scratch.reset();
   scratch.uint(version);
   scratch.uint(shifts);
   writeTexts(tags);
   writeTexts(entries);
+  scratch.uint(rows.size);
+  for (const [table, texts] of rows) {
+    scratch.uint(table);
+    writeTexts(rowsIn(texts));
+  }
   const bytes = new Uint8Array(scratch.length + image.length);
   bytes.set(scratch.view());
   bytes.set(image, scratch.length);
@@ -90,7 +99,9 @@ export function decodeSleeper(name: string, bytes: Uint8Array): Sleeper {
   const shifts = reader.uint();
   const tags = readTexts(reader);
   const entries = readTexts(reader);
-  return { name, version, shifts, tags, entries, image: reader.raw(reader.remaining) };
+  const rows = new Map<number, StoredRows>();
+  for (let left = reader.count(); left > 0; left--) rows.set(reader.uint(), storedRowsOf(readTexts(reader))!);
+  return { name, version, shifts, tags, entries, rows, image: reader.raw(reader.remaining) };
 }
 
 // ---- timers and calls

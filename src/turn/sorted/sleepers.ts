@@ -8,6 +8,7 @@ import { Reader } from "../../codec/reader.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { GroupReader, type StoredGroup } from "../../heap/loading/group-reader.ts";
+import { rowsWake } from "../lists/sleeper-rows.ts";
 import type { PostponedTurn } from "../running/postponing.ts";
 import type { SleepState } from "../state/key-tables.ts";
 import { type NodeState, TimerState } from "../state/node-state.ts";
@@ -112,6 +113,7 @@ export class Sleepers {
   /** Takes a key out of the table. */
   remove(sleeper: Sleeper): void {
     this.deleteEntries(sleeper.name, sleeper);
+    rowsWake(this.heap.root as NodeState, this.store, sleeper.name, sleeper.rows);
     this.#addToCounts(sleeper, -1);
   }
 

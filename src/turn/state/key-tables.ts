@@ -25,12 +25,21 @@ export type StoredRows = string | readonly string[];
 /** Rows by the stored name of their key. */
 export type RowTable = Map<string, StoredRows>;
 
-export interface StoredList {
+/** Rows of which some may be in the sorted files (lists/row-entries.ts). */
+export interface NumberedRows {
+  /** The number in the keys of their entries. */
+  table: number;
+  /** Those in the heap. */
+  readonly rows: RowTable;
+  /** How many are in the files. Absent until one has been there. */
+  rowsOnDisk?: number;
+}
+
+/** Its rows are those of the keys that this part has. */
+export interface StoredList extends NumberedRows {
   /** A hash of the text of the list's function. */
   source: string;
   readonly isGlobal: boolean;
-  /** The rows of the keys that this part has. */
-  readonly rows: RowTable;
   /** Given while the rows of some keys may be missing or outdated. */
   rebuild?: Rebuild;
   /** The function threw for a key during the last rebuild, so the next start tries again. */
@@ -51,12 +60,11 @@ export interface Rebuild {
 }
 
 /** What part 0 has got of another part's rows. */
-export interface ListCopy {
+export interface ListCopy extends NumberedRows {
   /** The `source` of the list in that part. */
   readonly source: string;
   /** False while that part rebuilds the list. */
   isComplete: boolean;
-  readonly rows: RowTable;
 }
 
 export interface SortedState {

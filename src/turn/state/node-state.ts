@@ -45,6 +45,8 @@ export class NodeState {
   declare erasing?: Set<string>;
   /** The lists of the app's kinds, by their IDs. Absent if it has none. */
   declare lists?: Map<string, StoredList>;
+  /** The highest number that a table of rows has had (lists/row-entries.ts). Absent until there is a list. */
+  declare lastRowTable?: number;
   /** The sorted files that belong to the state (sorted/sorted-store.ts). Absent until there is one. */
   declare sorted?: SortedState;
   /** Facts about the keys that sleep in those files (sorted/sleepers.ts). Absent until one has slept. */

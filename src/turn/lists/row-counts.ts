@@ -1,0 +1,118 @@
+/**
+ * The sizes of the groups on disk. The files have a count for each group, which includes the rows that are in `deleted` and have no
+ * tombstone yet. A reader subtracts those. So a turn never changes a count: each new file brings the counts of the groups that it changes,
+ * and the name of a group leaves the files together with its last row.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { Reader } from "../../codec/reader.ts";
+import { Writer } from "../../codec/writer.ts";
+import type { PostponedTurn } from "../running/postponing.ts";
+import type { SortedStore } from "../sorted/sorted-store.ts";
+import type { NodeState } from "../state/node-state.ts";
+import type { TableIndex } from "../state/table-watcher.ts";
+import { countKeyOf, findsDroppedRows, isRowKey } from "./row-entries.ts";
+
+/** A slice of a sweep reads this many counts, or passes this many entries. */
+const perSlice = { counts: 100, entries: 2_000 } as const;
+
+/** Stands for a count whose earlier value could not be read. The rows are then counted, until a sweep succeeds in that. */
+const unknownCount = new Uint8Array(0);
+
+const scratch = new Writer(16);
+
+export function encodeCount(count: number): Uint8Array {
+  scratch.reset();
+  scratch.uint(count);
+  return scratch.copy();
+}
+
+/** Undefined for a count that is unknown. */
+export function decodeCount(bytes: Uint8Array): number | undefined {
+  return bytes.length === 0 ? undefined : new Reader(bytes).uint();
+}
+
+/** An index of `deleted`, in memory. */
+export class DeletedRows implements TableIndex<string, string> {
+  readonly #byCountKey = new Map<string, Set<string>>();
+
+  add(key: string): void {
+    if (!isRowKey(key)) return;
+    const group = countKeyOf(key);
+    const keys = this.#byCountKey.get(group);
+    if (keys === undefined) this.#byCountKey.set(group, new Set([key]));
+    else keys.add(key);
+  }
+
+  remove(key: string): void {
+    if (!isRowKey(key)) return;
+    const group = countKeyOf(key);
+    const keys = this.#byCountKey.get(group);
+    if (keys?.delete(key) === true && keys.size === 0) this.#byCountKey.delete(group);
+  }
+
+  count(countKey: string): number {
+    return this.#byCountKey.get(countKey)?.size ?? 0;
+  }
+}
+
+export class RowCounts {
+  readonly deleted = new DeletedRows();
+  readonly #store: SortedStore;
+
+  constructor(store: SortedStore) {
+    this.#store = store;
+  }
+
+  /** The number of a group's rows on disk. Errors: MK_LOG_DAMAGED. */
+  count(key: string, turn?: PostponedTurn): number {
+    const bytes = turn === undefined ? this.#store.get(key) : this.#store.getInTurn(turn, key);
+    const stored = bytes === undefined ? 0 : decodeCount(bytes);
+    if (stored !== undefined) return stored - this.deleted.count(key);
+    let count = 0;
+    // Damage near the count is met first in this direction.
+    for (const _ of this.#store.scan({ from: key.slice(0, -1), below: key, reverse: true })) count++;
+    return count;
+  }
+
+  /**
+   * Adds the counts that a new file changes to its entries, and returns the keys of those that become 0. Yields after each slice. Turns may
+   * run in between, because they change neither the files nor whether one of these entries is deleted.
+   */
+  *addTo(
+    state: NodeState,
+    entries: Map<string, Uint8Array>,
+    tombstones: readonly string[],
+  ): Generator<undefined, string[]> {
+    const isDropped = findsDroppedRows(state);
+    const changes = new Map<string, number>();
+    let work = 0;
+    for (const key of [...entries.keys(), ...tombstones]) {
+      if (++work % perSlice.entries === 0) yield;
+      const change = Number(entries.has(key)) - Number(state.sorted?.deleted.has(key) === true);
+      if (change === 0 || !isRowKey(key) || isDropped(key)) continue;
+      const group = countKeyOf(key);
+      changes.set(group, (changes.get(group) ?? 0) + change);
+    }
+    const emptied: string[] = [];
+    work = 0;
+    for (const [key, change] of changes) {
+      if (change === 0) continue;
+      if (++work % perSlice.counts === 0) yield;
+      const stored = this.#tryStoredCount(key);
+      if (stored === undefined) entries.set(key, unknownCount);
+      else if (stored + change > 0) entries.set(key, encodeCount(stored + change));
+      else emptied.push(key);
+    }
+    return emptied;
+  }
+
+  /** A damaged block must not stop sweeps. */
+  #tryStoredCount(key: string): number | undefined {
+    try {
+      return this.count(key) + this.deleted.count(key);
+    } catch (error) {
+      if (!(error instanceof MaceKenError)) throw error;
+      return undefined;
+    }
+  }
+}

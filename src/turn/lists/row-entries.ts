@@ -1,0 +1,111 @@
+/**
+ * The entries that rows have in the sorted files. Stored data depend on this format.
+ *
+ *   r TABLE " " GROUP POSITION   the value of a row (row-format.ts)
+ *   r TABLE " " GROUP U+FFFF     the number of the group's rows in the files (row-counts.ts). It follows the last of them.
+ *   o TABLE " " NAME             in part 0: all rows that a key of another part has in a copy
+ *
+ * TABLE is the number of a list's own rows, or of one of its copies. No number is used twice, so the entries of a table that has left the
+ * state are invisible at once, and a merge drops them.
+ */
+import type { KeyRange } from "../../base/sorted-files.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import type { SortedStore } from "../sorted/sorted-store.ts";
+import type { NumberedRows, StoredRows } from "../state/key-tables.ts";
+import type { NodeState } from "../state/node-state.ts";
+import { afterAll } from "../state/sorted-texts.ts";
+import { rowsIn } from "./row-format.ts";
+import { endOfSequence } from "./sortable.ts";
+
+export const allRowEntries: readonly KeyRange[] = [
+  { from: "o", below: "p" },
+  { from: "r", below: "s" },
+];
+
+export function newTable(state: NodeState): NumberedRows {
+  const table = (state.lastRowTable ?? 0) + 1;
+  touch(state).lastRowTable = table;
+  return { table, rows: new Map() };
+}
+
+/** The rows of all lists, and their copies. */
+export function* tablesOf({ lists }: NodeState): Iterable<NumberedRows> {
+  for (const list of lists?.values() ?? []) {
+    yield list;
+    yield* list.copies?.values() ?? [];
+  }
+}
+
+/** Returns a test for the entries of tables that the state no longer has. It stays right when the state changes. */
+export function findsDroppedRows(state: NodeState): (key: string) => boolean {
+  const last = state.lastRowTable ?? 0;
+  const live = new Set(Array.from(tablesOf(state), ({ table }) => table));
+  return (key) => (key[0] === "r" || key[0] === "o") && tableInKey(key) <= last && !live.has(tableInKey(key));
+}
+
+// ---- keys and values
+
+export function rowPrefix(table: number): string {
+  return `r${table} `;
+}
+
+export function tableInKey(key: string): number {
+  return Number.parseInt(key.slice(1, key.indexOf(" ")), 10);
+}
+
+export function isRowKey(key: string): boolean {
+  return key[0] === "r" && !key.endsWith(afterAll);
+}
+
+export function countKey(table: number, group: string): string {
+  return rowPrefix(table) + group + afterAll;
+}
+
+/** The key of the count that includes this row. */
+export function countKeyOf(rowKey: string): string {
+  return rowKey.slice(0, endOfSequence(rowKey, rowKey.indexOf(" ") + 1)) + afterAll;
+}
+
+export function copiedRowsKey(table: number, name: string): string {
+  return `o${table} ${name}`;
+}
+
+function valueStart(row: string): number {
+  return endOfSequence(row, endOfSequence(row, 0));
+}
+
+function rowKey(table: number, row: string): string {
+  return rowPrefix(table) + row.slice(0, valueStart(row));
+}
+
+export function rowInEntry(key: string, value: Uint8Array): string {
+  return key.slice(key.indexOf(" ") + 1) + String.fromCharCode.apply(null, value as unknown as number[]);
+}
+
+// ---- moving the rows of one key
+
+/** Adds the entries of the rows to a batch. */
+export function packRows(table: number, rows: StoredRows, entries: Map<string, Uint8Array>): void {
+  for (const row of rowsIn(rows)) {
+    const start = valueStart(row);
+    const value = new Uint8Array(row.length - start);
+    for (let at = 0; at < value.length; at++) value[at] = row.charCodeAt(start + at);
+    entries.set(rowKey(table, row), value);
+  }
+}
+
+export function deleteRowEntries(store: SortedStore, table: number, rows: StoredRows): void {
+  for (const row of rowsIn(rows)) store.delete(rowKey(table, row));
+}
+
+/** In the turn that lists the file with the key's rows. */
+export function moveToDisk(table: NumberedRows, name: string): void {
+  touch(table).rowsOnDisk = (table.rowsOnDisk ?? 0) + rowsIn(table.rows.get(name)).length;
+  table.rows.delete(name);
+}
+
+export function moveToHeap(store: SortedStore, table: NumberedRows, name: string, rows: StoredRows): void {
+  deleteRowEntries(store, table.table, rows);
+  touch(table).rowsOnDisk = table.rowsOnDisk! - rowsIn(rows).length;
+  table.rows.set(name, rows);
+}

@@ -1,0 +1,56 @@
+/** Reads the rows that one table has in the sorted files. No key wakes for that. All reads may throw MK_LOG_DAMAGED. */
+import type { KeyRange } from "../../base/sorted-files.ts";
+import type { PostponedTurn } from "../running/postponing.ts";
+import type { RowSource } from "../running/turn-keys.ts";
+import type { SortedStore } from "../sorted/sorted-store.ts";
+import type { NumberedRows } from "../state/key-tables.ts";
+import type { RowCounts } from "./row-counts.ts";
+import { countKey, isRowKey, rowInEntry, rowPrefix } from "./row-entries.ts";
+
+/** For a turn, which reads within one group. It is undone and runs again if it would have to wait for the disk. */
+export class RowsOnDisk implements RowSource {
+  readonly #turn: PostponedTurn;
+  readonly #store: SortedStore;
+  readonly #counts: RowCounts;
+  readonly #table: number;
+
+  constructor(turn: PostponedTurn, store: SortedStore, counts: RowCounts, table: number) {
+    this.#turn = turn;
+    this.#store = store;
+    this.#counts = counts;
+    this.#table = table;
+  }
+
+  count(group: string): number {
+    return this.#counts.count(countKey(this.#table, group), this.#turn);
+  }
+
+  first(limit: number, from: string, below: string): string[] {
+    return this.#read(limit, { from, below });
+  }
+
+  last(limit: number, from: string, below: string): string[] {
+    return this.#read(limit, { from, below, reverse: true });
+  }
+
+  #read(limit: number, range: KeyRange): string[] {
+    if (range.from >= range.below) return [];
+    const entries = this.#store.readInTurn(this.#turn, inTable(this.#table, range), limit);
+    return entries.map(([key, value]) => rowInEntry(key, value));
+  }
+}
+
+/** The rows of a range, which may span groups. Reads lazily, and waits for the disk if necessary. */
+export function* scanRowsOnDisk(store: SortedStore, rows: NumberedRows, range: KeyRange): Iterable<string> {
+  if (!hasRowsOnDisk(rows) || range.from >= range.below) return;
+  for (const [key, value] of store.scan(inTable(rows.table, range))) if (isRowKey(key)) yield rowInEntry(key, value);
+}
+
+export function hasRowsOnDisk({ rowsOnDisk = 0 }: NumberedRows): boolean {
+  return rowsOnDisk > 0;
+}
+
+function inTable(table: number, range: KeyRange): KeyRange {
+  const prefix = rowPrefix(table);
+  return { ...range, from: prefix + range.from, below: prefix + range.below };
+}

@@ -1,0 +1,40 @@
+/** The stored names of the keys of each kind, awake or asleep, in order. Reading them may wait for the disk, and throw MK_LOG_DAMAGED. */
+import type { KindDefinition } from "../../service/kinds.ts";
+import type { KeyNames } from "../state/key-names.ts";
+import { mergeSorted } from "../state/sorted-texts.ts";
+import { sleeperTag } from "./sleeper-format.ts";
+import type { Sleepers } from "./sleepers.ts";
+
+/** A key of a kind with `wasUnnamed` has a path as its name only if a named service has its plain name. */
+export function spacesOf({ name, wasUnnamed }: KindDefinition): string[] {
+  return wasUnnamed ? [name, ""] : [name];
+}
+
+export class AllKeyNames {
+  readonly awake: KeyNames;
+  readonly #sleepers: Sleepers;
+
+  constructor(awake: KeyNames, sleepers: Sleepers) {
+    this.awake = awake;
+    this.#sleepers = sleepers;
+  }
+
+  /** Reads no file. */
+  count(kind: KindDefinition): number {
+    const asleep = spacesOf(kind).map((space) => this.#sleepers.count(sleeperTag.space(space)));
+    return asleep.reduce((sum, count) => sum + count, this.awake.count(kind));
+  }
+
+  /** The names that begin with `prefix` and sort behind `after`. They are read lazily, and the open turn may wake or erase their keys. */
+  withPrefix(kind: KindDefinition, prefix: string, after = ""): Iterable<string> {
+    const asleep = spacesOf(kind).map((space) => this.#sleepers.names(space, prefix, after));
+    return asleep.reduce((all, names) => mergeSorted(all, names), this.awake.withPrefix(kind, prefix, after));
+  }
+
+  /** The first of those names. */
+  page(kind: KindDefinition, limit: number, prefix = "", after = ""): string[] {
+    const found: string[] = [];
+    for (const name of this.withPrefix(kind, prefix, after)) if (found.push(name) >= limit) break;
+    return found;
+  }
+}
