@@ -87,6 +87,7 @@ obey({
     path,
     body = "[1]",
     keys = 1,
+    isRandom = false,
     names,
     connections,
     ...extent
@@ -95,13 +96,17 @@ obey({
     path: string;
     body?: string;
     keys?: number;
+    /** The names are chosen at random, and not in turn. */
+    isRandom?: boolean;
     names?: readonly (readonly string[])[];
     connections: number;
   } & Extent): Promise<LoadResult> {
     const lanes = await connected(port, connections);
     load = new Load((lane) => {
       const own = names?.[lane];
-      const name = own === undefined ? `key${++lastKey % keys}` : own[++lastKey % own.length]!;
+      lastKey++;
+      const number = isRandom ? Math.floor(Math.random() * keys) : lastKey % keys;
+      const name = own === undefined ? `key${number}` : own[lastKey % own.length]!;
       return lanes[lane]!.post(path.replace("{key}", name), `${process.pid}-${lastKey}`, body.replace("{key}", name));
     });
     return load.run(connections, extent);

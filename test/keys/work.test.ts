@@ -10,6 +10,7 @@ import { nameOfPath } from "#maceken/base/service-key.js";
 import { TurnExecutor } from "#maceken/turn/executor.js";
 import { findService } from "#maceken/turn/state/service-table.js";
 import { outcomeOf } from "./desk.ts";
+import { findAnyService } from "#maceken/sim/world/whole-state.js";
 
 const effects = {
   ran: effect(async (_, what: string) => what),
@@ -248,8 +249,9 @@ test("a batch of an erasure is bounded by the rows of its keys, and keys with ef
   const { run } = TurnExecutor.prototype;
   t.mock.method(TurnExecutor.prototype, "run", function (this: TurnExecutor, ...args: Parameters<typeof run>) {
     const result = run.apply(this, args);
-    const isStored = (id: string) => findService(this.state, nameOfPath(["teams", "team", "jobs", id])) !== undefined;
-    if (findService(this.state, "caller") !== undefined)
+    const isStored = (id: string) =>
+      findAnyService(this.state, nameOfPath(["teams", "team", "jobs", id])) !== undefined;
+    if (args[0].kind !== "system" && findService(this.state, "caller") !== undefined)
       stored.add(["a", "b", "c", "d", "z"].filter(isStored).join(""));
     return result;
   });

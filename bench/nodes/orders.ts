@@ -1,0 +1,35 @@
+/** The node of `npm run bench:sleep`, as a process. Its arguments are the data directory and the HTTP port. */
+import { monitorEventLoopDelay } from "node:perf_hooks";
+import { startNode } from "maceken";
+import { obey } from "../lib/obey.ts";
+import { shop } from "../programs/orders.ts";
+
+export interface OrdersUsage {
+  readonly processorMs: number;
+  readonly peakBytes: number;
+  /** The longest time without a round of the event loop since the last call. */
+  readonly maxStallMs: number;
+}
+
+const [data, port] = process.argv.slice(2) as [string, string];
+const node = await startNode({ app: shop, name: "shop", data, http: `127.0.0.1:${port}`, slowTurnMs: 0 });
+const delays = monitorEventLoopDelay({ resolution: 5 });
+delays.enable();
+
+obey({
+  usage(): OrdersUsage {
+    const { userCPUTime, systemCPUTime, maxRSS } = process.resourceUsage();
+    const maxStallMs = delays.max / 1e6;
+    delays.reset();
+    return { processorMs: (userCPUTime + systemCPUTime) / 1_000, peakBytes: maxRSS * 1024, maxStallMs };
+  },
+  /** Returns the mean time of a page at a random place, in ms, and the count of its group. */
+  async pages({ count, keys }: { count: number; keys: number }): Promise<{ ms: number; total: number }> {
+    const reports = node.client("reports");
+    const began = performance.now();
+    let total = 0;
+    for (let i = 0; i < count; i++) total = (await reports.page(Math.floor(Math.random() * keys))).total;
+    return { ms: (performance.now() - began) / count, total };
+  },
+  exit: () => node.stop(),
+});

@@ -1,0 +1,115 @@
+/**
+ * `npm run bench:sleep`: a node with far more orders than its heap holds. Requests over HTTP make the orders, each with an idempotency key.
+ * Then it measures writes and reads of sleeping orders, pages of a list, and the time from `kill -9` to the first answer.
+ */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { campaignOptions } from "../test/lib/campaign-command.ts";
+import { freePort } from "../test/lib/free-ports.ts";
+import { postUntilAnswered } from "../test/lib/keyed-requests.ts";
+import { pause } from "./lib/case.ts";
+import { Child } from "./lib/child.ts";
+import { summarise } from "./lib/statistics.ts";
+import type { OrdersUsage } from "./nodes/orders.ts";
+import { content } from "./programs/orders.ts";
+
+const { keys, heap, steps, profile } = campaignOptions({
+  command: "npm run bench:sleep",
+  about: "Measures a node whose orders sleep on disk. A million orders take some minutes and 3 GB of disk.",
+  options: {
+    keys: { default: 100_000, help: "the number of orders; also try 1000000" },
+    heap: { default: 160, help: "the node's --max-old-space-size" },
+    steps: { default: 20_000, help: "the requests of each measurement" },
+    profile: { default: false, help: "writes a .cpuprofile of the node's first process, which then is not killed" },
+  },
+  again: "Each run chooses other keys at random.",
+});
+
+const connections = 64;
+const kills = 3;
+const hourMs = 3_600_000;
+const mebibyte = 1024 * 1024;
+const data = mkdtempSync(fileURLToPath(new URL("../.maceken-sleep-", import.meta.url)));
+process.on("exit", () => rmSync(data, { recursive: true, force: true, maxRetries: 5 }));
+for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(130));
+const port = await freePort();
+const client = await Child.start({ module: new URL("nodes/http-load.ts", import.meta.url) });
+let node = await startOrders();
+let peakBytes = 0;
+let maxStallMs = 0;
+
+function startOrders(): Promise<Child> {
+  const module = new URL("nodes/orders.ts", import.meta.url);
+  const nodeArgs = [`--max-old-space-size=${heap}`, ...(profile ? ["--cpu-prof"] : [])];
+  return Child.start({ module, published: true, args: [data, String(port)], nodeArgs });
+}
+
+function print(what: string, figure: number, unit: string): void {
+  console.log(`${what.padEnd(64)}${String(Number(figure.toPrecision(3))).padStart(8)} ${unit}`);
+}
+
+async function usage(): Promise<OrdersUsage> {
+  const now = await node.call<OrdersUsage>("usage");
+  peakBytes = Math.max(peakBytes, now.peakBytes);
+  maxStallMs = Math.max(maxStallMs, now.maxStallMs);
+  return now;
+}
+
+/** Prints the node's processor time for one request, which includes the sweeps, merges and snapshots that run meanwhile. */
+async function measure(what: string, method: string, load: { readonly count: number } & Record<string, unknown>): Promise<void> {
+  const before = await usage();
+  const began = performance.now();
+  await client.call("drive", { port, path: `/orders/{key}/${method}`, body: "[]", keys, connections, ...load }, 10 * hourMs);
+  const seconds = (performance.now() - began) / 1_000;
+  const after = await usage();
+  const details = `${Math.round(load.count / seconds)} a second, longest stall ${Math.round(after.maxStallMs)} ms`;
+  print(what, (after.processorMs - before.processorMs) / load.count, `ms of processor time (${details})`);
+}
+
+function files(): string[] {
+  return readdirSync(data, { withFileTypes: true }).flatMap((entry) => (entry.isFile() ? join(data, entry.name) : []));
+}
+
+/** Returns false where `dd` cannot ask the system to drop a file from its page cache. */
+function dropFromPageCache(): boolean {
+  const dropped = files().map((file) => spawnSync("dd", [`if=${file}`, "iflag=nocache", "count=0"]).status === 0);
+  return dropped.includes(true);
+}
+
+/** The kill comes in the middle of writes. */
+async function restartMs(): Promise<number> {
+  const load = { port, path: "/orders/{key}/toggle", body: "[]", keys, connections, isRandom: true, ms: hourMs };
+  const writing = client.call("drive", load).catch(() => {});
+  await pause(3_000 + Math.random() * 3_000);
+  await usage();
+  const began = performance.now();
+  await node.kill();
+  await writing;
+  node = await startOrders();
+  const request = { url: `http://127.0.0.1:${port}/orders/key0/toggle`, key: `after ${began}`, body: "[]" };
+  assert.equal((await postUntilAnswered(request, () => true))!.status, 200);
+  return performance.now() - began;
+}
+
+console.log(`${keys} orders of ${JSON.stringify(content).length} bytes, a heap of ${heap} MiB, ${connections} connections`);
+await measure("a new order", "place", { count: keys, body: JSON.stringify([content]) });
+await node.call("pages", { count: 500, keys });
+const pages = await node.call<{ ms: number; total: number }>("pages", { count: 2_000, keys });
+assert.equal(pages.total, keys);
+print("a page of 25 with its count, node.client()", pages.ms, "ms");
+await measure("a read of an order chosen at random", "summary", { count: steps, isRandom: true });
+await measure("a write to an order chosen at random", "toggle", { count: steps, isRandom: true });
+if (dropFromPageCache()) await measure("the same with a cold page cache", "toggle", { count: steps / 10, isRandom: true });
+await measure("a write to one of 100 orders, which stay awake", "toggle", { count: steps, keys: 100 });
+const restarts: number[] = [];
+for (let i = 0; i < kills && !profile; i++) restarts.push(await restartMs());
+if (!profile) print("kill -9 to the first answer, median", summarise(restarts).median / 1_000, `s (longest ${(Math.max(...restarts) / 1_000).toFixed(2)})`);
+await usage();
+await node.stop();
+await client.stop();
+print("peak memory of the process", peakBytes / mebibyte, "MiB");
+print("longest stall", maxStallMs, "ms");
+print("the data directory", files().reduce((sum, file) => sum + statSync(file).size, 0) / mebibyte, "MiB");
