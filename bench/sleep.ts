@@ -59,14 +59,22 @@ async function usage(): Promise<OrdersUsage> {
 }
 
 /** Prints the node's processor time for one request, which includes the sweeps, merges and snapshots that run meanwhile. */
-async function measure(what: string, method: string, load: { readonly count: number } & Record<string, unknown>): Promise<void> {
+async function measure(
+  what: string,
+  method: string,
+  load: { readonly requests: number } & Record<string, unknown>,
+): Promise<void> {
   const before = await usage();
   const began = performance.now();
-  await client.call("drive", { port, path: `/orders/{key}/${method}`, body: "[]", keys, connections, ...load }, 10 * hourMs);
+  await client.call(
+    "drive",
+    { port, path: `/orders/{key}/${method}`, body: "[]", keys, connections, ...load },
+    10 * hourMs,
+  );
   const seconds = (performance.now() - began) / 1_000;
   const after = await usage();
-  const details = `${Math.round(load.count / seconds)} a second, longest stall ${Math.round(after.maxStallMs)} ms`;
-  print(what, (after.processorMs - before.processorMs) / load.count, `ms of processor time (${details})`);
+  const details = `${Math.round(load.requests / seconds)} a second, longest stall ${Math.round(after.maxStallMs)} ms`;
+  print(what, (after.processorMs - before.processorMs) / load.requests, `ms of processor time (${details})`);
 }
 
 function files(): string[] {
@@ -94,19 +102,27 @@ async function restartMs(): Promise<number> {
   return performance.now() - began;
 }
 
-console.log(`${keys} orders of ${JSON.stringify(content).length} bytes, a heap of ${heap} MiB, ${connections} connections`);
-await measure("a new order", "place", { count: keys, body: JSON.stringify([content]) });
+console.log(
+  `${keys} orders of ${JSON.stringify(content).length} bytes, a heap of ${heap} MiB, ${connections} connections`,
+);
+await measure("a new order", "place", { requests: keys, body: JSON.stringify([content]) });
 await node.call("pages", { count: 500, keys });
 const pages = await node.call<{ ms: number; total: number }>("pages", { count: 2_000, keys });
 assert.equal(pages.total, keys);
 print("a page of 25 with its count, node.client()", pages.ms, "ms");
-await measure("a read of an order chosen at random", "summary", { count: steps, isRandom: true });
-await measure("a write to an order chosen at random", "toggle", { count: steps, isRandom: true });
-if (dropFromPageCache()) await measure("the same with a cold page cache", "toggle", { count: steps / 10, isRandom: true });
-await measure("a write to one of 100 orders, which stay awake", "toggle", { count: steps, keys: 100 });
+await measure("a read of an order chosen at random", "summary", { requests: steps, isRandom: true });
+await measure("a write to an order chosen at random", "toggle", { requests: steps, isRandom: true });
+if (dropFromPageCache())
+  await measure("the same with a cold page cache", "toggle", { requests: steps / 10, isRandom: true });
+await measure("a write to one of 100 orders, which stay awake", "toggle", { requests: steps, keys: 100 });
 const restarts: number[] = [];
 for (let i = 0; i < kills && !profile; i++) restarts.push(await restartMs());
-if (!profile) print("kill -9 to the first answer, median", summarise(restarts).median / 1_000, `s (longest ${(Math.max(...restarts) / 1_000).toFixed(2)})`);
+if (!profile)
+  print(
+    "kill -9 to the first answer, median",
+    summarise(restarts).median / 1_000,
+    `s (longest ${(Math.max(...restarts) / 1_000).toFixed(2)})`,
+  );
 await usage();
 await node.stop();
 await client.stop();
