@@ -1,0 +1,22 @@
+/** `npm run crash:sleep`: load with kills and an upgrade on a node that has far more state than heap (sleep-run.ts). */
+import { campaignOptions, randomSeed } from "../lib/campaign-command.ts";
+import { runWithSleepers } from "./sleep-run.ts";
+
+const { seed, accounts, heap, minutes } = campaignOptions({
+  command: "npm run crash:sleep",
+  about: "Kills and upgrades a node whose keys sleep, under load, and then checks every key.",
+  options: {
+    seed: { default: randomSeed(), help: "chooses the requests and the kills" },
+    accounts: { default: 400_000, help: "each takes about 2.5 KB of heap when it is awake" },
+    heap: { default: 96, help: "the node's --max-old-space-size" },
+    minutes: { default: 60, help: "the length of the load after the accounts are made" },
+  },
+  again: "A run that fails keeps its data directory.",
+});
+
+console.log(`seed ${seed}: ${accounts} accounts in a heap of ${heap} MiB, ${minutes} min of load`);
+const options = { seed, accounts, heapMiB: heap, loadMs: minutes * 60_000, killEveryMs: 20_000, parent: "." };
+const { violations, writes, kills, killsInFileWrites, maxWaitMs } = await runWithSleepers(options);
+console.log(`${writes} writes, ${kills} kills (${killsInFileWrites} while a sorted file was written), longest wait ${Math.round(maxWaitMs)} ms`);
+console.log(violations.length === 0 ? "nothing was lost, doubled or out of order" : violations.join("\n"));
+process.exitCode = violations.length === 0 ? 0 : 1;
