@@ -38,7 +38,8 @@ export class SortedWork {
   readonly #reading = new Set<{ readonly files: readonly SortedFileId[] }>();
   /** The files that the kernel no longer needs, and that could not be removed yet. */
   readonly #unneeded = new Set<number>();
-  #isSliceQueued = false;
+  /** The ways in which a next slice is scheduled. */
+  readonly #queued = new Set<"next round" | "after a pause">();
 
   constructor(ports: SortedWorkPorts) {
     this.#ports = ports;
@@ -96,7 +97,7 @@ export class SortedWork {
     this.#unneeded.delete(number);
     this.#ports.reader.forget(number);
     const jobs = this.#ports.jobs();
-    jobs.onRunnable = () => this.#queueSlice();
+    jobs.onRunnable = () => this.#queueSlice(false);
     return jobs;
   }
 
@@ -109,21 +110,22 @@ export class SortedWork {
     this.#ports.scheduler.nextRound(() => this.#ports.orFail(action));
   }
 
-  #queueSlice(): void {
-    if (this.#isSliceQueued) return;
+  /** Only a merge that has used up its slice pauses, so small merges end at once, and no new file waits for a pause. */
+  #queueSlice(followsSlice: boolean): void {
     const { scheduler, jobs, orFail } = this.#ports;
     const { runnable } = jobs();
-    if (runnable === undefined) return;
-    this.#isSliceQueued = true;
+    const when = followsSlice && runnable === "merge" ? "after a pause" : "next round";
+    if (runnable === undefined || this.#queued.has("next round") || this.#queued.has(when)) return;
+    this.#queued.add(when);
     const queuedAtMs = scheduler.nowMs();
     const slice = (): void =>
       orFail(() => {
         const waitedMs = scheduler.nowMs() - queuedAtMs;
         jobs().runSlice(Math.min(maxSliceMs, Math.max(minSliceMs, waitedMs / 2)));
-        this.#isSliceQueued = false;
-        this.#queueSlice();
+        this.#queued.delete(when);
+        this.#queueSlice(true);
       });
-    if (runnable === "write") scheduler.nextRound(slice);
+    if (when === "next round") scheduler.nextRound(slice);
     else scheduler.pause(pauseMs, slice);
   }
 }
