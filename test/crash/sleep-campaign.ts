@@ -17,6 +17,8 @@ const { seed, accounts, heap, minutes } = campaignOptions({
 console.log(`seed ${seed}: ${accounts} accounts in a heap of ${heap} MiB, ${minutes} min of load`);
 const options = { seed, accounts, heapMiB: heap, loadMs: minutes * 60_000, killEveryMs: 20_000, parent: "." };
 const { violations, writes, kills, killsInFileWrites, maxWaitMs } = await runWithSleepers(options);
-console.log(`${writes} writes, ${kills} kills (${killsInFileWrites} while a sorted file was written), longest wait ${Math.round(maxWaitMs)} ms`);
+console.log(
+  `${writes} writes, ${kills} kills (${killsInFileWrites} while a sorted file was written), longest wait ${Math.round(maxWaitMs)} ms`,
+);
 console.log(violations.length === 0 ? "nothing was lost, doubled or out of order" : violations.join("\n"));
 process.exitCode = violations.length === 0 ? 0 : 1;

@@ -208,7 +208,16 @@ class SleepRun implements SleepRunResult {
     return reports.flatMap((report, at) => {
       const id = from + at;
       const [added, begun, arrived] = Object.values(this.#expected).map((counts) => counts[id]!);
-      const expected = { added, begun, arrived, confirmed: begun, reminded: added, upgrades: 1, disorders: 0, isWhole: true };
+      const expected = {
+        added,
+        begun,
+        arrived,
+        confirmed: begun,
+        reminded: added,
+        upgrades: 1,
+        disorders: 0,
+        isWhole: true,
+      };
       const [has, should] = [report, expected].map((each) => JSON.stringify(each));
       return has === should ? [] : `account ${id} has ${has}, and should have ${should}`;
     });
