@@ -3,7 +3,7 @@
  * used shortly before its eviction a second chance. It is one allocation outside the JavaScript heap. With a buffer for each
  * block, evicted blocks would stay in memory until the next full garbage collection.
  */
-import type { LoadedBlock } from "./file-cursor.ts";
+import type { BlockView } from "./file-cursor.ts";
 
 /** Each block takes at least this much, which bounds the number of objects on the heap. */
 const minSlotBytes = 1024;
@@ -11,7 +11,7 @@ const minSlotBytes = 1024;
 /** The cached blocks of one file, by their position in it. */
 export type BlocksOfFile = Map<number, CachedBlock>;
 
-export interface CachedBlock extends LoadedBlock {
+export interface CachedBlock extends BlockView {
   isEvicted: boolean;
   readonly owner: BlocksOfFile;
   readonly position: number;

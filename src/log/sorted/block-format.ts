@@ -138,11 +138,25 @@ export function lowerBound(block: Uint8Array, key: KeyBytes): number {
   let high = entryCount(block);
   const order = compareBytes(block, headerBytes, headerBytes + prefixLength, bytes, 0, Math.min(length, prefixLength));
   if (order !== 0) return order > 0 ? low : high;
+  // The entries between two bounds share with the key what both bounds share with it, so comparisons begin after that.
+  let sharedLow = prefixLength;
+  let sharedHigh = prefixLength;
   while (low < high) {
     const middle = (low + high) >>> 1;
     probed.locate(block, middle);
-    if (compareBytes(block, probed.suffixStart, probed.valueStart, bytes, prefixLength, length) < 0) low = middle + 1;
-    else high = middle;
+    // The index in the block at which the entry's key would begin if it had its prefix.
+    const start = probed.suffixStart - prefixLength;
+    const entryLength = probed.valueStart - start;
+    const maxShared = Math.min(length, entryLength);
+    let shared = Math.min(sharedLow, sharedHigh);
+    while (shared < maxShared && block[start + shared] === bytes[shared]) shared++;
+    if (shared < maxShared ? block[start + shared]! < bytes[shared]! : entryLength < length) {
+      low = middle + 1;
+      sharedLow = shared;
+    } else {
+      high = middle;
+      sharedHigh = shared;
+    }
   }
   return low;
 }

@@ -5,7 +5,7 @@
 import { NotCached, type SortedFileId } from "../../base/sorted-files.ts";
 import { DiskError, isExhausted, type Disk } from "../disk/disk.ts";
 import { BlockCache, type BlocksOfFile } from "./block-cache.ts";
-import type { BlockSource, FileCursor, LoadedBlock } from "./file-cursor.ts";
+import type { BlockSource, FileCursor, BlockView } from "./file-cursor.ts";
 import { checksumBytes, readFooter, valueChunkBytes, type FilePointer } from "./file-format.ts";
 import { SortedFile } from "./sorted-file.ts";
 
@@ -57,11 +57,11 @@ export class CachedFile extends SortedFile implements BlockSource {
     return this.#top;
   }
 
-  index(pointer: FilePointer): LoadedBlock {
+  index(pointer: FilePointer): BlockView {
     return this.#files.load(this, pointer);
   }
 
-  data(pointer: FilePointer): LoadedBlock {
+  data(pointer: FilePointer): BlockView {
     return this.#files.load(this, pointer);
   }
 
@@ -112,7 +112,7 @@ export class CachedFiles {
     return file;
   }
 
-  load(file: CachedFile, pointer: FilePointer): LoadedBlock {
+  load(file: CachedFile, pointer: FilePointer): BlockView {
     const { cache } = this;
     const cached = cache.get(file.blocks, pointer.position);
     if (cached !== undefined) return cached;

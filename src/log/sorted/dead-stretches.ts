@@ -48,7 +48,7 @@ export class DeadStretches {
 
   /** The new stretch replaces those that lie within it. */
   add(added: DeadStretch): void {
-    for (const stretch of this.#stretches) if (contains(added, stretch)) this.#stretches.delete(stretch);
+    for (const stretch of this.#stretches) if (containsRange(added, stretch)) this.#stretches.delete(stretch);
     this.#stretches.add(added);
     dropOldest(this.#stretches, maxStretches);
   }
@@ -84,7 +84,7 @@ export class DeadStretches {
   }
 }
 
-export function contains(outer: KeyRange, inner: KeyRange): boolean {
+export function containsRange(outer: KeyRange, inner: KeyRange): boolean {
   return outer.from <= inner.from && inner.below <= outer.below;
 }
 

@@ -6,7 +6,7 @@ import { BlockEntry, entryCount, entryKinds, lowerBound } from "./block-format.t
 import { readPointer, type FilePointer } from "./file-format.ts";
 import { KeyBytes } from "./key-bytes.ts";
 
-export interface LoadedBlock {
+export interface BlockView {
   readonly bytes: Uint8Array;
   /** The source has reused the memory, so the block must be loaded again. */
   readonly isEvicted: boolean;
@@ -15,11 +15,11 @@ export interface LoadedBlock {
 export interface BlockSource {
   /** The top index. It is never evicted. */
   top(): Uint8Array;
-  index(pointer: FilePointer): LoadedBlock;
-  data(pointer: FilePointer): LoadedBlock;
+  index(pointer: FilePointer): BlockView;
+  data(pointer: FilePointer): BlockView;
 }
 
-const notLoaded: LoadedBlock = { bytes: new Uint8Array(0), isEvicted: true };
+const notLoaded: BlockView = { bytes: new Uint8Array(0), isEvicted: true };
 const nowhere: FilePointer = { position: 0, length: 0 };
 const indexEntry = new BlockEntry();
 

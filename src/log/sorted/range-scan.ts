@@ -4,7 +4,7 @@
  */
 import type { KeyRange } from "../../base/sorted-files.ts";
 import type { CachedFile } from "./cached-file.ts";
-import { contains, type DeadStretch, type DeadStretches } from "./dead-stretches.ts";
+import { containsRange, type DeadStretch, type DeadStretches } from "./dead-stretches.ts";
 import type { FileCursor } from "./file-cursor.ts";
 import { KeyBytes } from "./key-bytes.ts";
 import { MergingCursor } from "./merging-cursor.ts";
@@ -96,8 +96,8 @@ export class RangeScan {
     if (this.#runEntries >= minStretchEntries || this.#skipped.length > 0) {
       const range = this.#isReverse ? { from: bound, below: this.#runStart } : { from: this.#runStart, below: bound };
       const files = this.#fileNames();
-      const renews = this.#skipped.some((stretch) => stretch.files !== files && contains(range, stretch));
-      const isKnown = this.#skipped.some((stretch) => stretch.files === files && contains(stretch, range));
+      const renews = this.#skipped.some((stretch) => stretch.files !== files && containsRange(range, stretch));
+      const isKnown = this.#skipped.some((stretch) => stretch.files === files && containsRange(stretch, range));
       if (renews || (this.#runEntries >= minStretchEntries && !isKnown)) this.#stretches.add({ ...range, files });
       this.#skipped = [];
     }

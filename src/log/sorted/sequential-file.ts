@@ -4,7 +4,7 @@
  */
 import type { SortedFileId } from "../../base/sorted-files.ts";
 import type { Disk } from "../disk/disk.ts";
-import type { BlockSource, LoadedBlock } from "./file-cursor.ts";
+import type { BlockSource, BlockView } from "./file-cursor.ts";
 import { checksumBytes, chunksOf, readFooter, valueChunkBytes, type FilePointer } from "./file-format.ts";
 import { SortedFile } from "./sorted-file.ts";
 
@@ -31,11 +31,11 @@ export class SequentialFile implements BlockSource {
     return this.#top;
   }
 
-  index(pointer: FilePointer): LoadedBlock {
+  index(pointer: FilePointer): BlockView {
     return { bytes: this.file.read(pointer), isEvicted: false };
   }
 
-  data(pointer: FilePointer): LoadedBlock {
+  data(pointer: FilePointer): BlockView {
     const { position } = pointer;
     const length = pointer.length + checksumBytes;
     if (position < this.#windowPosition || position + length > this.#windowPosition + this.#window.length) {
