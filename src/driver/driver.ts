@@ -27,7 +27,7 @@ import { maxRequestNumber, ForwardedRequests } from "./forwarded-requests.ts";
 import type { DrivenNode, DriverPorts, Scheduled } from "./ports.ts";
 import { RollingAudit } from "./rolling-audit.ts";
 import { SnapshotSchedule } from "./snapshot-schedule.ts";
-import { SortedWork } from "./sorted-work.ts";
+import { SortedEffects } from "./sorted-effects.ts";
 import { unreachable } from "../base/assert.ts";
 
 type Answered = (outcome: Outcome<unknown>) => void;
@@ -77,7 +77,7 @@ export class Driver {
   #markTimer: Scheduled | undefined;
   readonly #snapshots: SnapshotSchedule;
   /** Undefined before `begin`, and in a node without sorted files. */
-  #sorted: SortedWork | undefined;
+  #sorted: SortedEffects | undefined;
   #audit: RollingAudit | undefined;
   /**
    * The last turn that birth or recovery executed. `#onBegun` is called once: when this turn is durable and the kernel
@@ -126,7 +126,7 @@ export class Driver {
     this.#begun = true;
     this.#forwarded = kernel.view.options.part && this.#forwarding(kernel.view.options.part);
     if (node.sorted !== undefined)
-      this.#sorted = new SortedWork({
+      this.#sorted = new SortedEffects({
         scheduler: this.#ports.scheduler,
         reader: node.sorted,
         jobs: () => this.#node.log!.sorted,

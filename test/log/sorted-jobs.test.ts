@@ -24,6 +24,8 @@ class Rig {
   readonly inputs: KernelInput[] = [];
   readonly failures: unknown[] = [];
   log: TurnLog;
+  /** The actions after a pause. They run only when a test says so. */
+  readonly paused: (() => void)[] = [];
   #effects: KernelEffect[] = [];
   readonly #scheduled: (() => void)[] = [];
 
@@ -34,12 +36,15 @@ class Rig {
     put(disk, 1, entriesOf(0, 300, 1000));
     put(disk, 2, entriesOf(0, 150));
     disk.settle();
-    const later = (_: number, action: () => void): number => this.#scheduled.push(action);
     this.driver = new Driver({
       clock: { now: () => 0, readMs: 0 },
       watch: { stepBegins() {} },
       random: () => 0,
-      scheduler: { nowMs: () => 0, pause: later, nextRound: (action: () => void) => later(0, action) },
+      scheduler: {
+        nowMs: () => 0,
+        pause: (_: number, action: () => void) => this.paused.push(action),
+        nextRound: (action: () => void) => this.#scheduled.push(action),
+      },
       onFatal: assert.ifError,
     } as unknown as DriverPorts);
     const step = (input: KernelInput): KernelEffect[] => {
@@ -171,7 +176,10 @@ test("a damaged block of tombstones fails the merge, instead of bringing back wh
   rig.disk.flipBit(pathOf(2), 4000);
   rig.perform(merge);
   const error = rig.result() as MaceKenError;
-  assert.deepEqual([error.code, error.details?.sortedFile, rig.files], ["MK_LOG_DAMAGED", 2, [1, 2]]);
+  assert.deepEqual(
+    [error.code, (error.details as { sortedFile: number }).sortedFile, rig.files],
+    ["MK_LOG_DAMAGED", 2, [1, 2]],
+  );
 });
 
 test("a log that is closed at any moment of a merge ends it, and the kernel hears of it when the node goes on", () => {
@@ -216,6 +224,18 @@ test("files are removed only when no merge, prefetch or other process reads them
   rig.driver.keepsSegments = false;
   assert.deepEqual(rig.files, [4, 5]);
   assert.deepEqual([...readSortedFile(rig.disk, directory, idOf(5))], entriesOf(0, 2, 1000));
+});
+
+test("a long merge pauses between its slices, and a new file does not wait for that", () => {
+  const rig = new Rig();
+  put(rig.disk, 4, entriesOf(0, 80_000));
+  rig.perform({ kind: "mergeSorted", merge: { files: [idOf(4), idOf(1)], into: idOf(5), dropsTombstones: true } });
+  rig.settle();
+  assert.deepEqual([rig.inputs.length, rig.paused.length], [0, 1]);
+  rig.perform(write(6, 1));
+  assert.deepEqual(rig.result(), verifySortedFile(rig.disk, directory, idOf(6)));
+  while (rig.paused.length > 0) rig.paused.pop()!();
+  assert.deepEqual(rig.result(), verifySortedFile(rig.disk, directory, idOf(5)));
 });
 
 test("on a disk whose commits are in order, all jobs together keep little ahead of the log", () => {

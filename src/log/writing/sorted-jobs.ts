@@ -29,6 +29,11 @@ const backlogMerges = 3;
 const maxRunningMerges = 4;
 /** Ends a slice also on a simulated disk, whose clock stands still during it. */
 const stepsPerMs = 32;
+/** A merge is short until it has taken this many steps, which is some MiB. */
+const shortMergeSteps = 128;
+
+/** New files and short merges are urgent. Long merges run in the background, with pauses. */
+export type JobPriority = "urgent" | "background";
 
 /** Null if the job was given up without an error, because the log was closed. */
 export type SortedJobResult = SortedFileSize | MaceKenError | null;
@@ -53,6 +58,7 @@ interface Job {
   open: { readonly file: DiskFile; readonly writer: SortedFileWriter; readonly steps: WritingSteps } | undefined;
   /** Set when the last byte is written. */
   size: SortedFileSize | undefined;
+  stepCount: number;
   syncedBytes: number;
   isSyncing: boolean;
 }
@@ -92,27 +98,36 @@ export class SortedJobs {
     if (this.#isStopped) return done(null);
     assert(![...this.#jobs].some((job) => job.id.number === id.number), "one job at a time writes a sorted file");
     this.#retired.delete(id.number);
-    const progress = { isNameCleared: false, open: undefined, size: undefined, syncedBytes: 0, isSyncing: false };
+    const progress = {
+      isNameCleared: false,
+      open: undefined,
+      size: undefined,
+      stepCount: 0,
+      syncedBytes: 0,
+      isSyncing: false,
+    };
     this.#jobs.add({ id, path: this.#pathOf(id.number), isMerge, stepsOf, done, ...progress });
     this.onRunnable();
   }
 
-  /** The kind of job that the next slice would run. New files come first, because they free memory. */
-  get runnable(): "write" | "merge" | undefined {
-    const job = this.#nextJob();
-    if (job === undefined) return undefined;
-    return job.isMerge ? "merge" : "write";
+  /** The highest priority of the jobs that could run now; undefined if none could. */
+  get runnable(): JobPriority | undefined {
+    const jobs = this.#runnableJobs();
+    if (jobs.length === 0) return undefined;
+    return jobs.some((job) => !job.isMerge || job.stepCount < shortMergeSteps) ? "urgent" : "background";
   }
 
+  /** New files come first, because they free memory. */
   #nextJob(): Job | undefined {
-    const jobs = [...this.#jobs];
-    const merges = jobs.filter((job) => job.isMerge);
-    const mayBeginMerge = merges.filter((job) => job.open !== undefined).length < maxRunningMerges;
-    const runnable = jobs.filter(
-      (job) => this.#canContinue(job) && (mayBeginMerge || !job.isMerge || job.open !== undefined),
-    );
-    if (merges.length >= backlogMerges) return runnable[0];
+    const runnable = this.#runnableJobs();
+    if ([...this.#jobs].filter((job) => job.isMerge).length >= backlogMerges) return runnable[0];
     return runnable.find((job) => !job.isMerge) ?? runnable[0];
+  }
+
+  #runnableJobs(): Job[] {
+    const jobs = [...this.#jobs];
+    const mayBeginMerge = jobs.filter((job) => job.isMerge && job.open !== undefined).length < maxRunningMerges;
+    return jobs.filter((job) => this.#canContinue(job) && (mayBeginMerge || !job.isMerge || job.open !== undefined));
   }
 
   #canContinue(job: Job): boolean {
@@ -151,6 +166,7 @@ export class SortedJobs {
   }
 
   #step(job: Job): void {
+    job.stepCount++;
     if (job.open === undefined) return this.#begin(job);
     if (job.open.steps.next().done === true) job.size = job.open.writer.finish();
     this.#considerSync(job);

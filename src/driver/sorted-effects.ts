@@ -6,7 +6,7 @@
 import type { SortedEntry, SortedFileId, SortedMerge, SortedRead } from "../base/sorted-files.ts";
 import type { KernelInput } from "../kernel/contract/kernel-input.ts";
 import type { SortedFiles } from "../log/sorted/sorted-files.ts";
-import type { SortedJobResult, SortedJobs } from "../log/writing/sorted-jobs.ts";
+import type { JobPriority, SortedJobResult, SortedJobs } from "../log/writing/sorted-jobs.ts";
 import type { Scheduler } from "./ports.ts";
 
 /**
@@ -15,10 +15,10 @@ import type { Scheduler } from "./ports.ts";
  */
 const minSliceMs = 2;
 const maxSliceMs = 20;
-/** The pause between two slices of merges. */
+/** The pause between two slices of a long merge. */
 const pauseMs = 1;
 
-export interface SortedWorkPorts {
+export interface SortedEffectsPorts {
   readonly scheduler: Scheduler;
   readonly reader: SortedFiles;
   /** Those of the present log, which is opened again after a hand-over that has failed. */
@@ -30,18 +30,18 @@ export interface SortedWorkPorts {
   orFail(action: () => void): void;
 }
 
-export class SortedWork {
-  readonly #ports: SortedWorkPorts;
+export class SortedEffects {
+  readonly #ports: SortedEffectsPorts;
   /** The files that are being written, or whose `sortedWritten` has not been sent. */
   readonly #unanswered = new Set<number>();
   /** The files of each merge and prefetch that is under way. */
   readonly #reading = new Set<{ readonly files: readonly SortedFileId[] }>();
   /** The files that the kernel no longer needs, and that could not be removed yet. */
   readonly #unneeded = new Set<number>();
-  /** The ways in which a next slice is scheduled. */
-  readonly #queued = new Set<"next round" | "after a pause">();
+  /** The kinds of slices that are scheduled. An urgent one does not wait for the pause before a background one. */
+  readonly #queued = new Set<JobPriority>();
 
-  constructor(ports: SortedWorkPorts) {
+  constructor(ports: SortedEffectsPorts) {
     this.#ports = ports;
   }
 
@@ -97,7 +97,7 @@ export class SortedWork {
     this.#unneeded.delete(number);
     this.#ports.reader.forget(number);
     const jobs = this.#ports.jobs();
-    jobs.onRunnable = () => this.#queueSlice(false);
+    jobs.onRunnable = () => this.#queueSlice();
     return jobs;
   }
 
@@ -110,22 +110,20 @@ export class SortedWork {
     this.#ports.scheduler.nextRound(() => this.#ports.orFail(action));
   }
 
-  /** Only a merge that has used up its slice pauses, so small merges end at once, and no new file waits for a pause. */
-  #queueSlice(followsSlice: boolean): void {
+  #queueSlice(): void {
     const { scheduler, jobs, orFail } = this.#ports;
     const { runnable } = jobs();
-    const when = followsSlice && runnable === "merge" ? "after a pause" : "next round";
-    if (runnable === undefined || this.#queued.has("next round") || this.#queued.has(when)) return;
-    this.#queued.add(when);
+    if (runnable === undefined || this.#queued.has(runnable) || this.#queued.has("urgent")) return;
+    this.#queued.add(runnable);
     const queuedAtMs = scheduler.nowMs();
     const slice = (): void =>
       orFail(() => {
         const waitedMs = scheduler.nowMs() - queuedAtMs;
         jobs().runSlice(Math.min(maxSliceMs, Math.max(minSliceMs, waitedMs / 2)));
-        this.#queued.delete(when);
-        this.#queueSlice(true);
+        this.#queued.delete(runnable);
+        this.#queueSlice();
       });
-    if (when === "next round") scheduler.nextRound(slice);
+    if (runnable === "urgent") scheduler.nextRound(slice);
     else scheduler.pause(pauseMs, slice);
   }
 }
