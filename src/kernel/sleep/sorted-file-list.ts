@@ -29,6 +29,8 @@ export class SortedFileList {
   /** The files that are being written, or wait for their turn. */
   readonly #unlisted = new Map<number, (result: WriteResult) => void>();
   readonly #merging = new Set<number>();
+  /** The files in which a merge has met damage. They are left out, so that the others can still be merged. */
+  readonly #damaged = new Set<number>();
   /** The callers that wait until all files are merged into one. */
   #compactions: Listed[] = [];
   #noMergeBefore = 0;
@@ -95,7 +97,7 @@ export class SortedFileList {
   }
 
   #beginPlannedMerge(now: number): boolean {
-    const sources = planMerge(this.#files, this.#merging, now);
+    const sources = planMerge(this.#files, new Set([...this.#merging, ...this.#damaged]), now);
     if (sources !== undefined) this.#merge(sources, () => {});
     return sources !== undefined;
   }
@@ -120,7 +122,9 @@ export class SortedFileList {
 
   #mergeFailed(error: MaceKenError | null): void {
     if (error === null) return;
-    this.#noMergeBefore = this.#ports.clock.now + mergeBackoffMs;
+    const { sortedFile } = (error.details ?? {}) as { readonly sortedFile?: number };
+    if (sortedFile === undefined) this.#noMergeBefore = this.#ports.clock.now + mergeBackoffMs;
+    else this.#damaged.add(sortedFile);
     const message = `sorted files could not be merged, and stay as they are: ${error.message}`;
     this.#ports.note({ level: "error", code: error.code, message, fields: { remedy: error.remedy } });
   }
