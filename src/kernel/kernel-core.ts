@@ -61,6 +61,7 @@ import type { KernelView } from "./kernel-view.ts";
 import { auditSlice, StrictAudit } from "./audits.ts";
 import { isPostponed, type Need, Unready } from "../turn/running/postponing.ts";
 import { KernelSleep } from "./sleep/kernel-sleep.ts";
+import { KeyMemory } from "./requests/key-memory.ts";
 import { KeyExpiry } from "./requests/key-expiry.ts";
 import { turnPortsOf } from "./turn-ports-of.ts";
 import type { TurnInput } from "../turn/running/turn-input.ts";
@@ -117,7 +118,8 @@ export class KernelCore implements KernelView {
   readonly restarts: ChannelRestarts;
   #alarmAt: number | undefined;
   readonly #expiry = new KeyExpiry(this);
-  /** Undefined if the kernel cannot read sorted files. */
+  readonly keyMemory = new KeyMemory(this);
+  /** Undefined until the kernel needs sorted files. */
   sleep: KernelSleep | undefined;
   hasMessagesToSpill = false;
   #running = false;
@@ -144,7 +146,7 @@ export class KernelCore implements KernelView {
       answer: (request, outcome) => this.emitWhenDurable({ kind: "answer", request, outcome }),
       addSystem: (input) => this.queue.addSystem(input),
     });
-    this.#requests = new ClientRequests(this.limits, this.#answers, options.app);
+    this.#requests = new ClientRequests(this, this.#answers);
     this.#unsynced = new UnsyncedTurns(
       this.limits.unsyncedBytes,
       (channel) => this.peers.touch(channel),
@@ -257,9 +259,7 @@ export class KernelCore implements KernelView {
     if (this.options.durable) this.filter = new PoisonInputs(this, wasStopped ? undefined : this.options.crashNote);
     this.#strictAudit?.afterTurn();
     this.#answers.begin();
-    const { sorted, durable, app } = this.options;
-    const maySleep = sorted !== undefined && durable && (app.hasSleepingKeys || this.state.sorted !== undefined);
-    if (maySleep) this.sleep = new KernelSleep(this);
+    this.sleep = KernelSleep.atStart(this);
     if (this.durable > 0) this.peers.dialAll();
     return this.#endStep();
   }
@@ -437,6 +437,7 @@ export class KernelCore implements KernelView {
     let tickAt = this.peers.hasWork ? this.peers.flush() : Infinity;
     if (this.outboxes.hasWork) this.storage.flush();
     if (this.#answers.hasWork) tickAt = Math.min(tickAt, this.#answers.flush());
+    if (this.sleep === undefined && this.keyMemory.isMoveDue) this.sleep = new KernelSleep(this);
     if (this.sleep !== undefined && this.filter !== nothingRuns) tickAt = Math.min(tickAt, this.sleep.afterTurns());
     if (this.#effectStarts.hasReady || this.#hasSweepSlice || (this.queue.hasReady && !this.#waitsForDisk()))
       this.#effects.push({ kind: "again" });
@@ -522,7 +523,7 @@ export class KernelCore implements KernelView {
   #makeReady(next: NextTurn, need: Need): TurnResult | undefined {
     this.#abandonTurn();
     this.counters.turns--;
-    if (need.kind !== "key") return void this.sleep!.wait(next, need);
+    if (need.kind !== "key") return void this.sleep!.wait(next.lane, need);
     const waking = this.sleep!.wakingOf(need.name);
     const woken = this.#try(waking, true);
     if (woken.kind === "failed") {

@@ -2,7 +2,7 @@
  * Stores the long answers of requests with keys: in memory while they take little, otherwise in files beside the log. A
  * file is durable before the turn that records which answers are in it, so a recovery finds every answer that the state
  * refers to (K1, K8, K10). Files are never removed by name: after each snapshot, all files that nothing needs any more
- * are removed. This file also decides when there is no room for one more key.
+ * are removed. This file also decides when there is no room for one more answer.
  */
 import { Queue } from "../../base/queue.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -24,14 +24,11 @@ import type { KernelEffect } from "../contract/kernel-effect.ts";
 import type { SystemInput } from "../../turn/running/turn-input.ts";
 
 export interface AnswerLimits {
-  readonly maxIdempotencyKeys: number;
-  /** Memory for keys and sessions, including their short answers. */
-  readonly keyMemoryBytes: number;
   /**
    * Memory for long answers. When they need more, they move into files; at eight times as much, no new key is accepted.
    */
   readonly answerMemoryBytes: number;
-  /** Bytes of long answers in memory and in files together. */
+  /** Bytes of long answers in memory, in their files and in sorted files together. */
   readonly answersQuotaBytes: number;
 }
 
@@ -51,9 +48,6 @@ interface Writing {
   readonly bytes: number;
 }
 
-/** Measured memory of an entry with a key of 36 characters and a short answer, and of a session. */
-const keyBytes = 512;
-const sessionBytes = 256;
 /** If the disk is busy, long answers may take this many times `answerMemoryBytes`. */
 const waitingFactor = 8;
 /**
@@ -104,15 +98,12 @@ export class AnswerStorage {
   }
 
   /** Why no new key can be accepted; undefined when one can. */
-  refusal({ keys, sessions, answers }: NodeState): string | undefined {
-    const { maxIdempotencyKeys, keyMemoryBytes, answerMemoryBytes, answersQuotaBytes } = this.#limits;
-    if (keys.size >= maxIdempotencyKeys) return `${keys.size} idempotency keys are in use, which is the limit`;
-    if (keys.size * keyBytes + sessions.size * sessionBytes >= keyMemoryBytes)
-      return `${keys.size} idempotency keys and ${sessions.size} sessions use all the memory that is reserved for them`;
+  refusal({ answers, idempotency }: NodeState): string | undefined {
+    const { answerMemoryBytes, answersQuotaBytes } = this.#limits;
     if (answers === undefined) return undefined;
     if (answers.memoryBytes >= waitingFactor * answerMemoryBytes)
       return `${answers.memoryBytes} bytes of answers to requests with keys are waiting to be written to disk`;
-    const bytes = answers.memoryBytes + answers.fileBytes;
+    const bytes = answers.memoryBytes + answers.fileBytes + (idempotency?.answerBytes ?? 0);
     return bytes < answersQuotaBytes
       ? undefined
       : `the stored answers to requests with keys have ${bytes} bytes, which is the limit`;

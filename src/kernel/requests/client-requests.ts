@@ -8,7 +8,8 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { Queue } from "../../base/queue.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { decodeAnswer } from "../../turn/state/kept-answers.ts";
+import { type Need, Unready } from "../../turn/running/postponing.ts";
+import { decodeAnswer, isOpenOutcome } from "../../turn/state/kept-answers.ts";
 import { type NodeState, withTrace } from "../../turn/state/node-state.ts";
 import {
   acknowledgeSession,
@@ -22,12 +23,20 @@ import type { TurnInput } from "../../turn/running/turn-input.ts";
 import type { RequestAnswer } from "../../turn/running/turn-outputs.ts";
 import type { AnswerStorage } from "./answer-storage.ts";
 import type { ExternalRequest } from "../contract/kernel-input.ts";
+import type { KeyMemory } from "./key-memory.ts";
+import { KeysOnDisk, type KeysOnDiskPorts, type KnownKey } from "./keys-on-disk.ts";
 import { PageKeys } from "./page-keys.ts";
 import { keyTooLong } from "../../base/service-key.ts";
 
 export interface RequestLimits {
   readonly maxWaitingRequests: number;
   readonly idempotencyKeepMs: number;
+}
+
+export interface RequestPorts extends KeysOnDiskPorts {
+  readonly limits: RequestLimits;
+  readonly options: { readonly app: Pick<AppDefinition, "nameOf" | "usualSpelling"> };
+  readonly keyMemory: KeyMemory;
 }
 
 type AnswerReader = Pick<AnswerStorage, "refusal" | "read">;
@@ -40,7 +49,9 @@ export type Admission =
    * The answer comes without a turn: another request with the same key is running or waiting, or the answer is being
    * read from its file.
    */
-  | { readonly kind: "join" };
+  | { readonly kind: "join" }
+  /** The request stays at the head of its lane, until a read is done or keys have left the heap. */
+  | { readonly kind: "wait"; readonly need: Need };
 
 /** How many requests a client may be ahead of the last answer that it has acknowledged. */
 const sessionWindow = 100_000;
@@ -53,11 +64,15 @@ export class ClientRequests {
   readonly #limits: RequestLimits;
   readonly #answers: AnswerReader;
   readonly #app: Pick<AppDefinition, "nameOf" | "usualSpelling">;
+  readonly #memory: KeyMemory;
+  readonly #onDisk: KeysOnDisk;
 
-  constructor(limits: RequestLimits, answers: AnswerReader, app: Pick<AppDefinition, "nameOf" | "usualSpelling">) {
-    this.#limits = limits;
+  constructor(ports: RequestPorts, answers: AnswerReader) {
+    this.#limits = ports.limits;
     this.#answers = answers;
-    this.#app = app;
+    this.#app = ports.options.app;
+    this.#memory = ports.keyMemory;
+    this.#onDisk = new KeysOnDisk(ports);
   }
 
   /**
@@ -97,12 +112,14 @@ export class ClientRequests {
       if (acknowledged >= number || number - known > sessionWindow)
         return refuse("MK_KEY_REUSED", "the numbers of the session's requests are out of order or too far apart");
     }
-    const known = state.keys.get(key);
-    if (known === undefined) {
-      if (this.#isOfOtherUser(request, key, state)) return refuseOtherUser();
-      const why = forgetsOne(request, state) ? undefined : this.#answers.refusal(state);
-      return why === undefined ? { kind: "run", input } : refuse("MK_KEYS_FULL", why);
+    let known: KnownKey | undefined;
+    try {
+      known = state.keys.get(key) ?? this.#onDisk.find(key);
+      if (known === undefined && this.#isOfOtherUser(request, key, state)) return refuseOtherUser();
+    } catch (error) {
+      return this.#afterFailedRead(error);
     }
+    if (known === undefined) return forgetsOne(request, state) ? { kind: "run", input } : this.#admitNew(input, state);
     if (known.fingerprint !== fingerprint && known.fingerprint !== erasedFingerprint(fingerprint, service))
       return refuse("MK_KEY_REUSED", "this Idempotency-Key was used for another request");
     const { answer } = known;
@@ -111,11 +128,37 @@ export class ClientRequests {
       return { kind: "join" };
     }
     if (answer !== undefined) return { kind: "answer", outcome: decodeAnswer(answer) };
-    if (request.repetition?.reportWaiting === true && isUnfinished(known.outcome))
+    if (request.repetition?.reportWaiting === true && isOpenOutcome(known.outcome))
       return refuse("MK_CLIENT_WAITING", "the request has arrived before, and has no answer yet", false);
     if (known.outcome !== null) return { kind: "answer", outcome: known.outcome };
     this.#join(key, request.request);
     return { kind: "join" };
+  }
+
+  #admitNew(input: TurnInput, state: NodeState): Admission {
+    if (this.#memory.requestRoom()) return { kind: "wait", need: { kind: "room" } };
+    const why = this.#memory.refusal() ?? this.#answers.refusal(state);
+    return why === undefined ? { kind: "run", input } : refuse("MK_KEYS_FULL", why);
+  }
+
+  /** A key that cannot be read is never taken for a new one. */
+  #afterFailedRead(error: unknown): Admission {
+    if (error instanceof Unready) return { kind: "wait", need: error.need };
+    if (!(error instanceof MaceKenError)) throw error;
+    return { kind: "answer", outcome: { ok: false, error: this.#onDisk.reportFailure(error) } };
+  }
+
+  /** The entries of sorted files that the admission of the next `max` requests will read. */
+  upcomingReads(max: number): string[] {
+    const reads: string[] = [];
+    let count = 0;
+    for (const request of this.queue) {
+      const key = keyOf(request);
+      if (key !== null) reads.push(...this.#onDisk.readsFor(key));
+      count++;
+      if (count === max) break;
+    }
+    return reads;
   }
 
   /**
@@ -124,7 +167,9 @@ export class ClientRequests {
    */
   #isOfOtherUser({ key, caller, repetition }: ExternalRequest, stored: string, state: NodeState): boolean {
     if (repetition?.mustBeKnown === true) return true;
-    return caller !== undefined && key !== undefined && isPageKey(key) && !this.#pageKeys.claim(key, stored, state);
+    if (caller === undefined || key === undefined || !isPageKey(key)) return false;
+    const holder = this.#onDisk.holderOf(key) ?? stored;
+    return holder !== stored || !this.#pageKeys.claim(key, stored, state);
   }
 
   #join(key: string, request: number): void {
@@ -145,6 +190,7 @@ export class ClientRequests {
   /** The numbers of all requests in this process that wait for the answer. */
   recipients(answer: RequestAnswer): number[] {
     if (answer.key === null) return [answer.request];
+    this.#memory.noteAnswer(answer.key);
     const waiters = this.#waiters.get(answer.key) ?? [];
     this.#waiters.delete(answer.key);
     return [answer.request, ...waiters];
@@ -162,11 +208,6 @@ function forgetsOne({ session }: ExternalRequest, { keys, sessions }: NodeState)
     session!.acknowledged > known.acknowledged &&
     keys.has(sessionKey(session!.id, session!.acknowledged))
   );
-}
-
-/** Whether the call with this stored outcome is still running, or is held for an operator. */
-function isUnfinished(outcome: Outcome<unknown> | null): boolean {
-  return outcome === null || (outcome.error instanceof MaceKenError && outcome.error.code === "MK_HELD_BACK");
 }
 
 function refuseOtherUser(): Admission {

@@ -1,4 +1,5 @@
 /** Lets idempotency keys and sessions expire, in system turns of a limited size. */
+import { expireOnDisk, oldestOnDiskAt } from "../../turn/sorted/idempotency-counts.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { expireKeys, oldestKeyAt } from "../../turn/state/request-keys.ts";
 import type { SystemInput } from "../../turn/running/turn-input.ts";
@@ -24,8 +25,8 @@ export class KeyExpiry {
 
   /** When `advance` has to be called, in node time. An idle node without keys or sessions needs no alarm. */
   get dueAt(): number {
-    const { keys, sessions } = this.#ports.state;
-    return keys.size + sessions.size > 0 ? this.#nextAt : Infinity;
+    const { state } = this.#ports;
+    return state.keys.size + state.sessions.size > 0 || oldestOnDiskAt(state) < Infinity ? this.#nextAt : Infinity;
   }
 
   advance(): void {
@@ -35,8 +36,9 @@ export class KeyExpiry {
     this.#nextAt = clock.now + intervalMs;
     const keepMs = limits.idempotencyKeepMs;
     const before = clock.certainlyBefore(keepMs);
-    if (oldestKeyAt(state) > before) return;
+    if (Math.min(oldestKeyAt(state), oldestOnDiskAt(state)) > before) return;
     const run = (): void => {
+      expireOnDisk(state, before, clock.now);
       const gone = expireKeys(state, before + keepMs, keepMs, expiredPerTurn);
       // More keys may have expired: after a start, the keys of a whole day may be due.
       if (gone === expiredPerTurn) this.#nextAt = clock.now;

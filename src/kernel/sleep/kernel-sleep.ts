@@ -1,6 +1,6 @@
 /**
  * Sleeping keys, as the kernel sees them: it is told when to sweep and merge, which sleeping key's timer is next, and what to do for a
- * turn that was not ready. A kernel has this only if it can read sorted files. docs/internals/sleep.md describes the whole.
+ * turn that was not ready. A kernel has this only once it needs sorted files. docs/internals/sleep.md describes the whole.
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
@@ -11,7 +11,7 @@ import { activeTurn } from "../../turn/running/active-turn.ts";
 import type { SystemInput } from "../../turn/running/turn-input.ts";
 import { afterAllTimers, sleeperKey } from "../../turn/sorted/sleeper-format.ts";
 import { type SleepingTimer, SleepingTimers } from "../../turn/sorted/sleeping-timers.ts";
-import type { NextTurn } from "../waiting/turn-queue.ts";
+import type { Lane } from "../waiting/lanes.ts";
 import type { SleepPorts } from "./sleep-ports.ts";
 import { type Listed, SortedFileList } from "./sorted-file-list.ts";
 import { Sweeper } from "./sweeper.ts";
@@ -37,6 +37,13 @@ export class KernelSleep {
   #knownFirst: string | undefined;
   /** The entry of the timer whose key the last turn for a timer tried to wake. */
   #triedEntry: string | undefined;
+
+  /** Undefined if the kernel needs none at its start. It may need one later, for its idempotency keys. */
+  static atStart(ports: SleepPorts): KernelSleep | undefined {
+    const { sorted, durable, app } = ports.options;
+    const isNeeded = sorted !== undefined && durable && (app.hasSleepingKeys || ports.state.sorted !== undefined);
+    return isNeeded ? new KernelSleep(ports) : undefined;
+  }
 
   /** Make it after the first turn of the process. */
   constructor(ports: SleepPorts) {
@@ -72,17 +79,17 @@ export class KernelSleep {
   // ---- turns that were not ready
 
   /** Lets the lane of an input wait for room, or for a read. */
-  wait(next: NextTurn, need: Need): void {
-    this.#ports.queue.pauseUnready(next, need.kind === "read");
-    if (need.kind === "read") this.#prefetch(need.read, next);
+  wait(lane: Lane, need: Need): void {
+    this.#ports.queue.pauseUnready(lane, need.kind === "read");
+    if (need.kind === "read") this.#prefetch(need.read, lane);
   }
 
   /** Has a read done in the background, and those that the next inputs of the lane will need. */
-  #prefetch(read: SortedRead, { lane }: NextTurn): void {
+  #prefetch(read: SortedRead, lane: Lane): void {
     const { state, queue, options } = this.#ports;
     const names = queue.upcomingServices(lane, readAhead).flatMap((asked) => options.app.nameOf(asked) ?? []);
     const asleep = names.filter((name) => options.app.isKeyed(name) && !state.keyed!.has(name));
-    const reads = [...new Set([read, ...asleep.map(sleeperKey)])];
+    const reads = [...new Set([read, ...queue.upcomingKeyReads(lane, readAhead), ...asleep.map(sleeperKey)])];
     this.#ports.emit({ kind: "prefetch", files: state.sorted!.files, reads });
   }
 

@@ -36,6 +36,19 @@ export function planMerge(files: Run, busy: ReadonlySet<number>, now: number): R
   return runs.flat().length > maxIdleFiles ? cheapestNeighbours(runs) : undefined;
 }
 
+/** Whether all files should be merged for their expired idempotency keys. In a node that has gone idle, nothing else removes them. */
+export function isPurgeDue(
+  files: Run,
+  expired: { readonly expiredBytes: number; readonly expiredSince: number } | undefined,
+  now: number,
+): boolean {
+  if (expired === undefined || expired.expiredBytes === 0 || files.length === 0 || files.length > maxSources)
+    return false;
+  const bytes = sumOf(files, "bytes");
+  const isCheap = bytes < minReclaimedBytes || 2 * expired.expiredBytes >= bytes;
+  return isCheap || now - expired.expiredSince >= maxDeadAgeMs;
+}
+
 /** Splits the list at its busy files. The last run is empty if the oldest file is busy. */
 function idleRuns(files: Run, busy: ReadonlySet<number>): Run[] {
   const runs: SortedFileInfo[][] = [[]];

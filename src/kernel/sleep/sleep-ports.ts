@@ -4,6 +4,7 @@ import type { TurnExecutor } from "../../turn/executor.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { KernelEffect, Note } from "../contract/kernel-effect.ts";
 import type { KernelLimits, KernelOptions } from "../contract/kernel-options.ts";
+import type { KeyMemory } from "../requests/key-memory.ts";
 import type { MemoryUse } from "../waiting/memory-use.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";
 
@@ -18,6 +19,7 @@ export interface SleepPorts {
   readonly executor: TurnExecutor;
   readonly queue: TurnQueue;
   readonly memory: MemoryUse;
+  readonly keyMemory: KeyMemory;
   note(note: Note): void;
   emit(effect: KernelEffect): void;
   /** Emits the effect when the last executed turn is durable. */

@@ -7,8 +7,11 @@ import { hash53 } from "../../base/hash.ts";
 import type { SortedEntry, SortedFileId, SortedFileInfo, SortedFileSize } from "../../base/sorted-files.ts";
 import { Writer } from "../../codec/writer.ts";
 import { findsDroppedRows } from "../../turn/lists/row-entries.ts";
+import { forgetExpired } from "../../turn/sorted/idempotency-counts.ts";
+import { isExpiredEntry } from "../../turn/sorted/idempotency-format.ts";
 import type { SortedBatch } from "../../turn/sorted/sorted-store.ts";
-import { planMerge } from "./merge-policy.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import { isPurgeDue, planMerge } from "./merge-policy.ts";
 import type { SleepPorts } from "./sleep-ports.ts";
 
 /** After a merge has failed, none begins for this long. */
@@ -82,7 +85,9 @@ export class SortedFileList {
     if (this.#compactions.length > 0) this.#compactIfIdle();
     else if (now >= this.#noMergeBefore) while (this.#beginPlannedMerge(now));
     const hasDeadEntries = this.#files.length > 1 || this.#files.some(({ tombstones }) => tombstones > 0);
-    this.dueAt = now < this.#noMergeBefore ? this.#noMergeBefore : hasDeadEntries ? now + policyIntervalMs : Infinity;
+    const { periods = [], expiredBytes = 0 } = this.#ports.state.idempotency ?? {};
+    const mayMergeLater = hasDeadEntries || (this.#files.length > 0 && (periods.length > 0 || expiredBytes > 0));
+    this.dueAt = now < this.#noMergeBefore ? this.#noMergeBefore : mayMergeLater ? now + policyIntervalMs : Infinity;
   }
 
   #compactIfIdle(): void {
@@ -97,7 +102,9 @@ export class SortedFileList {
   }
 
   #beginPlannedMerge(now: number): boolean {
-    const sources = planMerge(this.#files, new Set([...this.#merging, ...this.#damaged]), now);
+    const busy = new Set([...this.#merging, ...this.#damaged]);
+    const purges = busy.size === 0 && isPurgeDue(this.#files, this.#ports.state.idempotency, now);
+    const sources = purges ? this.#files : planMerge(this.#files, busy, now);
     if (sources !== undefined) this.#merge(sources, () => {});
     return sources !== undefined;
   }
@@ -114,9 +121,14 @@ export class SortedFileList {
     };
     // A merge down to the oldest file leaves no dead entry, so the age of its result begins anew.
     const since = dropsTombstones ? clock.now : Math.min(...sources.map((file) => file.since));
-    const run = (merged: SortedFileInfo): void => executor.sorted.replaceFiles(sources, merged);
+    const { idempotency } = this.#ports.state;
+    const purgedBytes = sources.length === this.#files.length ? (idempotency?.expiredBytes ?? 0) : 0;
+    const run = (merged: SortedFileInfo): void => {
+      executor.sorted.replaceFiles(sources, merged);
+      if (purgedBytes > 0) forgetExpired(idempotency!, purgedBytes, since);
+    };
     const into = this.#newFile("merge", since, ended, { what: "sorted files are merged", run });
-    const isExpired = findsDroppedRows(this.#ports.state);
+    const isExpired = findsExpired(this.#ports.state);
     this.#ports.emit({ kind: "mergeSorted", merge: { files: sources, into, dropsTombstones, isExpired } });
   }
 
@@ -173,4 +185,11 @@ export class SortedFileList {
   written(file: number, result: WriteResult): void {
     this.#unlisted.get(file)!(result);
   }
+}
+
+/** Finds the entries that a merge which begins now may leave out: rows of lists that are gone, and expired idempotency keys. */
+function findsExpired(state: NodeState): (key: string, value: Uint8Array) => boolean {
+  const isDroppedRow = findsDroppedRows(state);
+  const expiredUpTo = state.idempotency?.expiredUpTo;
+  return (key, value) => isExpiredEntry(key, value, expiredUpTo) || isDroppedRow(key);
 }

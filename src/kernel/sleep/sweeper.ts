@@ -1,6 +1,6 @@
 /**
  * Decides when a sweep begins, and runs it, one slice for each tick. A *sweep* moves data from the heap into sorted files: idle keys
- * (turn/keys/falling-asleep.ts), and then the tombstones of deleted entries. There is at most one at a time.
+ * (turn/keys/falling-asleep.ts), idempotency keys (requests/key-memory.ts), and then the tombstones of deleted entries. There is at most one at a time.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { type AwakeReason, FallingAsleep, type StuckKeys } from "../../turn/keys/falling-asleep.ts";
@@ -73,8 +73,10 @@ export class Sweeper {
 
   /** Whether further keys must wait, because the heap fills faster than the sweep empties it (backpressure). */
   get isBehind(): boolean {
-    if (this.#sweep?.keys === undefined) return false;
-    const { memory, limits } = this.#ports;
+    if (this.#sweep === undefined) return false;
+    const { memory, limits, keyMemory } = this.#ports;
+    if (keyMemory.isFull) return true;
+    if (this.#sweep.keys === undefined) return false;
     return memory.addedBytes - this.#beganAtBytes - this.#sweep.keys.freedBytes > limits.awakeBytes / 2;
   }
 
@@ -110,19 +112,17 @@ export class Sweeper {
   }
 
   #purpose(): Purpose | undefined {
-    const { state, clock, memory, options, executor, queue } = this.#ports;
+    const { state, clock, memory, options, executor, queue, keyMemory } = this.#ports;
     if (this.#deletedSince === Infinity && (state.sorted?.deleted.size ?? 0) > 0) this.#deletedSince = clock.now;
     if (this.#waiting.length > 0) return "flush";
     if (clock.now < this.#noSweepBefore) return undefined;
     const isShort = memory.verdict.shortage !== undefined;
     const isNewShortage = isShort && !this.#hasSweptForShortage;
     this.#hasSweptForShortage = isShort;
-    if (
-      isNewShortage ||
-      (executor.keyIndexes?.recent.hasNews === true && options.sleepsNow?.(!queue.hasReady) === true)
-    )
-      return "all";
+    const hasNews = executor.keyIndexes?.recent.hasNews === true || keyMemory.hasNews;
+    if (isNewShortage || (hasNews && options.sleepsNow?.(!queue.hasReady) === true)) return "all";
     if (memory.addedBytes >= this.#dueAtBytes) return "memory";
+    if (keyMemory.isMoveDue) return "flush";
     return clock.now >= this.#deletedSince + maxDeletedMs ? "flush" : undefined;
   }
 
@@ -146,6 +146,9 @@ export class Sweeper {
     // A key that falls asleep again replaces its deleted entries, so fewer tombstones are left afterwards.
     for (const batch of keys?.run() ?? []) yield batch && { batch, tombstones: this.#fewTombstonesBeside(batch) };
     if (purpose !== "flush") for (const batch of this.#copiedRows(purpose)) yield batch && { batch, tombstones: [] };
+    const { keyMemory } = this.#ports;
+    if (purpose === "all" || keyMemory.isMoveDue)
+      for (const batch of keyMemory.move()) yield batch && { batch, tombstones: this.#fewTombstonesBeside(batch) };
     const deleted = [...(this.#ports.state.sorted?.deleted ?? [])];
     for (let at = 0; at < deleted.length; at += maxBatch.entries)
       yield { batch: { entries: new Map(), commit: () => {} }, tombstones: deleted.slice(at, at + maxBatch.entries) };
@@ -194,6 +197,7 @@ export class Sweeper {
     for (const listed of waiting) listed(failure);
     if (failure instanceof MaceKenError) {
       this.#noSweepBefore = clock.now + backoffMs;
+      this.#ports.keyMemory.moveFailed(this.#noSweepBefore);
       const message = `a sorted file could not be written, so its data stay in memory: ${failure.message}`;
       this.#ports.note({ level: "error", code: failure.code, message, fields: { remedy: failure.remedy } });
     }

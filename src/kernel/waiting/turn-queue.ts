@@ -27,6 +27,7 @@ import type { Outcome } from "../../base/rejection.ts";
 import type { TurnWatch } from "../../turn/running/turn-ports.ts";
 import { PostponedRequests } from "./postponed-requests.ts";
 import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
+import type { Need } from "../../turn/running/postponing.ts";
 import { upcomingServices } from "./upcoming-services.ts";
 
 /** After this many misses, the turn of an input waits for the disk. */
@@ -67,6 +68,7 @@ export interface SleepingTimerSource {
   readonly firstTimer: SleepingTimer | undefined;
   readonly sweeper: { readonly isBehind: boolean };
   wakingFor(timer: SleepingTimer): SystemInput;
+  wait(lane: Lane, need: Need): void;
 }
 
 export class TurnQueue {
@@ -81,7 +83,7 @@ export class TurnQueue {
   readonly #systemTurns = new Queue<{ readonly input: SystemInput; readonly operation: number | undefined }>();
   /** Stands for the lane of timers in the turn that wakes a key for its timer. That turn consumes nothing. */
   readonly #waking = makeLane("timers", false, { isEmpty: () => true, peek: () => undefined, take: () => {} });
-  /** The lane of the last input that `next` has returned. */
+  /** The lane whose head `next` has looked at last. */
   #current = this.#waking;
   readonly #channelLanes = new Map<Channel, Lane>();
   /**
@@ -246,9 +248,9 @@ export class TurnQueue {
     if (shortage !== undefined) this.#refuseRequests(shortage);
     if (isPaused) return this.#nextOfSystem();
     for (let lane = this.#lanes.next(); lane !== undefined; lane = this.#lanes.next()) {
+      this.#current = lane;
       const input = lane.peek();
       if (input === undefined) continue;
-      this.#current = lane;
       if (input.kind === "system") return this.#systemTurn(lane, input);
       return { lane, input, channel: lane.channel, operation: undefined };
     }
@@ -274,7 +276,7 @@ export class TurnQueue {
   }
 
   /** The input stays at the head of its lane until `resumeUnready`, so nothing overtakes it. */
-  pauseUnready({ lane }: NextTurn, hasMissed: boolean): void {
+  pauseUnready(lane: Lane, hasMissed: boolean): void {
     if (hasMissed) lane.misses++;
     this.#lanes.pauseUnready(lane);
   }
@@ -296,6 +298,11 @@ export class TurnQueue {
     if (lane === this.#laneOf.request) return upcomingServices.ofRequests(this.#ports.requests.queue, max);
     if (lane === this.#laneOf.local) return upcomingServices.ofLocal(this.#localIds, local, max);
     return lane.channel === undefined ? [] : upcomingServices.ofInbox(lane.channel, max);
+  }
+
+  /** The entries of idempotency keys that the next requests in a lane will read. */
+  upcomingKeyReads(lane: Lane, max: number): string[] {
+    return lane === this.#laneOf.request ? this.#ports.requests.upcomingReads(max) : [];
   }
 
   // ---- after a turn
@@ -466,10 +473,18 @@ export class TurnQueue {
       }
       const admission = requests.admit(request, this.#ports.state());
       if (admission.kind === "run") return admission.input;
+      if (admission.kind === "wait") return this.#waitForAdmission(admission.need);
       queue.shift();
+      this.#current.misses = 0;
       if (admission.kind === "answer") this.#ports.answer(request.request, admission.outcome);
     }
     return undefined;
+  }
+
+  /** A kernel may get its sleep only at the end of the step in which the first request waits for room. */
+  #waitForAdmission(need: Need): undefined {
+    if (need.kind === "read") this.#ports.sleep()!.wait(this.#current, need);
+    else this.pauseUnready(this.#current, false);
   }
 
   #postponeBehindOthers(request: ExternalRequest): void {

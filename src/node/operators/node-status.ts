@@ -5,6 +5,7 @@ import { firstValue, minOf, merged } from "../../observe/state/merged.ts";
 import type { PartView } from "../../observe/state/missing-parts.ts";
 import { isOwnPart } from "../../observe/state/own-parts.ts";
 import { peerReports } from "../../observe/state/peers.ts";
+import { countIdempotencyKeys } from "../../turn/sorted/idempotency-counts.ts";
 import type { MergedNode, PartAnswer, NodeReader } from "./command-row.ts";
 
 /** The fields of the answer that code reads; the others are only printed. A stopped node or an older one lacks some. */
@@ -66,6 +67,7 @@ export function mergeStatus(
 
 function storedFigures(kernel: KernelView): object {
   const { state, channels } = kernel;
+  const idempotency = countIdempotencyKeys(state);
   return {
     name: kernel.options.name,
     ...(state.part === undefined ? {} : { part: state.part.index }),
@@ -87,7 +89,7 @@ function storedFigures(kernel: KernelView): object {
     suspendedCalls: state.suspended?.size ?? 0,
     deferred: state.deferred.size,
     effects: state.effects.size,
-    idempotencyKeys: state.keys.size,
+    idempotencyKeys: idempotency.inMemory + idempotency.onDisk,
     sessions: state.sessions.size,
     deadLetters: state.dead.size,
     counters: { ...kernel.counters },

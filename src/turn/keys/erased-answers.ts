@@ -5,7 +5,19 @@
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { isErasedOutcome, releaseAnswer } from "../state/kept-answers.ts";
+import type { KeyRange } from "../../base/sorted-files.ts";
+import { waitUntilReady } from "../running/postponing.ts";
+import { uncountKey } from "../sorted/idempotency-counts.ts";
+import { decodeEntry, isExpiredEntry, parseErasureEntryKey, requestEntryKey } from "../sorted/idempotency-format.ts";
+import type { SortedStore } from "../sorted/sorted-store.ts";
+import {
+  answersInFile,
+  decodeAnswer,
+  holdsNoData,
+  isErasedOutcome,
+  releaseAnswer,
+  releaseFromFile,
+} from "../state/kept-answers.ts";
 import { KeyState } from "../state/node-state.ts";
 import { erasedFingerprint } from "../state/request-keys.ts";
 import type { KeyWork } from "./key-work.ts";
@@ -33,8 +45,38 @@ export function eraseAnswers(turn: ActiveTurn, work: KeyWork, name: string): num
   return entries.length;
 }
 
-function holdsNoData({ outcome }: KeyState): boolean {
-  return outcome?.ok === true && (outcome.value === undefined || outcome.value === null);
+/**
+ * Does the same for at most `max` of the keys in the sorted files whose entries `a` lie in the range. Their tombstones are in the heap
+ * until the next move. Returns the number of keys. Errors: MK_LOG_DAMAGED.
+ */
+export function eraseAnswersOnDisk(turn: ActiveTurn, store: SortedStore, range: KeyRange, max: number): number {
+  const { state } = turn;
+  const counts = state.idempotency;
+  if (counts === undefined || (counts.periods.length === 0 && counts.expiredBytes === 0)) return 0;
+  const found = store.readInTurn(turn, range, max);
+  if (found.length > 0 && turn.ports.isCrowded?.() === true) throw waitUntilReady(turn, { kind: "room" });
+  for (const [entryKey, value] of found) {
+    const { key } = parseErasureEntryKey(entryKey);
+    store.delete(entryKey);
+    if (isExpiredEntry(entryKey, value, counts.expiredUpTo)) {
+      deleteIfExpired(store, requestEntryKey(key), counts.expiredUpTo);
+      continue;
+    }
+    const entry = decodeEntry(value);
+    store.delete(requestEntryKey(key));
+    uncountKey(counts, entry);
+    if (entry.position !== undefined) releaseFromFile(state.answers!, Math.floor(entry.position / answersInFile), 1);
+    const tombstone = new KeyState(entry.text, entry.at);
+    tombstone.outcome = entry.answer === undefined ? erasedOutcome(turn) : decodeAnswer(entry.answer);
+    state.keys.set(key, tombstone);
+  }
+  return found.length;
+}
+
+/** An expired answer is still in its file. Its key may have been used again since, and that entry stays. */
+function deleteIfExpired(store: SortedStore, entryKey: string, expiredUpTo: number): void {
+  const value = store.get(entryKey);
+  if (value !== undefined && isExpiredEntry(entryKey, value, expiredUpTo)) store.delete(entryKey);
 }
 
 function erasedOutcome(turn: ActiveTurn): Outcome<unknown> {

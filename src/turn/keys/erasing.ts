@@ -27,7 +27,8 @@ import {
 import { lastNameOf } from "../state/service-table.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import type { TurnInput } from "../running/turn-input.ts";
-import { eraseAnswers } from "./erased-answers.ts";
+import { erasureRangeBelow, erasureRangeOf } from "../sorted/idempotency-format.ts";
+import { eraseAnswers, eraseAnswersOnDisk } from "./erased-answers.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { senderWithin } from "./key-work.ts";
 import { objectsOfKey, openAnswersAmong } from "./open-answers.ts";
@@ -85,15 +86,22 @@ export function eraseKey(turn: ActiveTurn, indexes: KeyIndexes, name: string, ro
   new KeyErasure(turn, indexes, name, root).run();
 }
 
-/** Erases some of the keys below `root`. Returns whether none is left. */
+/** Erases some of the keys below `root`, and of the answers that they and `root` have on disk. Returns whether nothing is left. */
 function eraseBatch(turn: ActiveTurn, indexes: KeyIndexes, root: string): boolean {
-  let cost = 0;
+  const { kinds, sleepers } = indexes;
+  let cost = eraseAnswersOnDisk(turn, sleepers.store, erasureRangeOf(root), batchCost);
   for (const name of namesBelow(indexes, root)) {
     if (cost >= batchCost) return false;
     const entries = new KeyErasure(turn, indexes, name, root).run();
     if (entries > 0) cost += costOfKey(entries);
   }
-  return true;
+  const key = kinds.keyOf(root);
+  for (const kind of key === undefined ? [] : kinds.below(key.kind)) {
+    if (cost >= batchCost) return false;
+    const range = erasureRangeBelow(prefixBelow(kind, key!.params[0]!));
+    cost += eraseAnswersOnDisk(turn, sleepers.store, range, batchCost - cost);
+  }
+  return cost < batchCost;
 }
 
 /** The indexes change only after the commit, so the turn may erase while it reads them. */
@@ -161,7 +169,7 @@ class KeyErasure {
     const sleeper = this.#state.keyed!.has(this.#name) ? undefined : sleepers.find(this.#name);
     if (sleeper === undefined) return;
     const { roots } = restoreKey(this.#turn, sleepers, sleeper, { decodes: false });
-    if (roots.length > 1) work.addUncommitted();
+    if (roots.length > 1 || sleeper.entries.length > 0) work.addUncommitted();
   }
 
   #counted<T>(entries: T[]): T[] {

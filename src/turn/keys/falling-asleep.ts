@@ -29,13 +29,15 @@ import {
   sleeperTag,
   spaceOf,
 } from "../sorted/sleeper-format.ts";
+import { isUnchanged, leaveHeap, type PackedRequest, packUnfinished } from "../sorted/idempotency-entries.ts";
+import { requestEntryKey } from "../sorted/idempotency-format.ts";
 import { entryOfFirstTimer } from "../sorted/sleeping-timers.ts";
 import { maxBatch, type SortedBatch } from "../sorted/sorted-store.ts";
 import { erasureOf } from "../state/erasures.ts";
 import { EventState, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
 import { SuspendedCall } from "../state/suspended-call.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
-import { isForwardedEvent } from "./open-answers.ts";
+import { waitingOriginOf, isForwardedEvent } from "./open-answers.ts";
 import { workTagsOf } from "./sleeper-work.ts";
 
 /** About how many objects and slots a slice visits. That takes a few milliseconds. */
@@ -77,6 +79,8 @@ interface PackedKey extends Candidate {
   readonly objects: readonly object[];
   readonly header: SleeperHeader;
   readonly timerEntry: string | undefined;
+  /** The idempotency keys of the requests that wait in it. */
+  readonly requests: readonly PackedRequest[];
 }
 
 export class FallingAsleep {
@@ -199,11 +203,20 @@ export class FallingAsleep {
     for (const tag of workTagsOf(roots, objects)) tags.push(tag);
     const content = { roots, objects, shapes: this.#images.shapesOfImage };
     for (const tag of codeTagsOf(this.#state.sleep?.era ?? 0, spaceOf(name), content)) tags.push(tag);
+    const requests = packUnfinished(this.#state, name, objects.map(waitingOriginOf));
+    for (const request of requests) {
+      tags.push(sleeperTag.unfinishedRequest);
+      for (const [key, value] of request.entries) {
+        // The entry for a page's key is not deleted when the key wakes.
+        const target = key === requestEntryKey(request.key) ? own : entries;
+        target.set(key, value);
+      }
+    }
     const rows = packRowsOfKey(this.#state, name, entries);
     const header: SleeperHeader = { version, shifts: shifts.length, tags, entries: [...own.keys()], rows };
     entries.set(sleeperKey(name), encodeSleeper(header, this.#image.view()));
     for (const [key, value] of own) entries.set(key, value);
-    return { ...candidate, roots, objects, header, timerEntry };
+    return { ...candidate, roots, objects, header, timerEntry, requests };
   }
 
   /** Whether an outcome will come that names only the number of this reply's call. Only the key itself can settle its events. */
@@ -249,8 +262,9 @@ export class FallingAsleep {
       deletePackedRows(sleepers.store, header.rows);
     }
     let timersFrom = this.#plan.firstTimerEntry();
-    for (const { name, roots, objects, header, timerEntry = afterAllTimers } of left) {
+    for (const { name, roots, objects, header, requests, timerEntry = afterAllTimers } of left) {
       sleepers.add(header);
+      for (const request of requests) leaveHeap(state, request);
       if (timerEntry < timersFrom) timersFrom = timerEntry;
       state.keyed!.delete(name);
       rowsFallAsleep(state, name, header.rows);
@@ -264,7 +278,8 @@ export class FallingAsleep {
     return left;
   }
 
-  #isUnchanged({ name, roots, objects, header }: PackedKey): boolean {
+  #isUnchanged({ name, roots, objects, header, requests }: PackedKey): boolean {
+    if (!requests.every((request) => isUnchanged(this.#state, request))) return false;
     if (!this.#isIdle(name) || header.shifts !== (this.#state.sleep?.shifts.length ?? 0)) return false;
     if (!stillHasRows(this.#state, name, header.rows)) return false;
     const now = this.#rootsOf(name);

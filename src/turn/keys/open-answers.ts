@@ -2,7 +2,8 @@
  * Finds the events and deferred replies of a key for which somebody waits. No table of the node lists them, because the program may drop
  * them, so the key's objects are searched. That costs as much as the key is large, once, when the key goes.
  */
-import { DeferredState, EventState, type NodeState } from "../state/node-state.ts";
+import { DeferredState, EventState, type NodeState, type Origin } from "../state/node-state.ts";
+import { SuspendedCall } from "../state/suspended-call.ts";
 import type { KeyWork } from "./key-work.ts";
 import { isAwaited, reachableFrom } from "./promise-owners.ts";
 
@@ -35,4 +36,11 @@ export function openAnswersAmong(objects: Iterable<object>, service: object): Op
 /** An event that a handler has returned. The table of calls has it, but does not say whose it is. */
 export function isForwardedEvent(object: object): object is EventState {
   return object instanceof EventState && object.forward !== null && object.outcome === null;
+}
+
+/** The origin of the request for whose answer this object of a key stands; undefined for any other object. */
+export function waitingOriginOf(object: object): Origin | undefined {
+  if (object instanceof SuspendedCall) return object.origin ?? undefined;
+  if (object instanceof DeferredState) return object.settled ? undefined : object.origin;
+  return isForwardedEvent(object) ? object.forward! : undefined;
 }

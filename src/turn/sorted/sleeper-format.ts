@@ -41,6 +41,8 @@ export const sleeperTag = {
   calls: "calls",
   /** The key has a suspended handler. */
   suspended: "suspended",
+  /** Once for each request that waits in the key, and whose idempotency key has moved with it. */
+  unfinishedRequest: "unfinished request",
 } as const;
 
 /** A header has one of these tags for each timer and call of its key, so that the state counts them and not their keys. */

@@ -28,6 +28,7 @@ import {
   sleeperTag,
   spaceOf,
 } from "./sleeper-format.ts";
+import { restoreUnfinished } from "./idempotency-entries.ts";
 import { followShifts } from "./sleeping-timers.ts";
 import type { SortedStore } from "./sorted-store.ts";
 
@@ -110,8 +111,9 @@ export class Sleepers {
 
   // ---- in a turn
 
-  /** Takes a key out of the table. */
+  /** Takes a key out of the table. The idempotency keys of its unfinished requests return to the heap. */
   remove(sleeper: Sleeper): void {
+    restoreUnfinished(this.heap.root as NodeState, this.store, sleeper.entries);
     this.deleteEntries(sleeper.name, sleeper);
     rowsWake(this.heap.root as NodeState, this.store, sleeper.name, sleeper.rows);
     this.#addToCounts(sleeper, -1);

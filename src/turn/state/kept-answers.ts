@@ -7,7 +7,9 @@
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { readMessageValue } from "../../codec/message-reader.ts";
+import { writeMessageValue } from "../../codec/message-writer.ts";
 import { ExcessError, Reader } from "../../codec/reader.ts";
+import { Writer } from "../../codec/writer.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { KeyState, NodeState } from "./node-state.ts";
 import { byteOf, outcomeFrom } from "./outcome-bytes.ts";
@@ -60,6 +62,15 @@ export function encodeAnswer(outcome: Outcome<unknown>, copied: Uint8Array): Uin
   return bytes;
 }
 
+const scratch = new Writer(1024);
+
+/** The same bytes, for an outcome that is stored as a value. */
+export function encodeStoredOutcome(outcome: Outcome<unknown>): Uint8Array {
+  scratch.reset();
+  writeMessageValue(scratch, outcome.ok ? outcome.value : outcome.error, "answer", true);
+  return encodeAnswer(outcome, scratch.view());
+}
+
 export function decodeAnswer(bytes: Uint8Array): Outcome<unknown> {
   const reader = new Reader(bytes);
   const byte = reader.u8();
@@ -94,17 +105,28 @@ export function isErasedOutcome(outcome: Outcome<unknown> | null): boolean {
   return outcome?.error instanceof MaceKenError && outcome.error.code === "MK_ERASED";
 }
 
+/** Whether the call with this stored outcome is still running, or is held for an operator. */
+export function isOpenOutcome(outcome: Outcome<unknown> | null): boolean {
+  return outcome === null || (outcome.error instanceof MaceKenError && outcome.error.code === "MK_HELD_BACK");
+}
+
+/** Whether an erasure leaves the answer as it is. */
+export function holdsNoData({ outcome }: KeyState): boolean {
+  return outcome?.ok === true && (outcome.value === undefined || outcome.value === null);
+}
+
 /** Takes the long answer of an entry that is removed or replaced out of the counts. */
 export function releaseAnswer({ answers }: NodeState, { answer }: KeyState): void {
   if (answers === undefined || answer === undefined) return;
-  if (typeof answer !== "number") {
-    touch(answers).memoryBytes -= answer.length;
-    return;
-  }
-  const number = Math.floor(answer / answersInFile);
+  if (typeof answer === "number") releaseFromFile(answers, Math.floor(answer / answersInFile), 1);
+  else touch(answers).memoryBytes -= answer.length;
+}
+
+/** In a turn: `count` answers in this file are no longer needed. */
+export function releaseFromFile(answers: KeptAnswers, number: number, count: number): void {
   const file = answers.files.get(number)!;
-  if (file.live > 1) {
-    touch(file).live--;
+  if (file.live > count) {
+    touch(file).live -= count;
     return;
   }
   answers.files.delete(number);

@@ -124,6 +124,30 @@ export interface UpgradePass {
   failed: number;
 }
 
+export interface IdempotencyState {
+  /** How many keys with a final answer the sorted files have, and the bytes of the long answers in their entries. */
+  keys: number;
+  answerBytes: number;
+  /** The same counts by the time of the requests, the oldest first. */
+  periods: readonly IdempotencyPeriod[];
+  /** For each file of long answers: how many of these keys have their answers in it, and the time of the last one. */
+  readonly answerFiles: Map<number, { readonly count: number; readonly lastAt: number }>;
+  /** The entries of requests up to this node time have expired, unless they are unfinished. */
+  expiredUpTo: number;
+  /** The size of the expired entries that the files may still have, and since when they have some. */
+  expiredBytes: number;
+  expiredSince: number;
+}
+
+export interface IdempotencyPeriod {
+  firstAt: number;
+  readonly lastAt: number;
+  keys: number;
+  answerBytes: number;
+  /** The size of all its entries. */
+  bytes: number;
+}
+
 /** Timers up to the number `olderId` have moved by `olderMs`, and later ones by `ms`. */
 export interface StoredShift {
   readonly olderId: number;

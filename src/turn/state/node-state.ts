@@ -20,7 +20,7 @@ import type { KeptAnswers } from "./kept-answers.ts";
 import type { Planned, Timetable } from "./timetable.ts";
 import { allServices } from "./service-table.ts";
 import type { SuspendedCall } from "./suspended-call.ts";
-import type { EndedKey, SleepState, SortedState, StoredKind, StoredList } from "./key-tables.ts";
+import type { EndedKey, IdempotencyState, SleepState, SortedState, StoredKind, StoredList } from "./key-tables.ts";
 
 export class NodeState {
   /** The version of the app that ran last. */
@@ -51,6 +51,8 @@ export class NodeState {
   declare sorted?: SortedState;
   /** Facts about the keys that sleep in those files (sorted/sleepers.ts). Absent until one has slept. */
   declare sleep?: SleepState;
+  /** Facts about the idempotency keys in those files (sorted/idempotency-counts.ts). Absent until one has moved there. */
+  declare idempotency?: IdempotencyState;
   /** Given once the state has had lists, sorted files, or a name that releases before 0.4.0 do not know. They must not open it. */
   declare minFormat?: "kinds";
   /** Which part of the node this is. Absent in a node in one piece. */

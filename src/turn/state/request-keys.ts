@@ -45,6 +45,27 @@ export function quotedKeys(state: NodeState): ((given: string) => boolean) | und
   return undefined;
 }
 
+/** The key that a user's page has drawn, in a stored key; undefined for any other. */
+export function pageKeyIn(stored: string): string | undefined {
+  if (!stored.startsWith("u ")) return undefined;
+  const given = stored.slice(stored.lastIndexOf(" ") + 1);
+  return isPageKey(given) ? given : undefined;
+}
+
+/**
+ * Whether the key never moves into the sorted files. A session's keys are forgotten as soon as the client acknowledges them, and
+ * `quotedKeys` tells spellings apart by the heap alone.
+ */
+export function mustStayInMemory({ keys }: NodeState, key: string): boolean {
+  if (!key.startsWith("k ")) return isSessionKey(key);
+  const given = key.slice(2);
+  return given.startsWith('"') || keys.has(idempotencyKey(JSON.stringify(given)));
+}
+
+export function isSessionKey(key: string): boolean {
+  return key.startsWith("s ");
+}
+
 export function sessionKey(id: string, number: number): string {
   return `s ${id} ${number}`;
 }

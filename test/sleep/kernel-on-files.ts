@@ -1,0 +1,196 @@
+/** One kernel with real sorted files on a disk in memory. The test decides when a file is complete, and whether reads are slow. */
+import assert from "node:assert/strict";
+import { MaceKenError } from "#maceken/base/error.js";
+import type { Outcome } from "#maceken/base/rejection.js";
+import { NotCached, type SortedFileSize, type SortedRead, type SortedReader } from "#maceken/base/sorted-files.js";
+import type { KernelEffect, Note } from "#maceken/kernel/contract/kernel-effect.js";
+import type { ExternalRequest, KernelInput, Operation } from "#maceken/kernel/contract/kernel-input.js";
+import { type KernelLimits, noPeers } from "#maceken/kernel/contract/kernel-options.js";
+import { KernelCore } from "#maceken/kernel/kernel-core.js";
+import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
+import { listLogFiles } from "#maceken/log/disk/file-names.js";
+import { SortedFiles } from "#maceken/log/sorted/sorted-files.js";
+import { mergeSortedFiles, writeSortedFile } from "#maceken/log/sorted/whole-file.js";
+import type { AppDefinition } from "#maceken/service/app.js";
+import { directory, newDisk, pathOf } from "../log/sorted-harness.ts";
+
+export interface KernelSetting {
+  readonly limits?: Partial<KernelLimits>;
+  readonly sleepsNow?: () => boolean;
+  readonly audit?: "off";
+}
+
+export type RequestOptions = Partial<Pick<ExternalRequest, "key" | "caller" | "session" | "repetition">>;
+
+export class KernelOnFiles {
+  readonly disk = newDisk();
+  readonly notes: Note[] = [];
+  kernel!: KernelCore;
+  /** While this is set, new sorted files and prefetches are not completed. */
+  isDiskBusy = false;
+  isDiskFull = false;
+  /** A read that may defer does so until it has been prefetched. */
+  isDiskSlow = false;
+  readonly #setting: KernelSetting;
+  readonly #records: Uint8Array[] = [];
+  readonly #answerFiles = new Map<number, Uint8Array>();
+  readonly #answers = new Map<number, Outcome<unknown>>();
+  readonly #prefetching: SortedRead[] = [];
+  readonly #prefetched = new Set<SortedRead>();
+  #inputs: KernelInput[] = [];
+  #waitingForDisk: KernelInput[] = [];
+  #files!: SortedFiles;
+  #app: unknown;
+  #nowMs = 1_700_000_000_000;
+  #alarmAt = Infinity;
+  #lastRequest = 0;
+
+  constructor(app: unknown, setting: KernelSetting = {}) {
+    this.#setting = setting;
+    this.restart(app);
+  }
+
+  /** Loses all but the records and the files. */
+  restart(app = this.#app): void {
+    this.#app = app;
+    this.#inputs = [];
+    this.#waitingForDisk = [];
+    this.#alarmAt = Infinity;
+    this.#files = new SortedFiles(this.disk, directory);
+    this.kernel = new KernelCore({
+      name: "node",
+      app: app as AppDefinition,
+      peering: noPeers,
+      random: () => 0.5,
+      newIncarnation: () => "first",
+      durable: true,
+      audit: "full",
+      sorted: this.#reader(),
+      ...this.#setting,
+    });
+    const loader = this.#records.length === 0 ? undefined : new KernelLoader(this.kernel);
+    for (const bytes of this.#records) loader!.records(bytes);
+    this.#perform(loader?.finish(this.#time) ?? this.kernel.birth(this.#time));
+    this.settle();
+  }
+
+  #reader(): SortedReader {
+    return {
+      get: (files, key, mayDefer) => {
+        if (mayDefer && this.isDiskSlow && !this.#prefetched.has(key)) throw new NotCached();
+        return this.#files.get(files, key, false);
+      },
+      scan: (files, range) => this.#files.scan(files, range, false),
+    };
+  }
+
+  get #time(): { monotonicMs: number; wallMs: number } {
+    return { monotonicMs: this.#nowMs, wallMs: this.#nowMs };
+  }
+
+  /** Queues a request, and returns what shows its outcome, once there is one. `target`: `SERVICE.METHOD`. */
+  ask(target: string, args: readonly unknown[] = [], options: RequestOptions = {}): () => Outcome<unknown> | undefined {
+    const dot = target.lastIndexOf(".");
+    const names = { service: target.slice(0, dot), method: target.slice(dot + 1) };
+    const request = ++this.#lastRequest;
+    this.#inputs.push({ kind: "request", request, via: "http", args, ...names, ...options });
+    return () => this.#answers.get(request);
+  }
+
+  /** Returns the value, the code or message of the error, or "no answer". */
+  call(target: string, args: readonly unknown[] = [], options: RequestOptions = {}): unknown {
+    const outcome = this.ask(target, args, options);
+    this.settle();
+    return shown(outcome());
+  }
+
+  operate(operation: Operation): void {
+    const request = ++this.#lastRequest;
+    this.#inputs.push({ kind: "operate", request, operation });
+    this.settle();
+    assert.equal(this.#answers.get(request)?.ok, true);
+  }
+
+  /** Runs until nothing is left to do at this time. */
+  settle(): void {
+    if (!this.isDiskBusy) this.#inputs.push(...this.#waitingForDisk.splice(0));
+    for (let steps = 0; this.#inputs.length > 0; steps++) {
+      assert.ok(steps < 100_000, "the kernel comes to rest");
+      const input = this.#inputs.shift()!;
+      if (input.kind === "prefetched") for (const read of this.#prefetching.splice(0)) this.#prefetched.add(read);
+      this.#perform(this.kernel.step(input, this.#time));
+    }
+  }
+
+  /** The kernel gets no input but its own alarms. */
+  pass(ms: number): void {
+    const until = this.#nowMs + ms;
+    while (this.#alarmAt <= until) {
+      this.#nowMs = this.#alarmAt;
+      this.#alarmAt = Infinity;
+      this.#inputs.push({ kind: "tick" });
+      this.settle();
+    }
+    this.#nowMs = until;
+  }
+
+  get fileNumbers(): number[] {
+    return listLogFiles(this.disk, directory).sorted.map(({ number }) => number);
+  }
+
+  /** Whether any sorted file contains the text. */
+  filesContain(text: string): boolean {
+    return this.fileNumbers.some((number) => Buffer.from(this.disk.contents(pathOf(number))).includes(text));
+  }
+
+  #perform(effects: readonly KernelEffect[]): void {
+    for (const effect of effects) this.#performOne(effect);
+  }
+
+  #performOne(effect: KernelEffect): void {
+    const { disk } = this;
+    if (effect.kind === "append") {
+      this.#records.push(effect.bytes.slice());
+      this.#inputs.push({ kind: "durable", turn: effect.turn });
+    } else if (effect.kind === "answer") this.#answers.set(effect.request, effect.outcome);
+    else if (effect.kind === "note") this.notes.push(effect.note);
+    else if (effect.kind === "alarm") this.#alarmAt = this.#nowMs + effect.afterMs;
+    else if (effect.kind === "again") {
+      if (!this.#inputs.some(({ kind }) => kind === "tick")) this.#inputs.push({ kind: "tick" });
+    } else if (effect.kind === "writeAnswers") {
+      this.#answerFiles.set(effect.file, effect.bytes);
+      this.#inputs.push({ kind: "answersWritten", file: effect.file, isKept: true });
+    } else if (effect.kind === "readAnswers") {
+      assert.ok(this.kernel.state.answers!.files.has(effect.file), "the state keeps a file of answers that is needed");
+      this.#inputs.push({ kind: "answersRead", file: effect.file, bytes: this.#answerFiles.get(effect.file)! });
+    } else if (effect.kind === "writeSorted")
+      this.#write(effect.file.number, () => writeSortedFile(disk, directory, effect.file, effect.entries));
+    else if (effect.kind === "mergeSorted")
+      this.#write(effect.merge.into.number, () => mergeSortedFiles(disk, directory, effect.merge));
+    else if (effect.kind === "prefetch") {
+      this.#prefetching.push(...effect.reads);
+      this.#afterDisk({ kind: "prefetched" });
+    } else if (effect.kind === "keepSorted")
+      for (const number of this.fileNumbers) {
+        if (number > effect.last || effect.needed.has(number)) continue;
+        this.#files.forget(number);
+        disk.unlink(pathOf(number));
+      }
+  }
+
+  #write(file: number, write: () => SortedFileSize): void {
+    const result = this.isDiskFull ? new MaceKenError("MK_LOG_WRITE_FAILED", "the disk is full") : write();
+    this.#afterDisk({ kind: "sortedWritten", file, result });
+  }
+
+  #afterDisk(input: KernelInput): void {
+    const queue = this.isDiskBusy ? this.#waitingForDisk : this.#inputs;
+    queue.push(input);
+  }
+}
+
+export function shown(outcome: Outcome<unknown> | undefined): unknown {
+  if (outcome === undefined) return "no answer";
+  if (outcome.ok) return outcome.value;
+  return outcome.error instanceof MaceKenError ? outcome.error.code : outcome.error.message;
+}
