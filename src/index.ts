@@ -9,7 +9,7 @@ export { partOf, type Part } from "./base/part.ts";
 export { Service } from "./service/service.ts";
 export { finalCall, nodeOf, peer, peerKeys, ref, serviceOf } from "./service/ref.ts";
 export { app, type App, type AppOptions } from "./service/app.ts";
-export type { KindParams, ServiceKind } from "./service/kind-types.ts";
+export type { ByKey, IfKnown, IsKind, KeyIn, KindParams, ServiceIn, ServiceKind } from "./service/kind-types.ts";
 export type { KindOptions } from "./service/kinds.ts";
 export { type Bounds, type Group, list, type List, type Listed, type Sortable } from "./service/list.ts";
 export { effect, type EffectOptions } from "./service/effect.ts";

@@ -1,6 +1,6 @@
 /** The types with which a page sees an app. Nothing here runs. */
 import type { App } from "../service/app.ts";
-import type { KeyIn, KindNames, ServiceIn } from "../service/kind-types.ts";
+import type { IfKnown, IsKind, KeyIn, ServiceIn } from "../service/kind-types.ts";
 import type { Answer, MethodName } from "../service/messages.ts";
 import type { CallError } from "./call-error.ts";
 
@@ -61,9 +61,11 @@ export type BrowserService<T, M = never> = [M] extends [never]
 export type BrowserClient<A, C = never> =
   A extends App<infer S, any, any, any>
     ? {
-        readonly [K in keyof S]: K extends KindNames<S>
-          ? (...key: KeyIn<S[K]>) => BrowserService<ServiceIn<S[K]>, TableOf<ServiceIn<S[K]>, C>>
-          : BrowserService<S[K], TableOf<S[K], C>>;
+        readonly [K in keyof S]: IfKnown<
+          IsKind<S[K]>,
+          (...key: KeyIn<S[K]>) => BrowserService<ServiceIn<S[K]>, TableOf<ServiceIn<S[K]>, C>>,
+          BrowserService<S[K], TableOf<S[K], C>>
+        >;
       }
     : never;
 

@@ -9,7 +9,16 @@ import { partOfName } from "../base/part.ts";
 import { isPathName, keyOfName, nameOfKey, nameOfPath, upkeepService } from "../base/service-key.ts";
 import { type CodeMoment, takeMoment } from "../heap/classes/module-instances.ts";
 import { checkedHttpOptions, type HttpOptions } from "./http-options.ts";
-import type { CheckedPath, KindParams, ServiceKind, KindNames, NameIn, OutsideOf, UserOf } from "./kind-types.ts";
+import type {
+  CheckedPath,
+  IfKnown,
+  KindParams,
+  ServiceKind,
+  KindNames,
+  NameIn,
+  OutsideOf,
+  UserOf,
+} from "./kind-types.ts";
 import { type KindDefinition, type KindOptions, Kinds } from "./kinds.ts";
 import type { FailureRule } from "./messages.ts";
 import { checkedMetrics, type Metrics } from "./metric-options.ts";
@@ -20,7 +29,11 @@ import type { Outside } from "./turn-context.ts";
 declare const appBrand: unique symbol;
 export type { OutsideOf, UserOf };
 /** The services that an app names, without those of keys. */
-export type NamedOf<S> = [KindNames<S>] extends [never] ? WithoutUnnamed<S> : Omit<WithoutUnnamed<S>, KindNames<S>>;
+export type NamedOf<S> = IfKnown<
+  [KindNames<S>] extends [never] ? false : true,
+  Omit<WithoutUnnamed<S>, KindNames<S>>,
+  WithoutUnnamed<S>
+>;
 type WithoutUnnamed<S> = string extends keyof S
   ? { readonly [K in keyof S as string extends K ? never : number extends K ? never : K]: S[K] }
   : S;

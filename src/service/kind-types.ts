@@ -23,9 +23,15 @@ export type ServiceKind<T, K extends KindParams> = Service<OutsideOf<T> & {}, Us
 };
 
 export type AnyKind = { readonly [kindBrand]: [unknown, KindParams] };
-/** The services of a kind. */
+/**
+ * The services of a kind.
+ * @group Supporting types
+ */
 export type ServiceIn<X> = X extends AnyKind ? X[typeof kindBrand][0] : never;
-/** The key of a kind. */
+/**
+ * The key of a kind.
+ * @group Supporting types
+ */
 export type KeyIn<X> = X extends AnyKind ? X[typeof kindBrand][1] : never;
 /** The names of the kinds among the services `S` of an app. A service of type `any` is no kind. */
 export type KindNames<S> = keyof {
@@ -33,6 +39,30 @@ export type KindNames<S> = keyof {
 } &
   keyof S &
   string;
+
+/**
+ * Whether `X` is what an app has under the name of a kind. `any` and `never` are not.
+ * @group Supporting types
+ */
+export type IsKind<X> = 0 extends 1 & X ? false : [X] extends [never] ? false : [X] extends [AnyKind] ? true : false;
+
+/**
+ * `Then` if the condition is true, otherwise `Else`. Unlike a conditional type, it also acts as `Else` while the condition depends on a type
+ * parameter, so generic helpers, casts and fakes that know nothing of kinds compile. Overloads would change their types too.
+ *
+ * The compiler reads and writes an unresolved indexed access through the constraint of its index, and the constraint of a conditional
+ * type leaves out a branch that is `any`. Once the condition is known to be true, that `any` selects the index signature.
+ * @group Supporting types
+ */
+export type IfKnown<Condition, Then, Else> = { [index: number]: Then; else: Else }[[Condition] extends [true]
+  ? any
+  : "else"];
+
+/**
+ * `R`, or a function from a key to `ForKey` if `X` is a kind.
+ * @group Supporting types
+ */
+export type ByKey<X, ForKey, R> = R & IfKnown<IsKind<X>, (...key: KeyIn<X>) => ForKey, unknown>;
 
 /** `tickets` for `orgs/:org/tickets/:id`. */
 export type NameIn<P> = P extends `${string}/:${string}/${infer N}/:${string}`

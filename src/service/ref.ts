@@ -8,7 +8,7 @@ import { MaceKenError } from "../base/error.ts";
 import { keyTooLong, nameOfKey, nameOfPath } from "../base/service-key.ts";
 import { installRefs, refTo } from "../codec/ref-value.ts";
 import type { App } from "./app.ts";
-import type { AnyKind, KindParams, KeyIn, KindNames, ServiceIn } from "./kind-types.ts";
+import type { IfKnown, IsKind, KindParams, KeyIn, KindNames, ServiceIn } from "./kind-types.ts";
 import type { Ref, Reply, Serves } from "./messages.ts";
 import type { Service } from "./service.ts";
 import { runningTurn } from "./turn-context.ts";
@@ -109,7 +109,7 @@ function validateRef(address: string): Ref<unknown> {
 
 type ServicesOf<N> = N extends App<infer S, any, any, any> ? S : N;
 type Refs<S> = {
-  readonly [K in keyof S]: S[K] extends AnyKind ? "this is a kind of keys: use peerKeys instead of peer" : Ref<S[K]>;
+  readonly [K in keyof S]: IfKnown<IsKind<S[K]>, "this is a kind of keys: use peerKeys instead of peer", Ref<S[K]>>;
 };
 type KeyRefs<S> = { readonly [N in KindNames<S>]: (...key: KeyIn<S[N]>) => Ref<ServiceIn<S[N]>> };
 

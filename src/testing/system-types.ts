@@ -4,7 +4,7 @@ import type { Duration } from "../base/duration.ts";
 import type { CallOptions } from "../node/clients/local-client.ts";
 import type { App, NamedOf, OutsideOf, UserOf } from "../service/app.ts";
 import type { PlatformRequest, PlatformResponse } from "../service/http-options.ts";
-import type { KeyIn, KindNames, ServiceIn } from "../service/kind-types.ts";
+import type { ByKey, KindNames, ServiceIn } from "../service/kind-types.ts";
 import type { Client, MethodName } from "../service/messages.ts";
 import type { EffectArgs, EffectResult } from "../service/turn-context.ts";
 
@@ -17,20 +17,15 @@ export interface Apps {
 type ServicesOf<A> = A extends App<infer S, any, any, any> ? S : never;
 /** The names of the kinds among the services `S`. A system without types is taken to have none. */
 type KindsOf<S> = 0 extends 1 & S ? never : KindNames<S>;
-/** `orders/orders`, for each service of each node. */
-export type Addresses<A> = { [N in keyof A & string]: `${N}/${keyof ServicesOf<A[N]> & string}` }[keyof A & string];
-/** `desk/tickets`, for each kind of each node. */
-type KindAddresses<A> = { [N in keyof A & string]: `${N}/${KindsOf<ServicesOf<A[N]>>}` }[keyof A & string];
 /**
- * A function from a key to `R` if `P` is the address of a kind; otherwise `unknown`, which adds nothing to an intersection. Overloads
- * would change the types of programs without kinds, such as those of a fake or of a function that wraps a method.
+ * `orders/orders`, for each service of each node.
+ * @group Supporting types
  */
-type ByKey<A, P, R> = [KindAddresses<A>] extends [never]
-  ? unknown
-  : [P] extends [KindAddresses<A>]
-    ? (...key: KeyIn<At<A, P>>) => R
-    : unknown;
-/** The service at an address. */
+export type Addresses<A> = { [N in keyof A & string]: `${N}/${keyof ServicesOf<A[N]> & string}` }[keyof A & string];
+/**
+ * The service at an address.
+ * @group Supporting types
+ */
 export type At<A, P> = P extends `${infer N}/${infer K}`
   ? N extends keyof A
     ? K extends keyof ServicesOf<A[N]>
@@ -177,23 +172,23 @@ export interface System<A extends Apps> extends AsyncDisposable {
   client<P extends Addresses<A>>(
     address: P,
     options?: CallOptions<UserOf<At<A, P>>>,
-  ): Client<At<A, P>> & ByKey<A, P, Client<ServiceIn<At<A, P>>>>;
+  ): ByKey<At<A, P>, Client<ServiceIn<At<A, P>>>, Client<At<A, P>>>;
   /**
    * The service itself, after the last turn. You can read its fields, and call methods that only read. A write throws MK_WRITE_OUTSIDE_TURN. After a crash, a
    * move, an upgrade or a restore, call `read` again.
    *
    * For a kind, write `system.read("desk/tickets")(org, id)`. The result is undefined if the key does not exist.
    */
-  read<P extends Addresses<A>>(address: P): At<A, P> & ByKey<A, P, ServiceIn<At<A, P>> | undefined>;
+  read<P extends Addresses<A>>(address: P): ByKey<At<A, P>, ServiceIn<At<A, P>> | undefined, At<A, P>>;
   /**
    * The service as text, with its #private fields: for snapshots. For a kind, write `system.inspect("desk/tickets")(org, id)`, which throws
    * MK_SERVICE_UNKNOWN if the key does not exist.
    */
-  inspect<P extends Addresses<A>>(address: P): string & ByKey<A, P, string>;
+  inspect<P extends Addresses<A>>(address: P): ByKey<At<A, P>, string, string>;
   /** The messages that were sent to a service so far, in order. For a kind, write `system.sent("desk/tickets")(org, id)`. */
   sent<P extends Addresses<A>>(
     address: P,
-  ): readonly Sent<At<A, P>>[] & ByKey<A, P, readonly Sent<ServiceIn<At<A, P>>>[]>;
+  ): ByKey<At<A, P>, readonly Sent<ServiceIn<At<A, P>>>[], readonly Sent<At<A, P>>[]>;
   /** Sends a request to a node's HTTP interface. `authenticate` runs, too. */
   fetch(node: keyof A & string, request: PlatformRequest): Promise<PlatformResponse>;
   /**

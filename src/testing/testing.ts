@@ -6,7 +6,17 @@ import type { WorldDefinition } from "../sim/world/world-definition.ts";
 import type { Apps, System, SystemOptions } from "./system-types.ts";
 import { systemOf } from "./system-under-test.ts";
 
-export type { Backup, CrashOptions, FailedWork, KeyedNodes, Sent, System, SystemOptions } from "./system-types.ts";
+export type {
+  Addresses,
+  At,
+  Backup,
+  CrashOptions,
+  FailedWork,
+  KeyedNodes,
+  Sent,
+  System,
+  SystemOptions,
+} from "./system-types.ts";
 
 /**
  * Starts a system of nodes for a test. It runs your services as in production, in memory: without ports, files and waiting. Time passes only in `advance`.

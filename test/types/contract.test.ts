@@ -35,6 +35,7 @@ before(() => {
   ]);
   cpSync(join(repository, "test/types/uses.ts"), join(project, "uses.ts"));
   cpSync(join(repository, "test/types/system-uses.ts"), join(project, "system-uses.ts"));
+  cpSync(join(repository, "test/types/generic-uses.ts"), join(project, "generic-uses.ts"));
   writeFiles(project, {
     "unmarked.ts": uses.replaceAll("@ts-expect-error", "refused:"),
     "kind-clients.ts": kindClients,
@@ -45,9 +46,13 @@ before(() => {
       'import type { EffectContext } from "maceken";\nexport const read = async ({ signal }: EffectContext) => fetch("http://localhost", { signal });\n',
   });
   ({ output: bare } = typeCheck(project, ["uses.ts", "unmarked.ts", "kind-mistakes.ts", "wrong.ts"]));
-  ({ output: withNode } = typeCheck(project, ["uses.ts", "kind-clients.ts", "system-uses.ts", "signal.ts"], {
-    types: ["node"],
-  }));
+  ({ output: withNode } = typeCheck(
+    project,
+    ["uses.ts", "kind-clients.ts", "system-uses.ts", "generic-uses.ts", "signal.ts"],
+    {
+      types: ["node"],
+    },
+  ));
 });
 after(() => removeDirectory(project));
 
@@ -66,7 +71,7 @@ test("the package's own declarations are whole", () => {
 });
 
 test("an app's own declarations can be emitted", () => {
-  const { ok, output } = typeCheck(project, ["uses.ts", "kind-clients.ts"], {
+  const { ok, output } = typeCheck(project, ["uses.ts", "kind-clients.ts", "generic-uses.ts"], {
     noEmit: false,
     declaration: true,
     emitDeclarationOnly: true,

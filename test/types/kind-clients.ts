@@ -6,6 +6,7 @@ import {
   app,
   client,
   list,
+  peer,
   Service,
   sharedNode,
   startNode,
@@ -164,3 +165,7 @@ api.tickets("acme", "1").lists;
 api.tickets("acme", "1").close.live();
 // @ts-expect-error '"opne"' is not assignable to parameter of type 'Status'
 api.orgs("acme").tickets.live("opne");
+// @ts-expect-error This expression is not callable
+peer<typeof desk>("desk").orgs("acme");
+// @ts-expect-error Property 'orgs' does not exist
+desk.service("second", (made) => made.orgs);

@@ -157,7 +157,7 @@ export class HyParView extends Service implements Membership, HyParViewApi, Fail
     return this.neighbours.size < this.#options.active / 2 ? "few" : "spare";
   }
 
-  link(need: Need) {
+  link(need: Need): undefined {
     const node = this.turn.sender.name!;
     if (this.neighbours.has(node)) return;
     const isAnswer = this.#asked.delete(node);

@@ -2,7 +2,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Part } from "../../base/part.ts";
 import type { PlatformRequest, PlatformResponse } from "../../service/http-options.ts";
-import type { KeyIn, KindNames, ServiceIn, UserOf } from "../../service/kind-types.ts";
+import type { ByKey, ServiceIn, UserOf } from "../../service/kind-types.ts";
 import type { Client } from "../../service/messages.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import type { CallOptions } from "./local-client.ts";
@@ -22,16 +22,6 @@ type Middleware = (
   response: NodeResponse | { readonly raw: NodeResponse },
   next?: () => void,
 ) => void;
-
-/**
- * What `client` returns for a kind; `unknown` for other services. Overloads would change the types of programs without kinds, such as those
- * of a function that wraps `client`.
- */
-type KeyClients<S, K extends keyof S> = [KindNames<S>] extends [never]
-  ? unknown
-  : [K] extends [KindNames<S>]
-    ? (...key: KeyIn<S[K]>) => Client<ServiceIn<S[K]>>
-    : unknown;
 
 /**
  * A running node.
@@ -63,7 +53,10 @@ export interface MaceNode<S> extends AsyncDisposable {
    * to the node's own port; live queries; calls without a caller or with several; `onNote`, `onFatal`, `onTakenOver` and metrics; and all that
    * continues after a restart.
    */
-  client<K extends keyof S & string>(service: K, options?: CallOptions<UserOf<S[K]>>): Client<S[K]> & KeyClients<S, K>;
+  client<K extends keyof S & string>(
+    service: K,
+    options?: CallOptions<UserOf<S[K]>>,
+  ): ByKey<S[K], Client<ServiceIn<S[K]>>, Client<S[K]>>;
   /** The services over HTTP without a port of their own, for Hono, Next and others that use the Web's Request: `hono.mount("/api", node.fetch)`. `authenticate` gets `native`. */
   readonly fetch: (request: PlatformRequest, native?: unknown) => Promise<PlatformResponse>;
   /** The same for Express, Connect, Fastify, Nest and node:http: `express().use("/api", node.middleware)`. Other requests are passed on to `next`. */

@@ -8,6 +8,7 @@ import { validatePartCount, indexOfPart } from "../../base/part.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import { AppDefinition, type App } from "../../service/app.ts";
+import type { IfKnown } from "../../service/kind-types.ts";
 import type { MethodName } from "../../service/messages.ts";
 import type { SequentialModel } from "./linearizability.ts";
 import { type DeclaredNode, type Member, mistakeInParts } from "./members.ts";
@@ -113,7 +114,7 @@ export interface WorldView {
    * A key of a kind, as it was after the node's last turn: `service<Ticket>("desk/tickets", org, id)`. Undefined if the key does not
    * exist. Errors: MK_WORLD_INVALID when the world has no such kind.
    */
-  service<T>(address: Address, ...key: [string, ...string[]]): T | undefined;
+  service<T>(address: Address, ...key: string[]): T | undefined;
   /**
    * The service at an address, as it was after the node's last turn. Undefined if the node has departed or is not born
    * yet. Errors: MK_WORLD_INVALID when the world has no such service.
@@ -570,13 +571,18 @@ export function world(options: WorldOptions): WorldDefinition {
  * A function of a key that returns the calls for it. `T` is the class of a kind; for any other type this adds nothing.
  * @group Supporting types
  */
-export type KindCalls<T> = 0 extends 1 & T
-  ? unknown
-  : T extends new (
-        ...key: infer K
-      ) => infer S
-    ? (...key: K) => Calls<S>
-    : unknown;
+export type KindCalls<T> = IfKnown<
+  IsClass<T>,
+  T extends new (...key: infer K) => infer S ? (...key: K) => Calls<S> : never,
+  unknown
+>;
+type IsClass<T> = 0 extends 1 & T
+  ? false
+  : [T] extends [never]
+    ? false
+    : [T] extends [new (...key: never) => unknown]
+      ? true
+      : false;
 
 /**
  * A call of a client to a service: `call<Bank>("bank/bank").transfer("ann", "bob", 5)`. This only describes the call;

@@ -62,8 +62,7 @@ function absentIn(view: WorldView, read: (view: WorldView) => unknown): Reason |
   const watched: WorldView = {
     nodes: view.nodes,
     service<T>(address: Address, ...key: string[]): T | undefined {
-      // The view takes an empty key too, which the overloads cannot express for a spread.
-      const found = view.service<T>(address, ...(key as [string]));
+      const found = view.service<T>(address, ...key);
       const node = address.slice(0, address.indexOf("/"));
       absent =
         found === undefined
