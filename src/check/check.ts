@@ -48,11 +48,11 @@ export {
  * @example
  * await check(shop, { maxStates: 100_000, faults: ["lost disk"], crashes: 1 });
  */
-export interface CheckOptions {
+export interface CheckOptions<Time extends Duration = number> {
   /** The search ends after this many states. Default: limited only by memory. */
   readonly maxStates?: number | undefined;
   /** The search ends after this time: a number of seconds, or a text such as "5 min". Default: no limit. */
-  readonly maxSeconds?: number | Extract<Duration, string> | undefined;
+  readonly maxSeconds?: Time | undefined;
   /** How many turns from the initial state the search goes. Default: no limit. */
   readonly maxDepth?: number | undefined;
   /**
@@ -191,6 +191,6 @@ export interface CheckResult extends CheckProgress {
  * if (violation !== undefined) throw new Error(violationInWords(violation));
  * console.log(verdict); // "holds": every reachable state was checked
  */
-export async function check(definition: WorldDefinition, options: CheckOptions = {}): Promise<CheckResult> {
+export async function check(definition: WorldDefinition, options: CheckOptions<Duration> = {}): Promise<CheckResult> {
   return explore(definition, options);
 }

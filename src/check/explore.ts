@@ -2,6 +2,7 @@
  * Takes a world from its declaration to a verdict. The first search tells apart only what most programs depend on. If
  * it finds nothing but has gaps, closer searches examine these, in the nearest states.
  */
+import type { Duration } from "../base/duration.ts";
 import { moduleWrites } from "../heap/module-writes.ts";
 import { classOfService } from "../service/service-class.ts";
 import { installTraps } from "../sim/time/turn-traps.ts";
@@ -35,7 +36,10 @@ interface Pass {
 }
 
 /** Throws the same errors as `check`. */
-export async function explore(definition: WorldDefinition, options: CheckOptions & WatchOptions): Promise<CheckResult> {
+export async function explore(
+  definition: WorldDefinition,
+  options: CheckOptions<Duration> & WatchOptions,
+): Promise<CheckResult> {
   const remove = installTraps();
   try {
     const watch = new SearchWatch(options);
@@ -72,7 +76,7 @@ export async function explore(definition: WorldDefinition, options: CheckOptions
 
 async function passOf(
   definition: WorldDefinition,
-  options: CheckOptions & SearchOptions,
+  options: CheckOptions<Duration> & SearchOptions,
   watch: SearchWatch,
 ): Promise<Pass> {
   const known = new Set(moduleWrites.keys());

@@ -6,14 +6,14 @@ import { MaceKenError } from "../base/error.ts";
 import { validatePartCount } from "../base/part.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
 import { nodeInternals, standFor } from "./node.ts";
-import type { NodeOptions } from "./running/node-options.ts";
+import type { GivenNodeOptions } from "./running/node-options.ts";
 import type { RunningNode } from "./running/running-node.ts";
 
-type Start<S> = (options: NodeOptions<S>, earlier: readonly RunningNode[]) => Promise<MaceNode<S>>;
+type Start<S> = (options: GivenNodeOptions<S>, earlier: readonly RunningNode[]) => Promise<MaceNode<S>>;
 
 /** `earlier`: see `start` in node.ts. Errors: see startNode. */
 export async function startAllParts<S>(
-  { parts, ...options }: NodeOptions<S>,
+  { parts, ...options }: GivenNodeOptions<S>,
   earlier: readonly RunningNode[],
   start: Start<S>,
 ): Promise<MaceNode<S>> {

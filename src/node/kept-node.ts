@@ -14,7 +14,7 @@ import type { MaceNode } from "./clients/mace-node.ts";
 import { methodProxy } from "./clients/method-proxy.ts";
 import { nodeInternals, standFor } from "./node.ts";
 import { EditedApps, forgetMissingFiles } from "./running/edited-apps.ts";
-import type { NodeOptions } from "./running/node-options.ts";
+import type { GivenNodeOptions } from "./running/node-options.ts";
 import type { RunningNode } from "./running/running-node.ts";
 import { appOf, startOnce } from "./start-once.ts";
 
@@ -27,11 +27,11 @@ export type NodeCalls<S> = Pick<MaceNode<S>, "client" | "fetch" | "middleware" |
 const restarts = new Set<Promise<unknown>>();
 
 export class KeptNode<S> {
-  #options: NodeOptions<S>;
+  #options: GivenNodeOptions<S>;
   /** The node that was started last. It may have stopped. */
   #node: MaceNode<S> | undefined;
   /** The options with which it runs. Undefined if it does not. */
-  #runsWith: NodeOptions<S> | undefined;
+  #runsWith: GivenNodeOptions<S> | undefined;
   /** Set while a start is under way. */
   #starting: Promise<MaceNode<S>> | undefined;
   /** Earlier starts whose callers still wait. */
@@ -41,12 +41,12 @@ export class KeptNode<S> {
   #isStopped = false;
   #handle: MaceNode<S> | undefined;
 
-  constructor(options: NodeOptions<S>) {
+  constructor(options: GivenNodeOptions<S>) {
     this.#options = options;
   }
 
   /** Starts a node that finds the new versions of its app by itself. Errors: see startNode. */
-  static async following<S>(options: NodeOptions<S>): Promise<MaceNode<S>> {
+  static async following<S>(options: GivenNodeOptions<S>): Promise<MaceNode<S>> {
     EditedApps.claim(appOf(options));
     // Wait for restarts, or this node could take the directory that another has released for a moment.
     if (restarts.size > 0) await Promise.allSettled(restarts);
@@ -60,7 +60,7 @@ export class KeptNode<S> {
   }
 
   /** From now on, the node has these options. */
-  replace(options: NodeOptions<S>): void {
+  replace(options: GivenNodeOptions<S>): void {
     this.#options = options;
     if (this.#node !== undefined || this.#starting !== undefined) this.#edited();
   }
@@ -119,7 +119,7 @@ export class KeptNode<S> {
     }
   }
 
-  async #startWith(options: NodeOptions<S>): Promise<void> {
+  async #startWith(options: GivenNodeOptions<S>): Promise<void> {
     const before = this.#node;
     if (this.#runsWith !== undefined) {
       const running = nodeInternals(before!);
@@ -211,7 +211,7 @@ export class KeptNode<S> {
 }
 
 /** Replaces port 0 by the port of the previous start, so that clients can go on using it. */
-function onSamePorts<S>(options: NodeOptions<S>, { address }: MaceNode<S>): NodeOptions<S> {
+function onSamePorts<S>(options: GivenNodeOptions<S>, { address }: MaceNode<S>): GivenNodeOptions<S> {
   const kept = (["listen", "http", "admin"] as const).flatMap((name) =>
     options[name] !== undefined && address[name] !== undefined && parseHostPort(options[name], name).port === 0
       ? [[name, showHostPort(address[name])]]

@@ -12,7 +12,7 @@ import { clientOrKeys } from "./clients/client-target.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
 import { methodProxy } from "./clients/method-proxy.ts";
 import { KeptNode } from "./kept-node.ts";
-import type { NodeOptions } from "./running/node-options.ts";
+import type { GivenNodeOptions } from "./running/node-options.ts";
 import { appOf } from "./start-once.ts";
 
 /**
@@ -46,7 +46,7 @@ const nodes = new Map<string, KeptNode<unknown>>();
  * await node.started();
  * await node.stop();
  */
-export function sharedNode<S>(options: NodeOptions<S>): SharedNode<S> {
+export function sharedNode<S>(options: GivenNodeOptions<S>): SharedNode<S> {
   const app = appOf(options);
   if (process.env["NEXT_PHASE"] === "phase-production-build") return duringBuild(app);
   const given = { ...options, onFatal: options.onFatal ?? endProcess };
@@ -60,7 +60,7 @@ export function sharedNode<S>(options: NodeOptions<S>): SharedNode<S> {
 }
 
 /** The standalone server of Next.js runs in the output of the build, so a relative path leads there. */
-function warnOfLoss({ data, onNote = warningsToStderr() }: Pick<NodeOptions<unknown>, "data" | "onNote">): void {
+function warnOfLoss({ data, onNote = warningsToStderr() }: Pick<GivenNodeOptions<unknown>, "data" | "onNote">): void {
   const path = typeof data === "string" ? resolve(data) : "";
   if (!/[\\/]\.next[\\/]standalone[\\/]/.test(path)) return;
   const message = `the data directory is ${path}, which the next build deletes: give \`data\` an absolute path`;

@@ -6,7 +6,7 @@ import { MaceKenError } from "../base/error.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
 import { KeptNode } from "./kept-node.ts";
 import { isInDevelopment } from "./running/edited-apps.ts";
-import type { NodeOptions } from "./running/node-options.ts";
+import type { GivenNodeOptions } from "./running/node-options.ts";
 import { appOf, startOnce } from "./start-once.ts";
 
 /**
@@ -23,7 +23,7 @@ import { appOf, startOnce } from "./start-once.ts";
  *   http: "127.0.0.1:8080",
  * });
  */
-export async function startNode<S>(options: NodeOptions<S>): Promise<MaceNode<S>> {
+export async function startNode<S>(options: GivenNodeOptions<S>): Promise<MaceNode<S>> {
   try {
     const follows = options.followEdits ?? isInDevelopment(appOf(options));
     return await (follows === true ? KeptNode.following(options) : startOnce(options));

@@ -7,7 +7,7 @@ import { StartAgain } from "./handover/new-process.ts";
 import { start } from "./node.ts";
 import { checkedOptions } from "./running/checked-options.ts";
 import { withoutLineEnds } from "./running/line-ends.ts";
-import type { NodeOptions } from "./running/node-options.ts";
+import type { GivenNodeOptions } from "./running/node-options.ts";
 import { CleanupStack } from "./running/cleanup-stack.ts";
 import { loadRetired } from "./running/retired-modules.ts";
 import type { RunningNode } from "./running/running-node.ts";
@@ -20,7 +20,7 @@ export function appOf({ app }: { readonly app: unknown }): AppDefinition {
 
 /** `earlier`: see `start`. Errors: see startNode. */
 export async function startOnce<S>(
-  options: NodeOptions<S>,
+  options: GivenNodeOptions<S>,
   earlier: readonly RunningNode[] = [],
 ): Promise<MaceNode<S>> {
   if (options.parts !== undefined) return (await import("./all-parts.ts")).startAllParts(options, earlier, startOnce);

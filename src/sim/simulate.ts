@@ -32,7 +32,7 @@ import { type ClientCall, type WorldDefinition, unreachedOf } from "./world/worl
  *   onTrace: ({ atMs, what }) => console.log(atMs, what),
  * });
  */
-export interface SimulateOptions {
+export interface SimulateOptions<Time extends Duration = number> {
   /** The first seed. Default 1. */
   readonly seed?: number | undefined;
   /** How many seeds are run, one after the other. Default 20. */
@@ -47,12 +47,12 @@ export interface SimulateOptions {
   /** The largest number of faults that are drawn for a run. Default 12. */
   readonly maxFaults?: number | undefined;
   /** For how long faults happen, in simulated ms. Default: 300 ms, 3 s or 30 s, depending on the seed. */
-  readonly faultyMs?: Duration | undefined;
+  readonly faultyMs?: Time | undefined;
   /**
    * How long a world has to finish its work after all faults are over, in simulated ms. At least 60,000; default
    * 130,000.
    */
-  readonly settleMs?: Duration | undefined;
+  readonly settleMs?: Time | undefined;
   /**
    * "when needed": nodes that all dial each other connect only when one has a message for the other, and know each
    * other's keys from the start. For worlds of hundreds of nodes, each of which talks to few others. Default "at once".
@@ -189,7 +189,7 @@ interface RunPlan {
   readonly calls: ReadonlyMap<string, readonly ClientCall[]>;
 }
 
-export interface InternalOptions extends SimulateOptions {
+export interface InternalOptions<Time extends Duration = number> extends SimulateOptions<Time> {
   /** For tests that plant a bug in the kernel. */
   readonly tampering?: Tampering;
   /** For tests of logs that are not on the disks of the machines. Called for each run. */
@@ -220,7 +220,7 @@ const livelockLines = 300;
  */
 export async function simulate(
   definition: WorldDefinition,
-  options: SimulateOptions | InternalOptions = {},
+  options: SimulateOptions<Duration> | InternalOptions<Duration> = {},
 ): Promise<SimulationResult> {
   const { seed: first = 1, seeds = 20, onProgress, signal } = options;
   const figures = new Figures();
@@ -269,7 +269,7 @@ function resultOfRun({ timeline, clients }: World): Pick<SimulationResult, "trac
   };
 }
 
-function settingsOf(seed: number, options: SimulateOptions): WorldSettings {
+function settingsOf(seed: number, options: SimulateOptions<Duration>): WorldSettings {
   const faultyMs = options.faultyMs === undefined ? undefined : optionMs("faultyMs", options.faultyMs);
   const settings = drawSettings(new SeededChoices(seed), faultyMs);
   // Without faults no process restarts, so the logs are never read. They need neither snapshots nor many files, and no
@@ -288,7 +288,7 @@ function settingsOf(seed: number, options: SimulateOptions): WorldSettings {
   };
 }
 
-function planOf(definition: WorldDefinition, seed: number, options: SimulateOptions): RunPlan {
+function planOf(definition: WorldDefinition, seed: number, options: SimulateOptions<Duration>): RunPlan {
   const { horizonMs } = settingsOf(seed, options);
   const members = [...membersOf(definition.nodes).values()];
   const faults = drawPlan(new SeededChoices(seed), {
@@ -312,7 +312,7 @@ interface Watchers extends Pick<WorldOptions, "seen" | "onCircling"> {
 async function runSeed(
   definition: WorldDefinition,
   seed: number,
-  options: InternalOptions,
+  options: InternalOptions<Duration>,
   plan: RunPlan,
   { trace, seen, onCircling }: Watchers = {},
 ): Promise<World> {
@@ -339,7 +339,7 @@ async function runSeed(
 async function explain(
   definition: WorldDefinition,
   seed: number,
-  options: InternalOptions,
+  options: InternalOptions<Duration>,
   found: Violation,
   isLivelock: boolean,
 ): Promise<SimulationViolation> {

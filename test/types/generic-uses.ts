@@ -13,6 +13,10 @@ import {
   type Messages,
   type Ref,
 } from "maceken";
+import type { ClientOptions, NodeOptions } from "maceken";
+import type { CheckOptions } from "maceken/check";
+import type { ChordOptions, ScribeOptions, SilenceOptions } from "maceken/services";
+import type { SimulateOptions } from "maceken/sim";
 import { browserClient, type BrowserClient } from "maceken/browser";
 import { call, type Calls } from "maceken/sim";
 import { startSystem, type System } from "maceken/testing";
@@ -85,6 +89,16 @@ export const twice = <T extends Counter>(make: () => T): AnyApp =>
     .service("same", ({ counter }): T => counter);
 export const extended = <T extends Counter>(given: App<{ counter: T }>): AnyApp =>
   given.service("same", (made) => made.counter);
+
+// Options that are read. They are numbers unless a type argument allows texts.
+export const ofNode = <S>({ maxTurnMs = 0, maxMessageBytes = 0 }: NodeOptions<S>): number =>
+  maxTurnMs * maxMessageBytes;
+export const ofClient = ({ deadlineMs = 0 }: ClientOptions): number => deadlineMs;
+export const ofCheck = ({ maxSeconds = 0 }: CheckOptions): number => maxSeconds;
+export const ofSimulation = ({ faultyMs = 0 }: SimulateOptions): number => faultyMs;
+export const ofChord = ({ periodMs = 0 }: ChordOptions): number => periodMs;
+export const ofScribe = ({ periodMs = 0 }: ScribeOptions): number => periodMs;
+export const ofSilence = ({ timeoutMs }: SilenceOptions): number => timeoutMs;
 
 // Results whose types are inferred, so that a library's declarations must be able to name them.
 export const clientIn = <S, K extends keyof S & string>(node: MaceNode<S>, name: K) => node.client(name);

@@ -3,7 +3,7 @@
  * children, and to another parent.
  */
 import type { DevAccess } from "../../node/http/admin-access.ts";
-import type { NodeOptions } from "../../node/running/node-options.ts";
+import type { GivenNodeOptions } from "../../node/running/node-options.ts";
 import type { ChildRuntime } from "../process/child.ts";
 
 /** The command line has already converted the units of these options. */
@@ -18,7 +18,7 @@ type NumericOption =
 
 /** The options of `maceken run` that `startNode` has too. */
 export type RunOptions = Pick<
-  NodeOptions<unknown>,
+  GivenNodeOptions<unknown>,
   | "name"
   | "data"
   | "log"

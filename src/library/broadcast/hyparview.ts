@@ -19,7 +19,7 @@ import { nodeOf } from "../overlay/node-of.ts";
  *   () => new HyParView({ founders, active: 5, passive: 30 }),
  * );
  */
-export interface HyParViewOptions {
+export interface HyParViewOptions<Time extends Duration = number> {
   /** The members that exist from the beginning. All other nodes join. Default: none. */
   readonly founders?: Mesh | undefined;
   /** The largest number of neighbours. A node seeks one fewer: the last slot is for nodes that join. Default 5. */
@@ -30,12 +30,12 @@ export interface HyParViewOptions {
    * How often a node exchanges known members with one of its neighbours. This also shows that the neighbour is there.
    * Infinity: never. Default 30 s.
    */
-  readonly periodMs?: Duration | undefined;
+  readonly periodMs?: Time | undefined;
   /**
    * A neighbour that has not answered for this long is replaced. It may be short, because a neighbour that was only away
    * loses nothing. Default 60 s.
    */
-  readonly goneAfterMs?: Duration | undefined;
+  readonly goneAfterMs?: Time | undefined;
   /** Reports nodes that are gone, so that they are replaced at once. */
   readonly detector?: FailureDetector | undefined;
 }
@@ -109,7 +109,7 @@ export class HyParView extends Service implements Membership, HyParViewApi, Fail
     periodMs = 30_000,
     goneAfterMs = 60_000,
     detector,
-  }: HyParViewOptions = {}) {
+  }: HyParViewOptions<Duration> = {}) {
     super();
     this.#own = ref<HyParView>(this);
     this.#options = { active, passive, periodMs: milliseconds(periodMs), goneAfterMs: milliseconds(goneAfterMs) };

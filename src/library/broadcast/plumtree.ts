@@ -23,7 +23,7 @@ import { nodeOf } from "../overlay/node-of.ts";
  *     ({ members }) => new Plumtree({ membership: members, keep: 10_000 }),
  *   );
  */
-export interface PlumtreeOptions {
+export interface PlumtreeOptions<Time extends Duration = number> {
   /** Gives this node its neighbours. */
   readonly membership: Membership;
   /** How many of the newest messages are kept for members that were away or that join. Default 1,000. */
@@ -32,12 +32,12 @@ export interface PlumtreeOptions {
    * How long news is collected before it is announced over lazy links. Infinity: never, so a node that is cut off from
    * the tree stays so until it gets another neighbour. Default 5 s.
    */
-  readonly announceMs?: Duration | undefined;
+  readonly announceMs?: Time | undefined;
   /**
    * How long a node waits for messages that others have announced before it asks for them. Some members wait up to
    * twice as long. Default 1 s.
    */
-  readonly graftAfterMs?: Duration | undefined;
+  readonly graftAfterMs?: Time | undefined;
 }
 
 /** A message on its way. */
@@ -132,7 +132,7 @@ export class Plumtree extends Service implements Broadcast, MembershipUser, Plum
   readonly #users = new Map<string, BroadcastUser>();
   readonly #options: { readonly keep: number; readonly announceMs: number; readonly graftAfterMs: number };
 
-  constructor({ membership, keep = 1_000, announceMs = 5_000, graftAfterMs = 1_000 }: PlumtreeOptions) {
+  constructor({ membership, keep = 1_000, announceMs = 5_000, graftAfterMs = 1_000 }: PlumtreeOptions<Duration>) {
     super();
     this.#own = ref<Plumtree>(this);
     this.#name = this.#own.address.split("/")[1]!;

@@ -26,7 +26,7 @@ import { Replication } from "./replication.ts";
  *   .service("overlay", () => new Chord({ founders }))
  *   .service("table", ({ overlay }) => new Dht(overlay, { replicas: 5 }));
  */
-export interface DhtOptions {
+export interface DhtOptions<Time extends Duration = number> {
   /** How many nodes have each value. One less may depart at once without losing anything. Default 3. */
   readonly replicas?: number | undefined;
   /**
@@ -38,12 +38,12 @@ export interface DhtOptions {
    * How long an owner answers reads without asking its copies, after they last confirmed a request. Must be less than
    * the time in which the overlay or a detector finds out that a node is gone. 0: it always asks. Default 60 s.
    */
-  readonly leaseMs?: Duration | undefined;
+  readonly leaseMs?: Time | undefined;
   /**
    * A request that is not answered for this long is sent again: it may have been with a node that has departed.
    * Infinity: never. Default 30 s.
    */
-  readonly retryMs?: Duration | undefined;
+  readonly retryMs?: Time | undefined;
 }
 
 /**
@@ -115,7 +115,7 @@ export class Dht extends Replication implements OverlayUser {
 
   constructor(
     overlay: Overlay,
-    { replicas = 3, partitions = 256, leaseMs = 60_000, retryMs = 30_000 }: DhtOptions = {},
+    { replicas = 3, partitions = 256, leaseMs = 60_000, retryMs = 30_000 }: DhtOptions<Duration> = {},
   ) {
     super(overlay, { replicas, partitions, leaseMs: milliseconds(leaseMs), retryMs: milliseconds(retryMs) });
     this.#retryMs = milliseconds(retryMs);

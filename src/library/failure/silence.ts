@@ -13,11 +13,11 @@ import { type Duration, milliseconds } from "maceken";
  * @example
  * new Silence<string>({ intervalMs: 60_000, timeoutMs: 600_000 });
  */
-export interface SilenceOptions {
+export interface SilenceOptions<Time extends Duration = number> {
   /** A node that is silent for this long should be asked. Pass the same value to `this.turn.every`. */
-  readonly intervalMs: Duration;
+  readonly intervalMs: Time;
   /** A node that is silent for this long is believed to be gone. Choose more than the longest downtime of a machine. */
-  readonly timeoutMs: Duration;
+  readonly timeoutMs: Time;
 }
 
 /**
@@ -54,7 +54,7 @@ export class Silence<Node> {
   /** How many ticks there have been since a node was last heard. */
   readonly #ticks = new Map<Node, number>();
 
-  constructor({ intervalMs, timeoutMs }: SilenceOptions) {
+  constructor({ intervalMs, timeoutMs }: SilenceOptions<Duration>) {
     this.intervalMs = milliseconds(intervalMs);
     this.#goneAfter = Math.max(1, Math.ceil(milliseconds(timeoutMs) / this.intervalMs)) + 1;
   }

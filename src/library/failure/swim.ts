@@ -20,19 +20,19 @@ import { Silence } from "./silence.ts";
  *   () => new Swim({ known: ["ann", "ben", "cem"], goneAfterMs: 1_800_000 }),
  * );
  */
-export interface SwimOptions {
+export interface SwimOptions<Time extends Duration = number> {
   /**
    * Names of nodes that are known from the beginning; this node may be among them. One that is running is enough: it
    * reports the others.
    */
   readonly known?: readonly string[] | undefined;
   /** How often a node pings another. Default 10 s. */
-  readonly periodMs?: Duration | undefined;
+  readonly periodMs?: Time | undefined;
   /**
    * A node that has been away for this long is believed to be gone. Choose more than the longest downtime of your
    * machines, and time to answer a suspicion: 20 periods are enough for hundreds of nodes. Default 10 minutes.
    */
-  readonly goneAfterMs?: Duration | undefined;
+  readonly goneAfterMs?: Time | undefined;
 }
 
 /** For the same incarnation, a later entry outweighs an earlier one. */
@@ -148,7 +148,7 @@ export class Swim extends Service implements FailureDetector, SwimApi {
   /** The node that was pinged in the last period. */
   #last: Member | undefined;
 
-  constructor({ known = [], periodMs = 10_000, goneAfterMs = 600_000 }: SwimOptions = {}) {
+  constructor({ known = [], periodMs = 10_000, goneAfterMs = 600_000 }: SwimOptions<Duration> = {}) {
     super();
     this.#silence = new Silence({ intervalMs: periodMs, timeoutMs: goneAfterMs });
     const [own, service] = ref(this).address.split("/") as [string, string];

@@ -21,20 +21,20 @@ import { OverlayNode, type Hop } from "./overlay-node.ts";
  *   () => new Chord({ founders, successors: 4, periodMs: 30_000 }),
  * );
  */
-export interface ChordOptions {
+export interface ChordOptions<Time extends Duration = number> {
   /** The members that exist from the beginning: at least `successors` + 1. All other nodes join. */
   readonly founders: Founders;
   /** How many successors a node knows. One less of these neighbours may depart at once. Default 4. */
   readonly successors?: number | undefined;
   /** How often a node checks its neighbours in the ring. Default 30 s. */
-  readonly periodMs?: Duration | undefined;
+  readonly periodMs?: Time | undefined;
   /** How often one finger is looked up. Infinity: no fingers, so a route may be as long as the ring. Default 60 s. */
-  readonly fingerMs?: Duration | undefined;
+  readonly fingerMs?: Time | undefined;
   /**
    * A node that has not answered a question for this long is believed to be gone for good. Infinity: only nodes that
    * are declared gone are. Default 10 minutes.
    */
-  readonly goneAfterMs?: Duration | undefined;
+  readonly goneAfterMs?: Time | undefined;
 }
 
 /**
@@ -109,7 +109,13 @@ export class Chord extends OverlayNode<ChordApi> implements ChordApi {
   /** A node that says it is this node's predecessor, while the present one is asked whether it is still there. */
   #candidate: Place<ChordApi> | null = null;
 
-  constructor({ founders, successors = 4, periodMs = 30_000, fingerMs = 60_000, goneAfterMs = 600_000 }: ChordOptions) {
+  constructor({
+    founders,
+    successors = 4,
+    periodMs = 30_000,
+    fingerMs = 60_000,
+    goneAfterMs = 600_000,
+  }: ChordOptions<Duration>) {
     super(milliseconds(goneAfterMs));
     if (founders.length <= successors)
       throw new Rejection(`Chord with ${successors} successors begins with at least ${successors + 1} members`, {

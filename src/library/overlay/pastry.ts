@@ -23,7 +23,7 @@ import { RoutingTable } from "./routing-table.ts";
  *   () => new Pastry({ founders, side: 4, periodMs: 30_000 }),
  * );
  */
-export interface PastryOptions {
+export interface PastryOptions<Time extends Duration = number> {
   /** The members that exist from the beginning: at least one. All other nodes join. */
   readonly founders: Founders;
   /**
@@ -32,14 +32,14 @@ export interface PastryOptions {
    */
   readonly side?: number | undefined;
   /** How often a node asks its next neighbour, in turn, which nodes it knows. Infinity: never. Default 30 s. */
-  readonly periodMs?: Duration | undefined;
+  readonly periodMs?: Time | undefined;
   /** How often a node asks the next node of its routing table, in turn. Infinity: never. Default 20 s. */
-  readonly tableMs?: Duration | undefined;
+  readonly tableMs?: Time | undefined;
   /**
    * A node that has not answered a question for this long is believed to be gone for good. Infinity: only nodes that
    * are declared gone are. Default 10 minutes.
    */
-  readonly goneAfterMs?: Duration | undefined;
+  readonly goneAfterMs?: Time | undefined;
 }
 
 /**
@@ -121,7 +121,13 @@ export class Pastry extends OverlayNode<PastryApi> implements PastryApi {
   #nextLeaf = 0;
   #nextEntry = 0;
 
-  constructor({ founders, side = 4, periodMs = 30_000, tableMs = 20_000, goneAfterMs = 600_000 }: PastryOptions) {
+  constructor({
+    founders,
+    side = 4,
+    periodMs = 30_000,
+    tableMs = 20_000,
+    goneAfterMs = 600_000,
+  }: PastryOptions<Duration>) {
     super(milliseconds(goneAfterMs));
     this.#options = { periodMs: milliseconds(periodMs), tableMs: milliseconds(tableMs) };
     this.leaves = new LeafSet(this.own, side);

@@ -86,11 +86,11 @@ export function callTo<T>({ address }: Ref<T>): Calls<T> {
  *   () => new Sagas({ giveUpAfterMs: 3_600_000 }),
  * );
  */
-export interface SagasOptions {
+export interface SagasOptions<Time extends Duration = number> {
   /** A saga that has not finished after this time is undone. Infinity: never. Default 10 minutes. */
-  readonly giveUpAfterMs?: Duration | undefined;
+  readonly giveUpAfterMs?: Time | undefined;
   /** An `undo` that is refused is called again after this time, until it succeeds. Default 1 minute. */
-  readonly undoAgainAfterMs?: Duration | undefined;
+  readonly undoAgainAfterMs?: Time | undefined;
 }
 
 interface RunningStep extends Step {
@@ -160,7 +160,7 @@ export class Sagas extends Service {
   readonly #giveUpAfterMs: number;
   readonly #undoAgainAfterMs: number;
 
-  constructor({ giveUpAfterMs = 600_000, undoAgainAfterMs = 60_000 }: SagasOptions = {}) {
+  constructor({ giveUpAfterMs = 600_000, undoAgainAfterMs = 60_000 }: SagasOptions<Duration> = {}) {
     super();
     this.#giveUpAfterMs = milliseconds(giveUpAfterMs);
     this.#undoAgainAfterMs = milliseconds(undoAgainAfterMs);

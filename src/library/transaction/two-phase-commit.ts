@@ -40,9 +40,9 @@ import type { Part, Transactions, TransactionUser } from "./transactions.ts";
  *       new TwoPhaseCommit({ decideWithinMs: 10_000, detector: swim }),
  *   );
  */
-export interface TwoPhaseCommitOptions {
+export interface TwoPhaseCommitOptions<Time extends Duration = number> {
   /** A transaction that is not decided after this time is aborted. Infinity: never. Default 60 s. */
-  readonly decideWithinMs?: Duration | undefined;
+  readonly decideWithinMs?: Time | undefined;
   /** Reports coordinators that do not come back. A wrong verdict does no harm. */
   readonly detector?: FailureDetector | undefined;
 }
@@ -166,7 +166,7 @@ export class TwoPhaseCommit extends Service implements Transactions, FailureUser
    */
   readonly #endings = new Map<string, Map<number, Ending>>();
 
-  constructor({ decideWithinMs = 60_000, detector }: TwoPhaseCommitOptions = {}) {
+  constructor({ decideWithinMs = 60_000, detector }: TwoPhaseCommitOptions<Duration> = {}) {
     super();
     this.#decideWithinMs = milliseconds(decideWithinMs);
     [this.#node, this.#name] = ref<TwoPhaseCommit>(this).address.split("/") as [string, string];

@@ -21,7 +21,7 @@ import type { Tree, TreeUser } from "./tree.ts";
  *     ({ tree }) => new Summaries({ tree, value: null, delayMs: 5_000 }),
  *   );
  */
-export interface AggregationOptions<T> {
+export interface AggregationOptions<T, Time extends Duration = number> {
   /** The nodes whose values are combined. */
   readonly tree: Tree;
   /** The initial value of this node. Null: it has none, and only passes on the values of others. */
@@ -30,7 +30,7 @@ export interface AggregationOptions<T> {
    * How long changes are collected before they are reported together. Each level of the tree delays the total by this
    * time. Default 1 s.
    */
-  readonly delayMs?: Duration | undefined;
+  readonly delayMs?: Time | undefined;
 }
 
 /**
@@ -80,7 +80,7 @@ export abstract class Aggregation<T> extends Service implements TreeUser {
   /** This node is the root, or is connected to it. */
   isAttached: boolean;
 
-  constructor({ tree, value, delayMs = 1_000 }: AggregationOptions<T>) {
+  constructor({ tree, value, delayMs = 1_000 }: AggregationOptions<T, Duration>) {
     super();
     this.#tree = tree;
     this.#value = value;

@@ -8,7 +8,7 @@
  * happened after this node lost its parent. A node that has come below this one in the meantime was placed in the same
  * way, later. So a cycle would need a last node that was placed in another way, and there is no other way.
  */
-import type { Messages, Ref, Timer } from "maceken";
+import type { Duration, Messages, Ref, Timer } from "maceken";
 import { TreePlace, type Tree, type TreeUser } from "./tree.ts";
 import { WatchingNode, type WatchApi, type WatchOptions } from "./watching-node.ts";
 import { nodeOf } from "../overlay/node-of.ts";
@@ -21,7 +21,7 @@ import { nodeOf } from "../overlay/node-of.ts";
  *   () => new RandTree({ roots: ["ann", "ben"], maxChildren: 8 }),
  * );
  */
-export interface RandTreeOptions extends WatchOptions {
+export interface RandTreeOptions<Time extends Duration = number> extends WatchOptions<Time> {
   /** The root, followed by the nodes that replace it when it is gone, in this order. The same on all nodes. */
   readonly roots: readonly string[];
   /** The largest number of children of a node. Default 8. */
@@ -104,7 +104,7 @@ export class RandTree extends WatchingNode<RandTreeApi> implements Tree, RandTre
   #asked: string | null = null;
   #nextTry: Timer | null = null;
 
-  constructor({ roots, maxChildren = 8, ...watch }: RandTreeOptions) {
+  constructor({ roots, maxChildren = 8, ...watch }: RandTreeOptions<Duration>) {
     super(watch);
     this.#roots = [...roots];
     this.#maxChildren = maxChildren;

@@ -9,16 +9,16 @@
 import { milliseconds, type Duration, ref, Service, type Messages, type Outcome, type Ref } from "maceken";
 import type { FailureDetector, FailureUser } from "../failure/failure-detector.ts";
 
-export interface WatchOptions {
+export interface WatchOptions<Time extends Duration = number> {
   /** Reports nodes that are gone. Without a detector, this node asks the nodes that it relies on, every `periodMs`. */
   readonly failures?: FailureDetector | undefined;
   /** How often this node repeats requests that may have been lost with another node. Infinity: never. Default 30 s. */
-  readonly periodMs?: Duration | undefined;
+  readonly periodMs?: Time | undefined;
   /**
    * Without a failure detector: a node that has not answered for this long is believed to be gone. Choose more than the
    * longest downtime of a machine. Infinity: no node ever is. Default 10 minutes.
    */
-  readonly goneAfterMs?: Duration | undefined;
+  readonly goneAfterMs?: Time | undefined;
 }
 
 export interface WatchApi {
@@ -39,7 +39,7 @@ export abstract class WatchingNode<Api extends WatchApi> extends Service impleme
   readonly #silent = new Map<string, number>();
   readonly #gone = new Set<string>();
 
-  constructor({ failures, periodMs = 30_000, goneAfterMs = 600_000 }: WatchOptions) {
+  constructor({ failures, periodMs = 30_000, goneAfterMs = 600_000 }: WatchOptions<Duration>) {
     super();
     const { address } = ref(this);
     this.own = ref<object>(address) as Ref<Api>;

@@ -25,19 +25,19 @@ import { randomName } from "../process/random-name.ts";
  *   idempotencyKey: "order 17",
  * });
  */
-export interface ClientOptions {
+export interface ClientOptions<Time extends Duration = number> {
   /**
    * Time limit for a call, including the time that the handler takes; then the call throws MK_CLIENT_UNREACHABLE. Default "30 s". If the name of
    * the host was never found, the limit is 2 s.
    */
-  readonly deadlineMs?: Duration | undefined;
+  readonly deadlineMs?: Time | undefined;
   /**
    * If the deadline ends while the call is waiting at a node that is running, throw MK_CLIENT_WAITING. Default false: that error is the `cause` of an
    * MK_CLIENT_UNREACHABLE.
    */
   readonly reportWaiting?: boolean | undefined;
   /** Pause before a call is sent again. Default 50 ms. */
-  readonly retryDelayMs?: Duration | undefined;
+  readonly retryDelayMs?: Time | undefined;
   /** Limit for simultaneous connections; further calls wait for a free one. Default 256. */
   readonly maxConnections?: number | undefined;
   /**
@@ -77,7 +77,7 @@ export interface ClientSettings {
  * const bank = client<Bank>("http://127.0.0.1:8080/bank");
  * console.log(await bank.balance("ann"));
  */
-export function client<T>(url: string, options: ClientOptions = {}): Client<T> {
+export function client<T>(url: string, options: ClientOptions<Duration> = {}): Client<T> {
   const { origin, path } = parseTarget(url);
   const { deadlineMs = 30_000, retryDelayMs = 50, maxConnections = 256, reportWaiting = false } = options;
   const settings = {

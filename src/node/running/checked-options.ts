@@ -16,7 +16,7 @@ import { isLoopback, parseHostPort, parsePeerAddress } from "../../transport/add
 import type { HttpLimits } from "../http/http-limits.ts";
 import { memoryLimits } from "../process/memory-limits.ts";
 import type { HttpAddresses } from "../server/node-http.ts";
-import type { NodeOptions } from "./node-options.ts";
+import type { GivenNodeOptions } from "./node-options.ts";
 import type { StartAgain } from "../handover/new-process.ts";
 import type { StorageOptions } from "./storage.ts";
 
@@ -48,7 +48,7 @@ export interface CheckedOptions {
 
 /** Errors: MK_USAGE. */
 export function checkedOptions(
-  options: NodeOptions<unknown> & Pick<StartAgain["options"], "hasSeenOwner"> & { readonly dev?: DevAccess },
+  options: GivenNodeOptions<unknown> & Pick<StartAgain["options"], "hasSeenOwner"> & { readonly dev?: DevAccess },
   app: AppDefinition,
 ): CheckedOptions {
   const { takeOver = false, standbyReads = false, signal } = options;
@@ -131,7 +131,10 @@ export function checkedOptions(
 }
 
 /** Errors: MK_USAGE. */
-function partIn({ name, part: text, peers, durable }: NodeOptions<unknown>, app: AppDefinition): NodePart | undefined {
+function partIn(
+  { name, part: text, peers, durable }: GivenNodeOptions<unknown>,
+  app: AppDefinition,
+): NodePart | undefined {
   const part = text === undefined ? undefined : parsePart(name, text);
   if (part === undefined) return undefined;
   if (!app.hasKeys)
@@ -199,7 +202,7 @@ function limitsOf({
   answersQuotaBytes,
   maxMessageBytes,
   keepAnswers,
-}: NodeOptions<unknown>): Partial<KernelLimits> {
+}: GivenNodeOptions<unknown>): Partial<KernelLimits> {
   const given = Object.entries({
     outboxQuotaBytes: sizeOf(outboxQuotaBytes, "outboxQuotaBytes", 1),
     answersQuotaBytes: sizeOf(answersQuotaBytes, "answersQuotaBytes", 1),

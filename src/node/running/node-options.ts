@@ -10,7 +10,7 @@ import type { Size } from "../../service/size.ts";
  * How `startNode` runs a node. `maceken run` has an option for each that operators need.
  * @example await startNode({ app, name: "shop", data: "./data", http: "127.0.0.1:8080", keepAnswers: "7 d" });
  */
-export interface NodeOptions<S> extends ArchiveOptions {
+export interface NodeOptions<S, Time extends Duration = number, Bytes extends Size = number> extends ArchiveOptions {
   /** What the node runs. */
   readonly app: App<S, {}, any, any>;
   /** The node's name, by which peers address it. A data directory belongs to one name. */
@@ -44,7 +44,7 @@ export interface NodeOptions<S> extends ArchiveOptions {
    * or some requests get a 502. Default "620 s", enough for Google Cloud; Envoy keeps connections for an hour. 0 keeps it for ever.
    * @example await startNode({ app, name: "shop", data: "./data", http: "0.0.0.0:8080", httpKeepAliveMs: "65 min" });
    */
-  readonly httpKeepAliveMs?: Duration | undefined;
+  readonly httpKeepAliveMs?: Time | undefined;
   /**
    * `HOST:PORT` for operators: a dashboard, `/metrics`, `/livez` and `/readyz`. Without it, the last three are where `http` is.
    * @example await startNode({ app, name: "shop", data: "./data", http: "0.0.0.0:8080", admin: "127.0.0.1:9090" });
@@ -84,30 +84,30 @@ export interface NodeOptions<S> extends ArchiveOptions {
    * Space for messages that wait for one peer, most of it on disk. When it is half full, requests from outside that send to this peer get
    * MK_OUTBOX_FULL (503); when it is full, every call to the peer throws it. Default 1 GiB.
    */
-  readonly outboxQuotaBytes?: Size | undefined;
+  readonly outboxQuotaBytes?: Bytes | undefined;
   /** Space for kept answers, most of it on disk. When it is full, requests with a new key get MK_KEYS_FULL (503) until older ones expire. Default 4 GiB. */
-  readonly answersQuotaBytes?: Size | undefined;
+  readonly answersQuotaBytes?: Bytes | undefined;
   /**
    * Space for turns that a snapshot has replaced, which `maceken log` and the dashboard still show; 0 keeps none. By default they get what the
    * log leaves unused of its own space, or nothing if the node's data come from version 0.1 or 0.2.
    * @example await startNode({ app, name: "shop", data: "./data", historyQuotaBytes: "1GB" });
    */
-  readonly historyQuotaBytes?: Size | undefined;
+  readonly historyQuotaBytes?: Bytes | undefined;
   /** Limit for the arguments of one message between nodes. The smaller limit of two peers applies. Default 16 MiB, at least 300 bytes. */
-  readonly maxMessageBytes?: Size | undefined;
+  readonly maxMessageBytes?: Bytes | undefined;
   /**
    * A turn that runs longer ends the process with exit code 9, because nothing else can run meanwhile. Default 30,000 ms; 0 means no limit.
    * Start, recovery and upgrades do not count.
    */
-  readonly maxTurnMs?: Duration | undefined;
+  readonly maxTurnMs?: Time | undefined;
   /** A turn that ran longer is noted with the name of its handler (MK_TURN_SLOW), at most once a second for each. Default 100 ms; 0 notes none. */
-  readonly slowTurnMs?: Duration | undefined;
+  readonly slowTurnMs?: Time | undefined;
   /**
    * How long to wait for another process that uses the data directory. For supervisors that start the next process before the last one
    * has ended. Default 0: the start fails at once with MK_DIRECTORY_LOCKED. With `log`, how long to be a standby; default for ever.
    * @example await startNode({ app, name: "shop", data: "./data", waitForDirectoryMs: "30s" });
    */
-  readonly waitForDirectoryMs?: Duration | undefined;
+  readonly waitForDirectoryMs?: Time | undefined;
   /**
    * True takes the node over from the process that runs it on this data directory, without a gap: requests wait for a moment, and none fails. If
    * this process cannot go on with the data, the start fails and the old process continues. If no process runs, this is a usual start.
@@ -162,3 +162,6 @@ export interface NodeOptions<S> extends ArchiveOptions {
   /** Called when the node cannot continue, because of its disk or a bug. Default: throws the error, which ends the process. */
   readonly onFatal?: ((error: unknown) => void) | undefined;
 }
+
+/** The options as a node takes them: durations and sizes may also be texts, such as `"5 s"` and `"1GB"`. */
+export type GivenNodeOptions<S> = NodeOptions<S, Duration, Size>;
