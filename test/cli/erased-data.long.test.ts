@@ -3,9 +3,10 @@
  * also in the middle of an erasure or a rebuild. Method: real nodes; backups are searched byte by byte.
  */
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { readdirSync, readFileSync, renameSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { partOf } from "#maceken/index.js";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { until } from "../lib/until.ts";
@@ -124,6 +125,21 @@ for (const [index, place] of ["a directory", "a directory with an archive", "a d
       assert.equal((await desk.post("/orgs/acme/count")).body, 2);
       await desk.down();
     });
+
+test("a backup waits for a node that has just started, and does not take commands yet", async () => {
+  await desk.up("starting");
+  await desk.fill("Doomed", 10, "Secret title");
+  await desk.post("/orgs/Doomed/leave");
+  await desk.text("status", "starting");
+  const control = join(desk.path, "starting", "maceken.control");
+  renameSync(control, `${control}.hidden`);
+  const backup = desk.text("backup", "starting", "early");
+  await delay(1_000);
+  renameSync(`${control}.hidden`, control);
+  assert.doesNotMatch(await backup, /erased/);
+  assert.deepEqual(occurrences("early", "Secret"), []);
+  await desk.down();
+});
 
 const orgs = [0, 1, 2, 3].map((part) => orgIn(part, "org"));
 

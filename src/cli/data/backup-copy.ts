@@ -17,7 +17,7 @@ import { listPastFiles } from "../../log/disk/file-names.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import { newestSnapshot } from "../../log/reading/snapshot-reader.ts";
-import { callControl } from "../../node/operators/control-socket.ts";
+import { callControl, untilReached } from "../../node/operators/control-socket.ts";
 import { delay } from "../../base/timers-node.ts";
 import type { NodeStatus } from "../../node/operators/node-status.ts";
 import { partDirectory } from "../../node/discovery/parts-directory.ts";
@@ -150,18 +150,29 @@ async function askStatus(directory: string): Promise<NodeStatus | undefined> {
   return (await callControl(directory, { command: "status" })) as NodeStatus | undefined;
 }
 
+/** Like `askStatus`, but waits for a node that has just started: it answers requests a moment before it takes commands. */
+async function awaitStatus(directory: string): Promise<NodeStatus | undefined> {
+  // An owner without a process ID is in another container, which cannot be reached from here.
+  const { answer } = await untilReached(
+    directory,
+    () => askStatus(directory),
+    ({ pid }) => pid !== null,
+  );
+  return answer;
+}
+
 const erasureTimeoutMs = 60_000;
 const deliveryTimeoutMs = 2_000;
 const pollMs = 100;
 
 /** Waits for the erasures that are under way in running parts, so that the backup's state has nothing of them. Returns those that did not end in time. */
 async function awaitErasures(directories: readonly string[]): Promise<readonly string[]> {
-  const askAll = async (): Promise<NodeStatus[]> => {
-    const answers = await Promise.all(directories.map(askStatus));
+  const askAll = async (ask = askStatus): Promise<NodeStatus[]> => {
+    const answers = await Promise.all(directories.map(ask));
     return answers.filter((answer) => answer !== undefined);
   };
   const listErasures = async (): Promise<string[]> => (await askAll()).flatMap(({ erasing = [] }) => erasing);
-  const first = await askAll();
+  const first = await askAll(awaitStatus);
   if (first.every(({ kinds }) => kinds === undefined)) return [];
   let left = first.flatMap(({ erasing = [] }) => erasing);
   for (let waitedMs = 0; left.length > 0 && waitedMs < erasureTimeoutMs; waitedMs += pollMs) {
