@@ -8,6 +8,7 @@ import { MaceKenError, messageOf, ownStackOf, withoutFalseCalls } from "../../ba
 import { visibleLine, visibleText } from "../../base/visible-text.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
 import { programFrames } from "../../observe/format/program-frames.ts";
+import { padding, textWidth } from "./text-width.ts";
 
 /** Writes to stdout immediately, because `process.stdout` is a stream that takes milliseconds to create. */
 export function printNow(text: string): void {
@@ -90,11 +91,11 @@ export function errorAsJson(error: unknown): object {
 /** Rows with aligned columns; numbers to the right. A row is one line, whatever its texts contain. */
 export function table(head: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
   const all = [head, ...rows].map((row) => row.map((cell) => visibleLine(String(cell))));
-  const widths = head.map((_, i) => all.reduce((width, row) => Math.max(width, row[i]!.length), 0));
+  const widths = head.map((_, i) => all.reduce((width, row) => Math.max(width, textWidth(row[i]!)), 0));
   const right = head.map((_, i) => rows.length > 0 && rows.every((row) => typeof row[i] === "number"));
   const line = (row: readonly string[]): string =>
     row
-      .map((cell, i) => (right[i] ? cell.padStart(widths[i]!) : cell.padEnd(widths[i]!)))
+      .map((cell, i) => (right[i] ? padding(cell, widths[i]!) + cell : cell + padding(cell, widths[i]!)))
       .join("  ")
       .trimEnd();
   return `${all.map(line).join("\n")}\n`;
