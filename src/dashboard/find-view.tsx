@@ -20,7 +20,7 @@ import {
 import type { Hit, HitKind } from "../observe/state/hits.ts";
 import { announce } from "./announce.ts";
 import { linkToView, ownDashboard } from "./ask.ts";
-import { Button } from "./parts.tsx";
+import { Button } from "./components.tsx";
 import { addressOfPeer, keepAddressOfPeer } from "./peer-dashboard.tsx";
 import { linkTo } from "./state-view.tsx";
 import { counted, shown, shownWithPaths } from "./format.ts";

@@ -3,7 +3,7 @@ import { formatName } from "../base/service-key.ts";
 import { formatListState } from "../observe/format/list-state.ts";
 import type { KeyFigures } from "../observe/state/key-figures.ts";
 import { shown } from "./format.ts";
-import { Table } from "./parts.tsx";
+import { Table } from "./components.tsx";
 
 export function KeyTables({ figures: { kinds = [], lists = [], erasing = [] } }: { readonly figures: KeyFigures }) {
   if (kinds.length === 0) return null;

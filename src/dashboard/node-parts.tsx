@@ -1,7 +1,7 @@
 /** What the page shows of a node in parts: the tables of its parts and machines, and the choice of the part that a view is about. */
 import type { MachineSummary, Overview, PartSummary } from "../node/operators/dashboard-data.ts";
 import { linkToView } from "./ask.ts";
-import { Table } from "./parts.tsx";
+import { Table } from "./components.tsx";
 import { bytesText, shown } from "./format.ts";
 
 export type CountOf = (of: Pick<Overview, "waiting">) => number;

@@ -3,7 +3,7 @@ import type { Attention, Overview, TimesOf } from "../node/operators/dashboard-d
 import { linkToView } from "./ask.ts";
 import { KeyTables } from "./key-tables.tsx";
 import { MachineList, PartList } from "./node-parts.tsx";
-import { Table } from "./parts.tsx";
+import { Table } from "./components.tsx";
 import { PeerDashboard } from "./peer-dashboard.tsx";
 import { Plot } from "./plot.tsx";
 import { added, beforeLast, countOf, mean, p99, rate, together } from "./samples.ts";

@@ -10,7 +10,7 @@ import { focusTitle, announce, useKeptFocus } from "./announce.ts";
 import { FindView } from "./find-view.tsx";
 import { type CountOf, PartChoice, partForView } from "./node-parts.tsx";
 import { levels, OverviewView } from "./overview-view.tsx";
-import { Button, Trouble } from "./parts.tsx";
+import { Button, ErrorMessage } from "./components.tsx";
 import { PeersView } from "./peers-view.tsx";
 import { withSample } from "./samples.ts";
 import { StateView } from "./state-view.tsx";
@@ -84,7 +84,7 @@ function Page() {
     return <Login error={error} again={again} />;
   if (error instanceof AnsweredError && error.standby !== undefined) return <Standby error={error} />;
   if (answer === undefined)
-    return <main>{error === undefined ? <p class="soft">Asking the node …</p> : <Trouble error={error} />}</main>;
+    return <main>{error === undefined ? <p class="soft">Asking the node …</p> : <ErrorMessage error={error} />}</main>;
   const turn = query.get("turn");
   const { parts } = answer;
   const isOfPart = parts !== undefined && title !== undefined && !ofWholeNode.includes(view);
@@ -242,7 +242,7 @@ function Login({ error, again }: { readonly error: AnsweredError; again(): Promi
   return (
     <main class="login">
       <h1>MaceKen</h1>
-      {isWrong ? <p class="trouble">{wrongToken}</p> : <Trouble error={error} />}
+      {isWrong ? <p class="trouble">{wrongToken}</p> : <ErrorMessage error={error} />}
       <form onSubmit={(event) => void enter(event)}>
         <label>
           Token <input type="password" name="token" autocomplete="current-password" required />

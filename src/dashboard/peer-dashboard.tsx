@@ -4,7 +4,7 @@
  */
 import { useRef, useState } from "preact/hooks";
 import { announce } from "./announce.ts";
-import { Button, openPopup, Popup } from "./parts.tsx";
+import { Button, openPopup, Popup } from "./components.tsx";
 import { shown } from "./format.ts";
 
 const wrong = "This is not the address of a page.";

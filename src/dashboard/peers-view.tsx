@@ -4,7 +4,7 @@ import type { PeersFound } from "../node/operators/dashboard-data.ts";
 import type { PeerReport } from "../observe/state/peers.ts";
 import { announce, useKeptFocus } from "./announce.ts";
 import { viewed } from "./ask.ts";
-import { ActionButton, Button, Table, Trouble } from "./parts.tsx";
+import { ActionButton, Button, Table, ErrorMessage } from "./components.tsx";
 import { PeerDashboard } from "./peer-dashboard.tsx";
 import { useAnswer } from "./use-answer.ts";
 import { bytesText, counted, figure, shown, timeText } from "./format.ts";
@@ -41,7 +41,7 @@ export function PeersView() {
           }}
         />
       </label>
-      <Trouble error={error} />
+      <ErrorMessage error={error} />
       {answer?.count === 0 && <p>{text === "" ? none : "No peer has this in its name."}</p>}
       {answer !== undefined && answer.count > 0 && (
         <>
@@ -87,11 +87,11 @@ export function PeersView() {
             <span aria-live="polite">
               {skip + 1} to {skip + answer.peers.length} of {answer.count.toLocaleString("en")}
             </span>
-            <Button isOff={skip === 0} onClick={() => setSkip(Math.max(0, skip - 50))}>
+            <Button isDisabled={skip === 0} onClick={() => setSkip(Math.max(0, skip - 50))}>
               Previous
             </Button>
             <Button
-              isOff={skip + answer.peers.length >= answer.count}
+              isDisabled={skip + answer.peers.length >= answer.count}
               onClick={() => setSkip(skip + answer.peers.length)}
             >
               Next

@@ -6,7 +6,7 @@ import type { FoundValue } from "../observe/state/search-state.ts";
 import type { ContainerView, Sized } from "../observe/format/view.ts";
 import { formatName } from "../base/service-key.ts";
 import { announce } from "./announce.ts";
-import { Button, Trouble } from "./parts.tsx";
+import { Button, ErrorMessage } from "./components.tsx";
 import { isContainer, kindText, entriesIn, previewText, Value, type ValueEntry } from "./value.tsx";
 import { useAnswer } from "./use-answer.ts";
 import { bytesText, counted, shown, shownWithPaths } from "./format.ts";
@@ -67,7 +67,7 @@ export function StateView({ path, turn }: StateLocation) {
           <button type="submit">{isBusy ? "Searching …" : "Find"}</button>
         </form>
       </search>
-      <Trouble error={error} />
+      <ErrorMessage error={error} />
       {found !== undefined && <p>{foundText(found)}</p>}
       {found !== undefined && found.found.length > 0 && (
         <ul class="found">
@@ -108,7 +108,7 @@ function questionFor({ path, turn }: StateLocation, skip: number) {
 /** The value at the path in the page's URL. The current state is polled, and open branches stay open. */
 function Top(location: StateLocation) {
   const { answer, error } = useAnswer<Inspection>(questionFor(location, 0), location.turn === undefined ? 5_000 : 0);
-  if (answer === undefined) return error === undefined ? <p class="soft">Reading …</p> : <Trouble error={error} />;
+  if (answer === undefined) return error === undefined ? <p class="soft">Reading …</p> : <ErrorMessage error={error} />;
   return (
     <div class="tree">
       {isContainer(answer.view) ? (
@@ -152,7 +152,7 @@ function Children({
           </Button>
         </li>
       )}
-      <Trouble error={error} />
+      <ErrorMessage error={error} />
     </ul>
   );
 }
@@ -200,7 +200,7 @@ function Opened(location: StateLocation) {
   useEffect(() => {
     void askNode<Inspection>(questionFor(location, 0)).then(setAnswer, setError);
   }, [location.path, location.turn]);
-  if (answer === undefined) return error === undefined ? <p class="soft">Reading …</p> : <Trouble error={error} />;
+  if (answer === undefined) return error === undefined ? <p class="soft">Reading …</p> : <ErrorMessage error={error} />;
   const { view, measured } = answer;
   return isContainer(view) ? (
     <Children location={location} first={view} isMeasured={measured === true} />

@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type { TurnsFound } from "../node/operators/dashboard-data.ts";
 import type { TurnDescription } from "../observe/log/describe-turn.ts";
 import { announce, useKeptFocus } from "./announce.ts";
-import { Button, Trouble } from "./parts.tsx";
+import { Button, ErrorMessage } from "./components.tsx";
 import { linkTo } from "./state-view.tsx";
 import { useAnswer } from "./use-answer.ts";
 import { bytesText, counted, shown, shownWithPaths, timeText } from "./format.ts";
@@ -40,7 +40,7 @@ export function TurnsView() {
         Show only those with{" "}
         <input type="search" value={text} onInput={({ currentTarget }) => setText(currentTarget.value)} />
       </label>
-      <Trouble error={error} />
+      <ErrorMessage error={error} />
       {answer === undefined && error === undefined && <p class="soft">Reading the log …</p>}
       {answer !== undefined && found.length === 0 && (
         <p>{turns.length === 0 ? "The log has no turns since its snapshot." : "None of these."}</p>
@@ -52,10 +52,10 @@ export function TurnsView() {
       </ol>
       {answer !== undefined && (
         <p class="pages">
-          <Button isOff={pages.length === 1} onClick={() => setPages(pages.slice(0, -1))}>
+          <Button isDisabled={pages.length === 1} onClick={() => setPages(pages.slice(0, -1))}>
             Later
           </Button>
-          <Button isOff={isFirst} onClick={() => setPages([...pages, earliest - 1])}>
+          <Button isDisabled={isFirst} onClick={() => setPages([...pages, earliest - 1])}>
             Earlier
           </Button>
           {answer.turns[0]?.turn !== latest?.turns[0]?.turn && (

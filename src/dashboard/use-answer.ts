@@ -38,14 +38,14 @@ export function useAnswer<T>(question: Question, everyMs: number, isHeavy = fals
     let timer = 0;
     let isOver = false;
     let isFirst = true;
-    const turn = async (): Promise<void> => {
+    const poll = async (): Promise<void> => {
       const beginMs = performance.now();
       if (isFirst || !(document.hidden || updates.arePaused)) await again();
       isFirst = false;
       const pollMs = isHeavy ? Math.max(everyMs, 5 * (performance.now() - beginMs)) : everyMs;
-      if (!isOver && everyMs > 0) timer = window.setTimeout(() => void turn(), pollMs);
+      if (!isOver && everyMs > 0) timer = window.setTimeout(() => void poll(), pollMs);
     };
-    void turn();
+    void poll();
     return () => {
       isOver = true;
       clearTimeout(timer);

@@ -10,7 +10,7 @@ import type { SuspendedCallReports } from "../observe/state/suspended.ts";
 import type { TimerReports } from "../observe/state/timers.ts";
 import { announce, useKeptFocus } from "./announce.ts";
 import { viewed } from "./ask.ts";
-import { ActionButton, Button, Table, Trouble } from "./parts.tsx";
+import { ActionButton, Button, Table, ErrorMessage } from "./components.tsx";
 import { useAnswer, type Asked } from "./use-answer.ts";
 import { shown, shownWithKeys, spanText, timeText } from "./format.ts";
 import { Value } from "./value.tsx";
@@ -134,18 +134,18 @@ function List<T extends { readonly more: boolean }, Row extends { readonly id: n
   return (
     <>
       <h2>{title}</h2>
-      <Trouble error={error} />
+      <ErrorMessage error={error} />
       {answer === undefined && error === undefined && <p class="soft">Reading …</p>}
       {answer !== undefined && before?.(answer, again)}
       {answer !== undefined && rows.length === 0 && <p>{none}</p>}
       {rows.length > 0 && children(rows, again)}
       {(after.length > 1 || answer?.more === true) && (
         <p class="pages">
-          <Button isOff={after.length === 1} onClick={() => setAfter(after.slice(0, -1))}>
+          <Button isDisabled={after.length === 1} onClick={() => setAfter(after.slice(0, -1))}>
             Previous
           </Button>
           <Button
-            isOff={answer?.more !== true || rows.length === 0}
+            isDisabled={answer?.more !== true || rows.length === 0}
             onClick={() => setAfter([...after, rows.at(-1)!.id])}
           >
             Next

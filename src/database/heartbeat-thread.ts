@@ -118,7 +118,7 @@ const keepRunning = `INSERT INTO maceken_files (node, name, file) SELECT $1, '${
 
 export interface HeartbeatEvents {
   /** Called when a heartbeat was acknowledged, with the time at which it was sent. */
-  proved(sent: BothClocks): void;
+  acknowledged(sent: BothClocks): void;
   /** Called when a heartbeat has failed, with the reason for the operator. */
   failing(trouble: string): void;
   /**
@@ -233,7 +233,7 @@ export class HeartbeatThread {
       this.#findPrimary();
     } else if ("asked" in message) this.#events?.asked(message.asked, message.at);
     else if ("placed" in message) this.#events?.placed?.(message.placed);
-    else this.#events?.proved(message);
+    else this.#events?.acknowledged(message);
   }
 
   #died(why: unknown): void {

@@ -24,7 +24,7 @@ export class Lease {
   /** Why the last heartbeat failed, for the operator; empty if it did not. */
   trouble = "";
   /** Whether a heartbeat has been acknowledged since the claim. */
-  hasBeaten = false;
+  hasHeartbeat = false;
   #lost: { readonly error: unknown } | undefined;
   #whenLost: ((error: unknown) => void) | undefined;
 
@@ -43,9 +43,9 @@ export class Lease {
     this.#sentAt = claimed;
     this.#maxMs = leaseMs * ownShare;
     this.#stopHeartbeats = startHeartbeats({
-      proved: (sent) => {
-        this.hasBeaten = true;
-        this.#proved(sent);
+      acknowledged: (sent) => {
+        this.hasHeartbeat = true;
+        this.#renew(sent);
       },
       failing: (trouble) => {
         this.trouble = trouble;
@@ -53,7 +53,7 @@ export class Lease {
       shutOut: (why) => this.lose(shutOut(why)),
       failed: (error) => this.lose(error),
     });
-    this.#proved(claimed);
+    this.#renew(claimed);
   }
 
   /** How long ago the last acknowledged heartbeat was sent. */
@@ -70,7 +70,7 @@ export class Lease {
     return this.#waiting.length === 0 && this.#isInTime();
   }
 
-  #proved(sent: BothClocks): void {
+  #renew(sent: BothClocks): void {
     if (this.#lost !== undefined) return;
     this.#sentAt = sent;
     this.trouble = "";

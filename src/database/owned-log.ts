@@ -283,7 +283,7 @@ export class OwnedLog implements Ownership {
     if (silence.silenceMs(this.#unconfirmedMs) < maxSilenceMs) return undefined;
     return this.#causes.causeAt(this.found.url.ports.nowMs(), {
       isCommitLate: store.busyMs >= maxSilenceMs,
-      hasBeaten: lease.hasBeaten,
+      hasHeartbeat: lease.hasHeartbeat,
       trouble: store.trouble || lease.trouble,
       diagnosis: this.#diagnosis,
     });

@@ -37,7 +37,7 @@ export interface SilenceFacts {
   /** Whether a commit is overdue, and not only a heartbeat. */
   readonly isCommitLate: boolean;
   /** Whether any heartbeat of this owner has been confirmed. */
-  readonly hasBeaten: boolean;
+  readonly hasHeartbeat: boolean;
   /** Why the last commit or heartbeat failed; empty if it did not. */
   readonly trouble: string;
   /** Why statements wait, as a new connection found it: empty if the server shows no reason, undefined if it has not answered. */
@@ -56,10 +56,10 @@ export interface SilenceCause {
 
 const timedOut = /timeout|has not answered for \d+ ms$/i;
 
-export function causeOfSilence({ isCommitLate, hasBeaten, trouble, diagnosis }: SilenceFacts): SilenceCause {
+export function causeOfSilence({ isCommitLate, hasHeartbeat, trouble, diagnosis }: SilenceFacts): SilenceCause {
   const isUnexplained = !diagnosis && (trouble === "" || (diagnosis === "" && timedOut.test(trouble)));
-  if (isUnexplained && !isCommitLate && (!hasBeaten || diagnosis === "")) {
-    const why = hasBeaten
+  if (isUnexplained && !isCommitLate && (!hasHeartbeat || diagnosis === "")) {
+    const why = hasHeartbeat
       ? "although the database answers: this machine or the database's is overloaded"
       : "because its thread is slow to start: this machine is overloaded";
     const text = `the heartbeat of this process is late, ${why}`;

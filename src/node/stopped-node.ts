@@ -8,7 +8,7 @@ import { delay } from "../base/timers-node.ts";
 import { findLog, type FoundLog } from "../driver/node-log.ts";
 import { KernelLoader } from "../kernel/kernel-loader.ts";
 import { StoppedKernel } from "../kernel/stopped-kernel.ts";
-import { isBackup, readManifest } from "../log/disk/data-directory.ts";
+import { backupError, readManifest } from "../log/disk/data-directory.ts";
 import type { Disk } from "../log/disk/disk.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
@@ -119,7 +119,7 @@ export class StoppedNode {
 
 async function ownDirectory(path: string): Promise<OwnedLocation> {
   const manifest = readManifest(new NodeDisk(), path);
-  if (manifest?.backup !== undefined) throw isBackup(path, manifest);
+  if (manifest?.backup !== undefined) throw backupError(path, manifest);
   const { directory, end } = writeAsOwner(path);
   const lock = new RenewableLock(directory);
   const release = (): Promise<void> => lock.release().finally(end);

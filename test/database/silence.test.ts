@@ -37,20 +37,20 @@ test("a confirmation ends the silence at once, and the next one starts from ther
 });
 
 test("each cause has its own words", () => {
-  const usual: SilenceFacts = { isCommitLate: false, hasBeaten: true, trouble: "", diagnosis: undefined };
+  const usual: SilenceFacts = { isCommitLate: false, hasHeartbeat: true, trouble: "", diagnosis: undefined };
   const cases: readonly (readonly [Partial<SilenceFacts>, RegExp])[] = [
-    [{ hasBeaten: false }, /^the heartbeat of this process is late, because its thread is slow to start/],
-    [{ hasBeaten: false, diagnosis: "", trouble: "timeout expired" }, /^the heartbeat of this process is late/],
+    [{ hasHeartbeat: false }, /^the heartbeat of this process is late, because its thread is slow to start/],
+    [{ hasHeartbeat: false, diagnosis: "", trouble: "timeout expired" }, /^the heartbeat of this process is late/],
     [{ diagnosis: "" }, /^the heartbeat of this process is late, although the database answers/],
     [{ diagnosis: "", trouble: "Query read timeout" }, /^the heartbeat of this process is late, although/],
     [{ diagnosis: "", isCommitLate: true }, /^a commit of the log is late, although the database answers/],
     [{}, /^the database of the log does not answer \(PostgreSQL: no reason is known yet\)$/],
-    [{ hasBeaten: false, isCommitLate: true }, /^the database of the log does not answer/],
-    [{ hasBeaten: false, trouble: "connect ECONNREFUSED" }, /does not answer \(PostgreSQL: connect ECONNREFUSED\)$/],
+    [{ hasHeartbeat: false, isCommitLate: true }, /^the database of the log does not answer/],
+    [{ hasHeartbeat: false, trouble: "connect ECONNREFUSED" }, /does not answer \(PostgreSQL: connect ECONNREFUSED\)$/],
     [{ trouble: "Query read timeout" }, /does not answer \(PostgreSQL: Query read timeout\)$/],
     [{ diagnosis: "", trouble: "No space left on device" }, /does not answer \(PostgreSQL: No space left on device\)$/],
     [
-      { hasBeaten: false, diagnosis: "process 7 has locked it" },
+      { hasHeartbeat: false, diagnosis: "process 7 has locked it" },
       /does not answer \(PostgreSQL: process 7 has locked it\)$/,
     ],
   ];
@@ -59,7 +59,12 @@ test("each cause has its own words", () => {
 
 test("the moment after an outage is not blamed on the heartbeat, unless that stays late", () => {
   const history = new CauseHistory();
-  const facts: SilenceFacts = { isCommitLate: false, hasBeaten: true, trouble: "", diagnosis: "a replica is missing" };
+  const facts: SilenceFacts = {
+    isCommitLate: false,
+    hasHeartbeat: true,
+    trouble: "",
+    diagnosis: "a replica is missing",
+  };
   const outage = history.causeAt(0, facts);
   assert.equal(history.causeAt(250, { ...facts, diagnosis: undefined }).kind, outage.kind);
   assert.equal(history.causeAt(500, { ...facts, diagnosis: "" }).recovery, "the database of the log answers again");

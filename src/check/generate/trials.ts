@@ -2,6 +2,9 @@
  * Tries calls one at a time in a seed state, and partitions them into equivalence classes by what they do. A few calls of
  * each class are kept. A call that throws or never ends by itself is reported as left out, not as a violation, because the
  * generated values may be to blame.
+ *
+ * A *column* is a field of the state with all its values, such as `shop/orders.placed[].count` (facts.ts). A *hint* is a value
+ * from the state or from an earlier call that is worth trying as an argument.
  */
 import type { Outcome } from "../../base/rejection.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";

@@ -67,7 +67,10 @@ class PathProperties {
     marks[this.#count] = mark;
   }
 
-  /** `states` is the number of states. The first `initial` of them are the initial states. */
+  /**
+   * `states` is the number of states. The first `initial` of them are the initial states. `isExcused` says whether a timer that the search has
+   * stopped could still make the predicate true, so that a run which ends in this state is no violation.
+   */
   violation(
     states: number,
     initial: number,

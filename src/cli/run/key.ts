@@ -6,7 +6,7 @@ import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { lockDirectory } from "../../log/disk/directory-lock-node.ts";
-import { ensureDirectory, readManifest, refuseStrangers } from "../../log/disk/data-directory.ts";
+import { ensureDirectory, readManifest, refuseForeignFiles } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { claimParts, requireOwnFolder, partDirectory, readParts } from "../../node/discovery/parts-directory.ts";
 import { identityName, openIdentity } from "../../transport/identity-node.ts";
@@ -79,7 +79,7 @@ export async function nodeKey(path: string): Promise<{ readonly key: string; rea
   if (known !== "") return { key: known, isNew: false };
   const lock = await lockDirectory(directory);
   try {
-    if (readManifest(disk, directory) === null) refuseStrangers(disk, { path: directory, alsoOurs: [identityName] });
+    if (readManifest(disk, directory) === null) refuseForeignFiles(disk, { path: directory, alsoOurs: [identityName] });
     const isNew = !existsSync(join(directory, identityName));
     return { key: (await openIdentity(directory, undefined)).fingerprint, isNew };
   } finally {

@@ -6,6 +6,9 @@
  *
  * A node is responsible for the keys after its predecessor's, up to and including its own. Fingers only shorten routes:
  * about (1/2) log2 N hops among N nodes.
+ *
+ * A `Place` is a node's key with a ref to it. The message `look` returns a node's neighbours. `this.question(kind, place, "look")` sends it, and
+ * `answered` later gets the kind with the answer, or with undefined if that node is gone.
  */
 import { milliseconds, type Duration, Rejection, type Messages, type Outcome } from "maceken";
 import { isBetween, isUpTo, keyAfter, keyDigits, type Key } from "./key.ts";
@@ -126,6 +129,7 @@ export class Chord extends OverlayNode<ChordApi> implements ChordApi {
     if (founders[at]!.key === this.own.key) this.#found(founders, at);
   }
 
+  /** Makes this node a member of the initial ring, with the neighbours and fingers that follow from the list of founders. */
   #found(founders: Founders, at: number) {
     const place = (index: number): Place<ChordApi> =>
       this.placeOf(founders[(index + founders.length) % founders.length]!.node);
@@ -163,19 +167,20 @@ export class Chord extends OverlayNode<ChordApi> implements ChordApi {
     this.question("behind", owner as Place<ChordApi>, "look");
   }
 
-  #onBehind(place: Place<ChordApi>, told: Neighbours | undefined) {
-    const behind = told?.predecessor ?? place;
-    if (told === undefined) this.failedToJoin();
+  /** The lookup has found the successor of this node. The walk begins at that node's predecessor. */
+  #onBehind(place: Place<ChordApi>, neighbours: Neighbours | undefined) {
+    const behind = neighbours?.predecessor ?? place;
+    if (neighbours === undefined) this.failedToJoin();
     else this.question("walk", behind, "look");
   }
 
-  #onWalk(place: Place<ChordApi>, told: Neighbours | undefined) {
-    const successor = told?.successors[0];
-    if (told === undefined || successor === undefined) return this.failedToJoin();
+  #onWalk(place: Place<ChordApi>, neighbours: Neighbours | undefined) {
+    const successor = neighbours?.successors[0];
+    if (neighbours === undefined || successor === undefined) return this.failedToJoin();
     if (successor.key !== this.own.key && !isBetween(place.key, this.own.key, successor.key))
       return this.question("walk", successor, "look");
     this.predecessor = place;
-    this.successors = told.successors.filter(({ key }) => key !== this.own.key);
+    this.successors = neighbours.successors.filter(({ key }) => key !== this.own.key);
     this.joined();
     this.#onTime();
   }
@@ -193,6 +198,7 @@ export class Chord extends OverlayNode<ChordApi> implements ChordApi {
     return this.successors[0] ?? this.own;
   }
 
+  /** Begins a round of stabilisation. */
   #onTime() {
     if (!this.isMember || this.#isBusy) return;
     this.#isBusy = true;
@@ -207,28 +213,28 @@ export class Chord extends OverlayNode<ChordApi> implements ChordApi {
   }
 
   protected answered(kind: string, place: Place<ChordApi>, answer: unknown) {
-    const told = answer as Neighbours | undefined;
+    const neighbours = answer as Neighbours | undefined;
     switch (kind) {
       case "successor":
-        return this.#onSuccessor(place, told);
+        return this.#onSuccessor(place, neighbours);
       case "nearer":
-        if (told !== undefined) this.#adopt(place, told);
+        if (neighbours !== undefined) this.#adopt(place, neighbours);
         return this.#tellSuccessor();
       case "predecessor":
-        return this.#onPredecessor(place, told);
+        return this.#onPredecessor(place, neighbours);
       case "behind":
-        return this.#onBehind(place, told);
+        return this.#onBehind(place, neighbours);
       case "walk":
-        return this.#onWalk(place, told);
+        return this.#onWalk(place, neighbours);
       default:
-        return this.#onPresentFinger(place, told, Number(kind.slice("finger ".length)));
+        return this.#onPresentFinger(place, neighbours, Number(kind.slice("finger ".length)));
     }
   }
 
-  #onSuccessor(place: Place<ChordApi>, told: Neighbours | undefined) {
-    if (told === undefined) return this.#stabilize();
-    this.#adopt(place, told);
-    const nearer = told.predecessor;
+  #onSuccessor(place: Place<ChordApi>, neighbours: Neighbours | undefined) {
+    if (neighbours === undefined) return this.#stabilize();
+    this.#adopt(place, neighbours);
+    const nearer = neighbours.predecessor;
     if (nearer !== null && isBetween(this.own.key, nearer.key, place.key)) this.question("nearer", nearer, "look");
     else this.#tellSuccessor();
   }
@@ -255,12 +261,13 @@ export class Chord extends OverlayNode<ChordApi> implements ChordApi {
     }
   }
 
-  #onPredecessor(place: Place<ChordApi>, told: Neighbours | undefined) {
+  #onPredecessor(place: Place<ChordApi>, neighbours: Neighbours | undefined) {
     const candidate = this.#candidate;
     this.#candidate = null;
-    if (told === undefined && candidate !== null && this.predecessor?.key === place.key) this.#precede(candidate);
+    if (neighbours === undefined && candidate !== null && this.predecessor?.key === place.key) this.#precede(candidate);
   }
 
+  /** Accepts a new predecessor. */
   #precede(place: Place<ChordApi>) {
     this.predecessor = place;
     this.#isPredecessorGone = false;
@@ -288,11 +295,11 @@ export class Chord extends OverlayNode<ChordApi> implements ChordApi {
   }
 
   /** Most fingers are still right, and one question is enough to find out. */
-  #onPresentFinger(place: Place<ChordApi>, told: Neighbours | undefined, exponent: number) {
+  #onPresentFinger(place: Place<ChordApi>, neighbours: Neighbours | undefined, exponent: number) {
     const isRight =
-      told !== undefined &&
-      told.predecessor !== null &&
-      isUpTo(told.predecessor.key, this.#fingerKey(exponent), place.key);
+      neighbours !== undefined &&
+      neighbours.predecessor !== null &&
+      isUpTo(neighbours.predecessor.key, this.#fingerKey(exponent), place.key);
     if (!isRight) this.#lookUpFinger(exponent);
   }
 

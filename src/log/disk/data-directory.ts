@@ -28,7 +28,7 @@ export const partsName = "maceken.parts";
  * Files that a directory may contain and still count as empty: those that we create first, and those that file systems
  * put at their root.
  */
-const beginnings = new Set([temporaryName, probeName, ownerName, "lost+found"]);
+const allowedWhenEmpty = new Set([temporaryName, probeName, ownerName, "lost+found"]);
 /** Sockets of processes that use the directory, or used it when they were killed (shared-lock-node.ts). */
 export const lockFilePattern = /^maceken\.lock-(\d+)-(\d+)-[a-z0-9]+(\.new)?$/;
 
@@ -57,7 +57,7 @@ export interface DataDirectoryOptions {
 
 /** Creates the directory if it is missing, so that it can be locked. Errors: MK_DIRECTORY_UNUSABLE. */
 export function ensureDirectory(disk: Disk, path: string): void {
-  usable(path, () => {
+  withDirectoryErrors(path, () => {
     const kind = disk.kind(path);
     if (kind === null) disk.makeDirectory(path);
     else if (kind !== "directory") throw new MaceKenError("MK_DIRECTORY_UNUSABLE", `${path} is not a directory`);
@@ -66,7 +66,7 @@ export function ensureDirectory(disk: Disk, path: string): void {
 
 /** The manifest of a directory, or null if it has none. Changes nothing, so it is safe for inspection. */
 export function readManifest(disk: Disk, path: string): Manifest | null {
-  return usable(path, () => {
+  return withDirectoryErrors(path, () => {
     const manifestPath = pathIn(path, manifestName);
     if (disk.kind(manifestPath) === null) return null;
     const { format, manifest } = decodeManifest(disk, readWholeFile(disk, manifestPath));
@@ -94,15 +94,15 @@ export function openDataDirectory(disk: Disk, options: DataDirectoryOptions): Da
   ensureDirectory(disk, path);
   const manifest = readManifest(disk, path);
   if (manifest === null) {
-    refuseStrangers(disk, options);
-    return usable(path, () => {
+    refuseForeignFiles(disk, options);
+    return withDirectoryErrors(path, () => {
       const { salt, meta = new Uint8Array(0) } = options;
       const fresh: Manifest = { format: manifestFormat, name, salt: salt() >>> 0, born: false, meta };
       writeManifest(disk, path, fresh);
       return new DataDirectory(disk, path, fresh, true);
     });
   }
-  if (manifest.backup !== undefined) throw isBackup(path, manifest);
+  if (manifest.backup !== undefined) throw backupError(path, manifest);
   if (manifest.name !== name) {
     throw new MaceKenError(
       "MK_DIRECTORY_OTHER_NODE",
@@ -112,7 +112,7 @@ export function openDataDirectory(disk: Disk, options: DataDirectoryOptions): Da
       },
     );
   }
-  usable(path, () => {
+  withDirectoryErrors(path, () => {
     probe(disk, path);
     // Left by a restore that was interrupted after its last file was complete.
     if (disk.kind(pathIn(path, unfinishedName)) !== null) disk.unlink(pathIn(path, unfinishedName));
@@ -120,7 +120,8 @@ export function openDataDirectory(disk: Disk, options: DataDirectoryOptions): Da
   return new DataDirectory(disk, path, manifest, false);
 }
 
-export function isBackup(path: string, { name, backup }: Manifest): MaceKenError {
+/** The error for a backup that is used as a data directory. */
+export function backupError(path: string, { name, backup }: Manifest): MaceKenError {
   return new MaceKenError(
     "MK_DIRECTORY_BACKUP",
     `${path} is a backup of the node "${name}", made at its turn ${backup!.turn}`,
@@ -169,27 +170,27 @@ export class DataDirectory {
  * Refuses a directory with foreign files. Call it only for a directory without a manifest. Errors:
  * MK_DIRECTORY_FOREIGN, MK_LOG_DAMAGED, MK_COPY_UNFINISHED.
  */
-export function refuseStrangers(
+export function refuseForeignFiles(
   disk: Disk,
   { path, alsoOurs = [] }: Pick<DataDirectoryOptions, "path" | "alsoOurs">,
 ): void {
-  const names = usable(path, () => disk.list(path));
-  if (names.includes(unfinishedName)) throw unfinished(path);
+  const names = withDirectoryErrors(path, () => disk.list(path));
+  if (names.includes(unfinishedName)) throw unfinishedCopyError(path);
   const log = names.find(isLogFile);
   if (log !== undefined) throw damaged(manifestName, 0, `it is missing, but ${log} is there`);
-  const strange = names.filter((name) => !beginnings.has(name) && !isLockFile(name) && !alsoOurs.includes(name));
-  if (strange.length === 0) return;
-  const some = strange.slice(0, 3).join(", ") + (strange.length > 3 ? ", …" : "");
+  const foreign = names.filter((name) => !allowedWhenEmpty.has(name) && !isLockFile(name) && !alsoOurs.includes(name));
+  if (foreign.length === 0) return;
+  const some = foreign.slice(0, 3).join(", ") + (foreign.length > 3 ? ", …" : "");
   throw new MaceKenError(
     "MK_DIRECTORY_FOREIGN",
     `${path} is not empty and was not created by MaceKen: it contains ${some}`,
     {
-      details: { names: strange.slice(0, 20) },
+      details: { names: foreign.slice(0, 20) },
     },
   );
 }
 
-export function unfinished(path: string): MaceKenError {
+export function unfinishedCopyError(path: string): MaceKenError {
   return new MaceKenError(
     "MK_COPY_UNFINISHED",
     `${path} contains an incomplete copy: a backup or a restore was interrupted`,
@@ -204,7 +205,8 @@ function probe(disk: Disk, path: string): void {
   disk.unlink(probePath);
 }
 
-function usable<T>(path: string, action: () => T): T {
+/** Reports a DiskError of the action as MK_DIRECTORY_UNUSABLE. */
+function withDirectoryErrors<T>(path: string, action: () => T): T {
   try {
     return action();
   } catch (error) {

@@ -17,7 +17,7 @@ export interface TurnLogOptions {
   onDurable(lastTurn: number): void;
   /** The log has stopped for ever: nothing more becomes durable. Called once, possibly from within another call. */
   onFailed(error: MaceKenError): void;
-  /** Called when `reserved` changes. While it is false, the driver applies backpressure: it refuses new requests. */
+  /** Called with false when the log cannot reserve space to grow, and with true when it can again. In between, the driver refuses new requests. */
   onReserved?(reserved: boolean): void;
   /**
    * A number that only this directory has. It is part of every checksum, so that frames of another log, or bytes that a
@@ -44,6 +44,7 @@ export interface TurnLogCounters {
   blockingSyncs: number;
   /** The number of appends. */
   records: number;
+  /** The number of frames without turns that only say what is durable. */
   marks: number;
   /** Bytes of groups and marks, headers included. */
   bytesWritten: number;

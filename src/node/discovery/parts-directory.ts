@@ -18,7 +18,7 @@ import {
 import { dirname, join } from "node:path";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { validatePartCount, nameOfPart, partsDiffer } from "../../base/part.ts";
-import { partsName, readManifest, unfinished } from "../../log/disk/data-directory.ts";
+import { partsName, readManifest, unfinishedCopyError } from "../../log/disk/data-directory.ts";
 import { lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { manifestName, unfinishedName } from "../../log/disk/manifest.ts";
@@ -146,7 +146,7 @@ function make(directory: string, name: string, count: number): StoredParts {
   const temporary = `${path}.${Math.random().toString(36).slice(2)}.tmp`;
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
-    if (existsSync(join(directory, unfinishedName))) throw unfinished(directory);
+    if (existsSync(join(directory, unfinishedName))) throw unfinishedCopyError(directory);
     const stranger = readdirSync(directory).find((each) => !beginnings.test(each));
     if (stranger !== undefined)
       throw new MaceKenError("MK_DIRECTORY_FOREIGN", `${directory} has no node, but other files, such as ${stranger}`, {

@@ -9,19 +9,20 @@ import type { StoredQuestion } from "./find-stored.ts";
 import { findWaiting, type Searched } from "./find-waiting.ts";
 import { inSlices } from "./slices.ts";
 
-const waitingMs = 4_000;
+const waitingTimeoutMs = 4_000;
 /** This is shorter than the clients' timeout. */
-const storedMs = 12_000;
+const storedTimeoutMs = 12_000;
 const maxConcurrent = 4;
 
 export class Finder {
   readonly #node: Searched;
-  readonly #askPast: (question: StoredQuestion) => Promise<string>;
+  /** Asks the thread that reads a copy of the state from the log (past-thread.ts), so that the search delays no turn. */
+  readonly #askPastThread: (question: StoredQuestion) => Promise<string>;
   #running = 0;
 
-  constructor(node: Searched, askPast: (question: StoredQuestion) => Promise<string>) {
+  constructor(node: Searched, askPastThread: (question: StoredQuestion) => Promise<string>) {
     this.#node = node;
-    this.#askPast = askPast;
+    this.#askPastThread = askPastThread;
   }
 
   /** Errors: MK_HELD_BACK. */
@@ -32,8 +33,8 @@ export class Finder {
     try {
       const { kernel } = this.#node;
       const all = new Hits();
-      const parts = [this.#stored(word), findWaiting(this.#node, matchingWord(word), waitingMs)];
-      for (const part of await Promise.all(parts)) all.addAll(part);
+      const searches = [this.#stored(word), findWaiting(this.#node, matchingWord(word), waitingTimeoutMs)];
+      for (const findings of await Promise.all(searches)) all.addAll(findings);
       const peers: string[] = [];
       for (const name of peerNames(kernel)) {
         peers.push(name);
@@ -55,11 +56,11 @@ export class Finder {
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<never>((_, reject) => {
       const remedy = "Try again: the node keeps its copy of the state for a minute.";
-      const error = new MaceKenError("MK_HELD_BACK", `it takes longer than ${storedMs / 1000} s`, { remedy });
-      timer = setTimeout(() => reject(error), storedMs).unref();
+      const error = new MaceKenError("MK_HELD_BACK", `it takes longer than ${storedTimeoutMs / 1000} s`, { remedy });
+      timer = setTimeout(() => reject(error), storedTimeoutMs).unref();
     });
     try {
-      const asked = this.#askPast({ command: "find", word, durable: kernel.durable, outboxes });
+      const asked = this.#askPastThread({ command: "find", word, durable: kernel.durable, outboxes });
       return JSON.parse(await Promise.race([asked, late])) as Findings;
     } catch (error) {
       if (!(error instanceof MaceKenError)) throw error;

@@ -20,6 +20,7 @@ export function collectGarbage(): void {
   collector()();
 }
 
+/** By default the engine ends the process when several collections in a row free little. The driver applies backpressure instead. */
 let isNearlyFullAllowed = false;
 
 function sumOfOldSpaces(bytesOf: (space: HeapSpaceInfo) => number): number {
@@ -31,6 +32,8 @@ function sumOfOldSpaces(bytesOf: (space: HeapSpaceInfo) => number): number {
 let collectedProgramBytes = 0;
 
 /**
+ * Returns the bytes that the program uses before a node is loaded.
+ *
  * An earlier node of this process may have left much garbage. A collection for each start would be slow in a process with
  * many nodes, so there is one only if the heap has grown much since the last.
  */

@@ -12,7 +12,7 @@ import { Kernel } from "../../kernel/kernel.ts";
 import { noPeers } from "../../kernel/contract/kernel-options.ts";
 import { KernelLoader, readSnapshotBeginning, turnsIn } from "../../kernel/kernel-loader.ts";
 import { isUnfinished } from "../../log/reading/copy-directory.ts";
-import { readManifest, unfinished } from "../../log/disk/data-directory.ts";
+import { readManifest, unfinishedCopyError } from "../../log/disk/data-directory.ts";
 import { lockOwner } from "../../log/disk/directory-lock-node.ts";
 import { DiskError, type Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
@@ -43,7 +43,7 @@ export function requireDirectory(
   if (kind === null) throw new MaceKenError("MK_FILE_NOT_FOUND", `there is no directory ${path}`);
   if (kind !== "directory") throw new MaceKenError("MK_FILE_NOT_FOUND", `${path} is not a directory`);
   const manifest = readManifest(disk, directory);
-  if (manifest === null && isUnfinished(disk, directory)) throw unfinished(path);
+  if (manifest === null && isUnfinished(disk, directory)) throw unfinishedCopyError(path);
   if (manifest === null)
     throw new MaceKenError("MK_DIRECTORY_FOREIGN", `${path} is not a data directory of MaceKen`, {
       remedy: "Name the directory that `maceken run` was given with --data.",

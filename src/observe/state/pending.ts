@@ -33,20 +33,20 @@ export function pendingOf(state: NodeState, max: number): PendingReport {
   return {
     timers: soonestTimers(state, max),
     ...(suspended.count === 0 ? {} : { suspended }),
-    waiting: some(
+    waiting: firstOf(
       state.calls,
       max,
       ({ service, method, what }) =>
         service === null ? `a caller, for ${what}` : `${serviceName(service, state)}.${method}, for ${what}`,
       ({ promise }) => promise === undefined,
     ),
-    toItself: some(state.local, max, (message) =>
+    toItself: firstOf(state.local, max, (message) =>
       "request" in message
         ? requestText(message.request)
         : `outcome of call ${message.call}: ${formatValue(message.outcome)}`,
     ),
-    deferred: some(state.deferred, max, requestText),
-    effects: some(state.effects, max, ({ name, args }) => `${name}(${formatValueList(args)})`),
+    deferred: firstOf(state.deferred, max, requestText),
+    effects: firstOf(state.effects, max, ({ name, args }) => `${name}(${formatValueList(args)})`),
     deadLetters: state.dead.size,
   };
 }
@@ -56,7 +56,8 @@ function suspendedOf(state: NodeState, max: number): FirstOf {
   return { count, first: calls.map((call) => suspendedCallText(call).trimEnd().replaceAll("\n", "\n  ")) };
 }
 
-function some<T>(
+/** Counts the entries for which `counts` is true, and describes the first `max` of them. */
+function firstOf<T>(
   table: ReadonlyMap<unknown, T>,
   max: number,
   report: (entry: T) => string,

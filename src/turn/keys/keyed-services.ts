@@ -46,9 +46,11 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
   #unnamedType: ServiceClass | undefined;
 
   // The rest belongs to the running turn.
+  /** The keyed service to which new work belongs. Null while a named service runs, and undefined while code of any service may run. */
   owner: object | null | undefined = null;
   /** While a constructor runs: the work that it has started, before there is a service to which that could belong. */
   #unowned: Owned[] | undefined;
+  /** The service that this turn has made. */
   #newborn: Newborn | undefined;
   /** The service that is used for the first time since the restart. */
   #woken: object | undefined;
@@ -170,6 +172,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     else this.#wake(service);
   }
 
+  /** Enters a key, and runs its `restarted()` if this is its first use since the process began. */
   #wake(service: object): void {
     this.owner = service;
     this.#aspects.enter(service);
@@ -311,6 +314,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     this.undone();
   }
 
+  /** Forgets the running turn. */
   undone(): void {
     this.owner = null;
     this.#unowned = undefined;

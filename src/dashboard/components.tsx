@@ -4,7 +4,7 @@ import { useEffect, useId, useRef, useState } from "preact/hooks";
 import { askNode, AnsweredError, type Command } from "./ask.ts";
 import { announce } from "./announce.ts";
 
-export function Trouble({ error }: { readonly error: Error | undefined }) {
+export function ErrorMessage({ error }: { readonly error: Error | undefined }) {
   const { message, remedy } =
     error instanceof AnsweredError ? error : { message: "The node does not answer.", remedy: "" };
   useEffect(() => {
@@ -21,15 +21,15 @@ export function Trouble({ error }: { readonly error: Error | undefined }) {
 
 /** An inactive button uses `aria-disabled`, because `disabled` would take the focus away from it. */
 export function Button({
-  isOff = false,
-  isGrave = false,
+  isDisabled = false,
+  isIrreversible = false,
   about,
   onClick,
   children,
 }: {
-  readonly isOff?: boolean;
+  readonly isDisabled?: boolean;
   /** The action is irreversible. */
-  readonly isGrave?: boolean;
+  readonly isIrreversible?: boolean;
   /** The name for screen readers, if the visible label is not enough. */
   readonly about?: string;
   onClick(): void;
@@ -38,11 +38,11 @@ export function Button({
   return (
     <button
       type="button"
-      class={isGrave ? "grave" : ""}
+      class={isIrreversible ? "grave" : ""}
       aria-label={about}
-      aria-disabled={isOff || undefined}
+      aria-disabled={isDisabled || undefined}
       onClick={() => {
-        if (!isOff) onClick();
+        if (!isDisabled) onClick();
       }}
     >
       {children}
@@ -162,8 +162,8 @@ export function ActionButton({ action, done }: { readonly action: OperatorAction
     <>
       <Button
         about={`${label} ${about}`}
-        isOff={isBusy}
-        isGrave={warning !== undefined}
+        isDisabled={isBusy}
+        isIrreversible={warning !== undefined}
         onClick={() => (warning === undefined ? void act() : openPopup(popup))}
       >
         {label}
@@ -173,13 +173,13 @@ export function ActionButton({ action, done }: { readonly action: OperatorAction
         <Popup dialogRef={popup} title={`${label} ${about}?`} text={warning}>
           <p class="answers">
             <Button onClick={() => popup.current!.hidePopover()}>Leave it</Button>
-            <Button isGrave onClick={() => void act()}>
+            <Button isIrreversible onClick={() => void act()}>
               {label}
             </Button>
           </p>
         </Popup>
       )}
-      <Trouble error={error} />
+      <ErrorMessage error={error} />
     </>
   );
 }
