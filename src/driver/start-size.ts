@@ -2,6 +2,8 @@
  * Judges whether the next start would fit into this heap. A start needs memory for the program, for the last snapshot, and
  * for everything that turns have made since, even if they have dropped it again (heap/images/load-size.ts). A new snapshot
  * takes the last of these away. memory-guard.ts acts on the result.
+ *
+ * Limits are given as shares of the *margin*: the memory between the size at which requests are refused and the end of the heap.
  */
 import type { KernelView } from "../kernel/kernel-view.ts";
 import { criticalShare, distanceShare, type HeapLimits, inMargin, type Pressure } from "./heap-pressure.ts";

@@ -20,7 +20,7 @@ export class StandbyReads {
   /** The turn up to which volatile fields are up to date. */
   #turn = 0;
 
-  /** The loader must have loaded a state, and its `show` must have succeeded. */
+  /** The loader must have loaded a state, and have made it readable with `show()`. */
   constructor(given: Kernel, loader: KernelLoader) {
     const kernel = coreOf(given);
     this.#kernel = kernel;

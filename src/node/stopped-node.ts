@@ -33,7 +33,7 @@ interface OwnedLocation {
 }
 
 /** How long to wait for a database that has just answered. */
-const awayMs = 10_000;
+const databaseTimeoutMs = 10_000;
 
 export class StoppedNode {
   readonly #location: OwnedLocation;
@@ -144,7 +144,7 @@ async function ownDatabase(url: string, node: string): Promise<OwnedLocation> {
     const fails = async (): Promise<never> => {
       await Promise.race([
         new Promise<never>((_, reject) => log.whenLost(reject)),
-        delay(awayMs, undefined, { ref: false }),
+        delay(databaseTimeoutMs, undefined, { ref: false }),
       ]);
       throw new MaceKenError(
         "MK_DATABASE_UNAVAILABLE",

@@ -9,22 +9,23 @@ export function valueInCode(value: unknown): string | undefined {
   if (typeof value === "number") return Object.is(value, -0) ? "-0" : String(value);
   if (typeof value !== "object" || value === null)
     return typeof value === "symbol" || typeof value === "function" ? undefined : String(value);
-  if (Array.isArray(value)) return all(value, (parts) => `[${parts.join(", ")}]`);
+  if (Array.isArray(value)) return joinAll(value, (texts) => `[${texts.join(", ")}]`);
   if (value instanceof Map || value instanceof Set) {
     const kind = value instanceof Map ? "Map" : "Set";
-    return all([...value], (parts) => `new ${kind}([${parts.join(", ")}])`);
+    return joinAll([...value], (texts) => `new ${kind}([${texts.join(", ")}])`);
   }
   if (value instanceof Date) return `new Date(${value.getTime()})`;
   if (Object.getPrototypeOf(value) !== Object.prototype) return undefined;
   const entries = Object.entries(value);
   const names = entries.map(([name]) => (identifier.test(name) ? name : JSON.stringify(name)));
-  return all(
+  return joinAll(
     entries.map(([, each]) => each),
-    (parts) => (parts.length === 0 ? "{}" : `{ ${parts.map((part, at) => `${names[at]}: ${part}`).join(", ")} }`),
+    (texts) => (texts.length === 0 ? "{}" : `{ ${texts.map((text, at) => `${names[at]}: ${text}`).join(", ")} }`),
   );
 }
 
-function all(values: readonly unknown[], join: (parts: readonly string[]) => string): string | undefined {
-  const parts = values.map(valueInCode);
-  return parts.includes(undefined) ? undefined : join(parts as string[]);
+/** Undefined if one of the values cannot be written. */
+function joinAll(values: readonly unknown[], join: (texts: readonly string[]) => string): string | undefined {
+  const texts = values.map(valueInCode);
+  return texts.includes(undefined) ? undefined : join(texts as string[]);
 }

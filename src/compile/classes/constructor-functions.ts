@@ -52,7 +52,7 @@ export class ConstructorFunctions {
         if (this.#isConstructor(declaration, declaration["id"]?.name)) names.push(declaration["id"].name);
       } else if (declaration.type === "VariableDeclaration")
         for (const { id, init } of declaration["declarations"] as Node[])
-          if (id.type === "Identifier" && init !== null && this.#isMeant(bare(init), id.name)) names.push(id.name);
+          if (id.type === "Identifier" && init !== null && this.#isClassLike(bare(init), id.name)) names.push(id.name);
     }
     return names;
   }
@@ -61,7 +61,8 @@ export class ConstructorFunctions {
     return scope.type === "Program" || this.#wrappers.has(scope);
   }
 
-  #isMeant(value: Node, name: string): boolean {
+  /** Whether a variable with this initial value is a constructor function or a prototype. */
+  #isClassLike(value: Node, name: string): boolean {
     if (value.type === "FunctionExpression") return this.#isConstructor(value, name);
     const isObject = value.type === "ObjectExpression" || value["callee"]?.object?.name === "Object";
     return isObject && this.#prototypes.has(name);

@@ -28,13 +28,13 @@ const { directory } = workerData as { readonly directory: string };
 const maxTurns = 50;
 const maxFound = 100;
 const maxChangesPerTurn = 200;
-/** The last state is read again when it is older than this, and than ten times what reading it takes. */
+/** The newest state is cached for this time, or for ten times as long as reading it took if that is longer. */
 const freshMs = 3_000;
-/** If reading takes less than these, `maceken find` always gets the newest state, and also searches the last turns. */
+/** If the state is read within `state`, `maceken find` always reads the newest one. Within `turns`, it also searches the last turns. */
 const quickMs = { state: 5_000, turns: 1_500 };
 
 /** The state that was read last is cached, because an operator usually inspects several paths of it. */
-let known: (DirectoryState & { readonly turn: number | undefined; readonly staleAtMs: number }) | undefined;
+let cached: (DirectoryState & { readonly turn: number | undefined; readonly staleAtMs: number }) | undefined;
 let lastReadMs = 0;
 
 installRuntime();
@@ -57,7 +57,7 @@ parentPort!.on("message", ({ number, question }: { readonly number: number; read
 function answerTo(question: PastQuestion): unknown {
   if (question.command === "turns") return turnsUpTo(question.upTo);
   if (question.command === "find") {
-    if (lastReadMs < quickMs.state && (known?.kernel.view.executed ?? 0) < question.durable) known = undefined;
+    if (lastReadMs < quickMs.state && (cached?.kernel.view.executed ?? 0) < question.durable) cached = undefined;
     const state = stateAt(undefined);
     return findStored(directory, state, question, lastReadMs < quickMs.turns);
   }
@@ -70,16 +70,16 @@ function answerTo(question: PastQuestion): unknown {
 }
 
 function stateAt(turn: number | undefined): DirectoryState {
-  if (known !== undefined && known.turn === turn && performance.now() < known.staleAtMs) return known;
+  if (cached !== undefined && cached.turn === turn && performance.now() < cached.staleAtMs) return cached;
   // Two states may be more than there is memory for.
-  known = undefined;
+  cached = undefined;
   const beginMs = performance.now();
   const read = readDirectory(directory, turn);
   const endMs = performance.now();
   lastReadMs = endMs - beginMs;
   const staleAtMs = turn === undefined ? endMs + Math.max(freshMs, 10 * lastReadMs) : Infinity;
-  known = { ...read, turn, staleAtMs };
-  return known;
+  cached = { ...read, turn, staleAtMs };
+  return cached;
 }
 
 function turnsUpTo(upTo: number): TurnsFound {

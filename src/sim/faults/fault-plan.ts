@@ -9,7 +9,7 @@ import { powerOutcomes, type PowerOutcome } from "../machines/disk-faults.ts";
  * `operations`: how many more operations the process performs before it dies; default 0. `again`: the same for each of
  * the following recoveries; default: none dies.
  */
-interface Instants {
+interface CrashPoints {
   readonly operations?: number;
   readonly again?: readonly number[];
 }
@@ -24,13 +24,13 @@ interface Instants {
  * });
  */
 export type PlannedFault = { readonly atMs: number } & (
-  | ({ readonly kind: "crash"; readonly node: string; readonly downMs: number } & Instants)
+  | ({ readonly kind: "crash"; readonly node: string; readonly downMs: number } & CrashPoints)
   | ({
       readonly kind: "power loss";
       readonly node: string;
       readonly outcome: PowerOutcome;
       readonly downMs: number;
-    } & Instants)
+    } & CrashPoints)
   | { readonly kind: "move"; readonly node: string; readonly downMs: number }
   | { readonly kind: "pause" | "suspend"; readonly node: string; readonly ms: number }
   | { readonly kind: "clock jump"; readonly node: string; readonly byMs: number }
@@ -41,9 +41,11 @@ export type PlannedFault = { readonly atMs: number } & (
       readonly kind: "slow link" | "lossy link" | "clogged link" | "small reads";
       readonly from: string;
       readonly to: string;
+      /** In the order of the kinds: the latency in ms, the lost writes per thousand, the bytes per ms, or the largest read in bytes. */
       readonly amount: number;
       readonly ms: number;
     }
+  // Something that is no node connects to the port for peers, and sends random bytes.
   | { readonly kind: "stranger"; readonly node: string; readonly bytes: number }
   | { readonly kind: "slow disk"; readonly node: string; readonly slowness: number; readonly ms: number }
   | { readonly kind: "failed sync" | "failed write" | "failed read"; readonly node: string }
@@ -172,11 +174,11 @@ function drawFault(choices: ChoiceSource, kind: FaultKind, nodes: readonly strin
   const atMs = between(choices, 0, horizonMs, "plan");
   const node = oneOf(choices, nodes, "plan");
   const ms = between(choices, 0, horizonMs / 3, "plan");
-  const whole = (maxFaults: number): number => choices.choose(maxFaults, "plan");
+  const below = (limit: number): number => choices.choose(limit, "plan");
   const death = {
-    operations: whole(maxOperations),
+    operations: below(maxOperations),
     downMs: between(choices, 1, Math.min(5_000, horizonMs / 4), "plan"),
-    again: Array.from({ length: chance(choices, 400, "plan") ? 1 + whole(3) : 0 }, () => whole(80)),
+    again: Array.from({ length: chance(choices, 400, "plan") ? 1 + below(3) : 0 }, () => below(80)),
   };
   const pair = (): { from: string; to: string } => ({
     from: node,
@@ -216,19 +218,19 @@ function drawFault(choices: ChoiceSource, kind: FaultKind, nodes: readonly strin
     case "slow link":
       return { kind, atMs, ms, ...pair(), amount: between(choices, 1, 10_000, "plan") };
     case "lossy link":
-      return { kind, atMs, ms, ...pair(), amount: 50 + whole(500) };
+      return { kind, atMs, ms, ...pair(), amount: 50 + below(500) };
     case "clogged link":
       return { kind, atMs, ms, ...pair(), amount: between(choices, 0.05, 20, "plan") };
     case "small reads":
-      return { kind, atMs, ms, ...pair(), amount: 1 + whole(16) };
+      return { kind, atMs, ms, ...pair(), amount: 1 + below(16) };
     case "stranger":
-      return { kind, atMs, node, bytes: 1 + whole(5_000) };
+      return { kind, atMs, node, bytes: 1 + below(5_000) };
     case "slow disk":
       return { kind, atMs, ms, node, slowness: oneOf(choices, [10, 100, 2_000], "plan") };
     case "no space":
-      return { kind, atMs, ms, node, spareBytes: whole(40_000) };
+      return { kind, atMs, ms, node, spareBytes: below(40_000) };
     case "lost answers":
-      return { kind, atMs, ms, perMille: 100 + whole(500) };
+      return { kind, atMs, ms, perMille: 100 + below(500) };
     case "old backup":
     case "restored backup":
       return { kind, atMs, node, ageMs: ms };
@@ -239,12 +241,12 @@ function drawFault(choices: ChoiceSource, kind: FaultKind, nodes: readonly strin
 }
 
 /** A process that performs no more operations dies after this timeout. */
-const momentMs = 200;
+const crashTimeoutMs = 200;
 
 /** When the fault is over, in simulated ms. */
 export function endOfFault(fault: PlannedFault): number {
   const lasts = "ms" in fault ? fault.ms : "downMs" in fault ? fault.downMs : "ageMs" in fault ? fault.ageMs : 0;
-  return fault.atMs + lasts + momentMs;
+  return fault.atMs + lasts + crashTimeoutMs;
 }
 
 /** As text for people: `power loss at bank`. */

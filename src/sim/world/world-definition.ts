@@ -111,8 +111,8 @@ export interface WorldView {
   /** The names of all nodes. */
   readonly nodes: readonly string[];
   /**
-   * A key of a kind, as it was after the node's last turn: `service<Ticket>("desk/tickets", org, id)`. Undefined if the key does not
-   * exist. Errors: MK_WORLD_INVALID when the world has no such kind.
+   * A service, or a key of a kind, as it was after the node's last turn: `service<Ticket>("desk/tickets", org, id)`. Undefined if the key
+   * does not exist, or the node has departed or is not born yet. Errors: MK_WORLD_INVALID when the world has no such service or kind.
    */
   service<T>(address: Address, ...key: string[]): T | undefined;
   /**
