@@ -94,7 +94,7 @@ export function runJobs(max: number): number {
     const at = next;
     next += 4;
     count++;
-    (queue[at] as Waiter).settled(queue[at + 1] as boolean, queue[at + 2], queue[at + 3] as DurablePromise | null);
+    notify(queue[at] as Waiter, queue[at + 1] as boolean, queue[at + 2], queue[at + 3] as DurablePromise | null);
     if (next > 4096) {
       queue = queue.slice(next);
       next = 0;
@@ -105,6 +105,11 @@ export function runJobs(max: number): number {
     next = 0;
   }
   return count;
+}
+
+/** Takes the method from the waiter's class, because a frame may have a variable called `settled`. */
+export function notify(waiter: Waiter, ok: boolean, value: unknown, promise: DurablePromise | null): void {
+  (Object.getPrototypeOf(waiter) as Waiter).settled.call(waiter, ok, value, promise);
 }
 
 export interface Job {

@@ -35,6 +35,8 @@ function isFrame(source: object): source is CallFrame {
 /** The promises that a `Promise.all` or the like waits for, or the one promise that another follows. */
 export function childrenOf(source: object): (DurablePromise | null)[] {
   if (source instanceof DurablePromise) return [source];
+  // A function may have a variable called `parts`.
+  if (isFrame(source)) return [];
   const { parts } = source as { parts?: (DurablePromise | null)[] };
   return Array.isArray(parts) ? parts.slice() : [];
 }

@@ -15,7 +15,7 @@ import { DeadLetter, type NodeState, claim, ReplyState } from "./state/node-stat
 import { failFrame, formatCallFrame } from "./failures/outdated-frames.ts";
 import { DurablePromise, subscribe } from "../async/durable-promise.ts";
 import type { CallFrame } from "../async/call-frame.ts";
-import { takeJob, type Job } from "../async/ready-jobs.ts";
+import { notify, takeJob, type Job } from "../async/ready-jobs.ts";
 import { isOfUnloadedClass } from "../heap/classes/class-registry.ts";
 
 /** Records work that this turn has put back. `id`: of the timer, call or message to itself. `letter`: null for a cancelled call. */
@@ -111,7 +111,7 @@ export function postponeFunctions(turn: ActiveTurn): void {
   for (let job = takeJob(); job !== undefined; job = takeJob()) {
     const { waiter, ok, value, promise } = job;
     if (isOfUnloadedClass(waiter)) postpone(turn, job);
-    else waiter.settled(ok, value, promise);
+    else notify(waiter, ok, value, promise);
   }
   turn.work.demandCaught();
 }

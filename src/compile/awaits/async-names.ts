@@ -11,8 +11,17 @@ import type { Variable } from "../text/scopes.ts";
  */
 export const runtime = "__macekenBarrier.d";
 
-/** Fields that every frame has (async/call-frame.ts), and its prototype. */
-const frameFields: ReadonlySet<string> = new Set(["$at", "$result", "$awaits", "$this", "__proto__"]);
+/** Fields that every frame has (async/call-frame.ts), and what it inherits and cannot overwrite. */
+const frameFields: readonly string[] = [
+  "$at",
+  "$result",
+  "$awaits",
+  "$this",
+  "__proto__",
+  "$facts",
+  "passesTo",
+  "constructor",
+];
 
 export class AsyncNames {
   readonly frame: string;

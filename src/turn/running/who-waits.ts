@@ -3,11 +3,11 @@ import { firstWaiterOf, type DurablePromise } from "../../async/durable-promise.
 import type { Waiter } from "../../async/ready-jobs.ts";
 import { describeFrame, type SuspendedFunction } from "../../async/suspended-calls.ts";
 import type { NodeState, Origin } from "../state/node-state.ts";
-import type { SuspendedCall } from "../state/suspended-call.ts";
+import { SuspendedCall } from "../state/suspended-call.ts";
 
 type Frame = Waiter & { readonly $result: DurablePromise; readonly $this?: unknown };
 /** A waiter that may be a frame, or the end of a handler's call. */
-type Link = Waiter & Partial<Frame> & { readonly sender?: unknown; readonly what?: string };
+type Link = Waiter & Partial<Frame>;
 
 /** The first waiter of the promise, the first one of what that settles, and so on outwards. */
 function* waitersAbove(promise: DurablePromise): Iterable<Link> {
@@ -29,7 +29,7 @@ function* waitersAbove(promise: DurablePromise): Iterable<Link> {
 export function whoWaitsFor(promise: DurablePromise, services: ReadonlyMap<string, object>): string {
   let outermost: Frame | undefined;
   for (const waiter of waitersAbove(promise)) {
-    if (waiter.sender !== undefined) return waiter.what!;
+    if (waiter instanceof SuspendedCall) return waiter.what;
     if (waiter.$result !== undefined) outermost = waiter as Frame;
   }
   return outermost === undefined ? "a call that nobody awaits" : nameOf(outermost, services);
@@ -71,7 +71,6 @@ export function effectsAbove({ calls, effects }: NodeState, key: string): readon
 
 /** The origin of the suspended handler that waits for the promise; undefined if no handler does. */
 function originThatWaits(promise: DurablePromise): Origin | null | undefined {
-  for (const waiter of waitersAbove(promise))
-    if (waiter.sender !== undefined) return (waiter as unknown as SuspendedCall).origin;
+  for (const waiter of waitersAbove(promise)) if (waiter instanceof SuspendedCall) return waiter.origin;
   return undefined;
 }

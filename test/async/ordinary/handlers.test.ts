@@ -20,6 +20,15 @@ const working: readonly (readonly [what: string, handler: Handler, answer: unkno
     { body: 'return await this.turn.outside("echo", await this.turn.outside("echo", await this.later(1)));' },
     [[1]],
   ],
+  ...["settled", "passesTo", "constructor", "$facts", "sender", "what", "parts", "then"].map(
+    (name): [string, Handler, unknown] => [
+      `a variable called ${name}`,
+      {
+        body: `const ${name} = await Promise.allSettled([this.later(1)]); await this.later(); await this.turn.outside("echo", 1); return ${name}[0].value;`,
+      },
+      1,
+    ],
+  ),
   [
     "this.turn in a variable",
     { body: "const t = this.turn; await t.sleep(1000); await t.sleep(1000); return [t.self.service, t.sender.kind];" },
