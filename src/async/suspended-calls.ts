@@ -40,6 +40,8 @@ export function isSuspended(frame: object): boolean {
 /** The promises that a `Promise.all` or the like waits for, or the one promise that another follows. */
 export function childrenOf(source: object): (DurablePromise | null)[] {
   if (source instanceof DurablePromise) return [source];
+  // A function may have a variable called `parts`.
+  if (isFrame(source)) return [];
   const { parts } = source as { parts?: (DurablePromise | null)[] };
   return Array.isArray(parts) ? parts.slice() : [];
 }

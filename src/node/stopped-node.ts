@@ -8,7 +8,7 @@ import { delay } from "../base/timers-node.ts";
 import { findLog, type FoundLog } from "../driver/node-log.ts";
 import { KernelLoader } from "../kernel/kernel-loader.ts";
 import { StoppedKernel } from "../kernel/stopped-kernel.ts";
-import { isBackup, readManifest } from "../log/disk/data-directory.ts";
+import { backupError, readManifest } from "../log/disk/data-directory.ts";
 import type { Disk } from "../log/disk/disk.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
 import { SortedFiles } from "../log/sorted/sorted-files.ts";
@@ -34,7 +34,7 @@ interface OwnedLocation {
 }
 
 /** How long to wait for a database that has just answered. */
-const awayMs = 10_000;
+const databaseTimeoutMs = 10_000;
 
 export class StoppedNode {
   readonly #location: OwnedLocation;
@@ -124,7 +124,7 @@ export class StoppedNode {
 
 async function ownDirectory(path: string): Promise<OwnedLocation> {
   const manifest = readManifest(new NodeDisk(), path);
-  if (manifest?.backup !== undefined) throw isBackup(path, manifest);
+  if (manifest?.backup !== undefined) throw backupError(path, manifest);
   const { directory, end } = writeAsOwner(path);
   const lock = new RenewableLock(directory);
   const release = (): Promise<void> => lock.release().finally(end);
@@ -149,7 +149,7 @@ async function ownDatabase(url: string, node: string): Promise<OwnedLocation> {
     const fails = async (): Promise<never> => {
       await Promise.race([
         new Promise<never>((_, reject) => log.whenLost(reject)),
-        delay(awayMs, undefined, { ref: false }),
+        delay(databaseTimeoutMs, undefined, { ref: false }),
       ]);
       throw new MaceKenError(
         "MK_DATABASE_UNAVAILABLE",

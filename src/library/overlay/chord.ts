@@ -6,6 +6,9 @@
  *
  * A node is responsible for the keys after its predecessor's, up to and including its own. Fingers only shorten routes:
  * about (1/2) log2 N hops among N nodes.
+ *
+ * A `Place` is a node's key with a ref to it. The message `look` returns a node's neighbours. `this.question(kind, place, "look")` sends it, and
+ * `answered` later gets the kind with the answer, or with undefined if that node is gone.
  */
 import { milliseconds, type Duration, Rejection, type Messages, type Outcome } from "maceken";
 import { isBetween, isUpTo, keyAfter, keyDigits, type Key } from "./key.ts";
@@ -21,20 +24,20 @@ import { OverlayNode, type Hop } from "./overlay-node.ts";
  *   () => new Chord({ founders, successors: 4, periodMs: 30_000 }),
  * );
  */
-export interface ChordOptions {
+export interface ChordOptions<Time extends Duration = number> {
   /** The members that exist from the beginning: at least `successors` + 1. All other nodes join. */
   readonly founders: Founders;
   /** How many successors a node knows. One less of these neighbours may depart at once. Default 4. */
   readonly successors?: number | undefined;
   /** How often a node checks its neighbours in the ring. Default 30 s. */
-  readonly periodMs?: Duration | undefined;
+  readonly periodMs?: Time | undefined;
   /** How often one finger is looked up. Infinity: no fingers, so a route may be as long as the ring. Default 60 s. */
-  readonly fingerMs?: Duration | undefined;
+  readonly fingerMs?: Time | undefined;
   /**
    * A node that has not answered a question for this long is believed to be gone for good. Infinity: only nodes that
    * are declared gone are. Default 10 minutes.
    */
-  readonly goneAfterMs?: Duration | undefined;
+  readonly goneAfterMs?: Time | undefined;
 }
 
 /**
@@ -109,7 +112,13 @@ export class Chord extends OverlayNode<ChordApi> implements ChordApi {
   /** A node that says it is this node's predecessor, while the present one is asked whether it is still there. */
   #candidate: Place<ChordApi> | null = null;
 
-  constructor({ founders, successors = 4, periodMs = 30_000, fingerMs = 60_000, goneAfterMs = 600_000 }: ChordOptions) {
+  constructor({
+    founders,
+    successors = 4,
+    periodMs = 30_000,
+    fingerMs = 60_000,
+    goneAfterMs = 600_000,
+  }: ChordOptions<Duration>) {
     super(milliseconds(goneAfterMs));
     if (founders.length <= successors)
       throw new Rejection(`Chord with ${successors} successors begins with at least ${successors + 1} members`, {
@@ -120,6 +129,7 @@ export class Chord extends OverlayNode<ChordApi> implements ChordApi {
     if (founders[at]!.key === this.own.key) this.#found(founders, at);
   }
 
+  /** Makes this node a member of the initial ring, with the neighbours and fingers that follow from the list of founders. */
   #found(founders: Founders, at: number) {
     const place = (index: number): Place<ChordApi> =>
       this.placeOf(founders[(index + founders.length) % founders.length]!.node);
@@ -157,19 +167,20 @@ export class Chord extends OverlayNode<ChordApi> implements ChordApi {
     this.question("behind", owner as Place<ChordApi>, "look");
   }
 
-  #onBehind(place: Place<ChordApi>, told: Neighbours | undefined) {
-    const behind = told?.predecessor ?? place;
-    if (told === undefined) this.failedToJoin();
+  /** The lookup has found the successor of this node. The walk begins at that node's predecessor. */
+  #onBehind(place: Place<ChordApi>, neighbours: Neighbours | undefined) {
+    const behind = neighbours?.predecessor ?? place;
+    if (neighbours === undefined) this.failedToJoin();
     else this.question("walk", behind, "look");
   }
 
-  #onWalk(place: Place<ChordApi>, told: Neighbours | undefined) {
-    const successor = told?.successors[0];
-    if (told === undefined || successor === undefined) return this.failedToJoin();
+  #onWalk(place: Place<ChordApi>, neighbours: Neighbours | undefined) {
+    const successor = neighbours?.successors[0];
+    if (neighbours === undefined || successor === undefined) return this.failedToJoin();
     if (successor.key !== this.own.key && !isBetween(place.key, this.own.key, successor.key))
       return this.question("walk", successor, "look");
     this.predecessor = place;
-    this.successors = told.successors.filter(({ key }) => key !== this.own.key);
+    this.successors = neighbours.successors.filter(({ key }) => key !== this.own.key);
     this.joined();
     this.#onTime();
   }
@@ -187,6 +198,7 @@ export class Chord extends OverlayNode<ChordApi> implements ChordApi {
     return this.successors[0] ?? this.own;
   }
 
+  /** Begins a round of stabilisation. */
   #onTime() {
     if (!this.isMember || this.#isBusy) return;
     this.#isBusy = true;
@@ -201,28 +213,28 @@ export class Chord extends OverlayNode<ChordApi> implements ChordApi {
   }
 
   protected answered(kind: string, place: Place<ChordApi>, answer: unknown) {
-    const told = answer as Neighbours | undefined;
+    const neighbours = answer as Neighbours | undefined;
     switch (kind) {
       case "successor":
-        return this.#onSuccessor(place, told);
+        return this.#onSuccessor(place, neighbours);
       case "nearer":
-        if (told !== undefined) this.#adopt(place, told);
+        if (neighbours !== undefined) this.#adopt(place, neighbours);
         return this.#tellSuccessor();
       case "predecessor":
-        return this.#onPredecessor(place, told);
+        return this.#onPredecessor(place, neighbours);
       case "behind":
-        return this.#onBehind(place, told);
+        return this.#onBehind(place, neighbours);
       case "walk":
-        return this.#onWalk(place, told);
+        return this.#onWalk(place, neighbours);
       default:
-        return this.#onPresentFinger(place, told, Number(kind.slice("finger ".length)));
+        return this.#onPresentFinger(place, neighbours, Number(kind.slice("finger ".length)));
     }
   }
 
-  #onSuccessor(place: Place<ChordApi>, told: Neighbours | undefined) {
-    if (told === undefined) return this.#stabilize();
-    this.#adopt(place, told);
-    const nearer = told.predecessor;
+  #onSuccessor(place: Place<ChordApi>, neighbours: Neighbours | undefined) {
+    if (neighbours === undefined) return this.#stabilize();
+    this.#adopt(place, neighbours);
+    const nearer = neighbours.predecessor;
     if (nearer !== null && isBetween(this.own.key, nearer.key, place.key)) this.question("nearer", nearer, "look");
     else this.#tellSuccessor();
   }
@@ -249,12 +261,13 @@ export class Chord extends OverlayNode<ChordApi> implements ChordApi {
     }
   }
 
-  #onPredecessor(place: Place<ChordApi>, told: Neighbours | undefined) {
+  #onPredecessor(place: Place<ChordApi>, neighbours: Neighbours | undefined) {
     const candidate = this.#candidate;
     this.#candidate = null;
-    if (told === undefined && candidate !== null && this.predecessor?.key === place.key) this.#precede(candidate);
+    if (neighbours === undefined && candidate !== null && this.predecessor?.key === place.key) this.#precede(candidate);
   }
 
+  /** Accepts a new predecessor. */
   #precede(place: Place<ChordApi>) {
     this.predecessor = place;
     this.#isPredecessorGone = false;
@@ -282,11 +295,11 @@ export class Chord extends OverlayNode<ChordApi> implements ChordApi {
   }
 
   /** Most fingers are still right, and one question is enough to find out. */
-  #onPresentFinger(place: Place<ChordApi>, told: Neighbours | undefined, exponent: number) {
+  #onPresentFinger(place: Place<ChordApi>, neighbours: Neighbours | undefined, exponent: number) {
     const isRight =
-      told !== undefined &&
-      told.predecessor !== null &&
-      isUpTo(told.predecessor.key, this.#fingerKey(exponent), place.key);
+      neighbours !== undefined &&
+      neighbours.predecessor !== null &&
+      isUpTo(neighbours.predecessor.key, this.#fingerKey(exponent), place.key);
     if (!isRight) this.#lookUpFinger(exponent);
   }
 
