@@ -58,6 +58,12 @@ export interface SortedReader {
 /** Thrown by a `SortedReader`. It is no Error, because a stack would cost more than the read. */
 export class NotCached {}
 
+/**
+ * For the error of a damaged block: the last key that the block may have had. It is no field of the error, because callers get to see
+ * those, and the key may be another customer's.
+ */
+export const lastDamagedKeys = new WeakMap<object, string>();
+
 /** Merges files that are neighbours in the state's list into one. */
 export interface SortedMerge {
   /** The newest first. */

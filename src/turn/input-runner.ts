@@ -84,7 +84,7 @@ export class InputRunner {
       case "request":
         turn.accepts = input.accepts;
         turn.mustRead = input.mustRead ?? false;
-        return this.#request(turn, consume(turn, input, settledCall)!);
+        return this.#request(turn, this.#withOwnArguments(turn, consume(turn, input, settledCall)!));
       case "deferred":
         return this.#request(turn, consume(turn, input, settledCall)!, input.id);
       case "local":
@@ -103,6 +103,18 @@ export class InputRunner {
       case "unusable":
         return undefined;
     }
+  }
+
+  /**
+   * A handler that reads a list or a copy of a sleeper may be undone and run again, after it has changed its arguments. The heap undoes
+   * that for stored messages, and those of peers are decoded again. A request from outside is kept as it is, so the handler gets a copy.
+   */
+  #withOwnArguments({ state }: ActiveTurn, request: RequestMessage): RequestMessage {
+    if (request.origin.kind !== "external") return request;
+    const { service, args } = request;
+    const mayRunAgain = state.lists !== undefined || (state.sleep !== undefined && !state.keyed?.has(service));
+    if (!mayRunAgain || args.every((value) => typeof value !== "object")) return request;
+    return { ...request, args: ownCopy(args) };
   }
 
   /** Work of a key that is being erased does not run. Returns whether the input was such work, and is gone now. */

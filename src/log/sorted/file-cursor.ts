@@ -2,6 +2,8 @@
  * A position in one sorted file, which moves forwards or backwards through the two levels of the index. Blocks come from a
  * `BlockSource`: the cache for lookups (cached-file.ts), or a read-ahead buffer for whole files (sequential-file.ts).
  */
+import { MaceKenError } from "../../base/error.ts";
+import { lastDamagedKeys } from "../../base/sorted-files.ts";
 import { BlockEntry, entryCount, entryKinds, lowerBound } from "./block-format.ts";
 import { readPointer, type FilePointer } from "./file-format.ts";
 import { KeyBytes } from "./key-bytes.ts";
@@ -118,14 +120,30 @@ export class FileCursor<Source extends BlockSource = BlockSource> {
   }
 
   #index(): Uint8Array {
-    if (this.#indexBlock.isEvicted) this.#indexBlock = this.source.index(this.#indexPointer);
+    try {
+      if (this.#indexBlock.isEvicted) this.#indexBlock = this.source.index(this.#indexPointer);
+    } catch (error) {
+      if (error instanceof MaceKenError) lastDamagedKeys.set(error, keyAt(this.source.top(), this.#topSlot));
+      throw error;
+    }
     return this.#indexBlock.bytes;
   }
 
   #data(): Uint8Array {
-    if (this.#dataBlock.isEvicted) this.#dataBlock = this.source.data(this.#dataPointer);
+    try {
+      if (this.#dataBlock.isEvicted) this.#dataBlock = this.source.data(this.#dataPointer);
+    } catch (error) {
+      if (error instanceof MaceKenError) lastDamagedKeys.set(error, keyAt(this.#index(), this.#indexSlot));
+      throw error;
+    }
     return this.#dataBlock.bytes;
   }
+}
+
+function keyAt(index: Uint8Array, slot: number): string {
+  const key = new KeyBytes();
+  indexEntry.locate(index, slot).readKey(index, key);
+  return key.decode();
 }
 
 function hasSlot(block: Uint8Array, slot: number): boolean {

@@ -2,7 +2,15 @@
  * Reads the sorted files of a directory: lookups, scans, and prefetching for both. It needs no open log, writes nothing, and
  * does nothing until the first read. Its memory is the block cache, and the top index of each file.
  */
-import type { KeyRange, SortedFileId, SortedMerge, SortedRead, SortedReader } from "../../base/sorted-files.ts";
+import { MaceKenError } from "../../base/error.ts";
+import {
+  lastDamagedKeys,
+  type KeyRange,
+  type SortedFileId,
+  type SortedMerge,
+  type SortedRead,
+  type SortedReader,
+} from "../../base/sorted-files.ts";
 import { DiskError, type Disk } from "../disk/disk.ts";
 import { logFailure } from "../disk/log-error.ts";
 import { entryCount, lowerBound } from "./block-format.ts";
@@ -71,11 +79,13 @@ export class SortedFiles implements SortedReader {
       let entry: [string, Uint8Array];
       // Other reads may have run since the last entry.
       this.#files.mode = mayDefer ? "mayDefer" : "block";
+      let found: ReturnType<RangeScan["next"]>;
       try {
-        const found = scan.next();
+        found = scan.next();
         if (found === undefined) return;
         entry = [found.key, found.cursor.source.valueAt(found.cursor)];
       } catch (error) {
+        if (found !== undefined && error instanceof MaceKenError) lastDamagedKeys.set(error, found.key);
         throw asLogError(error);
       }
       yield entry;

@@ -7,11 +7,11 @@ import { formatName } from "../../base/service-key.ts";
 import type { TurnExecutor } from "../../turn/executor.ts";
 import { isUpkeep } from "../../turn/keys/upkeep.ts";
 import { decodeCount, type DeletedRows } from "../../turn/lists/row-counts.ts";
-import { copiedRowsKey, countKeyOf, isRowKey, rowInEntry, rowPrefix } from "../../turn/lists/row-entries.ts";
+import { copiedRowsKey, countKeyOf, isRowKey, rowInEntry, rowKey, rowPrefix } from "../../turn/lists/row-entries.ts";
 import { areSameRows, groupOfRow, rowsIn, storedRowsOf } from "../../turn/lists/row-format.ts";
 import type { RowSource } from "../../turn/running/turn-keys.ts";
 import { decodeTexts } from "../../turn/sorted/sleeper-format.ts";
-import type { NumberedRows, RowTable } from "../../turn/state/key-tables.ts";
+import type { NumberedRows, RowTable, StoredList } from "../../turn/state/key-tables.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { afterAll } from "../../turn/state/sorted-texts.ts";
 import { runTrapped } from "../time/turn-traps.ts";
@@ -75,9 +75,13 @@ function hasRightEntries(state: NodeState, table: NumberedRows, deleted: Deleted
 }
 
 /** The rows that sleepers, or in a copy the keys of another part, have in the sorted files. */
-function rowsOnDisk(state: NodeState, { table }: NumberedRows): RowTable {
+function rowsOnDisk(state: NodeState, { table, hasWithdrawnRows }: NumberedRows & Partial<StoredList>): RowTable {
   const found: RowTable = new Map();
-  for (const { name, rows } of sleepersOf(state)) if (rows.has(table)) found.set(name, rows.get(table)!);
+  const live = hasWithdrawnRows && new Map(rowEntriesOf(state));
+  for (const { name, rows } of sleepersOf(state)) {
+    const [first] = rowsIn(rows.get(table));
+    if (first !== undefined && live?.has(rowKey(table, first)) !== false) found.set(name, rows.get(table)!);
+  }
   const prefix = copiedRowsKey(table, "");
   for (const [key, value] of rowEntriesOf(state))
     if (key.startsWith(prefix)) found.set(key.slice(prefix.length), storedRowsOf(decodeTexts(value))!);

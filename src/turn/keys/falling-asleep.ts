@@ -267,7 +267,7 @@ export class FallingAsleep {
       for (const request of requests) leaveHeap(state, request);
       if (timerEntry < timersFrom) timersFrom = timerEntry;
       state.keyed!.delete(name);
-      rowsFallAsleep(state, name, header.rows);
+      rowsFallAsleep(state, name);
       for (const root of roots) {
         if (root instanceof TimerState) state.timers.delete(root.id);
         else if (root instanceof SuspendedCall) state.suspended!.delete(root);

@@ -9,6 +9,7 @@ import { formatName, isPathName, keyOfName, shardName } from "../../base/service
 import { appended } from "../../base/short-list.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
+import { completeGroup, watchGroup } from "../../heap/loading/group-reader.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import type { ServiceClass } from "../../service/messages.ts";
@@ -32,7 +33,8 @@ import { beginErasure, eraseKey } from "./erasing.ts";
 import { KeyIndexes } from "./key-indexes.ts";
 import { Newborn, requireCreating } from "./newborn.ts";
 import { adoptPromises, ownerOf, ownerOfCall } from "./promise-owners.ts";
-import { scheduleErasure } from "./upkeep.ts";
+import { scheduleErasure, wakeLater } from "./upkeep.ts";
+import type { Sleeper } from "../sorted/sleeper-format.ts";
 import { Sleepers } from "../sorted/sleepers.ts";
 import type { SortedStore } from "../sorted/sorted-store.ts";
 import type { WaitingReplies } from "../running/waiting-replies.ts";
@@ -49,6 +51,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
   readonly #sleepers: Sleepers;
   readonly #sleeping: SleepingKeys;
   readonly #hasSleepingKeys: boolean;
+  readonly #askedToUpgrade = new Set<string>();
   /** The class of the service that `keyed(make)` made last. */
   #unnamedType: ServiceClass | undefined;
 
@@ -163,6 +166,28 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     const root = erasureOf(turn.state, this.kinds, name);
     if (root === undefined) this.#sleeping.wake(turn, name);
     else eraseKey(turn, this.indexes, name, root);
+  }
+
+  wakeInBatch(turn: ActiveTurn, name: string): void {
+    this.#sleeping.wake(turn, name);
+    this.owner = null;
+  }
+
+  upgradeLater(turn: ActiveTurn, name: string): boolean {
+    if (this.#askedToUpgrade.delete(name)) return false;
+    this.#askedToUpgrade.add(name);
+    wakeLater(turn, name);
+    return true;
+  }
+
+  copyOf(turn: ActiveTurn, sleeper: Sleeper): object {
+    const group = this.#sleepers.load(sleeper, { decodes: true });
+    const service = group.roots[0]!;
+    noteKeyed(service, sleeper.name);
+    this.#sleepers.groups.findOutdated(group, turn.state.constructed)?.bringUpToDate();
+    completeGroup(group);
+    watchGroup(group);
+    return service;
   }
 
   nameOfCopy(service: object): string | undefined {
@@ -366,6 +391,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     for (const woken of this.#sleeping.woken ?? []) {
       for (const reply of woken.replies) replies.loaded(reply);
       this.#noteUse(woken.name);
+      this.#askedToUpgrade.delete(woken.name);
     }
   }
 

@@ -38,7 +38,7 @@ export function rebuildAfterChanges(turn: ActiveTurn, keys: KeyedServices, why: 
     const reason = why === "upgraded" ? "its class has `upgraded`" : "the upgrade has continued suspended calls";
     const { rebuild } = turn.state.lists!.get(list.id)!;
     const hasJustBegun = rebuild?.after === "" && rebuild.ahead.size === 0;
-    if (!hasJustBegun) keys.lists.rebuild.begin(turn, list, reason);
+    if (!hasJustBegun) keys.lists.rebuild.begin(turn, list, reason, why === "upgraded");
   }
 }
 

@@ -32,6 +32,17 @@ export function sendToFirstPart(turn: ActiveTurn, [method, ...args]: CopyMessage
   void turn.send(new MethodAddress(`${turn.ownNode}/${upkeepService}`, method), args);
 }
 
+/** Tells part 0 the rows of a key, if it collects those of this list. */
+export function replicateRows(
+  turn: ActiveTurn,
+  id: string,
+  list: StoredList,
+  name: string,
+  rows: StoredRows | undefined,
+): void {
+  if (isReplicated(turn.state, list)) sendToFirstPart(turn, ["rows", id, turn.state.part!.index, name, rows]);
+}
+
 /** In part 0. A message about a list that it does not have is dropped, because it asks again when it gets the list. */
 export function receiveCopy(turn: ActiveTurn, store: SortedStore, message: CopyMessage): void {
   const { state, outputs } = turn;

@@ -3,26 +3,21 @@
  * batch of keys each, in the order of their names. The progress is stored, so a crash is only a delay. An owner whose list
  * somebody wants to read goes first.
  */
-import { MaceKenError, stackOf } from "../../base/error.ts";
 import { hash53 } from "../../base/hash.ts";
-import { upkeepService } from "../../base/service-key.ts";
 import { Writer } from "../../codec/writer.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import { type DeclaredList, prefixBelow } from "../../service/kinds.ts";
+import type { DeclaredList } from "../../service/kinds.ts";
 import type { ListDefinition } from "../../service/list.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { mustWait } from "../running/postponing.ts";
+import { waitUntilReady } from "../running/postponing.ts";
 import type { Rebuild, StoredList } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { afterAll } from "../state/sorted-texts.ts";
 import { isReplicated, planRequests, sendRequests, sendToFirstPart, startWithEmptyCopies } from "./global-rows.ts";
-import { batchCost, costOfKey } from "./batches.ts";
+import { findChangedLists } from "./list-samples.ts";
+import { RebuildBatch } from "./rebuild-batch.ts";
 import { newTable, tablesOf } from "./row-entries.ts";
-import { areSameRows, computeRows, type ListedKey, rowsIn } from "./row-format.ts";
 import { storedList, type StoredLists } from "./stored-lists.ts";
-
-/** At each start, the rows of this many keys of each list are compared with the function, whose helpers may have changed. */
-const sampleSize = 1_000;
 
 export class ListRebuild {
   readonly #lists: StoredLists;
@@ -74,40 +69,19 @@ export class ListRebuild {
 
   /** At the end of that turn. Errors: MK_LIST_FAILED if a function that is new in this process throws. */
   checkSamples(turn: ActiveTurn): void {
-    for (const list of this.#lists.kinds.lists.values())
-      if (this.#sampleDiffers(turn, list)) this.begin(turn, list, "its function returns other rows than are stored");
-  }
-
-  /** During a rebuild only the keys count that it has already done, because it will not come back to them. */
-  #sampleDiffers(turn: ActiveTurn, list: DeclaredList): boolean {
-    const { rows, rebuild } = storedList(turn.state, list.id);
-    const names = this.#lists.names.awake;
-    const stride = Math.ceil(names.count(list.kind) / sampleSize);
-    let differs = false;
-    let at = 0;
-    for (const name of names.all(list.kind)) {
-      const key = at++ % stride === 0 ? this.#lists.keyOf(turn.state, name) : undefined;
-      if (key === undefined) continue;
-      const isDone = rebuild === undefined || name <= rebuild.after || isDoneAhead(list, rebuild, key);
-      try {
-        const computed = computeRows(turn, list, key);
-        differs ||= isDone && !areSameRows(computed, rows.get(name));
-      } catch (error) {
-        if (!(error instanceof MaceKenError) || this.#edited.has(list)) throw error;
-        // The rebuild reports the key. A function that has been running before must not keep the node from starting.
-        differs ||= isDone;
-      }
-    }
-    return differs;
+    for (const kind of this.#lists.kinds.all.values())
+      for (const list of kind.lists.length === 0 ? [] : findChangedLists(turn, this.#lists, kind, this.#edited))
+        this.begin(turn, list, "its function returns other rows than are stored");
   }
 
   /** Starts the rebuild of a list, or starts it again. The caller makes sure that `step` is called. */
-  begin(turn: ActiveTurn, list: DeclaredList, reason: string): void {
+  begin(turn: ActiveTurn, list: DeclaredList, reason: string, isForUpgrade = false): void {
     const stored = storedList(turn.state, list.id);
     const keys = this.#lists.names.count(list.kind);
+    const hasRightRows = isForUpgrade && (stored.rebuild === undefined || stored.rebuild.isForUpgrade === true);
     if (stored.hasFailed === true) delete touch(stored).hasFailed;
     if (keys === 0 && !isReplicated(turn.state, stored)) return;
-    touch(stored).rebuild = { reason, after: "", ahead: new Map() };
+    touch(stored).rebuild = { reason, after: "", ahead: new Map(), ...(hasRightRows && { isForUpgrade: true }) };
     const message = `the list ${list.id} is rebuilt from ${keys === 1 ? "1 key" : `${keys} keys`}, because ${reason}`;
     if (keys > 0) turn.outputs.note({ level: "info", message, fields: undefined });
   }
@@ -119,15 +93,10 @@ export class ListRebuild {
     const { rebuild } = storedList(state, list.id);
     if (rebuild === undefined) return true;
     if (prefix === "") return false;
-    const [next] = this.#keysLeft(list, rebuild, prefix);
+    const [next] = this.#lists.names.withPrefix(list.kind, prefix, doneUpTo(rebuild, prefix), () => {});
     if (next === undefined) return true;
     this.#wanted.set(list, (this.#wanted.get(list) ?? new Set<string>()).add(prefix));
     return false;
-  }
-
-  #keysLeft(list: DeclaredList, { after, ahead }: Rebuild, prefix: string): Iterable<string> {
-    const afterOfOwner = ahead.get(prefix) ?? "";
-    return this.#lists.names.withPrefix(list.kind, prefix, afterOfOwner > after ? afterOfOwner : after);
   }
 
   hasWork({ lists }: NodeState): boolean {
@@ -139,6 +108,7 @@ export class ListRebuild {
   /** Does one turn's share of the work. */
   step(turn: ActiveTurn): void {
     const { state } = turn;
+    if (turn.ports.isCrowded?.() === true) throw waitUntilReady(turn, { kind: "room" });
     for (const [id, stored] of state.lists ?? []) if (stored.partsToAsk !== undefined) sendRequests(turn, id, stored);
     for (const [list, prefixes] of this.#wanted) {
       const { rebuild } = storedList(state, list.id);
@@ -153,7 +123,7 @@ export class ListRebuild {
   }
 
   #stepOfOwner(turn: ActiveTurn, list: DeclaredList, rebuild: Rebuild, prefix: string): void {
-    const last = this.#rebuildBatch(turn, list, this.#keysLeft(list, rebuild, prefix));
+    const last = new RebuildBatch(turn, this.#lists, list).run(prefix, doneUpTo(rebuild, prefix));
     rebuild.ahead.set(prefix, last ?? afterAll);
     // An owner that is not done goes to the end, so that a large one does not hold up the small ones.
     const prefixes = this.#wanted.get(list)!;
@@ -167,7 +137,7 @@ export class ListRebuild {
     const stored = storedList(state, list.id);
     const part = isReplicated(state, stored) ? state.part!.index : undefined;
     if (part !== undefined && rebuild.after === "") sendToFirstPart(turn, ["begin", list.id, part, stored.source]);
-    const last = this.#rebuildBatch(turn, list, this.#keysLeft(list, rebuild, ""));
+    const last = new RebuildBatch(turn, this.#lists, list).run("", rebuild.after);
     if (last !== undefined) {
       touch(rebuild).after = last;
       return;
@@ -176,54 +146,12 @@ export class ListRebuild {
     turn.outputs.endsPostponement = true;
     if (part !== undefined) sendToFirstPart(turn, ["end", list.id, part]);
   }
-
-  /** Writes the rows of the first of these keys. Returns the name of the last one that it has done, or undefined if none is left. */
-  #rebuildBatch(turn: ActiveTurn, list: DeclaredList, names: Iterable<string>): string | undefined {
-    turn.ports.watch?.begins(upkeepService, `rebuild ${list.id}`);
-    const failures: MaceKenError[] = [];
-    let cost = 0;
-    let last: string | undefined;
-    for (const name of names) {
-      turn.ports.rebuilds?.({ list: list.id, name });
-      cost += costOfKey(this.#rebuildKey(turn, list, name, failures));
-      if (cost < batchCost) continue;
-      last = name;
-      break;
-    }
-    turn.ports.rebuilds?.(undefined);
-    if (failures.length > 0) noteFailures(turn, list, failures);
-    return last;
-  }
-
-  /** Returns the number of rows. A key for which the function fails gets none, so that one key does not keep the whole list from its readers. */
-  #rebuildKey(turn: ActiveTurn, list: DeclaredList, name: string, failures: MaceKenError[]): number {
-    try {
-      const key = this.#lists.keyOf(turn.state, name);
-      const rows = key && computeRows(turn, list, key);
-      this.#lists.write(turn, list, name, rows, true);
-      return rowsIn(rows).length;
-    } catch (error) {
-      if (!(error instanceof MaceKenError) || mustWait(error)) throw error;
-      failures.push(error);
-      this.#lists.write(turn, list, name, undefined);
-      return 0;
-    }
-  }
 }
 
-/** Whether a reader has moved the key's owner to the front, and the rebuild has come past the key there. */
-function isDoneAhead({ kind, isGlobal }: DeclaredList, { ahead }: Rebuild, { name, params }: ListedKey): boolean {
-  return !isGlobal && name <= (ahead.get(prefixBelow(kind, params[0]!)) ?? "");
-}
-
-function noteFailures({ state, outputs }: ActiveTurn, list: DeclaredList, failures: readonly MaceKenError[]): void {
-  touch(storedList(state, list.id)).hasFailed = true;
-  const missing = failures.length === 1 ? "This key is" : `This key and ${failures.length - 1} more are`;
-  outputs.note({
-    level: "error",
-    message: `${String(failures[0])}. ${missing} missing from the list until the function is repaired`,
-    fields: { stack: stackOf(failures[0]) },
-  });
+/** The name up to which the keys with this prefix are done. */
+function doneUpTo({ after, ahead }: Rebuild, prefix: string): string {
+  const afterOfOwner = ahead.get(prefix) ?? "";
+  return afterOfOwner > after ? afterOfOwner : after;
 }
 
 /** A hash of the text of a list's function. White space does not count, so that a formatter starts no rebuild. */

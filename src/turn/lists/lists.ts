@@ -4,6 +4,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { formatName } from "../../base/service-key.ts";
+import { isPersistent } from "../../heap/objects/mark.ts";
 import { type DeclaredList, type KindKey, type Kinds, prefixBelow } from "../../service/kinds.ts";
 import type { ListDefinition } from "../../service/list.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
@@ -13,12 +14,13 @@ import type { AllKeyNames } from "../sorted/all-key-names.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import type { StoredRows } from "../state/key-tables.ts";
+import { mergeSorted } from "../state/sorted-texts.ts";
 import type { TableWatcher } from "../state/table-watcher.ts";
+import { computedRows, ScannedRows } from "./computed-rows.ts";
 import { incompletePart } from "./global-rows.ts";
 import { ListGroup } from "./list-group.ts";
 import { ListRebuild, hashOfFunction } from "./list-rebuild.ts";
 import { areSameRows, computeRows, encodeGroup, type ListedKey, rowsIn } from "./row-format.ts";
-import { RowIndex } from "./row-index.ts";
 import { storedList, StoredLists } from "./stored-lists.ts";
 
 export interface SleeperCopy extends Pick<Sleeper, "name" | "rows"> {
@@ -31,8 +33,8 @@ export class Lists implements TurnLists<ActiveTurn> {
   readonly #kinds: Kinds;
   /** False on a standby, which has the stored rows but no indexes. */
   readonly #isIndexed: boolean;
-  /** The rows that the first turn of a process has computed for its readers, by list and owner. */
-  readonly #computed = new WeakMap<ActiveTurn, Map<string, RowIndex>>();
+  /** The rows that a turn which cannot wait has computed for its readers, by list and owner. */
+  readonly #computed = new WeakMap<ActiveTurn, Map<string, RowSource>>();
 
   constructor(kinds: Kinds, names: AllKeyNames, watcher: TableWatcher, sleepers: Sleepers, isIndexed: boolean) {
     this.#kinds = kinds;
@@ -150,27 +152,76 @@ export class Lists implements TurnLists<ActiveTurn> {
     const prefix = owner === undefined ? "" : prefixBelow(list.kind, owner);
     const isDone = this.rebuild.requireDone(turn.state, list, prefix);
     // The first turn of a process cannot wait, because the rebuild comes after it.
-    const isFirstTurn = turn.sender.kind === "birth";
-    if (isFirstTurn && !isDone) return [this.#computeNow(turn, list, prefix), ...this.stored.sourcesOf(turn, copies)];
+    if (turn.sender.kind === "birth") {
+      const own = isDone ? this.stored.sourcesOf(turn, [stored]) : this.#sourcesAtStart(turn, list, prefix);
+      return [...own, ...this.stored.sourcesOf(turn, copies)];
+    }
+    // Nor can the upgrade of a waking key, because the rebuild may be waiting for it.
+    const waking = wakingKeyOf(turn);
+    if (waking !== undefined) return this.#sourcesWhileWaking(turn, list, prefix, waking, isDone);
     if (!isDone) throw postponeTurn(turn, `the list ${id} is being rebuilt, because ${stored.rebuild!.reason}`);
-    const part = isFirstTurn ? undefined : incompletePart(turn.state, stored);
+    const part = incompletePart(turn.state, stored);
     if (part !== undefined) throw postponeTurn(turn, `the list ${id} waits for the rows of part ${part}`);
     return this.stored.sourcesOf(turn, [stored, ...copies]);
   }
 
-  #computeNow(turn: ActiveTurn, list: DeclaredList, prefix: string): RowIndex {
-    const computed = this.#computed.get(turn) ?? new Map<string, RowIndex>();
-    this.#computed.set(turn, computed);
-    const known = computed.get(`${list.id} ${prefix}`);
-    if (known !== undefined) return known;
-    const index = new RowIndex();
-    for (const name of this.stored.names.withPrefix(list.kind, prefix)) {
-      const key = this.stored.keyOf(turn.state, name);
-      if (key !== undefined) index.add(name, computeRows(turn, list, key) ?? []);
-    }
-    computed.set(`${list.id} ${prefix}`, index);
-    return index;
+  #sourcesAtStart(turn: ActiveTurn, list: DeclaredList, prefix: string): RowSource[] {
+    const { names } = this.stored;
+    const stored = storedList(turn.state, list.id);
+    if (stored.rebuild!.isForUpgrade !== true)
+      return [this.#computeNow(turn, list, prefix, () => names.withPrefix(list.kind, prefix))];
+    const awake = this.#computeNow(turn, list, prefix, () => names.awake.withPrefix(list.kind, prefix));
+    return [awake, ...this.stored.sourcesOnDisk(turn, [stored])];
   }
+
+  /** The waking key has left the files, and is in no index yet. */
+  #sourcesWhileWaking(
+    turn: ActiveTurn,
+    list: DeclaredList,
+    prefix: string,
+    name: string,
+    isDone: boolean,
+  ): RowSource[] {
+    const stored = storedList(turn.state, list.id);
+    if (!isDone && stored.rebuild!.isForUpgrade !== true) {
+      const own = this.#kinds.keyOf(name)!.kind === list.kind ? [name] : [];
+      return [
+        this.#computeNow(turn, list, prefix, () => mergeSorted(own, this.stored.names.withPrefix(list.kind, prefix))),
+      ];
+    }
+    const rows = stored.rows.get(name) ?? [];
+    const own = new ScannedRows(() => [rows]);
+    // The counts on disk include its rows until the turn has committed.
+    const uncounted: RowSource = { count: () => 0, first: own.first.bind(own), last: own.last.bind(own) };
+    return [uncounted, ...this.stored.sourcesOf(turn, [stored])];
+  }
+
+  #computeNow(turn: ActiveTurn, list: DeclaredList, prefix: string, names: () => Iterable<string>): RowSource {
+    const computed = this.#computed.get(turn) ?? new Map<string, RowSource>();
+    this.#computed.set(turn, computed);
+    const source = computed.get(`${list.id} ${prefix}`) ?? computedRows(() => this.#rowsOfKeys(turn, list, names()));
+    computed.set(`${list.id} ${prefix}`, source);
+    return source;
+  }
+
+  *#rowsOfKeys(turn: ActiveTurn, list: DeclaredList, names: Iterable<string>): Iterable<StoredRows> {
+    const { stored } = this;
+    for (const name of names) {
+      if (stored.isBeingErased(turn.state, name)) continue;
+      const sleeper = turn.state.keyed!.has(name) ? undefined : stored.sleepers.find(name);
+      const key = sleeper === undefined ? stored.keyOf(turn.state, name) : stored.copyOf(turn, sleeper);
+      if (key instanceof MaceKenError) throw key;
+      if (key !== undefined) yield computeRows(turn, list, key) ?? [];
+    }
+  }
+}
+
+/** The name of the key whose code runs, if this turn has woken it. Any other new key enters the table after its handler. */
+function wakingKeyOf({ keys, state }: ActiveTurn): string | undefined {
+  const { owner } = keys!;
+  if (!owner || isPersistent(owner)) return undefined;
+  const name = keys!.ownerName;
+  return name !== undefined && state.keyed!.get(name) === owner ? name : undefined;
 }
 
 /** Who reads a list: the key of a kind, a key of `keyed(make)`, or a named service. */

@@ -74,7 +74,7 @@ function valueStart(row: string): number {
   return endOfSequence(row, endOfSequence(row, 0));
 }
 
-function rowKey(table: number, row: string): string {
+export function rowKey(table: number, row: string): string {
   return rowPrefix(table) + row.slice(0, valueStart(row));
 }
 
@@ -104,8 +104,12 @@ export function moveToDisk(table: NumberedRows, name: string): void {
   table.rows.delete(name);
 }
 
-export function moveToHeap(store: SortedStore, table: NumberedRows, name: string, rows: StoredRows): void {
+export function removeFromDisk(store: SortedStore, table: NumberedRows, rows: StoredRows): void {
   deleteRowEntries(store, table.table, rows);
   touch(table).rowsOnDisk = table.rowsOnDisk! - rowsIn(rows).length;
+}
+
+export function moveToHeap(store: SortedStore, table: NumberedRows, name: string, rows: StoredRows): void {
+  removeFromDisk(store, table, rows);
   table.rows.set(name, rows);
 }

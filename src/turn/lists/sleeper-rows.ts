@@ -2,11 +2,12 @@
  * Moves rows with their key: into the sorted files when it falls asleep, and back when it wakes or is erased. The sleeper's header has a
  * second copy of them, so waking reads one entry however many rows the key has, and writing a row never reads the disk.
  */
+import { touch } from "../../heap/changes/barrier.ts";
 import type { SleeperHeader } from "../sorted/sleeper-format.ts";
 import type { SortedStore } from "../sorted/sorted-store.ts";
 import type { StoredList, StoredRows } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
-import { deleteRowEntries, moveToDisk, moveToHeap, packRows } from "./row-entries.ts";
+import { deleteRowEntries, moveToDisk, moveToHeap, packRows, removeFromDisk, rowKey } from "./row-entries.ts";
 import { areSameRows, rowsIn } from "./row-format.ts";
 
 /** What the table and the index need for a row, beside its text. */
@@ -42,8 +43,8 @@ export function stillHasRows({ lists }: NodeState, name: string, packed: KeyRows
   return true;
 }
 
-export function rowsFallAsleep(state: NodeState, name: string, packed: KeyRows): void {
-  for (const [list] of listsWith(state, packed)) moveToDisk(list, name);
+export function rowsFallAsleep({ lists }: NodeState, name: string): void {
+  for (const list of lists?.values() ?? []) if (list.rows.has(name)) moveToDisk(list, name);
 }
 
 /** For a key that has stayed awake although its entries were written. */
@@ -51,11 +52,23 @@ export function deletePackedRows(store: SortedStore, packed: KeyRows): void {
   for (const [table, rows] of packed) deleteRowEntries(store, table, rows);
 }
 
-export function rowsWake(state: NodeState, store: SortedStore, name: string, packed: KeyRows): void {
-  for (const [list, rows] of listsWith(state, packed)) moveToHeap(store, list, name, rows);
+/** Leaves out the rows of lists that were removed while the key slept. */
+export function rowsWake({ lists }: NodeState, store: SortedStore, name: string, packed: KeyRows): void {
+  for (const list of lists?.values() ?? []) {
+    const rows = rowsOfSleeper(store, list, packed);
+    if (rows !== undefined) moveToHeap(store, list, name, rows);
+  }
 }
 
-/** Leaves out the rows of lists that were removed while the key slept. */
-function* listsWith({ lists }: NodeState, packed: KeyRows): Iterable<[StoredList, StoredRows]> {
-  for (const list of lists?.values() ?? []) if (packed.has(list.table)) yield [list, packed.get(list.table)!];
+/** The rows in a sleeper's header, unless they were withdrawn. Errors: MK_LOG_DAMAGED. */
+export function rowsOfSleeper(store: SortedStore, list: StoredList, packed: KeyRows): StoredRows | undefined {
+  const rows = packed.get(list.table);
+  if (rows === undefined || list.hasWithdrawnRows !== true) return rows;
+  return store.get(rowKey(list.table, rowsIn(rows)[0]!)) === undefined ? undefined : rows;
+}
+
+/** Takes a sleeper out of a list although it cannot wake. Its header stays as it is. */
+export function withdrawRows(store: SortedStore, list: StoredList, rows: StoredRows): void {
+  touch(list).hasWithdrawnRows = true;
+  removeFromDisk(store, list, rows);
 }

@@ -1,18 +1,24 @@
 /** The stored rows of a node's lists: writes those of a key, and has the indexes from which they are read. */
+import { AssertionFailure } from "../../base/assert.ts";
+import { MaceKenError, messageOf } from "../../base/error.ts";
+import { formatName } from "../../base/service-key.ts";
 import type { DeclaredList, Kinds } from "../../service/kinds.ts";
+import { methodOf } from "../../service/service-class.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
+import { mustWait } from "../running/postponing.ts";
 import type { RowSource } from "../running/turn-keys.ts";
 import type { AllKeyNames } from "../sorted/all-key-names.ts";
+import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import { erasureOf } from "../state/erasures.ts";
 import type { NumberedRows, RowTable, StoredList, StoredRows } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import type { TableWatcher } from "../state/table-watcher.ts";
-import { isReplicated, sendToFirstPart } from "./global-rows.ts";
+import { replicateRows } from "./global-rows.ts";
 import { RowCounts } from "./row-counts.ts";
 import { areSameRows, type ListedKey } from "./row-format.ts";
 import { RowIndex } from "./row-index.ts";
-import { hasRowsOnDisk, RowsOnDisk } from "./rows-on-disk.ts";
+import { RowsOnDisk } from "./rows-on-disk.ts";
 
 export class StoredLists {
   readonly kinds: Kinds;
@@ -51,10 +57,13 @@ export class StoredLists {
 
   /** The sources of the rows of these tables. Those in the heap come first, because they narrow the range for the files. */
   sourcesOf(turn: ActiveTurn, tables: readonly NumberedRows[]): RowSource[] {
-    const sources: RowSource[] = tables.map(({ rows }) => this.indexOf(rows));
-    for (const each of tables)
-      if (hasRowsOnDisk(each)) sources.push(new RowsOnDisk(turn, this.sleepers.store, this.counts, each.table));
-    return sources;
+    return [...tables.map(({ rows }) => this.indexOf(rows)), ...this.sourcesOnDisk(turn, tables)];
+  }
+
+  /** Includes tables whose `rowsOnDisk` is 0, because the counts lag behind while a turn wakes a key. */
+  sourcesOnDisk(turn: ActiveTurn, tables: readonly NumberedRows[]): RowSource[] {
+    const used = tables.filter(({ rowsOnDisk }) => rowsOnDisk !== undefined);
+    return used.map(({ table }) => new RowsOnDisk(turn, this.sleepers.store, this.counts, table));
   }
 
   isBeingErased(state: NodeState, name: string): boolean {
@@ -71,14 +80,30 @@ export class StoredLists {
     return { name, params: this.kinds.keyOf(name)!.params, service };
   }
 
+  /** Whether the sleeper's rows do not count before it has woken, because an upgrade has yet to change it. */
+  awaitsUpgrade(state: NodeState, sleeper: Sleeper): boolean {
+    const { type } = this.kinds.keyOf(sleeper.name)!.kind;
+    return sleeper.version < state.version && methodOf(type.prototype, "upgraded") !== undefined;
+  }
+
+  /** A copy of a sleeper, with the new fields of its classes, on which the functions of lists can run. Returns the error if that fails. */
+  copyOf(turn: ActiveTurn, sleeper: Sleeper): ListedKey | MaceKenError {
+    try {
+      return this.listedKey(sleeper.name, turn.keys!.copyOf(turn, sleeper));
+    } catch (error) {
+      if (error instanceof AssertionFailure || mustWait(error)) throw error;
+      const message = `the sleeping key ${formatName(sleeper.name)} cannot be read: ${messageOf(error)}`;
+      return new MaceKenError("MK_LIST_FAILED", message, { cause: error });
+    }
+  }
+
   /** Stores the rows of a key if they differ. `resends`: part 0 gets them in any case. */
   write(turn: ActiveTurn, { id }: DeclaredList, name: string, rows: StoredRows | undefined, resends = false): void {
     const list = storedList(turn.state, id);
     const isChanged = !areSameRows(list.rows.get(name), rows);
     if (isChanged && rows === undefined) list.rows.delete(name);
     else if (isChanged) list.rows.set(name, rows!);
-    if (isReplicated(turn.state, list) && (isChanged || (resends && rows !== undefined)))
-      sendToFirstPart(turn, ["rows", id, turn.state.part!.index, name, rows]);
+    if (isChanged || (resends && rows !== undefined)) replicateRows(turn, id, list, name, rows);
   }
 }
 

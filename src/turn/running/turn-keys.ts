@@ -2,6 +2,7 @@
 import type { DurablePromise } from "../../async/durable-promise.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import type { ListDefinition } from "../../service/list.ts";
+import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { TimerState } from "../state/node-state.ts";
 import { MaceKenError } from "../../base/error.ts";
 
@@ -40,6 +41,12 @@ export interface TurnKeys<Turn> {
   requireAwake(turn: Turn, name: string): void;
   /** Wakes a key in this turn, if it sleeps. The rest of the turn must run no code of the key. */
   wake(turn: Turn, name: string): void;
+  /** Like `wake`, in a turn that goes on with other keys. The caller writes the key's rows. */
+  wakeInBatch(turn: Turn, name: string): void;
+  /** Has a sleeper woken and upgraded in a turn of its own. Returns false if that was tried before, and has failed. */
+  upgradeLater(turn: Turn, name: string): boolean;
+  /** A new copy of a sleeper's service, which may only be read. It has the new fields of its classes, but `upgraded` has not run. */
+  copyOf(turn: Turn, sleeper: Sleeper): object;
   /** The keyed service that the turn has made, if any. */
   newService(): NewService | undefined;
   /** What a message of the node to itself must say about the key that sends it. `isOwn`: it was sent with `this.turn.send`. */

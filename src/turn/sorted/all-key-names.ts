@@ -1,4 +1,5 @@
 /** The stored names of the keys of each kind, awake or asleep, in order. Reading them may wait for the disk, and throw MK_LOG_DAMAGED. */
+import type { MaceKenError } from "../../base/error.ts";
 import type { KindDefinition } from "../../service/kinds.ts";
 import type { KeyNames } from "../state/key-names.ts";
 import { mergeSorted } from "../state/sorted-texts.ts";
@@ -25,9 +26,17 @@ export class AllKeyNames {
     return asleep.reduce((sum, count) => sum + count, this.awake.count(kind));
   }
 
-  /** The names that begin with `prefix` and sort behind `after`. They are read lazily, and the open turn may wake or erase their keys. */
-  withPrefix(kind: KindDefinition, prefix: string, after = ""): Iterable<string> {
-    const asleep = spacesOf(kind).map((space) => this.#sleepers.names(space, prefix, after));
+  /**
+   * The names that begin with `prefix` and sort behind `after`. They are read lazily, and the open turn may wake or erase their keys. With
+   * `damaged`, the keys of a damaged block are left out.
+   */
+  withPrefix(
+    kind: KindDefinition,
+    prefix: string,
+    after = "",
+    damaged?: (error: MaceKenError) => void,
+  ): Iterable<string> {
+    const asleep = spacesOf(kind).map((space) => this.#sleepers.names(space, prefix, after, damaged));
     return asleep.reduce((all, names) => mergeSorted(all, names), this.awake.withPrefix(kind, prefix, after));
   }
 

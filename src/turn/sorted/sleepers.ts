@@ -65,10 +65,12 @@ export class Sleepers {
     return turn === undefined ? this.store.get(key) : this.store.getInTurn(turn, key);
   }
 
-  /** The names in one space that begin with `prefix` and sort behind `after`, in order. */
-  *names(space: string, prefix = "", after = ""): Iterable<string> {
+  /** The names in one space that begin with `prefix` and sort behind `after`, in order. `damaged`: see `scanPastDamage`. */
+  *names(space: string, prefix = "", after = "", damaged?: (error: MaceKenError) => void): Iterable<string> {
     if (this.count(sleeperTag.space(space)) === 0) return;
-    for (const [key] of this.store.scan(sleeperRange(space, prefix, after))) yield nameInSleeperKey(key);
+    const range = sleeperRange(space, prefix, after);
+    const entries = damaged === undefined ? this.store.scan(range) : this.store.scanPastDamage(range, damaged);
+    for (const [key] of entries) yield nameInSleeperKey(key);
   }
 
   /** Reads lazily, in the order of the files. */

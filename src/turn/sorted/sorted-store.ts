@@ -5,8 +5,10 @@
  * The first character of an entry's key says what it is. docs/internals/sleep.md lists them.
  */
 import { assert } from "../../base/assert.ts";
+import { MaceKenError } from "../../base/error.ts";
 import {
   type KeyRange,
+  lastDamagedKeys,
   NotCached,
   type SortedFileInfo,
   type SortedRead,
@@ -21,8 +23,15 @@ import type { SortedState } from "../state/key-tables.ts";
 import { type NodeState, raiseFormat } from "../state/node-state.ts";
 import { SortedFailures } from "./sorted-failures.ts";
 
-/** A scan that begins with more deleted entries than this remembers where they end. */
+/** A scan that passes more deleted entries in a row remembers where they end. */
 const maxSkipped = 64;
+
+/** For the first key of a run of deleted entries, the last one that is known. Only a new file can bring entries back. */
+interface DeletedRuns {
+  readonly files: SortedState["files"];
+  readonly forwards: Map<string, string>;
+  readonly backwards: Map<string, string>;
+}
 
 /** The entries of one new file, and the changes to the state that go with it. */
 export interface SortedBatch {
@@ -40,9 +49,7 @@ export class SortedStore {
   readonly failures = new SortedFailures();
   readonly #heap: Heap;
   readonly #ports: Pick<TurnPorts, "sorted" | "mayDeferReads">;
-  /** For scans, by their range: the range without the deleted entries at its beginning. Only a new file can bring entries back. */
-  readonly #narrowed = new Map<string, KeyRange>();
-  #narrowedFor: SortedState["files"] | undefined;
+  #deletedRuns: DeletedRuns | undefined;
 
   constructor(heap: Heap, ports: Pick<TurnPorts, "sorted" | "mayDeferReads">) {
     this.#heap = heap;
@@ -100,25 +107,51 @@ export class SortedStore {
     });
   }
 
+  /** Like `scan`, forwards only. It reports each damaged block, and goes on behind the keys that the block may have had. */
+  *scanPastDamage(range: KeyRange, damaged: (error: MaceKenError) => void): Iterable<[key: string, value: Uint8Array]> {
+    for (let rest = range; rest.from < rest.below; ) {
+      try {
+        return yield* this.scan(rest);
+      } catch (error) {
+        if (!(error instanceof MaceKenError) || error.code !== "MK_LOG_DAMAGED") throw error;
+        damaged(error);
+        const last = lastDamagedKeys.get(error);
+        if (last === undefined || last < rest.from) return;
+        rest = behind(rest, last);
+      }
+    }
+  }
+
   *#scan(range: KeyRange, mayDefer: boolean): Iterable<[string, Uint8Array]> {
     const sorted = this.#state;
     if (sorted === undefined) return;
-    const { files, deleted } = sorted;
-    if (files !== this.#narrowedFor) this.#narrowed.clear();
-    this.#narrowedFor = files;
-    const name = JSON.stringify(range);
+    if (sorted.files !== this.#deletedRuns?.files)
+      this.#deletedRuns = { files: sorted.files, forwards: new Map(), backwards: new Map() };
+    const runs = range.reverse === true ? this.#deletedRuns.backwards : this.#deletedRuns.forwards;
     // The deletions of the open turn may be undone, so nothing is remembered about them.
-    let skipped = stateOf(deleted) < 0 ? -Infinity : 0;
+    const remembers = (): boolean => stateOf(sorted.deleted) >= 0;
+    let first: string | undefined;
+    let skipped = 0;
     try {
-      for (const entry of this.#reader.scan(files, this.#narrowed.get(name) ?? range, mayDefer)) {
-        const [key] = entry;
-        if (deleted.has(key)) {
-          skipped++;
-          if (skipped > maxSkipped) this.#narrowed.set(name, behind(range, key));
-          continue;
+      for (let rest: KeyRange | undefined = range; rest !== undefined; ) {
+        const entries = this.#reader.scan(sorted.files, rest, mayDefer);
+        rest = undefined;
+        for (const entry of entries) {
+          const [key] = entry;
+          if (!sorted.deleted.has(key)) {
+            first = undefined;
+            skipped = 0;
+            yield entry;
+            continue;
+          }
+          const last = runs.get(key) ?? key;
+          first ??= key;
+          skipped += last === key ? 1 : maxSkipped;
+          if (skipped > maxSkipped && remembers()) runs.set(first, last);
+          if (last === key) continue;
+          rest = behind(range, last);
+          break;
         }
-        skipped = -Infinity;
-        yield entry;
       }
     } catch (error) {
       this.failures.failed("read", error);

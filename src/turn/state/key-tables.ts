@@ -44,6 +44,8 @@ export interface StoredList extends NumberedRows {
   rebuild?: Rebuild;
   /** The function threw for a key during the last rebuild, so the next start tries again. */
   hasFailed?: true;
+  /** A rebuild has deleted the entries of a sleeper that could not wake, so a header may have rows that no longer count. */
+  hasWithdrawnRows?: true;
   /** In part 0, for a global list: the rows of the other parts, by their number. */
   copies?: Map<number, ListCopy>;
   /** In part 0: these parts have yet to be asked for their rows. */
@@ -53,6 +55,8 @@ export interface StoredList extends NumberedRows {
 export interface Rebuild {
   /** For people: why the list is rebuilt. */
   readonly reason: string;
+  /** The function is unchanged, and the rows are right for each key that has yet to run `upgraded`. */
+  readonly isForUpgrade?: true;
   /** The keys up to this stored name are done. Empty before the first step. */
   after: string;
   /** The same for owners that readers have moved to the front, by the prefix of their keys' names. */

@@ -1,0 +1,142 @@
+/**
+ * One turn's share of a rebuild: writes the rows of the next keys of a list. The function runs on a copy of a sleeper, which wakes only if
+ * its rows change. A key for which anything fails gets no rows, so that one key does not keep the whole list from its readers.
+ */
+import { MaceKenError, stackOf } from "../../base/error.ts";
+import { formatName, upkeepService } from "../../base/service-key.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import type { DeclaredList } from "../../service/kinds.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import { mustWait } from "../running/postponing.ts";
+import type { Sleeper } from "../sorted/sleeper-format.ts";
+import type { StoredList, StoredRows } from "../state/key-tables.ts";
+import { batchCost, costOfKey } from "./batches.ts";
+import { replicateRows } from "./global-rows.ts";
+import { areSameRows, computeRows, type ListedKey, rowsIn } from "./row-format.ts";
+import { rowsOfSleeper, withdrawRows } from "./sleeper-rows.ts";
+import { storedList, type StoredLists } from "./stored-lists.ts";
+
+/** A batch also ends when the images of its sleepers have this size. */
+const maxImageBytes = 1024 * 1024;
+
+export class RebuildBatch {
+  readonly #turn: ActiveTurn;
+  readonly #lists: StoredLists;
+  readonly #list: DeclaredList;
+  readonly #stored: StoredList;
+  /** By the names of their keys. */
+  readonly #failures = new Map<string, { readonly error: MaceKenError; readonly toRepair: "key" | "function" }>();
+  #damage: MaceKenError | undefined;
+
+  constructor(turn: ActiveTurn, lists: StoredLists, list: DeclaredList) {
+    this.#turn = turn;
+    this.#lists = lists;
+    this.#list = list;
+    this.#stored = storedList(turn.state, list.id);
+  }
+
+  /** Begins with the first key behind `after` that has the prefix. Returns the name up to which keys are done, or undefined if all are. */
+  run(prefix: string, after: string): string | undefined {
+    const { ports } = this.#turn;
+    ports.watch?.begins(upkeepService, `rebuild ${this.#list.id}`);
+    const done = this.#rebuildKeys(prefix, after);
+    ports.rebuilds?.(undefined);
+    this.#noteFailures();
+    return done;
+  }
+
+  #rebuildKeys(prefix: string, after: string): string | undefined {
+    const turn = this.#turn;
+    const damaged = (error: MaceKenError): void => {
+      this.#damage ??= error;
+    };
+    let done = after;
+    let awaitsUpgrades = false;
+    let cost = 0;
+    let imageBytes = 0;
+    for (const name of this.#lists.names.withPrefix(this.#list.kind, prefix, after, damaged)) {
+      turn.ports.rebuilds?.({ list: this.#list.id, name });
+      const isErased = this.#lists.isBeingErased(turn.state, name);
+      const sleeper = isErased || turn.state.keyed!.has(name) ? undefined : this.#lists.sleepers.find(name);
+      const awaitsUpgrade = sleeper !== undefined && this.#lists.awaitsUpgrade(turn.state, sleeper);
+      // Upgrades run in turns of their own, before the next batch. That batch begins with the first of these keys.
+      if (awaitsUpgrade && turn.keys!.upgradeLater(turn, name)) awaitsUpgrades = true;
+      let rows: StoredRows | undefined;
+      if (!awaitsUpgrades) {
+        // Instead of waking, a key that is being erased goes at once, also if it is awake.
+        if (isErased) turn.keys!.wake(turn, name);
+        else if (sleeper === undefined) rows = this.#rebuildAwake(name);
+        else if (awaitsUpgrade) this.#withdraw(sleeper, cannotUpgrade(name));
+        else rows = this.#rebuildSleeper(sleeper);
+        done = name;
+      }
+      cost += costOfKey(rowsIn(rows).length);
+      imageBytes += sleeper?.image.length ?? 0;
+      if (cost >= batchCost || imageBytes >= maxImageBytes) return done;
+    }
+    return awaitsUpgrades ? done : undefined;
+  }
+
+  #rebuildAwake(name: string): StoredRows | undefined {
+    const key = this.#lists.keyOf(this.#turn.state, name);
+    const rows = key && this.#compute(key);
+    this.#lists.write(this.#turn, this.#list, name, rows, true);
+    return rows;
+  }
+
+  #rebuildSleeper(sleeper: Sleeper): StoredRows | undefined {
+    const { name } = sleeper;
+    const copy = this.#lists.copyOf(this.#turn, sleeper);
+    if (copy instanceof MaceKenError) return this.#withdraw(sleeper, copy);
+    const rows = this.#compute(copy);
+    if (areSameRows(rows, this.#rowsOf(sleeper))) {
+      if (rows !== undefined) replicateRows(this.#turn, this.#list.id, this.#stored, name, rows);
+      return rows;
+    }
+    this.#turn.keys!.wakeInBatch(this.#turn, name);
+    // The initialiser of a new field may have given the key another value than its copy.
+    return this.#rebuildAwake(name);
+  }
+
+  #rowsOf({ rows }: Sleeper): StoredRows | undefined {
+    return rowsOfSleeper(this.#lists.sleepers.store, this.#stored, rows);
+  }
+
+  #withdraw(sleeper: Sleeper, why: MaceKenError): undefined {
+    this.#failures.set(sleeper.name, { error: why, toRepair: "key" });
+    const rows = this.#rowsOf(sleeper);
+    if (rows === undefined) return;
+    withdrawRows(this.#lists.sleepers.store, this.#stored, rows);
+    replicateRows(this.#turn, this.#list.id, this.#stored, sleeper.name, undefined);
+  }
+
+  #compute(key: ListedKey): StoredRows | undefined {
+    try {
+      return computeRows(this.#turn, this.#list, key);
+    } catch (error) {
+      if (!(error instanceof MaceKenError) || mustWait(error)) throw error;
+      this.#failures.set(key.name, { error, toRepair: "function" });
+      return undefined;
+    }
+  }
+
+  #noteFailures(): void {
+    const [first] = this.#failures.values();
+    const { size } = this.#failures;
+    const missing = size === 1 ? "This key is" : `This key and ${size - 1} more are`;
+    if (first !== undefined)
+      this.#note(first.error, `${missing} missing from the list until the ${first.toRepair} is repaired`);
+    if (this.#damage !== undefined)
+      this.#note(this.#damage, `The rebuild of the list ${this.#list.id} has left out the keys that sleep there`);
+  }
+
+  #note(error: MaceKenError, consequence: string): void {
+    touch(this.#stored).hasFailed = true;
+    const message = `${String(error)}. ${consequence}`;
+    this.#turn.outputs.note({ level: "error", message, fields: { stack: stackOf(error) } });
+  }
+}
+
+function cannotUpgrade(name: string): MaceKenError {
+  return new MaceKenError("MK_UPGRADE_FAILED", `the sleeping key ${formatName(name)} could not be upgraded`);
+}
