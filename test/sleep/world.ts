@@ -111,10 +111,10 @@ class Customer extends Service {
   readonly outcomes: string[] = [];
   born() {
     for (const shop of ["stays", "leaves"]) void this.turn.send(this.visit, shop);
-    this.turn.schedule(this.erase, this.turn.choose([10, 60, 250]));
   }
   private async visit(name: string) {
     const shop = peerKeys<Market>("market").shops(name);
+    if (name === "leaves") this.turn.schedule(this.erase, this.turn.choose([10, 60, 250]));
     const settled = await Promise.allSettled([shop.open(), shop.totals()]);
     await Promise.allSettled([shop.totals()]);
     this.outcomes.push(`${name} ${settled[0].status}`);

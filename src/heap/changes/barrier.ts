@@ -114,7 +114,8 @@ export function closeTurn(): void {
   forgetLast();
 }
 
-function forgetLast(): void {
+/** Call it when objects get marks within a turn. */
+export function forgetLast(): void {
   last = lastChanges = lastView = undefined;
   lastArray = noArray;
 }

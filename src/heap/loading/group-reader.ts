@@ -15,6 +15,7 @@ import type { Shape } from "../objects/shapes.ts";
 import { decodeLoaded, undecodable } from "./decode-loaded.ts";
 import { ImageReader, isProgramConstant } from "./image-reader.ts";
 import { OutdatedObjects } from "./outdated-objects.ts";
+import { forgetLast } from "../changes/barrier.ts";
 
 /** The objects of an image as they were stored, without the program's constants. */
 export interface StoredGroup {
@@ -111,4 +112,5 @@ export function completeGroup({ objects, shapes }: StoredGroup): void {
 /** Lets the barrier see writes to a group that is only read. Its objects get no IDs, so they are not part of the heap. */
 export function watchGroup({ objects, shapes }: StoredGroup): void {
   for (let i = 0; i < objects.length; i++) mark(objects[i]!, 0, shapes[i]!);
+  forgetLast();
 }
