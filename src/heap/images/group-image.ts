@@ -96,6 +96,7 @@ export class GroupImageWriter extends ImageWriter<Heap> {
  * lost, so the barrier refuses such writes from now on. A snapshot that is being taken may still need the objects' marks.
  */
 export function markAsleep(heap: Heap, objects: readonly object[]): void {
+  heap.audit?.abandonWalk();
   if (heap.logged.snapshot !== undefined) return;
   for (const object of objects) if (idOf(object) !== 0) mark(object, 0, sleepingShape);
 }

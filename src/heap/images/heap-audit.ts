@@ -92,10 +92,15 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
     return this.#found.splice(0);
   }
 
-  /** Checks the whole graph now, large objects included. Adds the objects to `checked`. */
-  everything(checked?: object[]): void {
+  /** Ends the walk that is under way, so that its queue keeps no objects in memory that have left the heap. */
+  abandonWalk(): void {
     this.#queue.clear();
     this.#elements = undefined;
+  }
+
+  /** Checks the whole graph now, large objects included. Adds the objects to `checked`. */
+  everything(checked?: object[]): void {
+    this.abandonWalk();
     this.#skipsLarge = false;
     this.slice(Infinity, checked);
     this.#skipsLarge = true;
