@@ -103,8 +103,8 @@ export class Driver {
   }
 
   /**
-   * Set this while another process reads the log, because a snapshot would free segments. A snapshot in progress is
-   * aborted, and no sorted file is removed.
+   * Set this while another process reads the log, so that no segment and no sorted file is removed.
+   * snapshot-schedule.ts says what becomes of snapshots.
    */
   get keepsSegments(): boolean {
     return this.#keepsSegments;
@@ -112,6 +112,7 @@ export class Driver {
 
   set keepsSegments(keeps: boolean) {
     this.#keepsSegments = keeps;
+    this.#orFail(() => this.log?.keepReplaced(keeps));
     this.#orFail(() => this.#sorted?.removeUnneeded());
   }
 
@@ -576,7 +577,7 @@ export class Driver {
 
   /**
    * Takes a snapshot in slices between turns, while the node continues to work. `done` is called when the snapshot is
-   * durable, or was given up; with `keepsSegments`, when none is under way.
+   * durable, or was given up; if `keepsSegments` stops snapshots, when none is under way.
    */
   snapshot(done: () => void): void {
     this.#snapshots.take(done);

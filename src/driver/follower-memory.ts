@@ -11,6 +11,8 @@ const sweepBytesPerObject = 56;
 export class FollowerMemory {
   readonly #engine: EngineHeap;
   readonly #limits: HeapLimits;
+  /** The memory in use after the last sweep. */
+  #sweptBytes = 0;
 
   constructor(engine: EngineHeap, limits: HeapLimits) {
     this.#engine = engine;
@@ -20,6 +22,16 @@ export class FollowerMemory {
   /** Garbage counts too. */
   get isHalfFull(): boolean {
     return this.#engine.usedBytes() > this.#limits.heapBytes / 2;
+  }
+
+  /** Whether half of the room that the last sweep has left is used again. Garbage counts too. */
+  get isCrowded(): boolean {
+    return 2 * this.#engine.usedBytes() > this.#sweptBytes + inMargin(this.#limits, criticalShare);
+  }
+
+  /** Call it right after the collection of a sweep. */
+  swept(): void {
+    this.#sweptBytes = this.#engine.usedBytes();
   }
 
   /** Garbage counts too. */

@@ -2,6 +2,9 @@
  * Loads a kernel from a log that another process still writes, and keeps it up to date. When that process ends, only
  * the last turns have to be read. This log tailing serves a handover on the same machine, and the failover to a hot
  * standby on another one.
+ *
+ * The loader holds every object that it has read until a sweep. Keys that wake and fall asleep leave such objects without end, so in a
+ * node with sorted files the follower sweeps whenever its memory asks for that, and not only after a snapshot of the owner.
  */
 import { assert } from "../base/assert.ts";
 import { MaceKenError } from "../base/error.ts";
@@ -15,6 +18,8 @@ import type { FollowerMemory } from "./follower-memory.ts";
 import type { FoundLog } from "./node-log.ts";
 
 const checkEveryBytes = 64 * 1024;
+/** A sweep for want of memory needs this many times the objects of the last one, because other garbage may have filled the heap. */
+const minGrowth = 1.1;
 
 export class KernelFollower {
   readonly loader: KernelLoader;
@@ -23,6 +28,8 @@ export class KernelFollower {
   /** The number of objects after the first load or the last sweep. */
   #objects: number;
   #uncheckedBytes = 0;
+  /** Whether reading has stopped for a sweep. */
+  #mustSweep = false;
 
   /** Reads the newest snapshot and what follows it. Errors: MK_LOG_READ_FAILED, MK_LOG_DAMAGED. */
   constructor(kernel: Kernel, disk: Disk, directory: string, salt: number) {
@@ -36,20 +43,32 @@ export class KernelFollower {
   }
 
   /**
-   * Reads what has been written since the last call. Errors: MK_LOG_READ_FAILED, also if `memory` is full and a new follower
-   * would need less of it.
+   * Reads what has been written since the last call. Returns false if it has stopped early, because `memory` needs a sweep first.
+   * Errors: MK_LOG_READ_FAILED, also if `memory` is full and a new follower would need less of it.
    */
-  catchUp(memory?: FollowerMemory): void {
-    for (const { bytes } of this.#log.entries()) {
-      this.loader.records(bytes);
-      this.#uncheckedBytes += bytes.length;
-      if (memory !== undefined && this.#uncheckedBytes >= checkEveryBytes) this.#checkMemory(memory);
+  catchUp(memory?: FollowerMemory): boolean {
+    for (const { entries } of this.#log.groups()) {
+      for (const { bytes } of entries()) {
+        this.loader.records(bytes);
+        this.#uncheckedBytes += bytes.length;
+        if (memory !== undefined && this.#uncheckedBytes >= checkEveryBytes) this.#checkMemory(memory);
+      }
+      if (this.#mustSweep && memory !== undefined) return false;
     }
+    return true;
+  }
+
+  /** Whether the owner takes snapshots while a new process reads its directory, and the follower sweeps without them. */
+  get hasSortedFiles(): boolean {
+    return this.loader.state.sorted !== undefined;
   }
 
   #checkMemory(memory: FollowerMemory): void {
+    const { objectCount } = this.loader;
     this.#uncheckedBytes = 0;
-    if (memory.mayBeFull && this.#log.hasNewerSnapshot() && memory.isFull())
+    if (this.hasSortedFiles && objectCount > minGrowth * this.#objects && memory.isCrowded)
+      this.#mustSweep ||= memory.hasRoomToSweep(objectCount);
+    if (!this.#mustSweep && memory.mayBeFull && this.#log.hasNewerSnapshot() && memory.isFull())
       throw new MaceKenError("MK_LOG_READ_FAILED", "there is no memory for more of the log since an older snapshot");
   }
 
@@ -58,6 +77,7 @@ export class KernelFollower {
    * Call it after `catchUp`. Errors: MK_LOG_READ_FAILED if the writer has removed what was not read.
    */
   isBloated(memory?: FollowerMemory): boolean {
+    if (this.#mustSweep) return true;
     if (!this.#log.seesSnapshot()) return false;
     const { objectCount } = this.loader;
     if (memory?.hasRoomToSweep(objectCount) === false) return false;
@@ -65,10 +85,14 @@ export class KernelFollower {
   }
 
   /** Do not call `catchUp` until this resolves. See HeapLoader.sweep. */
-  async sweep(pause: () => Promise<void>, collect: () => void): Promise<void> {
+  async sweep(pause: () => Promise<void>, collect: () => void, memory?: FollowerMemory): Promise<void> {
     // Prepare the objects that were read since the last call, because all that survive the sweep count as prepared.
     this.prepare();
-    await this.loader.sweep(pause, collect);
+    await this.loader.sweep(pause, () => {
+      collect();
+      memory?.swept();
+    });
+    this.#mustSweep = false;
     this.#objects = this.loader.objectCount;
   }
 

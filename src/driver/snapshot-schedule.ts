@@ -39,22 +39,34 @@ export class SnapshotSchedule {
     return this.#waiting !== undefined;
   }
 
-  /** Begins a snapshot if one is due. */
+  /**
+   * While another process reads the log, no snapshot is taken, and one in progress is aborted. A node with sorted files is the exception
+   * until its last record: keys that wake and fall asleep would soon make its log too long for a start, and all turns would then wait.
+   * The new process reads past such snapshots (kernel-follower.ts).
+   */
+  get #isBlocked(): boolean {
+    if (!this.#ports.keepsSegments()) return false;
+    const { state, ledger } = this.#ports.node().kernel.view;
+    return state.sorted === undefined || ledger.ended;
+  }
+
+  /** Begins a snapshot if one is due for the size of the log. */
   consider({ kernel, log }: DrivenNode): void {
     if (log === null || this.#waiting !== undefined || log.liveBytes < this.#noSnapshotBelowBytes) return;
+    if (this.#ports.keepsSegments()) return;
     if (kernel.view.heap.shapes.hasFormerNames || isSnapshotDue(log, this.#ports.policy)) this.take(() => {});
   }
 
   /** See `Driver.snapshot`. */
   take(done: () => void): void {
-    const { scheduler, policy, node, hasFailed, keepsSegments, step, orFail } = this.#ports;
+    const { scheduler, policy, node, hasFailed, step, orFail } = this.#ports;
     const { kernel, log } = node();
     if (log === null || hasFailed()) return done();
     if (this.#waiting !== undefined) {
       this.#waiting.push(done);
       return;
     }
-    if (keepsSegments()) return done();
+    if (this.#isBlocked) return done();
     this.#waiting = [done];
     new SnapshotTaking({
       kernel,
@@ -63,7 +75,7 @@ export class SnapshotSchedule {
       policy,
       spillMessages: () => step({ kind: "spillMessages" }),
       tick: () => step({ kind: "tick" }),
-      isStopped: () => hasFailed() || keepsSegments(),
+      isStopped: () => hasFailed() || this.#isBlocked,
       orFail,
       done: (error) => this.#ended(log, error),
     });

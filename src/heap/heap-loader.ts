@@ -283,6 +283,13 @@ export class HeapLoader {
       });
   }
 
+  /** Call it after `finish`. Returns those of the loaded objects that the state still reaches, which may take a walk of the heap. */
+  keptAmong<T extends object>(objects: readonly T[]): T[] {
+    const reachable = this.#reachable(objects);
+    reachable.search([this.root]);
+    return objects.filter(reachable.has);
+  }
+
   #reachable(wanted: readonly object[]): ReachableObjects {
     return new ReachableObjects(this.#heap, this.#images.hasEncoded ? this.#heap.encoded : undefined, wanted);
   }

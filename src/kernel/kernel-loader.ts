@@ -328,7 +328,7 @@ export class KernelLoader {
         level: "warn",
         message: `${letters === 1 ? "1 dead letter waits" : `${letters} dead letters wait`} for an operator: \`maceken dead ls DIR\``,
       });
-    for (const reply of waiting) kernel.executor.replies.loaded(reply);
+    this.#noteReplies(waiting);
     if (kernel.options.tracer !== undefined) restoreTraces(kernel);
     const work = hasSameOutline(kernel.state, app) ? [] : findOutdatedArguments(kernel.state, app, outline);
     return kernel.resume(
@@ -371,9 +371,20 @@ export class KernelLoader {
     for (const record of missing) record.isUnloaded = true;
     const waiting: ReplyState[] = [];
     this.#heap.finish((reply) => waiting.push(reply as ReplyState), { type: ReplyState, volatiles: false });
-    for (const reply of waiting) this.#kernel.executor.replies.loaded(reply);
+    this.#noteReplies(waiting);
     this.#kernel.durable = this.#kernel.executed;
     return missing.map(({ compiledName }) => compiledName);
+  }
+
+  /**
+   * The log also has the replies that a key had before it fell asleep. Such a copy must not get the outcome. The table of calls says
+   * which of the claimed replies count, and the others count if the state reaches them.
+   */
+  #noteReplies(loaded: readonly ReplyState[]): void {
+    const isInDoubt = (reply: ReplyState): boolean => this.state.sleep !== undefined && reply.isOpen && !reply.claimed;
+    const certain = loaded.filter((reply) => !isInDoubt(reply));
+    for (const reply of [...certain, ...this.#heap.keptAmong(loaded.filter(isInDoubt))])
+      this.#kernel.executor.replies.loaded(reply);
   }
 
   /** Node time in the last record, and how far the wall clock was ahead of it. */

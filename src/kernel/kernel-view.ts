@@ -74,7 +74,7 @@ export interface KernelView {
   readonly sleep: SleepView | undefined;
 }
 
-export interface SleepersView extends Pick<Sleepers, "count" | "find" | "names" | "all" | "load"> {
+export interface SleepersView extends Pick<Sleepers, "count" | "find" | "callsTo" | "names" | "all" | "load"> {
   readonly store: Pick<SortedStore, "get" | "scan"> & { readonly failures: Pick<SortedFailures, "counts" | "last"> };
 }
 

@@ -29,7 +29,7 @@ export class StandbyReads {
 
   /**
    * `wallMs` is the machine's time. Returns undefined if the message may write, waits for something, or may be the call
-   * of another user: only the node itself can answer that.
+   * of another user, or if it needs a sorted file that cannot be read here: only the node itself can answer that.
    */
   answer(request: Omit<ExternalRequest, "kind" | "request">, wallMs: number): Outcome<unknown> | undefined {
     const { executor, options } = this.#kernel;
@@ -38,6 +38,7 @@ export class StandbyReads {
     const now = this.#loader.nowAt(wallMs);
     const failure = this.renew(wallMs);
     if (failure !== undefined) return failure;
+    const failedReads = executor.sorted.failures.counts.read;
     executor.changesNothing = true;
     try {
       const { method, args, via, caller, accepts } = request;
@@ -45,6 +46,8 @@ export class StandbyReads {
       const origin = { kind: "external", request: 0, key: null } as const;
       const message = { service, method, args, origin, sender };
       const result = this.#run({ kind: "request", request: message, accepts, mustRead: request.mustRead || true }, now);
+      // The program may have caught the error, and answered as if there were no such data.
+      if (executor.sorted.failures.counts.read > failedReads) return undefined;
       if (result.kind === "failed") return isPostponed(result.error) ? undefined : failureOutcome(result.error);
       const outcome = result.outputs.answers[0]?.outcome;
       return outcome !== undefined && !outcome.ok && mayWrite(outcome.error) ? undefined : outcome;

@@ -25,8 +25,8 @@ export function turnPortsOf(kernel: KernelCore): TurnPorts {
       return isFromOutside && outboxes.crowded.has(outbox) ? 0 : outboxQuotaBytes - outbox.weightBytes;
     },
     sorted: options.sorted,
-    // While inputs are watched after a crash, a try that is undone would clear the count of a poison message.
-    mayDeferReads: () => kernel.filter === undefined && kernel.queue.mayDeferReads,
+    // While inputs are watched after a crash, a try that is undone would clear the count of a poison message. A standby has no lanes.
+    mayDeferReads: () => kernel.sleep !== undefined && kernel.filter === undefined && kernel.queue.mayDeferReads,
     isCrowded: () => kernel.sleep?.sweeper.isBehind === true && kernel.queue.mayWaitForRoom,
   };
 }

@@ -196,6 +196,7 @@ export async function start<S>(
   else
     ({ found, effects: woken } = await old.take({
       kernel,
+      sorted,
       makeCopy: () => new Kernel({ ...kernelOptions, crashNote: undefined, audit: "off" }),
       atStart: () => clock.atStart(),
       openLog: (known) => lockedLog.find(known),

@@ -4,6 +4,7 @@
  * now in different parts become calls between these parts. Messages that were under way between old parts go straight to the part
  * that has their service (K3), so the new parts begin without channels to each other. Part 0 keeps the channels to other nodes. If these
  * go on, it also relays each open call between another node and a key that leaves part 0. Runs no code of the program.
+ * dividing-entries.ts applies the same rules to sleeping keys.
  */
 import { type Address, nodeOfAddress } from "../base/address.ts";
 import { MaceKenError } from "../base/error.ts";
@@ -24,12 +25,14 @@ import {
   type RestoredWith,
 } from "./state/node-state.ts";
 import { readPayload } from "./state/payload.ts";
-import { type DivisionPlan, heirOf, isLeaving, type WorkOwners } from "./work-owners.ts";
+import { type CallRoutes, EntryDivider, type NewFiles, type OldEntries, type OpenCall } from "./dividing-entries.ts";
+import type { Heap } from "../heap/heap.ts";
+import { type DivisionPlan, heirOf, isLeaving, type Server, type WorkOwners } from "./work-owners.ts";
 import type { StoredList } from "./state/key-tables.ts";
 
 /** The calls that an old part has made, by their numbers. */
 interface Calls {
-  /** Which new part waits for each. */
+  /** Which new part waits for each. The calls of sleeping keys are not in these tables, because they may not fit into memory. */
   readonly callers: Map<number, number>;
   /** Which new part will answer each. */
   readonly servers: Map<number, number>;
@@ -37,13 +40,33 @@ interface Calls {
   readonly answered: Set<number>;
 }
 
+/** A map that may be on disk. */
+export interface LargeMap {
+  set(key: string, value: Uint8Array): void;
+  get(key: string): Uint8Array | undefined;
+}
+
+/** An old part that is loaded. */
+export interface OldPart {
+  readonly heap: Heap;
+  readonly owners: WorkOwners;
+  /** The nodes with which it has channels. */
+  readonly peers: readonly string[];
+}
+
 type NodeOrigin = Extract<Origin, { kind: "node" }>;
 
-/** Call `learn` for each old part in order, then `deliver` or `lose` for each message between them, then `divide`. */
+/**
+ * Call `learn` for each old part in order, then `deliver` or `lose` for each message between them, then `learnSleepingServers`, and
+ * then `divide` for each old part.
+ */
 export class Division {
   readonly #plan: DivisionPlan;
   readonly #id: string;
   readonly #calls: readonly Calls[];
+  readonly #entries: OldEntries[] = [];
+  /** Which new part will answer each call for which a sleeping key owes the answer. */
+  #sleepingServers: LargeMap | undefined;
   /** Messages from an earlier restore that are still stored in old parts, because those parts have not started since. */
   readonly #untaken: [from: number | undefined, to: number, payload: Uint8Array][] = [];
   /** By new part. */
@@ -65,8 +88,9 @@ export class Division {
     this.#lost = Array.from({ length: plan.count }, () => []);
   }
 
-  learn(state: NodeState, owners: WorkOwners): void {
+  learn(state: NodeState, owners: WorkOwners, entries: OldEntries): void {
     const index = state.part?.index ?? 0;
+    this.#entries[index] = entries;
     const { callers, answered } = this.#calls[index]!;
     for (const [call, reply] of owners.replies) callers.set(call, owners.of(reply));
     for (const message of state.local.values()) if ("call" in message) answered.add(message.call);
@@ -82,13 +106,31 @@ export class Division {
     if (index === this.#plan.before - 1) for (const message of this.#untaken.splice(0)) this.deliver(...message);
   }
 
+  /** Fills `servers`, which `divide` reads. `load` returns the heap of an old part; it is called only for those that need it. */
+  learnSleepingServers(servers: LargeMap, load: (index: number) => Heap): void {
+    this.#sleepingServers = servers;
+    for (const [index, entries] of this.#entries.entries()) {
+      if (!entries.owesAnswers) continue;
+      const heap = load(index);
+      for (const [origin, part] of entries.origins(heap)) {
+        const from = this.#callerOf(origin, heap.root as NodeState);
+        if (from === undefined || origin.call === 0) continue;
+        servers.set(`${from} ${origin.call}`, Uint8Array.of(part));
+      }
+    }
+  }
+
+  /** The new part that waits for a call of the old part `from`. */
+  #waiterOf(from: number, call: number): number | undefined {
+    return call === 0 ? undefined : (this.#calls[from]!.callers.get(call) ?? this.#entries[from]!.waiterOf(call));
+  }
+
   /** A message that the old part `from` has sent and `to` has not consumed. Its values stay bytes, because only the program can decode them all. */
   deliver(from: number | undefined, to: number, payload: Uint8Array): void {
     const message = readPayload(payload);
     if (message.kind === "outcome") {
-      const { callers, answered } = this.#calls[to]!;
-      const caller = callers.get(message.call);
-      answered.add(message.call);
+      const caller = this.#waiterOf(to, message.call);
+      this.#calls[to]!.answered.add(message.call);
       if (caller !== undefined) this.#arrivals[caller]!.push({ payload });
     } else if (message.kind === "request") {
       // Rows of global lists and requests for them are about the old parts. Part 0 asks the new ones for all their rows.
@@ -125,7 +167,7 @@ export class Division {
 
   /** Where the new part `server` sends the answer to a call of the old part `from`. */
   #originIn(server: number, from: number | undefined, call: number): Origin {
-    const caller = from === undefined ? undefined : this.#calls[from]!.callers.get(call);
+    const caller = from === undefined ? undefined : this.#waiterOf(from, call);
     if (caller === undefined) {
       // If the handler fails, later messages from the same part wait behind this one (K4).
       const isFromOther = from !== undefined && from !== server % this.#plan.before;
@@ -140,22 +182,29 @@ export class Division {
 
   /**
    * Returns a function that makes this state into that of a new part, inside a turn. Call it for one part after the other, in order: it
-   * replaces the tables, and leaves the program's objects as they are. `peers`: the nodes with which the old part has channels.
+   * replaces the tables, and leaves the program's objects as they are. The first call also fills the `files` of all heirs.
    */
-  divide(state: NodeState, owners: WorkOwners, peers: readonly string[]): (turn: ActiveTurn, part: number) => void {
+  divide({ heap, owners, peers }: OldPart, files: NewFiles): (turn: ActiveTurn, part: number) => void {
+    const state = heap.root as NodeState;
     const whole = { ...state } as NodeState;
+    const index = whole.part?.index ?? 0;
+    const entries = new EntryDivider(this.#entries[index]!, whole, heap, files);
+    const unanswered: [call: OpenCall, part: number][] = [];
     return (turn, part) => {
       const { keepsPeers } = this.#plan;
       keepOwn(turn, whole, owners, part);
       if (!keepsPeers) loseLeaving(turn);
       else if (part === 0) this.#relayCalls(turn, whole, owners);
+      if (part === index) entries.run(this.#routesOfSleepers(turn, whole, unanswered));
+      entries.list(turn, part);
       const written = touch(state);
       written.part = { index: part, count: this.#plan.count };
       delete written.towardsParts;
       written.restoredWith = this.#restoredWith(turn, whole, part);
       for (const [origin, server] of owners.origins) if (server.part === part) this.#redirect(origin, part, whole);
       for (const reply of owners.replies.values())
-        if (owners.of(reply) === part) this.#expect(turn, reply, part, whole);
+        if (owners.of(reply) === part) this.#expect(turn, reply, part, index);
+      for (const [call, waiter] of unanswered) if (waiter === part) endCall(turn, call);
       for (const { node, payload } of this.#lost[part]!)
         turn.addLetter({ kind: "undelivered", node, payload }, "MK_PEER_LOST", 0);
       if (part === 0) written.histories = pick(whole.histories, (_, peer) => this.#oldPart(peer) === undefined);
@@ -177,57 +226,91 @@ export class Division {
     return { ...restored, grownAfterTurn: (hasStarted ? undefined : earlier.grownAfterTurn) ?? turnNumber - 1 };
   }
 
-  /** In part 0: stores what it would have stored if it had forwarded each open call between a peer and another part (routes.ts). */
-  #relayCalls(turn: ActiveTurn, whole: NodeState, owners: WorkOwners): void {
-    const { node: own } = this.#plan;
-    for (const reply of owners.replies.values()) {
-      const { call, node, what } = reply;
-      const caller = owners.of(reply);
-      if (caller === 0 || !this.#isPeer(node) || this.#calls[0]!.answered.has(call)) continue;
-      // The peer answers with the number that the call has had from the beginning.
-      relay(turn, new ReplyState(call, node, what), { kind: "node", node: nameOfPart(own, caller), call });
-    }
-    for (const [origin, { part, what }] of owners.origins) {
-      if (part === 0 || origin.kind !== "node" || !this.#isPeer(origin.node)) continue;
-      if (origin.call === 0 || !isCurrent(origin, whole)) continue;
-      const id = turn.nextId();
-      const call = isFinalCall(origin) ? withFinalMark(id) : id;
-      this.#relayed.set(origin, call);
-      const address = what.includes("/") ? what : `${own}/${what}`;
-      relay(turn, new ReplyState(call, nameOfPart(own, part), address), { ...origin });
-    }
+  /** `turn` is that of the old part's first heir, which is part 0 if there is anything to relay. `unanswered` gets the calls to end. */
+  #routesOfSleepers(turn: ActiveTurn, whole: NodeState, unanswered: [OpenCall, number][]): CallRoutes {
+    const index = whole.part?.index ?? 0;
+    const relays = this.#plan.keepsPeers && index === 0;
+    return {
+      nextHop: (call, part) => this.#nextHop(call, part, index),
+      expect: (call, part) => {
+        if (relays) this.#relayToPeer(turn, call, part);
+        if (this.#isUnanswered(call, part, index)) unanswered.push([call, part]);
+      },
+      redirect: (origin, server) => {
+        if (relays) this.#relayFromPeer(turn, origin, server, whole);
+        return this.#redirect(origin, server.part, whole);
+      },
+    };
   }
 
-  /** Changes the origin in place, because a call and its deferred reply must keep the same origin. */
-  #redirect(origin: Origin, part: number, whole: NodeState): void {
-    if (origin.kind === "external") return;
+  /** In part 0: stores what it would have stored if it had forwarded each open call between a peer and another part (routes.ts). */
+  #relayCalls(turn: ActiveTurn, whole: NodeState, owners: WorkOwners): void {
+    for (const reply of owners.replies.values()) this.#relayToPeer(turn, reply, owners.of(reply));
+    for (const [origin, server] of owners.origins) this.#relayFromPeer(turn, origin, server, whole);
+  }
+
+  #relayToPeer(turn: ActiveTurn, { call, node, what }: OpenCall, caller: number): void {
+    if (caller === 0 || !this.#isPeer(node) || this.#calls[0]!.answered.has(call)) return;
+    // The peer answers with the number that the call has had from the beginning.
+    relay(turn, new ReplyState(call, node, what), { kind: "node", node: nameOfPart(this.#plan.node, caller), call });
+  }
+
+  #relayFromPeer(turn: ActiveTurn, origin: Origin, { part, what }: Server, whole: NodeState): void {
+    if (part === 0 || origin.kind !== "node" || !this.#isPeer(origin.node)) return;
+    if (origin.call === 0 || !isCurrent(origin, whole)) return;
+    const { node: own } = this.#plan;
+    const id = turn.nextId();
+    const call = isFinalCall(origin) ? withFinalMark(id) : id;
+    this.#relayed.set(origin, call);
+    const address = what.includes("/") ? what : `${own}/${what}`;
+    relay(turn, new ReplyState(call, nameOfPart(own, part), address), { ...origin });
+  }
+
+  /** Changes the origin in place, because a call and its deferred reply must keep the same origin. Returns whether it has changed. */
+  #redirect(origin: Origin, part: number, whole: NodeState): boolean {
+    if (origin.kind === "external") return false;
     const isOfPeer = origin.kind === "node" && this.#isPeer(origin.node);
-    if (isOfPeer && (part === 0 || !this.#plan.keepsPeers)) return;
+    if (isOfPeer && (part === 0 || !this.#plan.keepsPeers)) return false;
     const now: Origin = isOfPeer
       ? { kind: "node", node: nameOfPart(this.#plan.node, 0), call: this.#relayed.get(origin) ?? 0 }
       : this.#originIn(part, this.#callerOf(origin, whole), origin.call);
+    if (origin.kind === "local" && now.kind === "local" && origin.call === now.call) return false;
     const written = touch(origin) as { node?: string; begun?: number };
     delete written.node;
     delete written.begun;
     Object.assign(written, now);
+    return true;
   }
 
-  /** Notes from where the answer will come, or ends the call if none will. */
-  #expect(turn: ActiveTurn, reply: ReplyState, part: number, whole: NodeState): void {
-    const { call, node, what } = reply;
-    // After a restore, the first turn of part 0 ends its calls to other nodes.
-    if (part === 0 && this.#isPeer(node)) return;
-    const { servers, answered } = this.#calls[whole.part?.index ?? 0]!;
-    const server = this.#plan.keepsPeers && this.#isPeer(node) ? 0 : servers.get(call);
-    const next = server === undefined || server === part ? "" : nameOfPart(this.#plan.node, server);
-    if (next !== node) Object.assign(touch(reply), { node: next });
-    if (node === "" || server !== undefined || answered.has(call)) return;
-    const error = new MaceKenError(
-      "MK_PEER_LOST",
-      `this node was restored from a backup before it got an answer to ${what}`,
-    );
-    turn.addLocal({ call, outcome: { ok: false, error } });
+  /** Notes from where the answer will come, or ends the call if none will. `from`: the old part that has made the call. */
+  #expect(turn: ActiveTurn, reply: ReplyState, part: number, from: number): void {
+    if (this.#isUnanswered(reply, part, from)) endCall(turn, reply);
+    const node = this.#nextHop(reply, part, from);
+    if (node !== reply.node) Object.assign(touch(reply), { node });
   }
+
+  /** The node from which the new part `part` will get the answer; empty for that part itself. */
+  #nextHop(call: OpenCall, part: number, from: number): string {
+    if (part === 0 && this.#isPeer(call.node)) return call.node;
+    const server = this.#serverOf(call, from);
+    return server === undefined || server === part ? "" : nameOfPart(this.#plan.node, server);
+  }
+
+  #isUnanswered(call: OpenCall, part: number, from: number): boolean {
+    // After a restore, the first turn of part 0 ends its calls to other nodes.
+    if (call.node === "" || (part === 0 && this.#isPeer(call.node))) return false;
+    return this.#serverOf(call, from) === undefined && !this.#calls[from]!.answered.has(call.call);
+  }
+
+  #serverOf({ call, node }: OpenCall, from: number): number | undefined {
+    if (this.#plan.keepsPeers && this.#isPeer(node)) return 0;
+    return this.#calls[from]!.servers.get(call) ?? this.#sleepingServers!.get(`${from} ${call}`)?.[0];
+  }
+}
+
+function endCall(turn: ActiveTurn, { call, what }: OpenCall): void {
+  const message = `this node was restored from a backup before it got an answer to ${what}`;
+  turn.addLocal({ call, outcome: { ok: false, error: new MaceKenError("MK_PEER_LOST", message) } });
 }
 
 /** False if the channel has started again since the request came. */

@@ -65,11 +65,16 @@ export class WorkOwners {
   readonly #state: NodeState;
   readonly #index: number;
   readonly #plan: DivisionPlan;
+  readonly #sleepingWaiterOf: (call: number) => number | undefined;
   /** By the ID of an object: its part, or `several`. */
   readonly #pages = new Map<number, Map<number, number>>();
 
-  /** Errors: MK_USAGE if services of different parts are tied to each other. */
-  constructor(state: NodeState, plan: DivisionPlan) {
+  /**
+   * `sleepingWaiterOf`: the new part of the sleeping key that waits for a call. Errors: MK_USAGE if services of different parts are tied
+   * to each other.
+   */
+  constructor(state: NodeState, plan: DivisionPlan, sleepingWaiterOf: (call: number) => number | undefined) {
+    this.#sleepingWaiterOf = sleepingWaiterOf;
     this.#state = state;
     this.#index = state.part?.index ?? 0;
     this.#plan = plan;
@@ -89,7 +94,7 @@ export class WorkOwners {
   }
 
   ofRequest(request: RequestMessage): number {
-    return this.ofName(request.service);
+    return this.ofName(keyToWake(request) ?? request.service);
   }
 
   ofMessage(message: LocalMessage): number {
@@ -114,12 +119,12 @@ export class WorkOwners {
     const { input } = letter;
     const { promise } = input as LetterOwners;
     if (promise !== undefined && isHeldLetter(input)) return this.of(promise);
-    return this.ofName(nameOfLetter(letter));
+    return this.ofName(keyToWake(input as LetterOwners) ?? nameOfLetter(letter));
   }
 
   #ofCall(call: number): number | undefined {
     const reply = this.replies.get(call);
-    return reply && this.of(reply);
+    return reply === undefined ? this.#sleepingWaiterOf(call) : this.of(reply);
   }
 
   #ofOrigin(origin: Origin | null): number | undefined {
@@ -261,10 +266,16 @@ export function isLeaving({ service }: { readonly service: string }): boolean {
   return service.includes("/");
 }
 
+/** The sleeping key that a message of the node to itself is to wake (keys/upkeep.ts); undefined for any other message. */
+function keyToWake({ service, method, args }: LetterOwners): string | undefined {
+  return service === upkeepService && method === "wake" ? (args?.[0] as string | undefined) : undefined;
+}
+
 /** The fields by which dead letters of the various kinds name their service. */
 interface LetterOwners {
   readonly service?: string;
   readonly method?: string;
+  readonly args?: readonly unknown[];
   readonly what?: string;
   readonly promise?: DurablePromise;
   readonly origin?: Origin;

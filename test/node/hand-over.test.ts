@@ -76,7 +76,8 @@ describe("The old process of a hand-over", { skip: process.platform === "win32" 
       },
     };
     const driver = { keepsSegments: false, logBytes: 0, snapshot: (done: () => void) => done(), fail: assert.fail };
-    const node = { driver, takenOver: [], http: {}, options: { onNote: () => {} } } as unknown as RunningNode;
+    const kernel = { view: { state: {} } };
+    const node = { kernel, driver, takenOver: [], http: {}, options: { onNote: () => {} } } as unknown as RunningNode;
     reserve(node);
     void new HandOver(node, () => ({ channel, prepare: async () => {} }) as never);
     while (said.length === 0) await delay(1);

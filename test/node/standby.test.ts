@@ -54,6 +54,7 @@ async function outcome(
   const followed = {
     currentAt: { steadyMs: 0, wallMs: 0 },
     close() {},
+    dropReplaced() {},
     async poll(): Promise<OwnerSeen> {
       signal.aborted = ++looks > 5;
       return looks < 3 ? alive : { ...alive, hasStirred: false, free };

@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { app, finalCall, type Messages, partOf, type Reply, startNode } from "maceken";
 import { manifestName, unfinishedName } from "#maceken/log/disk/manifest.js";
+import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { Installation } from "../compatibility/installation.ts";
 import { releases } from "../fixtures/releases.ts";
 import { freePorts } from "../lib/free-ports.ts";
@@ -62,6 +63,8 @@ class KeyedDesk extends Desk {
 
 const keyedDesks = app({ version: 1 }).keyed(() => new KeyedDesk()) as unknown as ReturnType<typeof accountsApp>;
 
+const sleepingDesks = app({ version: 1 }).keyed(() => new KeyedDesk(), { sleep: true }) as unknown as typeof keyedDesks;
+
 type Look = ReturnType<Desk["look"]>;
 
 interface Peer {
@@ -90,13 +93,14 @@ interface Plan {
   /** Runs the commands, and returns what the last `restore` has printed. */
   grow(): Promise<{ keepsIncarnation: boolean; incarnation: string }>;
   readonly startPeer?: StartPeer;
+  readonly app?: typeof keyedDesks;
 }
 
 async function assertOnlyDelay(t: TestContext, site: Site, plan: Plan): Promise<void> {
-  const { from, before, to, after, startPeer = peerInProcess(site) } = plan;
+  const { from, before, to, after, startPeer = peerInProcess(site), app: desks = keyedDesks } = plan;
   const [own, other] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string];
   const options = { listen: own, peers: { peer: other }, audit: "full" } as const;
-  let node = await site.start(from, { ...options, parts: before }, keyedDesks);
+  let node = await site.start(from, { ...options, parts: before }, desks);
   let peer = await startPeer(other, own);
   t.after(() => peer.stop());
   const inAll = <T>(method: string, args: (key: string) => unknown[] = () => [], some = keys): Promise<T[]> =>
@@ -120,7 +124,7 @@ async function assertOnlyDelay(t: TestContext, site: Site, plan: Plan): Promise<
   await node.stop();
   if (before > 1) {
     // Messages that part 0 has not got either.
-    node = await site.start(from, { part: `1/${before}` }, keyedDesks);
+    node = await site.start(from, { part: `1/${before}` }, desks);
     await post(keys.filter((key) => partOf(key, before) === 1));
     await node.stop();
   }
@@ -132,7 +136,7 @@ async function assertOnlyDelay(t: TestContext, site: Site, plan: Plan): Promise<
   const report = await plan.grow();
   assert.deepEqual([report.keepsIncarnation, report.incarnation], [true, incarnation]);
   site.notes = [];
-  node = await site.start(to, { ...options, parts: after }, keyedDesks);
+  node = await site.start(to, { ...options, parts: after }, desks);
   await post();
   await peer.call("post", addresses, "peer", 3);
   await peer.call("release");
@@ -179,6 +183,21 @@ test("a node in parts grows twice without a start in between", async (t) => {
   const grow = () => growInPlace(site, "data", 4).then(() => growInPlace(site, "data", 8));
   await assertOnlyDelay(t, site, { from: "data", before: 2, to: "data", after: 8, grow });
 });
+
+for (const before of [1, 2])
+  test(`a node in ${before} parts grows while the keys with open calls sleep`, async (t) => {
+    // In development, keys fall asleep whenever the node is idle.
+    process.env["NODE_ENV"] = "development";
+    t.after(() => delete process.env["NODE_ENV"]);
+    const site = new Site(t);
+    const grow = async () => {
+      assert.ok(
+        readDirectory(site.at(before === 1 ? "data" : "data/part-0")).kernel.view.state.sleep!.counts.has("callers"),
+      );
+      return await growInPlace(site, "data", 8);
+    };
+    await assertOnlyDelay(t, site, { from: "data", before, to: "data", after: 8, grow, app: sleepingDesks });
+  });
 
 test("with --retire a node grows into another directory, and the old one does not start any more", async (t) => {
   const site = new Site(t);

@@ -1,6 +1,6 @@
 /**
  * Makes the logs of new parts out of the log of a keyed node, or the logs of its old parts (turn/dividing.ts). Each new log is one
- * snapshot with only the part's own keys, so no part ever loads or stores the whole node. Has one old state in memory at a time, and
+ * snapshot and one sorted file with only the part's own keys, so no part ever loads or stores the whole node. Has one old state in memory at a time, and
  * loads no program. Writes only into the directory that it is given.
  */
 import { join } from "node:path";
@@ -17,7 +17,7 @@ import { copyFile } from "../../log/reading/copy-directory.ts";
 import { requireAnswerFiles } from "../../log/writing/answer-files.ts";
 import { writeLoneSnapshot } from "../../log/writing/lone-snapshot.ts";
 import { readBlock } from "../../log/writing/outbox-blocks.ts";
-import { newIncarnation } from "../../node/process/random-name.ts";
+import { newIncarnation, randomUint32 } from "../../node/process/random-name.ts";
 import { kernelWithoutApp, loadInto } from "../../observe/log/read-directory.ts";
 import type { ChannelView } from "../../kernel/kernel-view.ts";
 import { laterThan } from "../../protocol/incarnation.ts";
@@ -25,6 +25,12 @@ import { identityName } from "../../transport/identity-node.ts";
 import { Division } from "../../turn/dividing.ts";
 import { activeTurn } from "../../turn/running/active-turn.ts";
 import { type DivisionPlan, WorkOwners } from "../../turn/work-owners.ts";
+import { requireSortedFiles } from "../../log/sorted/whole-file.ts";
+import { SortedFiles } from "../../log/sorted/sorted-files.ts";
+import { SortedSplitter } from "../../log/sorted/sorted-splitter.ts";
+import { SpillingMap } from "../../log/sorted/spilling-map.ts";
+import { OldEntries } from "../../turn/dividing-entries.ts";
+import { ByteProgress } from "../command/byte-progress.ts";
 import { wrongPart, type RestoreSource } from "./restore-report.ts";
 import type { ReadyLog } from "./restore-target.ts";
 
@@ -57,8 +63,11 @@ interface Loaded {
   readonly log: OldLog;
   readonly kernel: Kernel;
   readonly loader: KernelLoader;
-  readonly owners: WorkOwners;
+  readonly entries: OldEntries;
 }
+
+/** The readers of all old parts share this much cache. */
+const cacheBytes = 16 * 1024 * 1024;
 
 export class LogDivider {
   readonly facts: DivisionFacts;
@@ -67,23 +76,50 @@ export class LogDivider {
   readonly #named = new Set<string>();
   readonly #plan: DivisionPlan;
   readonly #division: Division;
+  readonly #readers: readonly SortedFiles[];
   #loaded: Loaded | undefined;
+  #owners: WorkOwners | undefined;
+  #progress: ByteProgress | undefined;
+  /** The size of the sorted files of all old parts. */
+  #sortedBytes = 0;
+  readonly #onRead = (bytes: number): void => this.#progress!.add(bytes);
 
   /** `keepsPeers`: the node keeps its incarnation (growth.ts). */
   constructor(logs: readonly OldLog[], count: number, keepsPeers: boolean) {
     this.#logs = logs;
     this.#plan = { node: logs[0]!.manifest.name, before: logs.length, count, named: this.#named, keepsPeers };
     this.#division = new Division(this.#plan, newIncarnation());
+    const options = { cacheBytes: cacheBytes / Math.min(logs.length, 16) };
+    this.#readers = logs.map(({ directory }) => new SortedFiles(this.#disk, directory, options));
     this.facts = { keys: Array<number>(count).fill(0), underWay: 0, lost: 0, doubled: 0, copied: 0 };
   }
 
   /** Reads all logs, and writes nothing. `onState` sees each state, and the time of its last turn. Errors: MK_USAGE, MK_PARTS_DIFFER, and those of reading a log. */
   async read(onState: (kernel: Kernel, index: number, nowMs: number) => void): Promise<void> {
+    try {
+      await this.#read(onState);
+    } finally {
+      this.#endPass();
+    }
+  }
+
+  /** Each pass over the sorted files shows its own progress. */
+  #beginPass(done: string, totalBytes?: number): void {
+    this.#endPass();
+    this.#progress = new ByteProgress(done, totalBytes);
+  }
+
+  #endPass(): void {
+    this.#progress?.end();
+    for (const reader of this.#readers) reader.close();
+  }
+
+  async #read(onState: (kernel: Kernel, index: number, nowMs: number) => void): Promise<void> {
     const { node, before } = this.#plan;
     const ends: (ChannelEnd | undefined)[][] = [];
     let restoredWith: string | undefined;
     for (const [index, log] of this.#logs.entries()) {
-      const { kernel, loader, owners } = this.#load(index);
+      const { kernel, loader, entries } = this.#load(index);
       const { state, channels } = kernel.view;
       if (index === 0) restoredWith = state.restoredWith?.id;
       else if (state.restoredWith?.id !== restoredWith)
@@ -96,8 +132,14 @@ export class LogDivider {
         );
       await log.archived?.complete(kernel.view);
       requireAnswerFiles(this.#disk, log.directory, state.answers?.files.keys() ?? []);
+      const files = state.sorted?.files ?? [];
+      requireSortedFiles(this.#disk, log.directory, files);
+      for (const { bytes } of files) this.#sortedBytes += bytes;
       onState(kernel, index, loader.nowMs);
-      this.#division.learn(state, owners);
+      const owners = this.#ownersOfLoaded();
+      this.#division.learn(state, owners, entries);
+      this.#beginPass(`of sleeping keys counted${before === 1 ? "" : ` in part ${index}`}`);
+      entries.countKeys(this.facts.keys);
       for (const name of state.keyed!.keys()) this.facts.keys[owners.ofName(name)]!++;
       this.facts.copied += owners.copied;
       ends.push(
@@ -114,9 +156,9 @@ export class LogDivider {
   #load(index: number): Loaded {
     const log = this.#logs[index]!;
     if (this.#loaded?.log === log) return this.#loaded;
-    this.#loaded = undefined;
+    this.#unload();
     const { node, before, count } = this.#plan;
-    const kernel = kernelWithoutApp(log.manifest, undefined, { node, index, count });
+    const kernel = kernelWithoutApp(log.manifest, undefined, { node, index, count }, this.#readers[index]);
     const loader = new KernelLoader(kernel);
     loadInto(loader, this.#disk, log.directory, log.manifest.salt, log.turn);
     loader.finishForInspection();
@@ -128,8 +170,21 @@ export class LogDivider {
     const { part = { index: 0, count: 1 } } = state;
     if (part.index !== index || part.count !== before) throw wrongPart(log, part, before === 1);
     for (const name of state.services.keys()) this.#named.add(name);
-    this.#loaded = { log, kernel, loader, owners: new WorkOwners(state, this.#plan) };
+    const entries = new OldEntries(state, this.#plan, this.#readers[index]!, this.#onRead);
+    this.#loaded = { log, kernel, loader, entries };
     return this.#loaded;
+  }
+
+  #unload(): void {
+    this.#loaded = undefined;
+    this.#owners = undefined;
+  }
+
+  /** It reads the sorted files, which an archive fetches only when the state is loaded. */
+  #ownersOfLoaded(): WorkOwners {
+    const { kernel, entries } = this.#loaded!;
+    this.#owners ??= new WorkOwners(kernel.view.state, this.#plan, (call) => entries.waiterOf(call));
+    return this.#owners;
   }
 
   #endOf(kernel: Kernel, channel: ChannelView, { directory, manifest }: OldLog): ChannelEnd {
@@ -165,16 +220,37 @@ export class LogDivider {
 
   /** Writes the logs of all new parts below this directory, after `read`. Their manifests are returned, not written. */
   write(below: string): ReadyLog[] {
-    const { before, count, keepsPeers } = this.#plan;
+    const servers = new SpillingMap(this.#disk, join(below, "calls"));
     const written: ReadyLog[] = [];
-    // The loop runs backwards because the last old log is still loaded.
-    for (let index = before - 1; index >= 0; index--) {
-      const { log, kernel, loader, owners } = this.#load(index);
-      const { state } = kernel.view;
-      const { incarnation } = state;
-      const stopped = new StoppedKernel(kernel, loader);
-      const peers = Array.from(kernel.view.channels.all(), ({ peer }) => peer);
-      const divide = this.#division.divide(state, owners, peers);
+    try {
+      this.#beginPass("of sleeping keys searched for open calls");
+      this.#division.learnSleepingServers(servers, (index) => this.#load(index).kernel.releaseHeap());
+      this.#beginPass("of sorted files divided", this.#sortedBytes);
+      // The loop runs backwards because the last old log is usually still loaded.
+      for (let index = this.#plan.before - 1; index >= 0; index--)
+        for (const [part, log] of this.#writeHeirs(index, below)) written[part] = log;
+      return written;
+    } finally {
+      servers.close();
+      this.#endPass();
+      this.#unload();
+    }
+  }
+
+  /** Yields each new part that the old part `index` becomes, with its log. */
+  *#writeHeirs(index: number, below: string): Iterable<[part: number, log: ReadyLog]> {
+    const { before, count, keepsPeers } = this.#plan;
+    const { log, kernel, loader } = this.#load(index);
+    const { incarnation, sorted } = kernel.view.state;
+    const directoryOf = (part: number): string => join(below, `part-${part}`);
+    const files = new SortedSplitter(this.#disk, (part) => ({
+      directory: directoryOf(part),
+      id: { number: sorted!.lastFile + 1, salt: randomUint32() },
+    }));
+    const stopped = new StoppedKernel(kernel, loader);
+    const peers = Array.from(kernel.view.channels.all(), ({ peer }) => peer);
+    const divide = this.#division.divide({ heap: kernel.releaseHeap(), owners: this.#ownersOfLoaded(), peers }, files);
+    try {
       for (let part = index; part < count; part += before) {
         stopped.run({
           kind: "system",
@@ -186,11 +262,12 @@ export class LogDivider {
             if (part > 0 || !keepsPeers) touch(turn.state).incarnation = laterThan(newIncarnation(), [incarnation]);
           },
         });
-        written[part] = withLogErrors(() => this.#store(kernel, log, part, join(below, `part-${part}`)));
+        yield [part, withLogErrors(() => this.#store(kernel, log, part, directoryOf(part)))];
       }
+    } finally {
+      files.close();
+      this.#readers[index]!.close();
     }
-    this.#loaded = undefined;
-    return written;
   }
 
   #store(kernel: Kernel, { directory: from, manifest }: OldLog, part: number, directory: string): ReadyLog {

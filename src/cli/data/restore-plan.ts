@@ -32,10 +32,12 @@ export async function planCopy(source: RestoreSource, keyFiles: readonly string[
   await archived?.complete(view);
   const sorted = view.state.sorted?.files ?? [];
   requireIntactFiles(directory, sorted);
+  const peers = whatIsLost(view, archived);
+  reader.close();
   return {
     turns: [view.executed],
     time: { at: manifest.backup === undefined ? null : new Date(manifest.backup.wallMs).toISOString() },
-    forPeers: { peers: whatIsLost(view, archived) },
+    forPeers: { peers },
     withLogs: (action) => action([{ directory, manifest, also: keyFiles, sorted }]),
   };
 }

@@ -45,13 +45,20 @@ export interface LostWithPeer {
 
 export function whatIsLost(kernel: KernelView, archived: ArchivedMoment | undefined): LostWithPeer[] {
   const { state, channels } = kernel;
+  const sleepingCalls = (peer: string): number => {
+    let count = 0;
+    for (const _ of kernel.executor.sleepers.callsTo(peer)) count++;
+    return count;
+  };
   const peers = [...channels.all()].map(({ peer, incarnation, sent, executed, outbox }) => {
     const later = archived?.peers.get(peer);
     // If the channel was reset in the meantime, its sequence numbers began again at zero.
     const isSame = later?.incarnation === incarnation && later.sent >= sent && later.received >= executed;
     return {
       name: peer,
-      calls: [...state.calls.values()].filter(({ node, outcome }) => node === peer && outcome === null).length,
+      calls:
+        [...state.calls.values()].filter(({ node, outcome }) => node === peer && outcome === null).length +
+        sleepingCalls(peer),
       messages: outbox.length,
       ...(later && {
         since: { sent: later.sent - (isSame ? sent : 0), received: later.received - (isSame ? executed : 0) },

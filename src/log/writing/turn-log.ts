@@ -66,6 +66,9 @@ export class TurnLog {
   /** The reasons why the log cannot grow. A shortage is transient, and does not endanger durable data. */
   readonly #shortages = new Map<ShortageKind, DiskError>();
   #releaseDirectory: () => void;
+  #keepsReplaced = false;
+  /** The first group that the newest snapshot does not replace, as long as the earlier ones have not been released. */
+  #replacedBefore: number | undefined;
   readonly #segments: Segments;
   readonly #history: History | undefined;
   readonly #writer: GroupWriter;
@@ -467,7 +470,22 @@ export class TurnLog {
 
   #snapshotDurable(name: string, firstGroup: number): void {
     this.counters.snapshots++;
-    for (const old of this.#snapshots.splice(0)) {
+    this.#snapshots.push(name);
+    this.#replacedBefore = firstGroup;
+    this.#releaseReplaced();
+  }
+
+  /** While `keeps` is true, a snapshot frees no segment and no older snapshot, because another process is reading them. */
+  keepReplaced(keeps: boolean): void {
+    this.#keepsReplaced = keeps;
+    if (!this.#closed && this.#failure === null) this.#releaseReplaced();
+  }
+
+  #releaseReplaced(): void {
+    const firstGroup = this.#replacedBefore;
+    if (this.#keepsReplaced || firstGroup === undefined) return;
+    this.#replacedBefore = undefined;
+    for (const old of this.#snapshots.splice(0, this.#snapshots.length - 1)) {
       const path = pathIn(this.#options.directory, old);
       this.#work.retire(path, () => {
         if (this.#history?.keepSnapshot(old) !== true) this.#work.remove(path);
@@ -475,7 +493,6 @@ export class TurnLog {
         if (this.#options.archive !== undefined) this.#history?.trim();
       });
     }
-    this.#snapshots.push(name);
     this.#segments.releaseBefore(firstGroup);
     this.#history?.trim();
     this.tryReserve();

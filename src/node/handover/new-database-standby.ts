@@ -91,6 +91,8 @@ export class Standby implements Predecessor {
   #currentAt = longAgo;
   /** The state is not updated until this time, because making it readable is expensive. */
   #pausedUntilMs = 0;
+  /** The numbers of the sorted files in the state that this process reads. */
+  #listedFiles: readonly number[] = [];
 
   constructor(options: StandbyOptions) {
     this.#options = options;
@@ -187,12 +189,12 @@ export class Standby implements Predecessor {
 
   /** Resolves when the log belongs to this process. */
   async #wait(
-    { kernel, openLog, onNote }: Successor,
+    { kernel, sorted, openLog, onNote }: Successor,
     follower: KernelFollower,
     line: OwnerLine | undefined,
     caughtUp: () => void,
   ): Promise<void> {
-    const { found, followed, log, waitMs, collectGarbage } = this.#options;
+    const { found, followed, log, waitMs, collectGarbage, memory } = this.#options;
     const untilMs = this.#ports.nowMs() + waitMs;
     let sweeping: Promise<void> | undefined;
     let asked = { owner: "", atMs: 0 };
@@ -205,18 +207,20 @@ export class Standby implements Predecessor {
       // data.
       const whole = sweeping === undefined ? seen : undefined;
       if (whole !== undefined && (this.#ports.nowMs() > this.#pausedUntilMs || whole.free !== undefined)) {
-        follower.catchUp(this.#options.memory);
-        followed.dropReplaced();
-        this.#currentAt = followed.currentAt;
+        if (follower.catchUp(memory)) {
+          followed.dropReplaced();
+          this.#currentAt = followed.currentAt;
+        }
+        this.#closeReplaced(follower, sorted);
         const beginMs = this.#ports.nowMs();
         follower.prepare();
         if (this.#reads !== undefined) this.#pauseAfter(beginMs);
         if (this.#options.reads) this.#openReads(kernel, follower, onNote);
-        if (follower.isBloated(this.#options.memory)) {
+        if (follower.isBloated(memory)) {
           // Reads continue during the sweep, but cannot go through all objects.
           this.#reads?.renew(this.#ports.wallMs());
           sweeping = follower
-            .sweep(() => this.#ports.delay(0), collectGarbage)
+            .sweep(() => this.#ports.delay(0), collectGarbage, memory)
             .then(() => {
               sweeping = undefined;
             });
@@ -251,6 +255,13 @@ export class Standby implements Predecessor {
       }
       await (line?.pause(pollMs) ?? this.#ports.delay(pollMs));
     }
+  }
+
+  /** A file that a read has opened would keep its disk space after it is removed. */
+  #closeReplaced({ loader }: KernelFollower, reader: Successor["sorted"]): void {
+    const listed = loader.state.sorted?.files.map(({ number }) => number) ?? [];
+    for (const number of this.#listedFiles) if (!listed.includes(number)) reader?.forget(number);
+    this.#listedFiles = listed;
   }
 
   /** Lets the program read what was loaded, if it can. */

@@ -8,6 +8,7 @@ import type { TimeOfStep } from "../../kernel/contract/kernel-input.ts";
 import type { KernelEffect, Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { KnownSegments } from "../../log/format/scan.ts";
+import type { SortedFiles } from "../../log/sorted/sorted-files.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import type { RequestTaker } from "./conversation.ts";
 import type { SubmittedRequest } from "../http/http-edge.ts";
@@ -16,6 +17,8 @@ import type { HttpAddresses, HttpPort, NodeHttp } from "../server/node-http.ts";
 /** The components of the node that is starting. */
 export interface Successor {
   readonly kernel: Kernel;
+  /** The reader of the kernel's sorted files. */
+  readonly sorted?: Pick<SortedFiles, "forget"> | undefined;
   /** Makes another kernel with the same options, on which the first turn is tried. */
   makeCopy(): Kernel;
   atStart(): TimeOfStep;

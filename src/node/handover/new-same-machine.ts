@@ -9,6 +9,7 @@ import { assert } from "../../base/assert.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { clearTimeout, delay, setTimeout, wallMs } from "../../base/timers-node.ts";
+import { FollowerMemory } from "../../driver/follower-memory.ts";
 import { KernelFollower, rehearse } from "../../driver/kernel-follower.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
@@ -23,7 +24,8 @@ import { controlLine, controlPaths, untilReached, errorOfNode } from "../operato
 import type { HttpAddresses, HttpPort, NodeHttp } from "../server/node-http.ts";
 import { answerHanded, answerMessage, type FromNew, type FromOld, type RequestTaker } from "./conversation.ts";
 import { type DeploymentGate, gatePollMs } from "./deployment-gate.ts";
-import { collectGarbage } from "../process/engine-heap.ts";
+import { collectGarbage, engineHeap } from "../process/engine-heap.ts";
+import { memoryLimits } from "../process/memory-limits.ts";
 import { StartAgain, type Predecessor, type Successor, type TakenNode } from "./new-process.ts";
 import type { RenewableLock } from "../process/renewable-lock.ts";
 import { waitUntil } from "../process/node-time.ts";
@@ -205,18 +207,19 @@ export class TakeOver implements Predecessor {
         message: `the first turn of this version takes about ${(rehearsedMs / 1000).toFixed(1)} s: requests wait for it`,
       });
     const follower = load(kernel);
+    const memory = new FollowerMemory(engineHeap, memoryLimits());
     const known = new KnownSegments();
     known.open = follower.segment ?? 0;
     await this.read(() => openLog(known));
     // The copy is collected now, or the engine would do it while clients wait.
     collectGarbage();
-    await catchUp(follower);
+    await catchUp(follower, memory);
     const gate = this.#gate;
     gate?.loaded(rehearsedMs);
     while (gate?.isOpen === false) {
       await delay(gatePollMs);
       if (!this.#channel.isOpen) throw this.#again();
-      await catchUp(follower);
+      await catchUp(follower, memory);
     }
     this.#channel.send({ say: "end", rehearsedMs: gate?.firstTurnsMs ?? rehearsedMs });
     const { turn } = await this.#next("ended", answerMs);
@@ -279,12 +282,14 @@ export class TakeOver implements Predecessor {
 }
 
 /** Reads what the old process has written, until little is left. */
-async function catchUp(follower: KernelFollower): Promise<void> {
+async function catchUp(follower: KernelFollower, memory: FollowerMemory): Promise<void> {
   for (let round = 0, tookMs = Infinity; tookMs > caughtUpMs && round < maxRounds; round++) {
     follower.prepare();
     await delay(0);
     const beganMs = performance.now();
-    follower.catchUp();
+    // The log of a node without sorted files has no later snapshot, so the old process sees to it that all of it fits.
+    if (!follower.catchUp(follower.hasSortedFiles ? memory : undefined))
+      await follower.sweep(() => delay(0), collectGarbage, memory);
     tookMs = performance.now() - beganMs;
   }
 }

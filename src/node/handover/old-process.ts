@@ -27,7 +27,7 @@ const firstRecordTimeoutMs = 5_000;
 /** How long clients of this process may wait for answers of the new one. */
 const answerTimeoutMs = 60_000;
 /**
- * This process takes no snapshots while the new one reads the log. The log may grow by this much in that time, or by
+ * This process frees no segment while the new one reads the log. The log may grow by this much in that time, or by
  * `growthFactor` times the size of the last snapshot.
  */
 const minGrowthBytes = 1024 * 1024 * 1024;
@@ -104,12 +104,12 @@ export class HandOver {
   }
 
   async #prepare(): Promise<void> {
-    const { driver, http } = this.#node;
+    const { kernel, driver, http } = this.#node;
     await this.#other.prepare();
     if (!this.#channel.isOpen) return;
     driver.keepsSegments = true;
-    // A snapshot that is under way must end first, because it frees segments if it completes.
-    await new Promise<void>((done) => driver.snapshot(done));
+    // An older release expects no snapshot while it reads. It cannot take over a node with sorted files.
+    if (kernel.view.state.sorted === undefined) await this.#stopSnapshot();
     if (!this.#channel.isOpen) return;
     const { snapshotBytes = 0 } = driver.log ?? {};
     const maxBytes = driver.logBytes + Math.max(minGrowthBytes, growthFactor * snapshotBytes);
@@ -120,6 +120,11 @@ export class HandOver {
       http: (await http.loaded)?.addresses ?? {},
       takenOver: recentOf(this.#node),
     });
+  }
+
+  /** Resolves when no snapshot is under way. Call it only while the driver takes no new ones. */
+  #stopSnapshot(): Promise<void> {
+    return new Promise((done) => this.#node.driver.snapshot(done));
   }
 
   /** Aborts the handover if the log has grown too much, because the new process may be suspended or too slow. */
@@ -185,6 +190,7 @@ export class HandOver {
     );
     driver.end();
     while (kernel.view.durable < kernel.view.executed && driver.failure === undefined) await this.#nextRound(http);
+    if (driver.failure === undefined) await this.#stopSnapshot();
     // The node is ending because of this failure.
     if (driver.failure !== undefined) return this.#channel.close();
     driver.suspend();

@@ -37,7 +37,7 @@ import { erasureOf } from "../state/erasures.ts";
 import { EventState, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
 import { SuspendedCall } from "../state/suspended-call.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
-import { waitingOriginOf, isForwardedEvent } from "./open-answers.ts";
+import { callingServiceOf, isForwardedEvent, waitingOriginOf } from "./open-answers.ts";
 import { workTagsOf } from "./sleeper-work.ts";
 
 /** About how many objects and slots a slice visits. That takes a few milliseconds. */
@@ -200,6 +200,7 @@ export class FallingAsleep {
     if (timers.length > 0) tags.push(sleeperTag.timers);
     if (calls.length > 0) tags.push(sleeperTag.calls);
     if (roots.some((root) => root instanceof SuspendedCall)) tags.push(sleeperTag.suspended);
+    if (objects.some((object) => callingServiceOf(object) !== undefined)) tags.push(sleeperTag.callers);
     for (const tag of workTagsOf(roots, objects)) tags.push(tag);
     const content = { roots, objects, shapes: this.#images.shapesOfImage };
     for (const tag of codeTagsOf(this.#state.sleep?.era ?? 0, spaceOf(name), content)) tags.push(tag);

@@ -44,3 +44,11 @@ export function waitingOriginOf(object: object): Origin | undefined {
   if (object instanceof DeferredState) return object.settled ? undefined : object.origin;
   return isForwardedEvent(object) ? object.forward! : undefined;
 }
+
+export type ServiceOrigin = Exclude<Origin, { kind: "external" }>;
+
+/** Like `waitingOriginOf`, but only for requests of services. */
+export function callingServiceOf(object: object): ServiceOrigin | undefined {
+  const origin = waitingOriginOf(object);
+  return origin?.kind === "external" ? undefined : origin;
+}

@@ -43,6 +43,8 @@ export const sleeperTag = {
   suspended: "suspended",
   /** Once for each request that waits in the key, and whose idempotency key has moved with it. */
   unfinishedRequest: "unfinished request",
+  /** A service waits for an answer of the key. Dividing into parts decodes only such keys, and those with `calls`. */
+  callers: "callers",
 } as const;
 
 /** A header has one of these tags for each timer and call of its key, so that the state counts them and not their keys. */

@@ -1,0 +1,73 @@
+/**
+ * Changes primitive fields in the image of a group (images/group-image.ts), for a tool that has no program. The objects never enter the
+ * heap. They keep their shapes, so the new image needs no shape that the log lacks.
+ */
+import { Reader } from "../../codec/reader.ts";
+import { Writer } from "../../codec/writer.ts";
+import { type ImagedHeap, ImageWriter } from "../images/image-writer.ts";
+import type { Shape } from "../objects/shapes.ts";
+import { ImageReader } from "./image-reader.ts";
+
+export class GroupEditor extends ImageWriter {
+  readonly #images: ImageReader;
+  /** The objects of the image that was read last. */
+  readonly #shapeOf = new Map<object, Shape>();
+  /** The objects that the new image has announced so far. */
+  readonly #ids = new Map<object, number>();
+
+  constructor(heap: ImagedHeap) {
+    super(new Writer(4096), heap);
+    this.#images = new ImageReader(heap.shapes);
+  }
+
+  /** Returns the objects of an image, which the caller may change before `write`. */
+  read(image: Uint8Array): object[] {
+    const images = this.#images;
+    const reader = new Reader(image);
+    images.highestId = 0;
+    images.patch(reader, 1);
+    reader.expectEnd();
+    const { loaded } = images;
+    this.#shapeOf.clear();
+    for (let id = 1; id <= images.highestId; id++) {
+      const index = loaded.find(id);
+      this.#shapeOf.set(loaded.objects.at(index), loaded.shapes.at(index));
+    }
+    return [...this.#shapeOf.keys()];
+  }
+
+  /** Call it for a plain object that has got or lost properties. It is written as a dictionary, whose shape every log has. */
+  reshape(object: object): void {
+    this.#shapeOf.set(object, this.shapes.fixed["dictionary"]!);
+  }
+
+  /** The new image, which is valid until the next call. */
+  write(): Uint8Array {
+    const { writer } = this;
+    writer.reset();
+    this.#ids.clear();
+    writer.u8(1);
+    this.writeNew(this.#images.root!);
+    writer.uint(0);
+    // The loop also visits the objects that it adds.
+    for (const object of this.#ids.keys()) this.writeContent(object, this.#shapeOf.get(object)!);
+    return writer.view();
+  }
+
+  protected override writeReference(object: object): void {
+    this.writeNew(object);
+  }
+
+  protected override writeNew(object: object): void {
+    const known = this.#ids.get(object);
+    if (known !== undefined) return this.writeId(known);
+    const shape = this.#shapeOf.get(object);
+    if (shape === undefined) return super.writeNew(object);
+    this.#ids.set(object, this.#ids.size + 1);
+    this.announceNew(object, this.#ids.size, shape);
+  }
+
+  protected override writeShape(shape: Shape): void {
+    this.writeShapeNumber(shape, false);
+  }
+}
