@@ -5,7 +5,7 @@ import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { KeptForArchive } from "#maceken/log/disk/kept-for-archive.js";
 import { noCounts } from "#maceken/log/writing/turn-log-options.js";
-import { keyMetricsText, metricsText } from "#maceken/observe/state/metrics.js";
+import { keyMetricsText, sleepMetricsText, metricsText } from "#maceken/observe/state/metrics.js";
 import { partsMetricsText } from "#maceken/observe/state/part-metrics.js";
 import { AppDefinition } from "#maceken/service/app.js";
 
@@ -42,7 +42,8 @@ export function metricsPage(): string {
     effectTries: new Map([["sendMail", { ok: 0, retried: 0, failed: 0 }]]),
     effectTimes: { ok: times, failed: times },
   });
-  return page + ofKeys;
+  const stored = { awake: 0, asleep: 0, outdated: 0, idempotencyKeys: 0, files: 0, bytes: 0, peakBytes: 0 };
+  return page + ofKeys + sleepMetricsText({ ...stored, failures: { read: 0, sweep: 0, merge: 0 } }, false);
 }
 
 /** What a node with parts adds. */

@@ -14,11 +14,12 @@ export type Command =
     }
   | {
       readonly command: "dead ls" | "frames ls" | "deferred ls" | "timers ls" | "effects ls";
-      readonly after: number;
+      readonly after?: number;
+      readonly afterKey?: string;
     }
   | { readonly command: "effects pause" | "effects resume"; readonly names: readonly string[] }
   | { readonly command: "dead retry" | "dead drop" | "effects retry" | "effects drop"; readonly ids: readonly number[] }
-  | { readonly command: "frames cancel"; readonly id: number }
+  | { readonly command: "frames cancel"; readonly id: number | string }
   | { readonly command: "peers forget"; readonly peer: string };
 
 export type Question = DashboardRequest | Command;

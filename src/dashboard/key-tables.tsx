@@ -1,9 +1,10 @@
-/** The tables of kinds and lists on the overview, and the erasures that are under way. */
+/** The tables of kinds and lists on the overview, the erasures that are under way, and the figures of sleeping keys. */
 import { formatName } from "../base/service-key.ts";
 import { formatListState } from "../observe/format/list-state.ts";
 import type { KeyFigures } from "../observe/state/key-figures.ts";
 import { shown } from "./format.ts";
 import { Table } from "./components.tsx";
+import { sleepLines } from "../observe/format/sleep-lines.ts";
 
 export function KeyTables({ figures: { kinds = [], lists = [], erasing = [] } }: { readonly figures: KeyFigures }) {
   if (kinds.length === 0) return null;
@@ -34,6 +35,23 @@ export function KeyTables({ figures: { kinds = [], lists = [], erasing = [] } }:
           ))}
         </Table>
       )}
+    </section>
+  );
+}
+
+export function SleepTable({ figures: { sleep } }: { readonly figures: KeyFigures }) {
+  if (sleep === undefined) return null;
+  return (
+    <section aria-labelledby="sleep">
+      <h2 id="sleep">Memory and disk</h2>
+      <Table name="Memory and disk" heads={["Figure", "Value"]}>
+        {sleepLines(sleep).map(([label, text]) => (
+          <tr key={label + text}>
+            <th scope="row">{label}</th>
+            <td>{shown(text)}</td>
+          </tr>
+        ))}
+      </Table>
     </section>
   );
 }

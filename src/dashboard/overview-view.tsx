@@ -1,7 +1,7 @@
 /** The first view: problems that need an operator, the current load, and the handlers that take the most time. */
 import type { Attention, Overview, TimesOf } from "../node/operators/dashboard-data.ts";
 import { linkToView } from "./ask.ts";
-import { KeyTables } from "./key-tables.tsx";
+import { KeyTables, SleepTable } from "./key-tables.tsx";
 import { MachineList, PartList } from "./node-parts.tsx";
 import { Table } from "./components.tsx";
 import { PeerDashboard } from "./peer-dashboard.tsx";
@@ -36,6 +36,7 @@ export function OverviewView({ samples, isOld }: { readonly samples: readonly Ov
       <Plots samples={samples} />
       <Handlers samples={samples} />
       <KeyTables figures={last} />
+      <SleepTable figures={last} />
       <dl class="facts">
         <dt>App</dt>
         <dd>

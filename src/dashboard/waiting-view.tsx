@@ -19,8 +19,8 @@ const everyMs = 5_000;
 const maxLetterLength = 200;
 
 /** The ID as the command line takes it, such as `3/17`. */
-function idInPart(id: number): string {
-  return viewed.part === undefined ? String(id) : `${viewed.part}/${id}`;
+function idInPart(id: number | string): string {
+  return shownWithKeys(viewed.part === undefined ? String(id) : `${viewed.part}/${id}`);
 }
 
 /** For each effect in the list, and each that is paused: a button that pauses or resumes all of its name. */
@@ -98,8 +98,11 @@ function RetryOrDrop({
   );
 }
 
-/** A paged list in the order of IDs. `none` is the text for an empty list. */
-function List<T extends { readonly more: boolean }, Row extends { readonly id: number }>({
+/** A paged list in the order of IDs, in which the entries of sleeping keys come last. `none` is the text for an empty list. */
+function List<
+  T extends { readonly more: boolean; readonly sleepers?: { readonly afterKey: string } },
+  Row extends { readonly id: number },
+>({
   title,
   none,
   command,
@@ -118,16 +121,18 @@ function List<T extends { readonly more: boolean }, Row extends { readonly id: n
   /** The content above the list, which is also shown if the list is empty. */
   before?(answer: T, again: () => Promise<void>): ComponentChildren;
 }) {
-  const [after, setAfter] = useState<readonly number[]>([0]);
-  const { answer, error, again }: Asked<T> = useAnswer<T>({ command, after: after.at(-1)! }, everyMs);
+  const [after, setAfter] = useState<readonly ({ after: number } | { afterKey: string })[]>([{ after: 0 }]);
+  const { answer, error, again }: Asked<T> = useAnswer<T>({ command, ...after.at(-1) }, everyMs);
   const rows = answer === undefined ? [] : rowsOf(answer);
+  const afterKey = answer?.sleepers?.afterKey;
+  const next = afterKey !== undefined ? { afterKey } : answer?.more && rows.length > 0 && { after: rows.at(-1)!.id };
   useKeptFocus();
   /** The highest ID that was seen. Infinity while there are several pages, because new rows cannot be recognised then. */
   const seen = useRef<number>(undefined);
   useEffect(() => {
     if (answer === undefined || after.length > 1) return;
     const fresh = seen.current === undefined ? [] : rows.filter(({ id }) => id > seen.current!);
-    seen.current = answer.more ? Infinity : Math.max(0, ...rows.map(({ id }) => id));
+    seen.current = next ? Infinity : Math.max(0, ...rows.map(({ id }) => Number(id) || 0));
     if (news !== undefined && fresh.length > 0)
       announce(fresh.length === 1 ? news(fresh[0]!) : `${fresh.length} more ${title.toLowerCase()}`);
   }, [answer]);
@@ -137,17 +142,16 @@ function List<T extends { readonly more: boolean }, Row extends { readonly id: n
       <ErrorMessage error={error} />
       {answer === undefined && error === undefined && <p class="soft">Reading …</p>}
       {answer !== undefined && before?.(answer, again)}
-      {answer !== undefined && rows.length === 0 && <p>{none}</p>}
+      {answer !== undefined && rows.length === 0 && (
+        <p>{afterKey === undefined ? none : "None so far. The next page reads more sleeping keys."}</p>
+      )}
       {rows.length > 0 && children(rows, again)}
-      {(after.length > 1 || answer?.more === true) && (
+      {(after.length > 1 || next) && (
         <p class="pages">
           <Button isDisabled={after.length === 1} onClick={() => setAfter(after.slice(0, -1))}>
             Previous
           </Button>
-          <Button
-            isDisabled={answer?.more !== true || rows.length === 0}
-            onClick={() => setAfter([...after, rows.at(-1)!.id])}
-          >
+          <Button isDisabled={!next} onClick={() => next && setAfter([...after, next])}>
             Next
           </Button>
           <span aria-live="polite">Page {after.length}</span>

@@ -75,7 +75,9 @@ export interface KernelView {
 }
 
 export interface SleepersView extends Pick<Sleepers, "count" | "find" | "callsTo" | "names" | "all" | "load"> {
-  readonly store: Pick<SortedStore, "get" | "scan"> & { readonly failures: Pick<SortedFailures, "counts" | "last"> };
+  readonly store: Pick<SortedStore, "isAvailable" | "get" | "scan"> & {
+    readonly failures: Pick<SortedFailures, "counts" | "last">;
+  };
 }
 
 export interface SleepView {

@@ -2,15 +2,16 @@
  * Operations that an operator requests from a running node, as system turns: retry or drop dead letters, drop, pause or
  * resume effects, cancel a call, forget a peer, rebuild a list.
  */
-import { cancelCall } from "../async/suspended-calls.ts";
-import { MaceKenError } from "../base/error.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import type { TurnInput } from "../turn/running/turn-input.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
 import { dropEffect, pauseEffect } from "../turn/failures/failed-effects.ts";
 import { dropLetter, retryLetter } from "../turn/failures/letter-operations.ts";
 import type { KeyIndexes } from "../turn/keys/key-indexes.ts";
-import { beginRebuild } from "../turn/keys/upkeep.ts";
+import { absentServiceOf, cancelCallOfKey, cancelWaiting } from "../turn/keys/sleeper-operations.ts";
+import type { Sleepers } from "../turn/sorted/sleepers.ts";
+import { removeLetter } from "../turn/state/dead-letters.ts";
+import { beginRebuild, cancelLater, retryLater } from "../turn/keys/upkeep.ts";
 import { activeTurn, type ActiveTurn } from "../turn/running/active-turn.ts";
 import { findWaitingCall } from "../turn/state/suspended-call.ts";
 import type { ChannelRestarts } from "./peers/channel-restarts.ts";
@@ -19,7 +20,7 @@ import type { Operation } from "./contract/kernel-input.ts";
 export interface OperationPorts {
   readonly state: NodeState;
   readonly restarts: Pick<ChannelRestarts, "forgetPeer">;
-  readonly executor: { readonly keyIndexes: KeyIndexes | undefined };
+  readonly executor: { readonly keyIndexes: KeyIndexes | undefined; readonly sleepers: Sleepers };
 }
 
 export function operationTurn(kernel: OperationPorts, operation: Operation): Extract<TurnInput, { kind: "system" }> {
@@ -34,7 +35,7 @@ export function operationTurn(kernel: OperationPorts, operation: Operation): Ext
       return {
         kind: "system",
         what: "retry a dead letter",
-        run: () => retryLetter(activeTurn("dead retry"), operation.id),
+        run: () => retry(activeTurn("dead retry"), kernel, operation.id),
       };
     case "dropEffect":
       return {
@@ -50,7 +51,13 @@ export function operationTurn(kernel: OperationPorts, operation: Operation): Ext
       return { kind: "system", what, run: () => pauseEffect(kernel.state, name, isPaused) };
     }
     case "cancelCall":
-      return { kind: "system", what: "cancel a call", run: () => cancel(activeTurn("calls cancel"), operation.id) };
+      return {
+        kind: "system",
+        what: "cancel a call",
+        run: () => cancelWaiting(activeTurn("calls cancel"), findWaitingCall(kernel.state, operation.id)),
+      };
+    case "cancelCallOfKey":
+      return { kind: "system", what: "cancel a call", run: () => cancelOfKey(activeTurn("calls cancel"), operation) };
     case "forgetPeer":
       return {
         kind: "system",
@@ -78,12 +85,14 @@ function rebuildList(turn: ActiveTurn, indexes: KeyIndexes | undefined, id: stri
   else if (list !== undefined) touch(list).rebuild = { reason, after: "", ahead: new Map() };
 }
 
-/** Throws MK_CANCELLED at the `await` of the suspended function, which may catch the error and continue. */
-function cancel(turn: ActiveTurn, id: number): void {
-  const found = findWaitingCall(turn.state, id);
-  if (found === undefined) return;
-  const { promise, call } = found;
-  if (turn.keys?.enterCall(turn, promise) === false) return;
-  if (call !== undefined) turn.cleanCalls.continues(call);
-  cancelCall(promise, new MaceKenError("MK_CANCELLED", `${call?.what ?? "a call"} was cancelled by an operator`));
+function retry(turn: ActiveTurn, { executor }: OperationPorts, id: number): void {
+  const letter = turn.state.dead.get(id);
+  const name = letter && absentServiceOf(turn.state, letter);
+  if (name === undefined || !executor.sleepers.mayHave(name)) retryLetter(turn, id);
+  else retryLater(turn, name, id, removeLetter(turn.state, id)!);
+}
+
+function cancelOfKey(turn: ActiveTurn, { name, token }: { readonly name: string; readonly token: string }): void {
+  if (turn.state.keyed?.has(name) === true) cancelCallOfKey(turn, name, token);
+  else cancelLater(turn, name, token);
 }

@@ -296,7 +296,7 @@ export class PartUnderTest {
     const { kernel } = this.machine;
     if (kernel === undefined) return [];
     const { state } = kernel.view;
-    return [...state.dead.keys()].sort((a, b) => a - b).map((id) => deadLetterReport(id, state));
+    return [...state.dead.keys()].sort((a, b) => a - b).map((id) => deadLetterReport(id, kernel.view));
   }
 
   /** Returns the dead letters, and marks them as known to the test. */

@@ -90,13 +90,34 @@ export function errorAsJson(error: unknown): object {
 
 /** Rows with aligned columns; numbers to the right. A row is one line, whatever its texts contain. */
 export function table(head: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
-  const all = [head, ...rows].map((row) => row.map((cell) => visibleLine(String(cell))));
-  const widths = head.map((_, i) => all.reduce((width, row) => Math.max(width, textWidth(row[i]!)), 0));
-  const right = head.map((_, i) => rows.length > 0 && rows.every((row) => typeof row[i] === "number"));
-  const line = (row: readonly string[]): string =>
-    row
-      .map((cell, i) => (right[i] ? padding(cell, widths[i]!) + cell : cell + padding(cell, widths[i]!)))
-      .join("  ")
-      .trimEnd();
-  return `${all.map(line).join("\n")}\n`;
+  const layout = new TableLayout(head);
+  for (const row of rows) layout.fit(row);
+  return [head, ...rows].map((row) => layout.line(row)).join("");
+}
+
+/** The columns of a table whose rows need not be in memory together. Give all rows to `fit` before the first goes to `line`. */
+export class TableLayout {
+  readonly #widths: number[];
+  /** By column: whether all its cells are numbers. Empty before the first row. */
+  readonly #isNumeric: boolean[] = [];
+
+  constructor(head: readonly string[]) {
+    this.#widths = head.map((cell) => textWidth(visibleLine(cell)));
+  }
+
+  fit(row: readonly (string | number)[]): void {
+    for (const [i, width] of this.#widths.entries()) {
+      this.#widths[i] = Math.max(width, textWidth(visibleLine(String(row[i]))));
+      this.#isNumeric[i] = this.#isNumeric[i] !== false && typeof row[i] === "number";
+    }
+  }
+
+  line(row: readonly (string | number)[]): string {
+    const cells = row.map((cell, i) => {
+      const text = visibleLine(String(cell));
+      const spaces = padding(text, this.#widths[i]!);
+      return this.#isNumeric[i] === true ? spaces + text : text + spaces;
+    });
+    return `${cells.join("  ").trimEnd()}\n`;
+  }
 }

@@ -23,6 +23,14 @@ export interface NodeAnswer<T> {
   readonly unknownClasses: readonly string[];
   /** The process that uses the directory although it could not be asked; absent if there is none. */
   readonly holder?: LockOwner;
+  /** Given if the answer is a page from the directory, and further pages follow. Whoever gets it must close it. */
+  readonly loaded?: LoadedNode;
+}
+
+/** A state that was read from a directory, so that further requests need not read the log again. */
+export interface LoadedNode {
+  answer(request: ControlRequest): Promise<unknown>;
+  close(): void;
 }
 
 /** If the directory has to be read, `app` is loaded first, so that its classes are known. `timeoutMs`: for a running node's answer. */
@@ -44,13 +52,22 @@ export async function ask<T>(
   const { installRuntime } = await import("../../async/install.ts");
   installRuntime();
   // The directory may belong to a node that is still starting.
-  const { kernel, unknownClasses } = await whileRunning(path, () => readDirectory(resolve(path)));
-  return {
-    answer: (await answerFromState(kernel.view, request)) as T,
-    running: false,
-    unknownClasses,
-    ...(holder === undefined ? {} : { holder }),
-  };
+  const { kernel, unknownClasses, sorted } = await whileRunning(path, () => readDirectory(resolve(path)));
+  const loaded: LoadedNode = { answer: (next) => answerFromState(kernel.view, next), close: () => sorted.close() };
+  let continues = false;
+  try {
+    const stored = await loaded.answer(request);
+    continues = (stored as { readonly sleepers?: object }).sleepers !== undefined;
+    return {
+      answer: stored as T,
+      running: false,
+      unknownClasses,
+      ...(holder && { holder }),
+      ...(continues && { loaded }),
+    };
+  } finally {
+    if (!continues) loaded.close();
+  }
 }
 
 /** Sends one command. Errors: all errors that the node returns, MK_NODE_SILENT. */

@@ -15,14 +15,15 @@ import {
   type ReadCommand,
   type WriteCommand,
 } from "../../node/operators/command-table.ts";
-import type { EntryId } from "../../node/operators/listing.ts";
+import type { EntryId, InPart, SleeperCursor } from "../../node/operators/listing.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart, type NodeInParts, type NodeLogs, type PartLog } from "../command/each-part.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { type CopyNeeds, withNode } from "../command/log-option.ts";
 import { errorAsJson } from "../command/output.ts";
 import { usage, wholeNumber } from "../command/parse.ts";
-import { ask, type NodeAnswer, type Done, operate, type Order } from "./ask.ts";
+import { ask, type LoadedNode, type NodeAnswer, type Done, operate, type Order } from "./ask.ts";
+import { KeyProgress } from "./long-output.ts";
 
 /** A part, or all of a node in one piece. */
 export interface AskedPart {
@@ -34,12 +35,12 @@ export interface AskedPart {
 }
 
 /** An entry of a list. Each part counts its IDs by itself. */
-export interface Numbered {
-  readonly id: number;
+export interface Numbered<Id extends EntryId = number> {
+  readonly id: Id;
   readonly part?: number;
 }
 
-export function idText({ id, part }: Numbered): string | number {
+export function idText({ id, part }: Numbered<EntryId>): string | number {
   return part === undefined ? id : `${part}/${id}`;
 }
 
@@ -60,7 +61,7 @@ export interface PartResult<T> extends NodeAnswer<T> {
 }
 
 /** `answer` is the merged answer, and `running` says whether all parts that have answered are running. */
-export interface MergedResult<T> extends Omit<NodeAnswer<T>, "holder"> {
+export interface MergedResult<T> extends Omit<NodeAnswer<T>, "holder" | "loaded"> {
   /** The answers before they were merged. A part that has failed is not among them. */
   readonly parts: readonly PartResult<T>[];
 }
@@ -98,6 +99,32 @@ export class AskedNode {
       unknownClasses: [...new Set(results.flatMap(({ unknownClasses }) => unknownClasses))],
       parts: results,
     };
+  }
+
+  /**
+   * Gives each entry of a listing to `visit`, those of sleeping keys too, and keeps none. They come in no order. An entry may come twice if
+   * its key wakes or falls asleep during the listing.
+   */
+  async list<Entry extends { readonly id: EntryId }>(
+    command: "timers ls" | "frames ls",
+    visit: (entry: InPart<Entry>) => void,
+    { app }: Pick<ReadOptions, "app"> = {},
+  ): Promise<void> {
+    const progress = new KeyProgress();
+    const totals = new Map<AskedPart, number>();
+    let count = 0;
+    await this.each((part) => {
+      const onPage = (sleepers: SleeperCursor): void => {
+        count += sleepers.count;
+        totals.set(part, sleepers.total);
+        progress.show(
+          count,
+          [...totals.values()].reduce((sum, total) => sum + total),
+        );
+      };
+      const onEntry = (entry: Entry): void => visit(part.index === undefined ? entry : { ...entry, part: part.index });
+      return listPart(part, command, app, onEntry, onPage);
+    }).finally(() => progress.end());
   }
 
   /**
@@ -157,12 +184,21 @@ export class AskedNode {
     return results;
   }
 
-  /** Reads the IDs of a command line. Errors: MK_USAGE, also for a number without its part. */
-  ids(command: CommandSpec, texts: readonly string[], min: number): ChosenIds {
+  /**
+   * Reads the IDs of a command line. An ID is a number, unless `isText` accepts it. Errors: MK_USAGE, also for an ID without its
+   * part.
+   */
+  ids<Id extends EntryId = number>(
+    command: CommandSpec,
+    texts: readonly string[],
+    min: number,
+    isText?: (id: string) => boolean,
+  ): ChosenIds<Id> {
     const { whole, parts } = this;
-    const all = texts.map((text): Numbered => {
-      if (whole === undefined) return { id: wholeNumber(command, "ID", text, { min }) };
-      const [, part, id] = /^(\d+)\/(\d+)$/.exec(text) ?? [];
+    const parse = (id: string): Id => (isText?.(id) === true ? id : wholeNumber(command, "ID", id, { min })) as Id;
+    const all = texts.map((text): Numbered<Id> => {
+      if (whole === undefined) return { id: parse(text) };
+      const [, part, id] = (isText?.(text) === true ? /^(\d+)\/(.+)$/s : /^(\d+)\/(\d+)$/).exec(text) ?? [];
       if (part === undefined)
         throw usage(
           command,
@@ -170,10 +206,10 @@ export class AskedNode {
         );
       return {
         part: wholeNumber(command, "the part of an ID", part, { min: 0, max: parts.length - 1 }),
-        id: wholeNumber(command, "ID", id!, { min }),
+        id: parse(id!),
       };
     });
-    const of = ({ index }: AskedPart): number[] => all.filter(({ part }) => part === index).map(({ id }) => id);
+    const of = ({ index }: AskedPart): Id[] => all.filter(({ part }) => part === index).map(({ id }) => id);
     return {
       all,
       of,
@@ -183,7 +219,7 @@ export class AskedNode {
   }
 
   /** Call it before a change in several parts, so that a wrong ID changes none of them. `what`: the word for an entry. */
-  assertListed(ids: ChosenIds, listed: readonly Numbered[], what: string): void {
+  assertListed(ids: ChosenIds<EntryId>, listed: readonly Numbered<EntryId>[], what: string): void {
     for (const error of this.failures.values()) throw error;
     const known = new Set(listed.map(idText));
     const wrong = ids.all.find((id) => !known.has(idText(id)));
@@ -194,7 +230,7 @@ export class AskedNode {
   }
 
   /** Leaves out the IDs of parts that have failed. */
-  inAnswered(ids: readonly Numbered[]): Numbered[] {
+  inAnswered<Id extends EntryId>(ids: readonly Numbered<Id>[]): Numbered<Id>[] {
     return ids.filter(({ part }) => part === undefined || !this.failures.has(part));
   }
 
@@ -214,13 +250,47 @@ export class AskedNode {
   }
 }
 
-export interface ChosenIds {
-  readonly all: readonly Numbered[];
+export interface ChosenIds<Id extends EntryId = number> {
+  readonly all: readonly Numbered<Id>[];
   /** The parts that the IDs name; all parts if there are no IDs. */
   readonly parts: readonly AskedPart[];
-  of(part: AskedPart): number[];
+  of(part: AskedPart): Id[];
   /** True for every entry if there are no IDs. */
-  has(entry: Numbered): boolean;
+  has(entry: Numbered<EntryId>): boolean;
+}
+
+async function listPart<Entry extends { readonly id: EntryId }>(
+  part: AskedPart,
+  command: "timers ls" | "frames ls",
+  app: string | undefined,
+  visit: (entry: Entry) => void,
+  onPage: (sleepers: SleeperCursor) => void,
+): Promise<void> {
+  const field = commandTable[command].listField!;
+  let loaded: LoadedNode | undefined;
+  const send = async (request: ControlRequest): Promise<Readonly<Record<string, unknown>>> => {
+    const result =
+      loaded === undefined ? await part.ask(request, app) : { answer: await loaded.answer(request), loaded };
+    loaded = result.loaded;
+    return result.answer as Readonly<Record<string, unknown>>;
+  };
+  try {
+    const first = (await readAllPages(command, {}, send)) as Readonly<Record<string, unknown>>;
+    for (let page = first; ; ) {
+      for (const entry of page[field] as Entry[]) visit(entry);
+      const sleepers = page["sleepers"] as SleeperCursor | undefined;
+      if (sleepers === undefined) break;
+      onPage(sleepers);
+      page = await send({ command, afterKey: sleepers.afterKey });
+    }
+    if (first["sleepers"] === undefined || loaded !== undefined) return;
+    // A key that has woken before the listing came to it is in the heap now.
+    const listed = new Set((first[field] as Entry[]).map(({ id }) => id));
+    const awake = (await readAllPages(command, { awake: true }, send)) as Readonly<Record<string, unknown>>;
+    for (const entry of awake[field] as Entry[]) if (!listed.has(entry.id)) visit(entry);
+  } finally {
+    loaded?.close();
+  }
 }
 
 /** Sends one request, or for a listing as many as it has pages. The answer then has the entries of all pages. */

@@ -1,6 +1,6 @@
 /** `maceken calls`: lists or cancels calls that are suspended in async functions. `ls` also shows deferred calls. */
 import { MaceKenError } from "../../base/error.ts";
-import type { InPart } from "../../node/operators/listing.ts";
+import type { EntryId, InPart } from "../../node/operators/listing.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
 import { type DeferredReport, deferredText } from "../../observe/state/deferred.ts";
 import { suspendedCallText, type SuspendedCallReport } from "../../observe/state/suspended.ts";
@@ -9,6 +9,10 @@ import { type AskedNode, type AskedPart, type ChosenIds, idText, onNode } from "
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
+import { compareTexts } from "../../observe/state/first-items.ts";
+import { callIdSeparator } from "../../observe/state/sleeper-pending.ts";
+import { batchesOf, printJsonItems } from "./long-output.ts";
+import { Spool } from "./spool.ts";
 
 export const command: CommandSpec = {
   name: "calls",
@@ -17,6 +21,7 @@ export const command: CommandSpec = {
     "`ls` also shows deferred calls, which wait behind a guard or an exclusive group; as JSON only with --deferred.",
     "It also works when the node is not running; give --app then to see the lines of the source.",
     "`cancel` throws MK_CANCELLED at the `await`, so catch and finally blocks run; if the node is not running, when it starts.",
+    "A call of a sleeping key has an ID such as orders/17@k3x9ab, which stays valid when the key wakes. Only `cancel` wakes the key.",
     "`maceken frames` is the same command.",
   ].join("\n"),
   arguments: [
@@ -26,7 +31,7 @@ export const command: CommandSpec = {
       name: "ID",
       optional: true,
       multiple: true,
-      help: "numbers of calls, as shown by ls; in a node with parts, such as 3/17",
+      help: "IDs of calls, as shown by ls; in a node with parts, such as 3/17",
     },
   ],
   options: {
@@ -39,13 +44,13 @@ export const command: CommandSpec = {
 };
 
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
-  const ids = node.ids(command, input.lists["ID"]!, 1);
+  const ids = node.ids<EntryId>(command, input.lists["ID"]!, 1, (id) => id.includes(callIdSeparator));
   const isJson = input.flags["json"] === true;
   if (input.arguments["ACTION"] === "cancel") {
     if (input.flags["deferred"] === true)
       throw usage(command, "a deferred call has not begun, and cannot be cancelled");
     if (ids.all.length === 0) throw usage(command, "calls cancel needs the ID of a call");
-    if (ids.parts.length > 1) node.assertListed(ids, await suspendedCalls(node, ids, undefined), "suspended call");
+    if (ids.parts.length > 1) node.assertListed(ids, await chosenCalls(node, ids, undefined), "suspended call");
     const cancel = async (order: Order, part: AskedPart): Promise<void> => {
       for (const id of ids.of(part)) await order({ command: "frames cancel", id });
     };
@@ -53,7 +58,10 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
     const done = node.inAnswered(ids.all);
     const parts = node.whole === undefined ? {} : { parts: done.map(({ part }) => part) };
     if (isJson) await printJson({ cancelled: done.map(({ id }) => id), ...parts, ...runningField(running) });
-    else await print(`cancelled ${done.map(idText).join(", ")}${running ? "" : "; they end when the node starts"}\n`);
+    else
+      await print(
+        `cancelled ${formatNames(done.map(idText).join(", "))}${running ? "" : "; they end when the node starts"}\n`,
+      );
     return;
   }
   const { app } = input.values;
@@ -63,23 +71,45 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
     else await print(formatNames(deferred.map(deferredText).join("")) || "no deferred calls\n");
     return;
   }
-  const shown = await suspendedCalls(node, ids, app);
+  const calls = new Spool<Call>(compareCalls);
+  if (ids.all.length === 0) await node.list<Call>("frames ls", (call) => calls.add(call), { app });
+  else for (const call of await chosenCalls(node, ids, app)) calls.add(call);
   // Scripts pass the IDs in this list to `cancel`, so it has only suspended calls.
-  if (isJson) await printJson(shown);
-  else {
-    const deferred = ids.all.length > 0 ? [] : await deferredCalls(node, app).catch(noneIfUnknown);
-    const texts = shown.map((call) => `${call.part === undefined ? "" : `${call.part}/`}${suspendedCallText(call)}`);
-    await print(formatNames([...texts, ...deferred.map(deferredText)].join("")) || "no suspended calls\n");
-  }
+  if (isJson) return printJsonItems(calls.drain());
+  const deferred = ids.all.length > 0 ? [] : await deferredCalls(node, app).catch(noneIfUnknown);
+  for (const batch of batchesOf(calls.drain())) await print(formatNames(batch.map(callText).join("")));
+  if (deferred.length > 0) await print(formatNames(deferred.map(deferredText).join("")));
+  else if (calls.count === 0) await print("no suspended calls\n");
 }
 
-async function suspendedCalls(
-  node: AskedNode,
-  ids: ChosenIds,
-  app: string | undefined,
-): Promise<InPart<SuspendedCallReport>[]> {
-  const { answer } = await node.read("frames ls", {}, { app, parts: ids.parts });
-  return answer.calls.filter(ids.has);
+type Call = InPart<SuspendedCallReport<EntryId>>;
+
+function callText(call: Call): string {
+  return `${call.part === undefined ? "" : `${call.part}/`}${suspendedCallText(call)}`;
+}
+
+/** Within a part, the calls of sleeping keys come last. */
+function compareCalls({ part: partA = 0, id: a }: Call, { part: partB = 0, id: b }: Call): number {
+  if (partA !== partB) return partA - partB;
+  if (typeof a === "number") return typeof b === "number" ? a - b : -1;
+  return typeof b === "number" ? 1 : compareTexts(a, b);
+}
+
+/** Reads no sleeping keys but those that the IDs name. */
+async function chosenCalls(node: AskedNode, ids: ChosenIds<EntryId>, app: string | undefined): Promise<Call[]> {
+  const textsOf = (part: AskedPart): string[] => ids.of(part).filter((id) => typeof id === "string");
+  const withNumbers = ids.parts.filter((part) => textsOf(part).length < ids.of(part).length);
+  const withTexts = ids.parts.filter((part) => textsOf(part).length > 0);
+  const calls: Call[] = [];
+  if (withNumbers.length > 0) {
+    const { answer } = await node.read("frames ls", { awake: true }, { app, parts: withNumbers });
+    calls.push(...answer.calls.filter(ids.has));
+  }
+  if (withTexts.length > 0) {
+    const { answer } = await node.read("frames of keys", (part) => ({ ids: textsOf(part) }), { app, parts: withTexts });
+    calls.push(...answer);
+  }
+  return calls;
 }
 
 async function deferredCalls(node: AskedNode, app: string | undefined): Promise<readonly DeferredReport[]> {

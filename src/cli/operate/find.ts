@@ -11,6 +11,7 @@ import {
   NotSearched,
   notSearched,
   unlistedPeers,
+  type NodeDashboard,
   type NodeResult,
 } from "../../node/operators/find-client.ts";
 import { formatNames, formatPaths } from "../../observe/format/format-names.ts";
@@ -20,6 +21,8 @@ import { devDashboardsName, readDashboards } from "../command/dashboards-file.ts
 import { exitCode } from "../command/exit-codes.ts";
 import { print, printJson } from "../command/output.ts";
 import { findInOlder } from "./find-older.ts";
+import { KeyProgress } from "./long-output.ts";
+import { merged } from "../../observe/state/merged.ts";
 
 export const command: CommandSpec = {
   name: "find",
@@ -29,6 +32,7 @@ export const command: CommandSpec = {
     "FILE has a line `NAME ADDRESS TOKEN` for each node; leave TOKEN out if the node has none. Peers of these nodes that it does not name are listed as such.",
     `The exit code is 0 whether or not something was found, and ${exitCode.incomplete} if a node was not searched, or only in part.`,
     "Unless the state is large, it searches the last 1,000 turns. Each node shows up to 20 hits of each kind.",
+    "Sleeping keys are searched on disk and stay asleep. That takes as long as it needs; --timeout applies to each of its steps.",
     '4005 is found in "order-4005", but not in 14005. Nodes of MaceKen 0.2.0 show neither deferred messages nor outboxes.',
     "ADDRESS is HOST:PORT or a URL. To keep the tokens out of a file, pass a pipe: --nodes <(pass show shop/nodes).",
     "The dashboard has the same search. It asks for each peer's address and token, and the browser then asks that node directly.",
@@ -61,9 +65,7 @@ async function run(input: CommandInput): Promise<number> {
     input.values["nodes"] ?? (withoutLineEnd(process.env["MACEKEN_NODES"] ?? "") || join("data", devDashboardsName));
   const timeoutMs = Math.ceil((input.numbers["timeout"] ?? defaultFindMs / 1000) * 1000);
   const dashboards = await readDashboards(file);
-  const asked = await Promise.all(
-    dashboards.map((dashboard) => findAt(new DashboardLine(dashboard, timeoutMs), word, findInOlder)),
-  );
+  const asked = await findAtAll(dashboards, word, timeoutMs);
   const noAddress = new NotSearched(
     "no address",
     "the address of the dashboard is not known",
@@ -80,6 +82,24 @@ async function run(input: CommandInput): Promise<number> {
   return isComplete ? exitCode.ok : exitCode.incomplete;
 }
 
+/** A node searches its sleeping keys for some seconds at a time, so it is asked again until it has searched all of them. */
+async function findAtAll(dashboards: readonly NodeDashboard[], word: string, timeoutMs: number): Promise<NodeResult[]> {
+  const progress = new KeyProgress();
+  const searches = new Map<NodeDashboard, NonNullable<NodeResult["sleepers"]>>();
+  const findAtOne = async (dashboard: NodeDashboard): Promise<NodeResult> => {
+    for (;;) {
+      const result = await findAt(new DashboardLine(dashboard, timeoutMs), word, findInOlder);
+      const { sleepers } = result;
+      const hasProgressed = sleepers !== undefined && sleepers.searched > (searches.get(dashboard)?.searched ?? 0);
+      if (!hasProgressed) return result;
+      searches.set(dashboard, sleepers);
+      const { searched, total } = merged([...searches.values()]);
+      progress.show(searched, total);
+    }
+  };
+  return Promise.all(dashboards.map(findAtOne)).finally(() => progress.end());
+}
+
 const maxNames = 20;
 
 /** A node may have thousands of peers. */
@@ -92,7 +112,7 @@ function together(results: readonly NodeResult[]): NodeResult[] {
 function linesOf({ node, address, problem, remedy, hits, more, gaps }: NodeResult): string[] {
   if (problem !== undefined)
     return [`${node}: not searched${address === null ? "" : ` at ${address}`}: ${problem}`, `  remedy: ${remedy}`];
-  const titles = hits.map(hitTitle);
+  const titles = hits.map((hit) => formatNames(hitTitle(hit)));
   const width = Math.max(0, ...titles.map(({ length }) => length));
   return [
     hits.length === 0 ? `${node}: nothing found` : node,

@@ -13,6 +13,8 @@ import { type AskedNode, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart } from "../command/each-part.ts";
 import { print, printJson } from "../command/output.ts";
+import { sleepLines } from "../../observe/format/sleep-lines.ts";
+import { visibleLine } from "../../base/visible-text.ts";
 
 export const command: CommandSpec = {
   name: "inspect",
@@ -21,6 +23,7 @@ export const command: CommandSpec = {
     "Asks the node if it is running. Otherwise reads the directory from disk, which does not need the app's code.",
     "Sizes are the number of objects below a value and their bytes in a snapshot; an object that is reached twice counts once.",
     "It is shown once, too: further places that hold it show its path. In a running node, at most 20,000 objects are counted.",
+    "A key of a kind is shown with its timers and calls. A sleeping key stays asleep, and is shown without its volatile fields.",
   ].join("\n"),
   arguments: [
     { name: "DIR", help: "the data directory" },
@@ -100,13 +103,23 @@ function detailsOf({ details }: MaceKenError): { readonly service?: string; read
   return details ?? {};
 }
 
-function textOf({ path, view, measured, pending }: Inspection): string {
+function textOf({ path, view, measured, pending, asleep, sleep }: Inspection): string {
   const few = measured === false ? `// too much to count while the node is running: sizes cover only a part\n` : "";
+  const work = pending === undefined ? "" : formatNames(printPending(pending));
   if (path !== "" || typeof view !== "object" || view === null || view.$ !== "object")
-    return `${few}${formatPaths(printView(view))}\n`;
+    return `${few}${asleepText(asleep)}${formatPaths(printView(view))}\n${work}`;
   const services = (view.fields ?? [])
     .map(([name, service]) => formatPaths(printService(name, service), (each) => each === name))
     .join("");
   const more = view.more === undefined ? "" : `// ${view.more.toLocaleString("en")} more\n`;
-  return `${few}${services}${more}${pending === undefined ? "" : formatNames(printPending(pending))}`;
+  const figures =
+    sleep === undefined ? [] : sleepLines(sleep).map(([label, text]) => `// ${label}: ${visibleLine(text)}\n`);
+  return `${few}${services}${more}${work}${figures.join("")}`;
+}
+
+function asleepText(asleep: Inspection["asleep"]): string {
+  if (asleep === undefined) return "";
+  return asleep.version === undefined
+    ? "// asleep\n"
+    : `// asleep since version ${asleep.version}: it is upgraded when it wakes\n`;
 }

@@ -113,7 +113,7 @@ async function printLogs(logs: readonly OpenLog[], wholeName: string | undefined
   const shown = last === undefined || logs.length === 1 ? turns : [...turns].slice(-last);
   const format = (text: string): string => formatPaths(text, (name) => logs.some(({ read }) => read.hasService(name)));
   if (await printTurns(shown, wholeName ?? name, json, format)) return;
-  if (service !== undefined && !logs.some(({ read }) => storedNameIn(read, service) !== undefined)) {
+  if (service !== undefined && !logs.some(({ read }) => mayHaveService(read, service))) {
     if (wholeName === undefined) throw noSuchService(name, service, read.services());
     throw new MaceKenError("MK_SERVICE_UNKNOWN", `${wholeName} has no service ${JSON.stringify(service)}`, {
       remedy: "`maceken inspect DIR` lists its services.",
@@ -153,6 +153,11 @@ async function printAll(lines: Iterable<string>): Promise<void> {
 /** The stored name of the service that the operator has typed; undefined if the turns so far have not had it. */
 function storedNameIn({ kinds, hasService }: TurnsRead, typed: string): string | undefined {
   return storedNamesOf(typed, kinds()).find(hasService);
+}
+
+/** A key that has slept through all turns of the log is in none of them. */
+function mayHaveService(read: TurnsRead, typed: string): boolean {
+  return storedNameIn(read, typed) !== undefined || storedNamesOf(typed, read.kinds()).some(read.maySleep);
 }
 
 const maxListed = 50;
@@ -235,6 +240,7 @@ const textWidth = 114;
 
 /** The turn with only the changes that concern one service; undefined if nothing in it does. */
 function narrowedTo(turn: TurnDescription, service: string): TurnDescription | undefined {
+  if (turn.asleep?.includes(service) === true) return { ...turn, input: `${service} falls asleep`, asleep: [service] };
   // `.-` continues a stored name, and any other dot begins a field or a method.
   const isEnd = (rest: string): boolean => /^(?:$|\[|\.(?!-))/.test(rest);
   const changes = turn.changes.filter(({ path }) => path.startsWith(service) && isEnd(path.slice(service.length)));

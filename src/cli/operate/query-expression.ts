@@ -17,9 +17,31 @@ export function evaluate(given: string, services: ReadonlyMap<string, object>): 
     const run = new Function("services", ...names, `${code}\nreturn $result;`);
     return run(services, ...names.map((name) => services.get(name)));
   } catch (error) {
-    const [message = ""] = (error instanceof Error ? error.message : String(error)).split("\n");
-    throw new MaceKenError("MK_QUERY_FAILED", message.replace(/^query\.ts:\d+:\d+: /, ""), { cause: error });
+    throw asQueryError(error);
   }
+}
+
+/** Iterators are lazy, so the expression may also fail while its result is read. Errors: MK_QUERY_FAILED. */
+export function* evaluateItems(items: Iterable<unknown>): Generator<unknown, void> {
+  try {
+    yield* items;
+  } catch (error) {
+    throw asQueryError(error);
+  }
+}
+
+/** The errors of sorted files, which are not the fault of the expression. MK_USAGE says that the files of an earlier turn are gone. */
+const codesOfFiles: ReadonlySet<string> = new Set([
+  "MK_LOG_DAMAGED",
+  "MK_LOG_READ_FAILED",
+  "MK_DIRECTORY_FORMAT",
+  "MK_USAGE",
+]);
+
+function asQueryError(error: unknown): unknown {
+  if (error instanceof MaceKenError && codesOfFiles.has(error.code)) return error;
+  const [message = ""] = (error instanceof Error ? error.message : String(error)).split("\n");
+  return new MaceKenError("MK_QUERY_FAILED", message.replace(/^query\.ts:\d+:\d+: /, ""), { cause: error });
 }
 
 /** Returns a statement that declares `$result`. */
@@ -63,21 +85,75 @@ function withPrivates(expression: string): string {
   });
 }
 
-/** Node 20 lacks them. All data are finite, so lists can do the work. */
+type Items = Iterable<unknown>;
+type Callback = (item: unknown, index: number) => unknown;
+
+function* withIndexes(items: Items): Generator<[item: unknown, index: number], void> {
+  let index = 0;
+  for (const item of items) yield [item, index++];
+}
+
+/** The methods of iterators that Node 20 lacks. They are lazy too, because the sleeping keys may not fit into memory. */
+const iteratorMethods = {
+  toArray(this: Items): unknown[] {
+    return [...this];
+  },
+  *take(this: Items, count = Infinity): Items {
+    if (count < 1) return;
+    for (const [item, index] of withIndexes(this)) {
+      yield item;
+      if (index + 2 > count) return;
+    }
+  },
+  *drop(this: Items, count = 0): Items {
+    for (const [item, index] of withIndexes(this)) if (index + 1 > count) yield item;
+  },
+  *map(this: Items, convert: Callback): Items {
+    for (const [item, index] of withIndexes(this)) yield convert(item, index);
+  },
+  *filter(this: Items, accepts: Callback): Items {
+    for (const [item, index] of withIndexes(this)) if (accepts(item, index)) yield item;
+  },
+  *flatMap(this: Items, expand: Callback): Items {
+    for (const [item, index] of withIndexes(this)) {
+      const result = expand(item, index);
+      if (typeof result === "object" && result !== null && Symbol.iterator in result) yield* result as Items;
+      else yield result;
+    }
+  },
+  reduce(
+    this: Items,
+    combine: (sum: unknown, item: unknown, index: number) => unknown,
+    ...initial: unknown[]
+  ): unknown {
+    let hasSum = initial.length > 0;
+    let [sum] = initial;
+    for (const [item, index] of withIndexes(this)) {
+      sum = hasSum ? combine(sum, item, index) : item;
+      hasSum = true;
+    }
+    if (!hasSum) throw new TypeError("reduce of an empty iterator needs an initial value");
+    return sum;
+  },
+  forEach(this: Items, visit: Callback): void {
+    for (const [item, index] of withIndexes(this)) visit(item, index);
+  },
+  some(this: Items, accepts: Callback): boolean {
+    for (const [item, index] of withIndexes(this)) if (accepts(item, index)) return true;
+    return false;
+  },
+  every(this: Items, accepts: Callback): boolean {
+    for (const [item, index] of withIndexes(this)) if (!accepts(item, index)) return false;
+    return true;
+  },
+  find(this: Items, accepts: Callback): unknown {
+    for (const [item, index] of withIndexes(this)) if (accepts(item, index)) return item;
+    return undefined;
+  },
+};
+
 function supplyIteratorMethods(): void {
-  const prototype = Object.getPrototypeOf(Object.getPrototypeOf([][Symbol.iterator]())) as Record<string, unknown>;
-  const supply = (name: string, run: (items: unknown[], args: never[]) => unknown): void => {
-    if (name in prototype) return;
-    const value = function (this: Iterable<unknown>, ...args: never[]): unknown {
-      return run([...this], args);
-    };
-    Object.defineProperty(prototype, name, { value, configurable: true, writable: true });
-  };
-  supply("toArray", (items) => items);
-  supply("take", (items, [count]) => items.slice(0, count).values());
-  supply("drop", (items, [count]) => items.slice(count).values());
-  for (const name of ["map", "filter", "flatMap"] as const)
-    supply(name, (items, args) => (items[name] as (...args: never[]) => unknown[])(...args).values());
-  for (const name of ["reduce", "forEach", "some", "every", "find"] as const)
-    supply(name, (items, args) => (items[name] as (...args: never[]) => unknown)(...args));
+  const prototype: object = Object.getPrototypeOf(Object.getPrototypeOf([][Symbol.iterator]()));
+  for (const [name, value] of Object.entries(iteratorMethods))
+    if (!(name in prototype)) Object.defineProperty(prototype, name, { value, configurable: true, writable: true });
 }

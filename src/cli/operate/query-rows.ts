@@ -23,22 +23,25 @@ export function itemsOf(result: unknown): Iterable<unknown> | undefined {
 /** `areEntries`: whether the items are those of a Map, whose keys get a column of their own. */
 export function rowsOf(items: readonly unknown[], areEntries: boolean): QueryRows {
   const columns = new Map<string, number>();
-  const rows = items.map((item) => {
-    const row: unknown[] = [];
-    const put = (name: string, value: unknown): void => {
-      if (!columns.has(name)) columns.set(name, columns.size);
-      row[columns.get(name)!] = value;
-    };
-    const value = areEntries ? (item as [unknown, unknown])[1] : item;
-    if (areEntries) put("(key)", (item as [unknown, unknown])[0]);
-    if (hasFields(value)) for (const [name, field] of fieldsOf(value)) put(name, field);
-    else put("value", value);
-    return row;
-  });
+  const rows = items.map((item) => rowOfItem(item, areEntries, columns));
   return {
     columns: [...columns.keys()],
     rows: rows.map((row) => Array.from({ length: columns.size }, (_, i) => row[i])),
   };
+}
+
+/** `columns` has the index of each column, and gets those that the item adds. The row may be shorter, and may have holes. */
+export function rowOfItem(item: unknown, areEntries: boolean, columns: Map<string, number>): unknown[] {
+  const row: unknown[] = [];
+  const put = (name: string, value: unknown): void => {
+    if (!columns.has(name)) columns.set(name, columns.size);
+    row[columns.get(name)!] = value;
+  };
+  const value = areEntries ? (item as [unknown, unknown])[1] : item;
+  if (areEntries) put("(key)", (item as [unknown, unknown])[0]);
+  if (hasFields(value)) for (const [name, field] of fieldsOf(value)) put(name, field);
+  else put("value", value);
+  return row;
 }
 
 function hasFields(value: unknown): value is object {
@@ -55,7 +58,7 @@ export function csvLine(cells: readonly unknown[]): string {
   return `${cells.map(csvCell).join(",")}\n`;
 }
 
-function csvCell(value: unknown): string {
+export function csvCell(value: unknown): string {
   if (value === undefined || value === null) return "";
   const plain = plainOf(value);
   const text = typeof plain === "object" ? JSON.stringify(plain) : String(plain);

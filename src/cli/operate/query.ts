@@ -8,9 +8,10 @@ import { visibleLine } from "../../base/visible-text.ts";
 import { stopTracking } from "../../heap/changes/tracked-collections.ts";
 import { printView } from "../../observe/format/print-view.ts";
 import { plainOf } from "../../observe/format/plain-value.ts";
-import { csvLine, itemsOf, rowsOf } from "./query-rows.ts";
+import { csvCell, csvLine, itemsOf, rowOfItem, rowsOf } from "./query-rows.ts";
 import { viewOf } from "../../observe/format/view.ts";
-import { allServices } from "../../turn/state/service-table.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
+import { countOutdated } from "../../observe/state/sleep-figures.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart, type NodeLogs, onlyForOnePart } from "../command/each-part.ts";
 import { withDirectory, withNode } from "../command/log-option.ts";
@@ -19,7 +20,10 @@ import { loadApp } from "../command/load-app.ts";
 import { parseMoment, type TurnOrTime } from "../command/moment-option.ts";
 import { print, printJson, table } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
-import { evaluate } from "./query-expression.ts";
+import { batchesOf, KeyProgress, printJsonItems } from "./long-output.ts";
+import { servicesOfParts } from "./query-services.ts";
+import { Spool } from "./spool.ts";
+import { evaluate, evaluateItems } from "./query-expression.ts";
 import { readDirectory, turnAt, whileRunning } from "../../observe/log/read-directory.ts";
 
 export const command: CommandSpec = {
@@ -29,6 +33,7 @@ export const command: CommandSpec = {
     "EXPRESSION is TypeScript. Each service is a variable, and `services` is a Map of all, keyed ones too. A list, Map or iterator is",
     "printed as a table with a column for each field. Reads the last durable state from disk; changes are not kept.",
     "Private fields can be read. The command needs as much memory as the node, and delays none of its turns.",
+    "`services` reads sleeping keys one at a time, after the awake ones. Iterate over it: `[...services]` needs memory for all of them.",
     "Of a node with parts it reads all, one after the other, and evaluates the expression once.",
     'Each part counts its own turns, so give --at a time then, such as "2026-12-01 14:00" or one that `maceken log` shows.',
     "It takes about 4 s for a million objects.",
@@ -59,34 +64,38 @@ export const command: CommandSpec = {
 
 const tableRows = 100;
 const cellWidth = 60;
-/** Output is printed in batches, so that the text of a million items is never in memory as a whole. */
-const printedAtOnce = 1_000;
+const csvRowsInMemory = 5_000;
 
-type Services = Map<string, object>;
-
-async function servicesIn(directory: string, at: TurnOrTime | undefined): Promise<Services> {
+/** The state keeps its sorted files open, so they can be read after the node has replaced them, or the directory is gone. */
+async function stateIn(directory: string, at: TurnOrTime | undefined): Promise<KernelView> {
   const { kernel } = await whileRunning(directory, () =>
     readDirectory(directory, at && ("turn" in at ? at.turn : turnAt(directory, at.ms))),
   );
-  return new Map(allServices(kernel.view.state));
+  return kernel.view;
 }
 
 /** Fails if a part cannot be read, because a count or a sum would be wrong without it. */
-async function servicesOf({ parts, log, whole }: NodeLogs, at: TurnOrTime | undefined): Promise<Services> {
+async function statesOf({ parts, log, whole }: NodeLogs, at: TurnOrTime | undefined): Promise<KernelView[]> {
   if (whole !== undefined && at !== undefined && "turn" in at) {
     const { message, remedy } = onlyForOnePart(whole, "--at TURN");
     throw new MaceKenError("MK_USAGE", message, {
       remedy: `${remedy} For the whole node, give --at a time, as \`maceken log\` shows it.`,
     });
   }
-  const all: Services = new Map();
+  const states: KernelView[] = [];
   for (const { index, place } of parts) {
-    const services = await withDirectory(place, log, (directory) => servicesIn(directory, at)).catch((error: unknown) =>
-      Promise.reject(inPart(index, error)),
-    );
-    for (const [name, service] of services) all.set(name, service);
+    const read = withDirectory(place, log, (directory) => stateIn(directory, at));
+    states.push(await read.catch((error: unknown) => Promise.reject(inPart(index, error))));
   }
-  return all;
+  return states;
+}
+
+function warnOfOutdated(states: readonly KernelView[]): void {
+  const count = states.reduce((sum, { state }) => sum + countOutdated(state), 0);
+  if (count === 0) return;
+  process.stderr.write(
+    `sleeping keys that are read as an earlier version has stored them: ${count.toLocaleString("en")}\n`,
+  );
 }
 
 async function run({ arguments: given, values, numbers, flags }: CommandInput, node: NodeLogs): Promise<number> {
@@ -95,7 +104,13 @@ async function run({ arguments: given, values, numbers, flags }: CommandInput, n
   if (values["app"] !== undefined) await loadApp(values["app"]);
   installRuntime();
   stopTracking();
-  const result = evaluate(given["EXPRESSION"]!, await servicesOf(node, at));
+  const states = await statesOf(node, at);
+  warnOfOutdated(states);
+  const progress = new KeyProgress();
+  const services = servicesOfParts(states, (count, total) =>
+    count < total ? progress.show(count, total) : progress.end(),
+  );
+  const result = evaluate(given["EXPRESSION"]!, services);
   const found = itemsOf(result);
   if (found === undefined) {
     if (flags["csv"] === true) await print(csvLine([result]));
@@ -103,23 +118,46 @@ async function run({ arguments: given, values, numbers, flags }: CommandInput, n
     else await print(`${printView(viewOf(result))}\n`);
     return exitCode.ok;
   }
-  const all = [...found];
-  const isTable = flags["csv"] !== true && flags["json"] !== true;
-  const skip = numbers["skip"] ?? 0;
-  const items = all.slice(skip, skip + (numbers["limit"] ?? (isTable ? tableRows : Infinity)));
-  if (flags["json"] === true) return printItems(items);
-  const { columns, rows } = rowsOf(items, result instanceof Map);
-  if (!isTable) {
-    await print(csvLine(columns));
-    for (let first = 0; first < rows.length; first += printedAtOnce)
-      await print(
-        rows
-          .slice(first, first + printedAtOnce)
-          .map(csvLine)
-          .join(""),
-      );
-    return exitCode.ok;
+  const all = evaluateItems(found);
+  const { skip = 0, limit } = numbers;
+  const areEntries = result instanceof Map;
+  if (flags["json"] === true)
+    await printJsonItems(pageOf(all, skip, limit), (item) => JSON.stringify(plainOf(item)) ?? "null");
+  else if (flags["csv"] === true) await printCsv(pageOf(all, skip, limit), areEntries);
+  else await printTable(all, skip, limit ?? tableRows, areEntries);
+  return exitCode.ok;
+}
+
+/** Reads no item behind the page. */
+function* pageOf(items: Iterable<unknown>, skip: number, limit = Infinity): Generator<unknown, void> {
+  let count = 0;
+  for (const item of items) {
+    count++;
+    if (count > skip) yield item;
+    if (count >= skip + limit) return;
   }
+}
+
+/** The first line needs the columns of all items, so the rows wait in a spool. */
+async function printCsv(items: Iterable<unknown>, areEntries: boolean): Promise<void> {
+  const columns = new Map<string, number>();
+  const rows = new Spool<string[]>(undefined, csvRowsInMemory);
+  for (const item of items) rows.add(Array.from(rowOfItem(item, areEntries, columns), csvCell));
+  await print(csvLine([...columns.keys()]));
+  const lineOf = (cells: readonly string[]): string =>
+    `${Array.from(columns.values(), (i) => cells[i] ?? "").join(",")}\n`;
+  for (const batch of batchesOf(rows.drain())) await print(batch.map(lineOf).join(""));
+}
+
+/** Counts all items, and keeps only those of the page. */
+async function printTable(all: Iterable<unknown>, skip: number, limit: number, areEntries: boolean): Promise<void> {
+  const items: unknown[] = [];
+  let total = 0;
+  for (const item of all) {
+    if (total >= skip && items.length < limit) items.push(item);
+    total++;
+  }
+  const { columns, rows } = rowsOf(items, areEntries);
   if (rows.length > 0)
     await print(
       table(
@@ -128,19 +166,9 @@ async function run({ arguments: given, values, numbers, flags }: CommandInput, n
       ),
     );
   const next = skip + rows.length;
-  const more = next < all.length ? `; --skip ${next} shows the next` : "";
-  const count = rows.length === all.length ? "" : `${rows.length.toLocaleString("en")} of `;
-  await print(`${count}${all.length.toLocaleString("en")} ${all.length === 1 ? "item" : "items"}${more}\n`);
-  return exitCode.ok;
-}
-
-async function printItems(items: readonly unknown[]): Promise<number> {
-  for (let at = 0; at < items.length; at += printedAtOnce) {
-    const texts = items.slice(at, at + printedAtOnce).map((item) => JSON.stringify(plainOf(item)) ?? "null");
-    await print(`${at === 0 ? "[\n" : ",\n"}${texts.join(",\n")}`);
-  }
-  await print(items.length === 0 ? "[]\n" : "\n]\n");
-  return exitCode.ok;
+  const more = next < total ? `; --skip ${next} shows the next` : "";
+  const count = rows.length === total ? "" : `${rows.length.toLocaleString("en")} of `;
+  await print(`${count}${total.toLocaleString("en")} ${total === 1 ? "item" : "items"}${more}\n`);
 }
 
 function cellText(value: unknown): string | number {

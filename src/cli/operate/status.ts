@@ -20,6 +20,7 @@ import {
 } from "./parts-report.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson } from "../command/output.ts";
+import { sleepLines } from "../../observe/format/sleep-lines.ts";
 
 export const command: CommandSpec = {
   name: "status",
@@ -67,12 +68,13 @@ function printOnePiece({ answer, running, holder }: PartResult<NodeStatus>, isJs
 type Line = readonly [label: string, value: unknown];
 
 function figuresText(running: string, figures: object, withCounters: boolean): string {
-  const { counters, kinds, lists, erasing, ...rest } = figures as KeyFigures & { readonly counters: object };
+  const { counters, kinds, lists, erasing, sleep, ...rest } = figures as KeyFigures & { readonly counters: object };
   const lines: Line[] = [["running", running]];
   for (const [name, value] of Object.entries(rest)) {
     lines.push([words(name), value]);
     if (name === "keyedServices") lines.push(...keyLines(kinds, lists, erasing));
   }
+  if (sleep !== undefined) lines.push(...sleepLines(sleep));
   if (withCounters)
     for (const [name, value] of Object.entries(counters)) lines.push([words(`${name} since start`), value]);
   const width = Math.max(...lines.map(([label]) => label.length));
@@ -84,7 +86,12 @@ function keyLines(
   lists: KeyFigures["lists"] = [],
   erasing: KeyFigures["erasing"] = [],
 ): Line[] {
-  const lines = kinds.map(({ name, keys }): Line => [`kind ${name}`, `${keys} ${keys === 1 ? "key" : "keys"}`]);
+  const lines = kinds.map(
+    ({ name, keys, asleep }): Line => [
+      `kind ${name}`,
+      `${keys} ${keys === 1 ? "key" : "keys"}${asleep === undefined ? "" : `, ${asleep} asleep`}`,
+    ],
+  );
   for (const list of lists) {
     const rows = `${list.rows} ${list.rows === 1 ? "row" : "rows"}`;
     lines.push([`list ${list.name}`, [rows, formatListState(list) ?? []].flat()]);

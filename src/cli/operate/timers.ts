@@ -1,15 +1,19 @@
 /** `maceken timers`: lists the durable timers of a node. */
 import { formatNames } from "../../observe/format/format-names.ts";
-import { rhythmOf } from "../../observe/state/timers.ts";
+import type { InPart } from "../../node/operators/listing.ts";
+import { compareTexts } from "../../observe/state/first-items.ts";
+import { rhythmOf, type TimerReport } from "../../observe/state/timers.ts";
 import { type AskedNode, idText, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { print, printJson, table } from "../command/output.ts";
+import { print, TableLayout } from "../command/output.ts";
+import { batchesOf, printJsonItems } from "./long-output.ts";
+import { Spool } from "./spool.ts";
 
 export const command: CommandSpec = {
   name: "timers",
   summary: "list durable timers",
   description:
-    "Lists what `this.turn.schedule` and `this.turn.every` have set, the next one first. Also works when the node is not running.",
+    "Lists what `this.turn.schedule` and `this.turn.every` have set, the next one first. Also works when the node is not running.\nIf sleeping keys have timers, it reads all sleeping keys, and wakes none.",
   arguments: [
     { name: "ACTION", choices: ["ls"], help: "ls" },
     { name: "DIR", help: "the data directory" },
@@ -19,22 +23,37 @@ export const command: CommandSpec = {
   run: onNode(run),
 };
 
+type Timer = InPart<TimerReport>;
+
+const head = ["ID", "DUE", "WHAT", "NAME", "AGAIN"];
+
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
-  const { answer } = await node.read("timers ls", {});
-  const timers = answer.timers.toSorted((a, b) => (a.dueAt < b.dueAt ? -1 : a.dueAt > b.dueAt ? 1 : a.id - b.id));
-  if (input.flags["json"] === true) await printJson(timers);
-  else if (timers.length === 0) await print("no timers\n");
-  else
-    await print(
-      table(
-        ["ID", "DUE", "WHAT", "NAME", "AGAIN"],
-        timers.map((timer) => [
-          idText(timer),
-          timer.dueAt,
-          formatNames(timer.what),
-          timer.name ?? "-",
-          rhythmOf(timer) || "-",
-        ]),
-      ),
-    );
+  const isJson = input.flags["json"] === true;
+  const timers = new Spool<Timer>(compareTimers);
+  const layout = new TableLayout(head);
+  await node.list<Timer>("timers ls", (timer) => {
+    timers.add(timer);
+    if (!isJson) layout.fit(rowOf(timer));
+  });
+  if (isJson) return printJsonItems(withoutRepeats(timers.drain()));
+  await print(timers.count === 0 ? "no timers\n" : layout.line(head));
+  for (const batch of batchesOf(withoutRepeats(timers.drain())))
+    await print(batch.map((timer) => layout.line(rowOf(timer))).join(""));
+}
+
+function compareTimers(a: Timer, b: Timer): number {
+  return compareTexts(a.dueAt, b.dueAt) || a.id - b.id || (a.part ?? 0) - (b.part ?? 0);
+}
+
+/** A timer is listed twice if its key wakes or falls asleep during the listing. */
+function* withoutRepeats(timers: Iterable<Timer>): Generator<Timer, void> {
+  let last: Timer | undefined;
+  for (const timer of timers) {
+    if (last === undefined || compareTimers(last, timer) !== 0) yield timer;
+    last = timer;
+  }
+}
+
+function rowOf(timer: Timer): (string | number)[] {
+  return [idText(timer), timer.dueAt, formatNames(timer.what), timer.name ?? "-", rhythmOf(timer) || "-"];
 }

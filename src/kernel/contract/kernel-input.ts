@@ -118,7 +118,9 @@ export type Operation =
   /** Writes the tombstones of all deleted entries of the sorted files. "compact" then merges all files into one. */
   | { readonly kind: "flushSorted" | "compact" }
   /** `id` identifies the suspended call, as `maceken calls ls` shows it. */
-  | { readonly kind: "cancelCall"; readonly id: number };
+  | { readonly kind: "cancelCall"; readonly id: number }
+  /** For a key that may be asleep. `token` identifies the call within the key (turn/keys/sleeper-operations.ts). */
+  | { readonly kind: "cancelCallOfKey"; readonly name: string; readonly token: string };
 
 export interface TimeOfStep {
   /** Milliseconds of a clock that never goes back. Only differences mean anything. */

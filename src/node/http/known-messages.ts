@@ -2,13 +2,14 @@
  * What the HTTP edge can know about a message before its turn runs: whether it exists, and whether it only reads. The edge uses this to
  * choose between the node and a framework's own routes, and to refuse a request early. The turn has the last word.
  */
-import type { MaceKenError } from "../../base/error.ts";
+import { MaceKenError } from "../../base/error.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { entryOf, requireEntry, requireMessageEntry } from "../../turn/running/dispatch.ts";
 import type { MessageKind } from "./http-edge.ts";
 import type { Route } from "./router.ts";
+import { copyOfSleeper, findSleeper } from "../../observe/state/sleeper-copies.ts";
 
 /** How many keys are searched for one without a kind. */
 const maxSampledKeys = 100;
@@ -75,14 +76,29 @@ export class KnownMessages {
 }
 
 /** The class of some service that `keyed(make)` has made. Undefined if there is none among the first keys. */
-export function sampleUnnamedType({ state, options: { app } }: KernelView): ServiceClass | undefined {
+export function sampleUnnamedType(kernel: KernelView): ServiceClass | undefined {
+  const { state } = kernel;
+  const { app } = kernel.options;
   if (app.perKey === undefined) return undefined;
   let sampled = 0;
   for (const [name, service] of state.keyed ?? []) {
     if (app.kinds.keyOf(name) === undefined) return classOfService(service);
     if (++sampled === maxSampledKeys) break;
   }
-  return undefined;
+  return state.sleep === undefined ? undefined : sampleSleeperType(kernel);
+}
+
+function sampleSleeperType(kernel: KernelView): ServiceClass | undefined {
+  const { sleepers } = kernel.executor;
+  if (!sleepers.store.isAvailable) return undefined;
+  try {
+    const [name] = sleepers.names("");
+    return name === undefined ? undefined : classOfService(copyOfSleeper(kernel, findSleeper(kernel, name)!).service);
+  } catch (error) {
+    // The turn of a request for that key reports the damage.
+    if (error instanceof MaceKenError) return undefined;
+    throw error;
+  }
 }
 
 /** The messages of a class that callers over HTTP may send. */

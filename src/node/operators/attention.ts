@@ -8,7 +8,6 @@ import { pending } from "../../async/durable-promise.ts";
 import { firstLine } from "../../base/error.ts";
 import { span } from "../../base/span.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import { canRetry } from "../../turn/failures/letter-operations.ts";
 import type { ArchiveProgress } from "../../log/disk/kept-for-archive.ts";
 import type { DriverFigures } from "../../observe/state/metrics.ts";
 import { isOwnPart } from "../../observe/state/own-parts.ts";
@@ -19,6 +18,12 @@ import type { Attention } from "./dashboard-data.ts";
 import type { FailingHandlers, TurnStopwatch, SlowTurn } from "../watching/turn-stopwatch.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
 import { inSlices } from "./slices.ts";
+import { formatStuck } from "../../observe/format/sleep-lines.ts";
+import { hasSleepFigures, sleepFigures } from "../../observe/state/sleep-figures.ts";
+import { absentServiceOf } from "../../turn/keys/sleeper-operations.ts";
+import type { SortedWork } from "../../turn/sorted/sorted-failures.ts";
+import type { DeadLetter } from "../../turn/state/node-state.ts";
+import { canRetryLetter } from "./dead-letters.ts";
 
 export interface Watched {
   readonly kernel: KernelView;
@@ -56,6 +61,8 @@ export async function attentionOf(watched: Watched, nowMs: number): Promise<Atte
     });
   if (directory !== undefined)
     found.push(...shortDisk(freeBytesOf(directory), watched.figures().log?.snapshotBytes ?? 0, directory));
+  if (hasSleepFigures(kernel))
+    found.push(...sleepTroubles(kernel, directory === undefined ? Infinity : freeBytesOf(directory)));
   const behind = kernel.executed - kernel.durable;
   if (behind > maxUnsyncedTurns)
     found.push({
@@ -83,11 +90,18 @@ export async function attentionOf(watched: Watched, nowMs: number): Promise<Atte
   return found.sort((a, b) => Number(b.level === "bad") - Number(a.level === "bad"));
 }
 
-async function deadLetters({ state }: KernelView): Promise<Attention[]> {
+/** Whether a letter of a sleeping key can be retried. The overview is polled, and must not read these keys each time. */
+const retriableAsleep = new WeakMap<DeadLetter, boolean>();
+
+async function deadLetters(kernel: KernelView): Promise<Attention[]> {
+  const { state } = kernel;
   let failed = 0;
   let final = 0;
   await inSlices(state.dead.values(), (letter) => {
-    if (canRetry(state, letter)) failed++;
+    const isAbsent = absentServiceOf(state, letter) !== undefined;
+    const canRetry = (isAbsent ? retriableAsleep.get(letter) : undefined) ?? canRetryLetter(kernel, letter);
+    if (isAbsent) retriableAsleep.set(letter, canRetry);
+    if (canRetry) failed++;
     else final++;
   });
   const some = (count: number, more: string, why: string, remedy: string): Attention[] =>
@@ -141,6 +155,40 @@ export function shortDisk(freeBytes: number, snapshotBytes: number, directory: s
         "Delete other files on this disk, or make it larger. Never delete files of the node. It needs no restart.",
     },
   ];
+}
+
+const sortedTroubles: Readonly<Record<SortedWork, Pick<Attention, "level" | "what">>> = {
+  read: { level: "bad", what: "Sorted files could not be read" },
+  sweep: { level: "bad", what: "Data cannot move to disk" },
+  merge: { level: "warn", what: "Sorted files cannot be merged" },
+};
+
+export function sleepTroubles(kernel: KernelView, freeBytes: number): Attention[] {
+  const { stuck = [], bytes, peakBytes } = sleepFigures(kernel);
+  const found = Array.from(
+    kernel.executor.sleepers.store.failures.last,
+    ([work, { message, remedy }]): Attention => ({ ...sortedTroubles[work], why: message, remedy }),
+  );
+  const isShort = kernel.memory.verdict.shortage !== undefined;
+  // The other reasons pass by themselves.
+  const lasting = stuck.filter(({ reason }) => isShort || reason === "shared");
+  if (lasting.length > 0)
+    found.push({
+      level: isShort ? "bad" : "warn",
+      what: isShort ? "Keys cannot sleep, and memory is short" : "Keys cannot sleep",
+      why: lasting.map(formatStuck).join("; "),
+      remedy: lasting.some(({ reason }) => reason === "shared")
+        ? "Give each key its own copy of the shared object, or freeze the object where its module defines it."
+        : "Let the work of these keys finish, or give the node more memory.",
+    });
+  if (freeBytes < peakBytes - bytes)
+    found.push({
+      level: "warn",
+      what: "The disk has no room for a merge",
+      why: `the sorted files may need ${readableBytes(peakBytes - bytes)} more, and ${readableBytes(freeBytes)} are free`,
+      remedy: "Delete other files on this disk, or make it larger. Until then, replaced data keep their space.",
+    });
+  return found;
 }
 
 /** Turns usually reach the archive within some seconds. */

@@ -25,6 +25,8 @@ export interface NodeReader {
 export interface ReadLimits {
   /** The number of objects whose size `inspect` measures. */
   readonly maxMeasured: number;
+  /** The number of sleeping keys that `inspect` reads for each of its lists. */
+  readonly maxSleepers: number;
   /** The number of entries in one page of a listing. */
   readonly maxEntries: number;
   /** Whether turns may run while a listing scans its table. Entries may then come and go during the scan. */

@@ -10,10 +10,11 @@ import { effectReport, effectsByStep } from "../../observe/state/effects.ts";
 import { inspectState } from "../../observe/state/inspect.ts";
 import { minOf, merged, type MergeRules } from "../../observe/state/merged.ts";
 import { peerReports } from "../../observe/state/peers.ts";
-import { suspendedCallReport } from "../../observe/state/suspended.ts";
+import { type SuspendedCallReport, suspendedCallReport } from "../../observe/state/suspended.ts";
 import { isOfProgram, timerReport } from "../../observe/state/timers.ts";
 import { findWaitingCall, waitingCallsByStep } from "../../turn/state/suspended-call.ts";
 import {
+  type Check,
   exactly,
   listOf,
   optional,
@@ -43,13 +44,18 @@ import {
   pauseEffects,
 } from "./effect-commands.ts";
 import { keyCommands } from "./key-commands.ts";
-import { listing } from "./listing.ts";
+import { type InPart, listing, sleeperArguments } from "./listing.ts";
 import { mergeInspections, mergePeers, type PeerRow } from "./merge-answers.ts";
 import { mergeStatus, statusOf } from "./node-status.ts";
 import { sortedCommands } from "./sorted-commands.ts";
 import type { PartCommands } from "../parts/part-commands.ts";
+import { hasSleepFigures, sleepFigures } from "../../observe/state/sleep-figures.ts";
+import { callReportsOfKey, callTags, findCallById } from "../../observe/state/sleeper-pending.ts";
+import { workTag } from "../../turn/sorted/sleeper-format.ts";
 
 const after = optional(naturalNumber);
+
+const callId: Check<number | string> = { accepts: (value) => naturalNumber.accepts(value) || text.accepts(value) };
 
 export const inspectArguments = {
   path: text,
@@ -68,7 +74,10 @@ export const commandTable = {
     answer({ kernel, limits, process }, { path, depth, items, skip = 0, pending = true }) {
       const bounds = { ...(depth === undefined ? {} : { depth }), ...(items === undefined ? {} : { items }), skip };
       const measuring = { heap: kernel.heap, maxObjects: limits.maxMeasured };
-      return inspectState(kernel.state, path, { ...bounds, isLive: process !== undefined }, measuring, pending);
+      const sleepers = { source: kernel, maxKeys: limits.maxSleepers };
+      const isLive = process !== undefined;
+      const inspection = inspectState(kernel.state, path, { ...bounds, isLive }, measuring, pending, sleepers);
+      return path === "" && hasSleepFigures(kernel) ? { ...inspection, sleep: sleepFigures(kernel) } : inspection;
     },
     merge: (answers, { items }) => mergeInspections(answers, items),
   }),
@@ -80,10 +89,14 @@ export const commandTable = {
 
   "timers ls": listing({
     field: "timers",
-    arguments: { after },
+    arguments: { after, ...sleeperArguments },
     entries: ({ kernel }) => kernel.state.timers.values(),
     idOf: (timer) => (isOfProgram(timer) ? timer.id : undefined),
     report: (timer, { kernel: { state } }) => (state.timers.has(timer.id) ? timerReport(timer, state) : undefined),
+    sleeping: {
+      tags: [workTag.timer],
+      reports: ({ state }) => [...state.timers.values()].filter(isOfProgram).map((timer) => timerReport(timer, state)),
+    },
   }),
 
   "deferred ls": listing({
@@ -97,22 +110,37 @@ export const commandTable = {
   // `frames` is the earlier name of `maceken calls`.
   "frames ls": listing({
     field: "calls",
-    arguments: { after },
+    arguments: { after, ...sleeperArguments },
     entries: ({ kernel }) => waitingCallsByStep(kernel.state),
     idOf: ({ promise }) => idOf(promise),
-    report: (call, { kernel }) =>
+    report: (call, { kernel }): SuspendedCallReport<number | string> | undefined =>
       call.promise.state === pending ? suspendedCallReport(call, kernel.state) : undefined,
+    sleeping: { tags: callTags, reports: ({ state, name }) => callReportsOfKey(state, name) },
     extra: (_, count) => ({ count }),
   }),
 
+  // For IDs of the form `KEY@TOKEN`. Each call keeps its ID as it was written.
+  "frames of keys": reads({
+    arguments: { ids: listOf(text) },
+    answer: ({ kernel }, { ids }) =>
+      ids.flatMap((id): InPart<SuspendedCallReport<string>>[] => {
+        const found = findCallById(kernel, id);
+        return found === undefined ? [] : [{ ...found.report, id }];
+      }),
+    merge: (answers) => answers.flatMap(({ part, answer }) => answer.map((call) => ({ ...call, part }))),
+  }),
+
   "frames cancel": writes({
-    arguments: { id: naturalNumber },
+    arguments: { id: callId },
     async answer({ kernel, operate }, { id }) {
-      if (findWaitingCall(kernel.state, id) === undefined)
-        throw new MaceKenError("MK_USAGE", `there is no suspended call ${id}`, {
-          remedy: "`maceken calls ls DIR` lists the calls; one that has ended is no longer there.",
-        });
-      await operate({ kind: "cancelCall", id });
+      if (typeof id === "number") {
+        if (findWaitingCall(kernel.state, id) === undefined) throw noSuchCall(kernel, id);
+        await operate({ kind: "cancelCall", id });
+      } else {
+        const found = findCallById(kernel, id);
+        if (found === undefined) throw noSuchCall(kernel, id);
+        await operate({ kind: "cancelCallOfKey", name: found.name, token: found.token });
+      }
       return { id };
     },
   }),
@@ -128,8 +156,8 @@ export const commandTable = {
     },
     entries: ({ kernel }, { ids }) => letterIds(kernel.state, ids),
     idOf: (id, { kernel }, { peer }) => (peer === undefined || isLetterOf(kernel.state, id, peer) ? id : undefined),
-    report: (id, { kernel: { state } }, { whole }) =>
-      state.dead.has(id) ? deadLetterReport(id, state, whole) : undefined,
+    report: (id, { kernel }, { whole }) =>
+      kernel.state.dead.has(id) ? deadLetterReport(id, kernel, whole) : undefined,
   }),
   "dead retry": letterCommand("retry"),
   "dead drop": letterCommand("drop"),
@@ -188,6 +216,14 @@ export const commandTable = {
     answer: async (node, { machine }) => (await partCommandsOf(node)).ownMetrics(machine),
   }),
 };
+
+function noSuchCall({ state }: NodeReader["kernel"], id: number | string): MaceKenError {
+  const asleep =
+    typeof id === "number" && state.sleep !== undefined ? " A call gets another ID when its key falls asleep." : "";
+  return new MaceKenError("MK_USAGE", `there is no suspended call ${id}`, {
+    remedy: `\`maceken calls ls DIR\` lists the calls; one that has ended is no longer there.${asleep}`,
+  });
+}
 
 function letterCommand(action: "retry" | "drop"): WriteRow<LetterChoice, Promise<DeadAnswer>> {
   return writes({

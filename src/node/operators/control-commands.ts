@@ -35,8 +35,8 @@ export interface ControlTarget extends PartTarget {
   status(): object;
 }
 
-/** A running node can do nothing else while it answers. Reaching either limit takes about ten milliseconds. */
-const runningLimits: ReadLimits = { maxMeasured: 20_000, maxEntries: 1_000, yieldsToTurns: false };
+/** A running node can do nothing else while it answers. Reaching any of these limits takes about ten milliseconds. */
+const runningLimits: ReadLimits = { maxMeasured: 20_000, maxSleepers: 100, maxEntries: 1_000, yieldsToTurns: false };
 const snapshotAnswerMs = 2_000;
 
 /** The returned function takes any JSON value. Its errors: MK_USAGE, and those of the command. */
@@ -64,9 +64,9 @@ export async function answerFromState(kernel: KernelView, request: ControlReques
   return (row as AnyRow<NodeReader>).answer(storedReader(kernel), request);
 }
 
-/** Nothing waits for a kernel that was loaded from its log, so its answers have no limits. */
+/** Nothing waits for a kernel that was loaded from its log, so only the number of sleeping keys that it reads is limited. */
 export function storedReader(kernel: KernelView): NodeReader {
-  return { kernel, limits: { maxMeasured: Infinity, maxEntries: Infinity, yieldsToTurns: false } };
+  return { kernel, limits: { maxMeasured: Infinity, maxSleepers: 10_000, maxEntries: Infinity, yieldsToTurns: false } };
 }
 
 function validRow(request: unknown): AnyRow<NodeWriter> {

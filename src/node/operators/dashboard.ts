@@ -18,6 +18,7 @@ import type { NodeFindings } from "./find-client.ts";
 import { Finder } from "./find.ts";
 import { Past, type PastQuestion } from "./past.ts";
 import { inSlices } from "./slices.ts";
+import { totalsOf } from "../../turn/keys/sleeper-work.ts";
 
 export interface DashboardOptions extends Watched {
   /** Answers an operator's commands (control-commands.ts). */
@@ -29,7 +30,7 @@ export interface DashboardOptions extends Watched {
 
 const peersAtOnce = 50;
 /** Only listings read with these limits; `inspect` goes through `control`. */
-const pageLimits: ReadLimits = { maxMeasured: 0, maxEntries: 50, yieldsToTurns: true };
+const pageLimits: ReadLimits = { maxMeasured: 0, maxSleepers: 0, maxEntries: 50, yieldsToTurns: true };
 /** An overview is cached this long, because several people may have the page open. */
 const overviewMs = 1_000;
 
@@ -96,11 +97,12 @@ async function overviewOf(options: DashboardOptions): Promise<Overview> {
   await inSlices(kernel.channels.outboxes(), ({ length }) => {
     messages += length;
   });
+  const totals = totalsOf(state);
   return {
     name: kernel.options.name,
     version: state.version,
     services: Array.from(state.services.keys()).slice(0, maxServices),
-    keys: state.keyed?.size,
+    keys: state.keyed && totals.keys,
     ...keyFigures(kernel),
     atMs,
     uptimeMs: Math.round(process.uptime() * 1_000),
@@ -120,8 +122,8 @@ async function overviewOf(options: DashboardOptions): Promise<Overview> {
     turnTimes: timesByName(turnTimes),
     syncTimes: timesOf("", log?.syncTimes ?? { counts: [], sum: 0 }),
     waiting: {
-      calls: state.suspended?.size ?? 0,
-      timers: state.timers.size,
+      calls: totals.suspended,
+      timers: totals.timers,
       effects: state.effects.size,
       deferred: state.deferred.size,
       dead: state.dead.size,

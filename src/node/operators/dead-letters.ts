@@ -12,6 +12,9 @@ import { isHeldLetter } from "../../turn/failures/held-calls.ts";
 import type { DeadLetter, NodeState } from "../../turn/state/node-state.ts";
 import { readPayload, type Payload } from "../../turn/state/payload.ts";
 import type { NodeWriter } from "./command-row.ts";
+import { type SleeperSource, stateWithKey } from "../../observe/state/sleeper-copies.ts";
+import { absentServiceOf } from "../../turn/keys/sleeper-operations.ts";
+import { inSlices } from "./slices.ts";
 
 export interface DeadLetterReport {
   readonly id: number;
@@ -80,9 +83,20 @@ export function isLetterOf(state: NodeState, id: number, peer: string): boolean 
 }
 
 /** With `whole`, the arguments of the message are not shortened unless they are very large. */
-export function deadLetterReport(id: number, state: NodeState, whole = false): DeadLetterReport {
-  const letter = state.dead.get(id)!;
-  return { ...reportOf(id, letter, whole), canRetry: canRetry(state, letter) };
+export function deadLetterReport(id: number, kernel: SleeperSource, whole = false): DeadLetterReport {
+  const letter = kernel.state.dead.get(id)!;
+  return { ...reportOf(id, letter, whole), canRetry: canRetryLetter(kernel, letter) };
+}
+
+/** Also for a letter whose key sleeps. If that key cannot be read, the retry reports it. */
+export function canRetryLetter(kernel: SleeperSource, letter: DeadLetter): boolean {
+  const name = absentServiceOf(kernel.state, letter);
+  try {
+    return canRetry((name === undefined ? undefined : stateWithKey(kernel, name)) ?? kernel.state, letter);
+  } catch (error) {
+    if (!(error instanceof MaceKenError)) throw error;
+    return true;
+  }
 }
 
 /**
@@ -97,24 +111,23 @@ export async function operateOnLetters(
   const { state } = kernel;
   const isRetry = action === "retry";
   const upTo = request.upTo ?? kernel.lastId;
-  let chosen: number[] = [];
+  const chosen: number[] = [];
   let cannotRun = 0;
-  if (request.ids === undefined) {
-    for (const [id, letter] of state.dead) {
-      if (id > upTo || (request.peer !== undefined && peerOf(letter.input) !== request.peer)) continue;
-      if (!isRetry || canRetry(state, letter)) chosen.push(id);
-      else cannotRun++;
-    }
-  } else {
-    chosen = [...new Set(request.ids)];
-    for (const id of chosen) {
-      const letter = state.dead.get(id);
-      if (letter === undefined) throw noSuchLetter(id);
-      if (isRetry && !canRetry(state, letter)) throw cannotRetry(id, letter);
-    }
-  }
+  const choose = (id: number): void => {
+    const letter = state.dead.get(id);
+    if (letter === undefined) throw noSuchLetter(id);
+    if (request.ids === undefined && id > upTo) return;
+    if (request.peer !== undefined && peerOf(letter.input) !== request.peer) return;
+    if (!isRetry || canRetryLetter(kernel, letter)) chosen.push(id);
+    else if (request.ids === undefined) cannotRun++;
+    else throw cannotRetry(id, letter);
+  };
+  const ids = request.ids === undefined ? state.dead.keys() : new Set(request.ids);
+  // Each letter may need a read of its sleeping key.
+  if (isRetry && state.sleep !== undefined) await inSlices(ids, choose);
+  else for (const id of ids) choose(id);
   const now = chosen.slice(0, request.ids === undefined ? maxBatch : undefined);
-  const told = now.filter((id) => callerOf(state.dead.get(id)!.input) === "told").length;
+  const told = now.filter((id) => callerOf(state.dead.get(id)?.input ?? {}) === "told").length;
   await Promise.all(now.map((id) => operate({ kind: isRetry ? "retryDeadLetter" : "dropDeadLetter", id })));
   return { done: now.length, ...(told === 0 ? {} : { told }), cannotRun, more: now.length < chosen.length, upTo };
 }

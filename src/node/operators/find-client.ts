@@ -44,7 +44,9 @@ export const hitTitles: Readonly<Record<HitKind, string>> = {
 };
 
 /** `dead letter 17`, or in a node with parts `dead letter 3/17`. */
-export function hitTitle({ kind, id, part }: Hit): string {
+export function hitTitle(hit: Hit): string {
+  const { kind, part } = hit;
+  const id = hit.id ?? hit.callId;
   return id === undefined ? hitTitles[kind] : `${hitTitles[kind]} ${part === undefined ? "" : `${part}/`}${id}`;
 }
 
@@ -203,9 +205,10 @@ export async function findAt(
     if (reply.status !== 200 && reply.status !== 404) throw line.refusal(reply);
     const findings = reply.status === 200 ? reply.json : await older(line, word);
     if (!isFindings(findings)) throw new NotSearched("failed", "the answer is not that of a node", checkAddress);
-    const { peers, more, gaps } = findings;
+    const { peers, more, gaps, sleepers } = findings;
     const hits = Object.keys(hitTitles).flatMap((kind) => findings.hits.filter((hit) => hit.kind === kind));
-    return { node, address, status: gaps.length === 0 ? "searched" : "partly", hits, more, gaps, peers };
+    const status = gaps.length === 0 ? "searched" : "partly";
+    return { node, address, status, hits, more, gaps, peers, ...(sleepers?.continues === true && { sleepers }) };
   } catch (error) {
     if (!(error instanceof NotSearched)) throw error;
     return notSearched(node, address, error);
@@ -234,6 +237,7 @@ function isFindings(given: object): given is NodeFindings {
   const isHit = (hit: Partial<Hit> | null): boolean =>
     isKind(hit?.kind) &&
     isText(hit!.what) &&
+    isText(hit!.callId ?? "") &&
     isList(hit!.about, isText) &&
     [hit!.id ?? 0, hit!.part ?? 0].every(Number.isInteger);
   const { hits, more, gaps, peers } = given as Partial<NodeFindings>;

@@ -1,6 +1,6 @@
 /**
- * Finds a word in what a node has on its disk: the state, older messages of outboxes, and the last turns. Takes long, and so
- * runs in the thread beside the node (past-thread.ts).
+ * Finds a word in what a node has on its disk: the state, sleeping keys, older messages of outboxes, and the last turns.
+ * Takes long, and so runs in the thread beside the node (past-thread.ts).
  */
 import { performance } from "node:perf_hooks";
 import { MaceKenError } from "../../base/error.ts";
@@ -10,10 +10,12 @@ import { requireDirectory, type DirectoryState } from "../../observe/log/read-di
 import { describeTurns } from "../../observe/log/read-turns.ts";
 import type { TurnDescription } from "../../observe/log/describe-turn.ts";
 import { Hits, maxPerKind, valueHit, type Hit } from "../../observe/state/hits.ts";
-import { searchState } from "../../observe/state/search-state.ts";
+import { searchKey, searchState } from "../../observe/state/search-state.ts";
 import { matchingWord, type Matches } from "../../observe/format/word-match.ts";
 import { LoadedBlock, type StoredBlock } from "../../protocol/outbox-block.ts";
-import { contains, messageHit, valuesOfPayload } from "./find-waiting.ts";
+import { contains, findWaitingInKey, messageHit, valuesOfPayload } from "./find-waiting.ts";
+import { copyOfSleeper, sleepersAfter, type SleeperSource } from "../../observe/state/sleeper-copies.ts";
+import { countSleepers } from "../../turn/keys/sleeper-work.ts";
 
 export interface StoredQuestion {
   readonly command: "find";
@@ -32,8 +34,71 @@ interface StoredOutbox {
 }
 
 const recentTurns = 1_000;
-/** The search of messages may take this long, and so may the search of turns. */
+/** The searches of sleeping keys, of messages and of turns may each take this long. */
 const timeoutMs = 3_000;
+
+/** The search of all sleeping keys for one word, which may need many questions. */
+interface SleeperSearch {
+  readonly hits: Hits;
+  /** The name of the last key that was searched. */
+  after: string;
+  searched: number;
+  isDone: boolean;
+  askedAtMs: number;
+}
+
+/** By word, the least recently asked first. A search that is done stays for a while, because other parts may need more questions. */
+const searches = new Map<string, SleeperSearch>();
+const maxSearches = 16;
+const keepSearchMs = { open: 60_000, done: 15_000 };
+
+/** Whether the next question for this word continues a search of the sleeping keys. */
+export function continuesSearch(word: string): boolean {
+  const search = searches.get(word);
+  return search !== undefined && performance.now() - search.askedAtMs < keepSearchMs[search.isDone ? "done" : "open"];
+}
+
+/** Searches further sleeping keys for `maxMs`, and adds all that the search has found so far. */
+export function findAsleep(kernel: SleeperSource, word: string, hits: Hits, maxMs = timeoutMs): void {
+  const isContinued = continuesSearch(word);
+  const search = isContinued
+    ? searches.get(word)!
+    : { hits: new Hits(), after: "", searched: 0, isDone: false, askedAtMs: 0 };
+  if (!search.isDone) search.isDone = searchOn(kernel, search, matchingWord(word), performance.now() + maxMs);
+  search.askedAtMs = performance.now();
+  searches.delete(word);
+  if (isContinued || !search.isDone) searches.set(word, search);
+  if (searches.size > maxSearches) searches.delete(searches.keys().next().value!);
+  const { searched, isDone } = search;
+  const total = isDone ? searched : Math.max(searched + 1, countSleepers(kernel.state));
+  const gap = `Only ${searched} of ${total} sleeping keys were searched so far. Search again to go on.`;
+  // A key may have woken since it was searched.
+  const news = search.hits.hits.filter(
+    (hit) => !hits.hits.some(({ kind, what }) => kind === hit.kind && what === hit.what),
+  );
+  const sleepers = { searched, total, continues: !isDone };
+  hits.addAll({ hits: news, more: search.hits.more, gaps: isDone ? search.hits.gaps : [gap], sleepers });
+}
+
+/** Returns true if it has come to the end. */
+function searchOn(kernel: SleeperSource, search: SleeperSearch, matches: Matches, endMs: number): boolean {
+  const { hits } = search;
+  try {
+    for (const sleeper of sleepersAfter(kernel, search.after)) {
+      const copy = copyOfSleeper(kernel, sleeper);
+      if (!hits.isFull("state"))
+        for (const value of searchKey(copy, matches, maxPerKind + 1)) hits.add(valueHit(value));
+      findWaitingInKey(copy, matches, hits);
+      search.after = sleeper.name;
+      search.searched++;
+      if (performance.now() >= endMs) return false;
+    }
+  } catch (error) {
+    if (!(error instanceof MaceKenError)) throw error;
+    hits.gaps.push(`Only ${search.searched} sleeping keys were searched: ${error.message}.`);
+  }
+  return true;
+}
 
 /** `withTurns`: describing turns reads the log once more, which is only done where it is quick. */
 export function findStored(
@@ -47,6 +112,8 @@ export function findStored(
   for (const location of searchState(kernel.view.state, matches, maxPerKind + 1).found) hits.add(valueHit(location));
   if (kernel.view.executed < durable)
     hits.gaps.push(`The state is large, and was searched as it was after turn ${kernel.view.executed} of ${durable}.`);
+  if (kernel.view.state.sleep !== undefined) findAsleep(kernel.view, word, hits);
+  if (hits.sleepers?.continues === true) return hits;
   const disk = new NodeDisk();
   const { manifest } = requireDirectory(disk, directory);
   const endMs = performance.now() + timeoutMs;

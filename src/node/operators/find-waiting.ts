@@ -11,7 +11,9 @@ import { deferredReport } from "../../observe/state/deferred.ts";
 import { effectReport } from "../../observe/state/effects.ts";
 import { callHit, effectHit, Hits, letterHit, timerHit, type Hit, type HitKind } from "../../observe/state/hits.ts";
 import { outcomeText, describePayload, requestText } from "../../observe/state/describe-payload.ts";
-import { suspendedCallReport } from "../../observe/state/suspended.ts";
+import type { SleeperCopy } from "../../observe/state/sleeper-copies.ts";
+import { callReportOfKey } from "../../observe/state/sleeper-pending.ts";
+import { type SuspendedCallReport, suspendedCallReport } from "../../observe/state/suspended.ts";
 import { timerReport } from "../../observe/state/timers.ts";
 import { formatValueList } from "../../observe/format/print-view.ts";
 import { containerContents, type ContainerContents } from "../../observe/format/view.ts";
@@ -19,9 +21,15 @@ import type { Matches } from "../../observe/format/word-match.ts";
 import { Service } from "../../service/service.ts";
 import { effectOf } from "../../turn/failures/held-calls.ts";
 import { serviceName } from "../../turn/running/turn-input.ts";
-import { DeferredState, ReplyState, TimerState, type EffectState } from "../../turn/state/node-state.ts";
+import {
+  DeferredState,
+  ReplyState,
+  TimerState,
+  type EffectState,
+  type NodeState,
+} from "../../turn/state/node-state.ts";
 import { readPayload } from "../../turn/state/payload.ts";
-import { waitingCallsByStep } from "../../turn/state/suspended-call.ts";
+import { type WaitingCall, waitingCallsByStep } from "../../turn/state/suspended-call.ts";
 import { TimedPromise } from "../../turn/state/timed-promises.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
 import { deadLetterReport } from "./dead-letters.ts";
@@ -48,10 +56,10 @@ const maxValues = 10_000;
 export async function findWaiting(node: Searched, matches: Matches, timeoutMs: number): Promise<Hits> {
   const hits = new Hits();
   const lists: readonly (readonly [HitKind, name: string, Candidates])[] = [
-    ["call", "suspended calls", calls(node)],
-    ["reply", "calls that wait for a reply", replies(node)],
+    ["call", "suspended calls", calls(node.kernel.state)],
+    ["reply", "calls that wait for a reply", replies(node.kernel.state)],
     ["deferred", "deferred messages", deferred(node)],
-    ["timer", "timers", timers(node)],
+    ["timer", "timers", timers(node.kernel.state)],
     ["effect", "effects", effects(node)],
     ["message", "messages to the node itself", localMessages(node)],
     ["message", "messages in outboxes", outboxes(node)],
@@ -70,6 +78,21 @@ export async function findWaiting(node: Searched, matches: Matches, timeoutMs: n
   for (const name of open.keys()) hits.gaps.push(`There are too many ${name} to search all in ${timeoutMs / 1000} s.`);
   return hits;
 }
+
+/** Searches the calls and timers of a sleeping key, without a pause. */
+export function findWaitingInKey({ name, state }: SleeperCopy, matches: Matches, hits: Hits): void {
+  const lists: readonly (readonly [HitKind, Candidates])[] = [
+    ["call", calls(state, (waiting) => callReportOfKey(state, name, waiting))],
+    ["reply", replies(state)],
+    ["timer", timers(state)],
+  ];
+  for (const [kind, all] of lists) {
+    const search = searching(all, kind, matches, hits);
+    while (search.next().done !== true);
+  }
+}
+
+type ReportOfCall = (waiting: WaitingCall, state: NodeState) => SuspendedCallReport<number | string>;
 
 function* searching(candidates: Candidates, kind: HitKind, matches: Matches, hits: Hits): Generator<void, void> {
   const large = new Map<object, ContainerContents>();
@@ -116,7 +139,7 @@ export function* contains(
   return false;
 }
 
-function* calls({ kernel: { state } }: Searched): Candidates {
+function* calls(state: NodeState, reportOf: ReportOfCall = suspendedCallReport): Candidates {
   for (const waiting of waitingCallsByStep(state)) {
     if (waiting === undefined) {
       yield;
@@ -132,13 +155,13 @@ function* calls({ kernel: { state } }: Searched): Candidates {
       if (values.length > maxValues) break;
     }
     const hit = (): Hit | undefined =>
-      waiting.promise.state === pending ? callHit(suspendedCallReport(waiting, state)) : undefined;
+      waiting.promise.state === pending ? callHit(reportOf(waiting, state)) : undefined;
     yield { values, hit };
   }
 }
 
 /** Continuations. Replies that are awaited belong to suspended calls. */
-function* replies({ kernel: { state } }: Searched): Candidates {
+function* replies(state: NodeState): Candidates {
   for (const { service, method, context, what } of state.calls.values()) {
     if (service === null) yield;
     else {
@@ -167,7 +190,7 @@ function* deferred({ kernel: { state } }: Searched): Candidates {
     };
 }
 
-function* timers({ kernel: { state } }: Searched): Candidates {
+function* timers(state: NodeState): Candidates {
   for (const timer of state.timers.values()) {
     const { service, method, timetable, args } = timer;
     if (service instanceof TimedPromise) yield;
@@ -238,7 +261,7 @@ function* letters({ kernel }: Searched): Candidates {
       ...(effect === undefined ? [] : valuesOfEffect(effect)),
       ...Array.from(framesBelow(promise ?? null), (frame) => Object.values(describeFrame(frame).locals)),
     ];
-    const hit = (): Hit | undefined => (dead.has(id) ? letterHit(deadLetterReport(id, kernel.state)) : undefined);
+    const hit = (): Hit | undefined => (dead.has(id) ? letterHit(deadLetterReport(id, kernel)) : undefined);
     yield { values, hit };
   }
 }

@@ -1,10 +1,24 @@
 /**
  * Makes the row of a command that lists a table of the node, with cursor-based paging: a page has the entries with the
  * lowest IDs above the argument `after`. The table is scanned and never copied, so a node can list it when its heap is full.
+ *
+ * The entries of sleeping keys follow those of the table, in the order of the sorted files. Their cursor is the argument `afterKey`.
  */
+import { performance } from "node:perf_hooks";
 import { FirstItems } from "../../observe/state/first-items.ts";
-import type { CheckedArgs, Check, PartAnswer, NodeReader, ReadRow } from "./command-row.ts";
+import {
+  type CheckedArgs,
+  type Check,
+  exactly,
+  optional,
+  type PartAnswer,
+  type NodeReader,
+  type ReadRow,
+  text,
+} from "./command-row.ts";
 import { inSlices } from "./slices.ts";
+import { copyOfSleeper, hasAnyTag, type SleeperCopy, sleepersAfter } from "../../observe/state/sleeper-copies.ts";
+import { countSleepers, countTags } from "../../turn/keys/sleeper-work.ts";
 
 export type EntryId = number | string;
 
@@ -12,9 +26,32 @@ export type EntryId = number | string;
 export type InPart<T> = T & { readonly part?: number };
 
 export type Page<Field extends string, Report> = { readonly [K in Field]: readonly InPart<Report>[] } & {
-  /** Whether more entries follow the last one. */
+  /** Whether more entries of the table follow the last one. */
   readonly more: boolean;
+  /** Given if sleeping keys are left to be read. */
+  readonly sleepers?: SleeperCursor;
 };
+
+export interface SleeperCursor {
+  /** The argument `afterKey` for the next page. */
+  readonly afterKey: string;
+  /** How many sleeping keys were read for this page, and how many there are. */
+  readonly count: number;
+  readonly total: number;
+}
+
+/** The arguments of a listing that has `sleeping`. `awake` leaves the sleeping keys out. */
+export const sleeperArguments = { afterKey: optional(text), awake: optional(exactly(true)) };
+
+export interface SleeperListing<Report> {
+  /** Only keys with one of these tags have entries. */
+  readonly tags: readonly string[];
+  reports(copy: SleeperCopy): readonly Report[];
+}
+
+const maxSleeperEntries = 1_000;
+/** A page ends after this time, even without entries, so that its caller neither times out nor lacks progress. */
+const sleeperPageMs = 250;
 
 export interface ListingSpec<Field extends string, C, Entry, Report, Extra> {
   /** The field of the answer that holds the reports. */
@@ -26,6 +63,7 @@ export interface ListingSpec<Field extends string, C, Entry, Report, Extra> {
   idOf(entry: Entry, node: NodeReader, args: CheckedArgs<C>): EntryId | undefined;
   /** Returns undefined if the entry has ended since the scan saw it. */
   report(entry: Entry, node: NodeReader, args: CheckedArgs<C>): Report | undefined;
+  readonly sleeping?: SleeperListing<Report>;
   /** More fields for each page. `count` is the number of entries above `after`, if that is known exactly. */
   extra?(node: NodeReader, count: number | undefined): Extra;
 }
@@ -44,21 +82,35 @@ export function listing<
 
   async function answer(node: NodeReader, args: CheckedArgs<C>): Promise<Answer> {
     const { maxEntries, yieldsToTurns } = node.limits;
-    const { after } = args as { readonly after?: EntryId };
+    const { after, afterKey, awake } = args as { readonly after?: EntryId } & CheckedArgs<typeof sleeperArguments>;
+    const { state } = node.kernel;
+    const sleeping = awake || countTags(state, ...(spec.sleeping?.tags ?? [])) === 0 ? undefined : spec.sleeping;
     const lowest = new FirstItems<readonly [EntryId, Entry]>(maxEntries, ([a], [b]) => compareIds(a, b));
     const visit = (entry: Entry | undefined): void => {
       if (entry === undefined) return;
       const id = spec.idOf(entry, node, args);
       if (id !== undefined && (after === undefined || id > after)) lowest.add([id, entry]);
     };
-    if (yieldsToTurns) await inSlices(spec.entries(node, args), visit);
-    else for (const entry of spec.entries(node, args)) visit(entry);
+    const table = afterKey === undefined ? spec.entries(node, args) : [];
+    if (yieldsToTurns) await inSlices(table, visit);
+    else for (const entry of table) visit(entry);
     // The scan sees an entry twice if a turn has moved it to the end of its table.
     const entries = [...new Map(lowest.first).values()];
+    const reports: Report[] = [];
+    const addReport = (entry: Entry): void => {
+      const report = spec.report(entry, node, args);
+      if (report !== undefined) reports.push(report);
+    };
+    // A report may have to read a sleeping key.
+    if (state.sleep !== undefined) await inSlices(entries, addReport);
+    else for (const entry of entries) addReport(entry);
+    const more = lowest.count > maxEntries;
+    const sleepers = more ? undefined : sleeping && (await addSleepers(node, sleeping, afterKey, reports));
     return {
-      [field]: entries.flatMap((entry) => spec.report(entry, node, args) ?? []),
-      more: lowest.count > maxEntries,
-      ...spec.extra?.(node, yieldsToTurns ? undefined : lowest.count),
+      [field]: reports,
+      more,
+      ...(sleepers && { sleepers }),
+      ...spec.extra?.(node, yieldsToTurns || sleeping !== undefined ? undefined : lowest.count),
     } as Answer;
   }
 
@@ -66,11 +118,37 @@ export function listing<
     return {
       [field]: pages.flatMap(({ part, answer }) => answer[field].map((report) => ({ ...report, part }))),
       more: pages.some(({ answer }) => answer.more),
-    } as Answer;
+    } as unknown as Answer;
   }
 
   const row = { arguments: spec.arguments, writes: false, listField: field, answer, merge };
   return row as unknown as ReadRow<CheckedArgs<C>, Promise<Answer>>;
+}
+
+/** Fills a page. Returns undefined if it has read the last sleeping key. */
+async function addSleepers<Report>(
+  { kernel, limits }: NodeReader,
+  sleeping: SleeperListing<Report>,
+  after: string | undefined,
+  reports: Report[],
+): Promise<SleeperCursor | undefined> {
+  const maxEntries = Math.min(limits.maxEntries, maxSleeperEntries);
+  const endMs = performance.now() + sleeperPageMs;
+  let cursor: SleeperCursor | undefined;
+  let count = 0;
+  await inSlices(
+    sleepersAfter(kernel, after),
+    (sleeper) => {
+      count++;
+      if (hasAnyTag(sleeper, sleeping.tags))
+        for (const report of sleeping.reports(copyOfSleeper(kernel, sleeper))) reports.push(report);
+      if (reports.length < maxEntries && performance.now() < endMs) return true;
+      cursor = { afterKey: sleeper.name, count, total: countSleepers(kernel.state) };
+      return false;
+    },
+    1,
+  );
+  return cursor;
 }
 
 function compareIds(a: EntryId, b: EntryId): number {

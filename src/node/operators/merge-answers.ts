@@ -7,6 +7,7 @@ import type { PeerReport } from "../../observe/state/peers.ts";
 import type { FirstOf, PendingReport } from "../../observe/state/pending.ts";
 import { type ContainerView, defaultBounds } from "../../observe/format/view.ts";
 import type { MergedNode, PartAnswer } from "./command-row.ts";
+import { mergeSleepFigures } from "../../observe/state/sleep-figures.ts";
 
 /** Joins the lists of all services, which are the answers for the empty path. Any other path is in a single part. */
 export function mergeInspections(
@@ -32,7 +33,12 @@ export function mergeInspections(
     const fields = joined.slice(0, Math.max(maxItems, (views[0] as ContainerView).fields!.length));
     return { $: "object", size, fields, ...(size > fields.length ? { more: size - fields.length } : {}) };
   };
-  return merged(answers.map(withPartInCallIds), { view, pending, measured: (values) => !values.includes(false) });
+  return merged(answers.map(withPartInCallIds), {
+    view,
+    pending,
+    sleep: mergeSleepFigures,
+    measured: (values) => !values.includes(false),
+  });
 }
 
 /** The text of a suspended call begins with its ID, which becomes `3/17`. */

@@ -33,7 +33,7 @@ export function mergeFindings(answers: readonly PartAnswer<NodeFindings>[], { ow
   const peers = new Set<string>();
   const gaps = new Map<string, number[]>();
   for (const { part, answer: found } of answers) {
-    all.addAll({ hits: found.hits.map((hit) => ({ ...hit, part })), more: found.more, gaps: [] });
+    all.addAll({ ...found, hits: found.hits.map((hit) => ({ ...hit, part })), gaps: [] });
     for (const gap of found.gaps) gaps.set(gap, [...(gaps.get(gap) ?? []), part]);
     for (const peer of found.peers) if (indexOfPart(own, peer) === undefined) peers.add(peer);
   }

@@ -7,6 +7,7 @@ import { isOwnPart } from "../../observe/state/own-parts.ts";
 import { peerReports } from "../../observe/state/peers.ts";
 import { countIdempotencyKeys } from "../../turn/sorted/idempotency-counts.ts";
 import type { MergedNode, PartAnswer, NodeReader } from "./command-row.ts";
+import { totalsOf } from "../../turn/keys/sleeper-work.ts";
 
 /** The fields of the answer that code reads; the others are only printed. A stopped node or an older one lacks some. */
 export interface NodeStatus extends Partial<PartView>, KeyFigures {
@@ -68,6 +69,7 @@ export function mergeStatus(
 function storedFigures(kernel: KernelView): object {
   const { state, channels } = kernel;
   const idempotency = countIdempotencyKeys(state);
+  const totals = totalsOf(state);
   return {
     name: kernel.options.name,
     ...(state.part === undefined ? {} : { part: state.part.index }),
@@ -77,16 +79,16 @@ function storedFigures(kernel: KernelView): object {
     executed: kernel.executed,
     durable: kernel.durable,
     services: [...state.services.keys()],
-    ...(state.keyed === undefined ? {} : { keyedServices: state.keyed.size }),
+    ...(state.keyed === undefined ? {} : { keyedServices: totals.keys }),
     ...keyFigures(kernel),
     peers:
       state.part === undefined
         ? channels.size
         : [...channels.all()].filter(({ peer }) => !isOwnPart(kernel, peer)).length,
     ...outboxTotals(channels),
-    timers: state.timers.size,
-    waitingCalls: state.calls.size,
-    suspendedCalls: state.suspended?.size ?? 0,
+    timers: totals.timers,
+    waitingCalls: totals.calls,
+    suspendedCalls: totals.suspended,
     deferred: state.deferred.size,
     effects: state.effects.size,
     idempotencyKeys: idempotency.inMemory + idempotency.onDisk,

@@ -15,18 +15,19 @@ import {
   type DirectoryState,
 } from "../../observe/log/read-directory.ts";
 import { describeTurns } from "../../observe/log/read-turns.ts";
-import { searchState } from "../../observe/state/search-state.ts";
+import { searchWithSleepers } from "../../observe/state/search-state.ts";
 import type { TurnDescription } from "../../observe/log/describe-turn.ts";
 import { matchingText } from "../../observe/format/word-match.ts";
 import { commandTable } from "./command-table.ts";
 import { storedReader } from "./control-commands.ts";
 import type { TurnsFound } from "./dashboard-data.ts";
-import { findStored } from "./find-stored.ts";
+import { continuesSearch, findStored } from "./find-stored.ts";
 import type { PastQuestion } from "./past.ts";
 
 const { directory } = workerData as { readonly directory: string };
 const maxTurns = 50;
 const maxFound = 100;
+const maxSleeperSearchMs = 5_000;
 const maxChangesPerTurn = 200;
 /** The newest state is cached for this time, or for ten times as long as reading it took if that is longer. */
 const freshMs = 3_000;
@@ -57,14 +58,15 @@ parentPort!.on("message", ({ number, question }: { readonly number: number; read
 function answerTo(question: PastQuestion): unknown {
   if (question.command === "turns") return turnsUpTo(question.upTo);
   if (question.command === "find") {
-    if (lastReadMs < quickMs.state && (cached?.kernel.view.executed ?? 0) < question.durable) forgetState();
+    const isBehind = (cached?.kernel.view.executed ?? 0) < question.durable;
+    if (lastReadMs < quickMs.state && isBehind && !continuesSearch(question.word)) forgetState();
     const state = stateAt(undefined);
     return findStored(directory, state, question, lastReadMs < quickMs.turns);
   }
   const { kernel } = stateAt(question.turn);
   const answer =
     question.command === "search"
-      ? searchState(kernel.view.state, matchingText(question.text), maxFound)
+      ? searchWithSleepers(kernel.view, matchingText(question.text), maxFound, maxSleeperSearchMs)
       : commandTable.inspect.answer(storedReader(kernel.view), question);
   return { ...answer, turn: kernel.view.executed };
 }
@@ -97,8 +99,9 @@ function turnsUpTo(upTo: number): TurnsFound {
   const turns: TurnDescription[] = [];
   for (const turn of read.turns) {
     if (turn.turn > upTo) break;
+    const { asleep: _, ...shown } = turn;
     turns.push({
-      ...turn,
+      ...shown,
       changes: turn.changes.slice(0, maxChangesPerTurn),
       kept: turn.kept.slice(0, maxChangesPerTurn),
     });

@@ -4,7 +4,7 @@
  * Changes nothing.
  */
 import { DurablePromise } from "../../async/durable-promise.ts";
-import { operation } from "../../heap/changes/keyed-changes.ts";
+import { type KeyedOperation, operation } from "../../heap/changes/keyed-changes.ts";
 import type { LogWatch, RecordHead } from "../../kernel/kernel-loader.ts";
 import { span } from "../../base/span.ts";
 import type { Attempt } from "../../kernel/contract/crash-note.ts";
@@ -31,6 +31,7 @@ import { formatValue, formatValueList } from "../format/print-view.ts";
 import { outcomeText, describePayload, requestText, type PayloadDescription } from "../state/describe-payload.ts";
 import { rhythmOf } from "../state/timers.ts";
 import { viewOf } from "../format/view.ts";
+import { allSleepers, nameInSleeperKey } from "../../turn/sorted/sleeper-format.ts";
 
 export interface TurnDescription {
   readonly turn: number;
@@ -45,6 +46,8 @@ export interface TurnDescription {
   readonly kept: readonly Kept[];
   readonly sent: readonly SentDescription[];
   readonly patchBytes: number;
+  /** The stored names of the keys that have fallen asleep in this turn. Absent if there are none. */
+  readonly asleep?: readonly string[];
   /** True if the turn changed so much that some changes were left out. Otherwise absent. */
   readonly isPart?: true;
   /** The changed objects by class. Only for readers that leave out changes, because they want no more than a summary. */
@@ -68,6 +71,10 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
   readonly #peerAt: (index: number) => string | undefined;
   #state: NodeState | undefined;
   #erasing: object | undefined;
+  /** The list of sorted files after the last turn. */
+  #files: object | undefined;
+  /** The keys that the present turn has taken out of the sorted files, because they wake or are erased. */
+  #takenKeys = new Set<string>();
 
   /** `peerAt` returns the peer of a channel that a snapshot introduced: later records do not name it. */
   constructor(
@@ -86,11 +93,23 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
     this.paths.spread(root);
   }
 
+  override entry(collection: object, kind: KeyedOperation, key: unknown): void {
+    super.entry(collection, kind, key);
+    if (collection !== this.#state?.sorted?.deleted || kind !== operation.set) return;
+    if ((key as string).startsWith(allSleepers.from)) this.#takenKeys.add(nameInSleeperKey(key as string));
+  }
+
   turn(head: RecordHead, root: object, now: number, patchBytes: number): void {
     for (const { index, peer } of head.peers) this.#peers.set(index, peer);
     const born = this.#state === undefined;
     if (born) this.begin(root);
-    const system = new SystemDescriber(this.paths, root as NodeState, now, this.#erasing);
+    const takenKeys = this.#takenKeys;
+    if (takenKeys.size > 0) this.#takenKeys = new Set();
+    const files = (root as NodeState).sorted?.files;
+    const listsFile = files !== this.#files && head.run === undefined;
+    this.#files = files;
+    if (listsFile) return this.#fileTurn(head, now, patchBytes);
+    const system = new SystemDescriber(this.paths, root as NodeState, now, this.#erasing, takenKeys);
     this.#erasing = (root as NodeState).erasing;
     const changes = this.take((object, entries, before) => system.take(object, entries, before));
     for (const [name, service] of allServices({ services: (root as NodeState).services }))
@@ -108,6 +127,28 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
       sent: head.sent.map(({ index, payload }) => ({ to: this.#peer(index), ...describePayload(payload) })),
     });
     this.isPart = false;
+  }
+
+  /** A turn that lists a new sorted file changes no data. It only moves them, so one line is enough. */
+  #fileTurn({ turn, label = "sorted files change" }: RecordHead, now: number, patchBytes: number): void {
+    const asleep: string[] = [];
+    this.take((object, entries = []) => {
+      if (object === this.#state!.keyed) for (const { key } of entries) asleep.push(key as string);
+      return true;
+    });
+    this.isPart = false;
+    const { length } = asleep;
+    const input = length === 0 ? label : length === 1 ? `${asleep[0]} falls asleep` : `${length} keys fall asleep`;
+    this.#onTurn({
+      turn,
+      atMs: now,
+      input,
+      patchBytes,
+      changes: [],
+      kept: [],
+      sent: [],
+      ...(length > 0 && { asleep }),
+    });
   }
 
   /** The input of a turn that removed nothing from a table. */
@@ -133,6 +174,7 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
   #nameRoot(root: NodeState): void {
     this.#state = root;
     this.#erasing = root.erasing;
+    this.#files = root.sorted?.files;
     this.paths.name(root, "(node)");
     for (const [name, service] of allServices(root)) this.paths.name(service, name);
   }
@@ -165,7 +207,21 @@ class SystemDescriber {
   /** The table of erasures before and after the turn, because the last turn of an erasure removes it from the state. */
   readonly #erasing: readonly (object | undefined)[];
 
-  constructor(paths: PatchDescriber["paths"], state: NodeState, now: number, erasingBefore: object | undefined) {
+  /** The keys that wake in this turn. Their timers, calls and rows only move into the heap. */
+  readonly #woken: ReadonlySet<string>;
+  readonly #takenKeys: ReadonlySet<string>;
+
+  /** `takenKeys`: those that have left the sorted files. */
+  constructor(
+    paths: PatchDescriber["paths"],
+    state: NodeState,
+    now: number,
+    erasingBefore: object | undefined,
+    takenKeys: ReadonlySet<string>,
+  ) {
+    this.#woken = new Set([...takenKeys].filter((name) => state.keyed!.has(name)));
+    for (const name of takenKeys) this.#keep(`service ${name} ${this.#woken.has(name) ? "wakes" : "ended"}`, name);
+    this.#takenKeys = takenKeys;
     this.#erasing = [erasingBefore, state.erasing];
     this.#paths = paths;
     this.#state = state;
@@ -186,6 +242,9 @@ class SystemDescriber {
     if (object === state.suspended || object === state.holds) return this.#callsEnded(entries);
     // The outline describes the code, so its changes are not changes of the data.
     if (object === state.outline) return true;
+    const { sorted, sleep } = state;
+    if (sorted !== undefined && [sorted, sorted.deleted, sleep, sleep?.counts].includes(object as never)) return true;
+    if (this.#woken.size > 0 && (object === state.timers || object === state.calls)) return true;
     if (this.#keyTables(object, entries, before)) return true;
     // These objects only count dead letters and stored answers, which are described themselves.
     const { answers, refused } = state;
@@ -215,7 +274,8 @@ class SystemDescriber {
       const copies = [...(list.copies?.values() ?? [])];
       if (object === list.rows || copies.some(({ rows }) => rows === object)) {
         for (const { kind, key } of entries ?? [])
-          this.#keep(`list ${id}: rows of ${key} ${kind === operation.delete ? "removed" : "written"}`, String(key));
+          if (!this.#woken.has(key as string))
+            this.#keep(`list ${id}: rows of ${key} ${kind === operation.delete ? "removed" : "written"}`, String(key));
         return true;
       }
       if ([list.rebuild, list.rebuild?.ahead, list.copies, ...copies].includes(object as never)) return true;
@@ -235,6 +295,7 @@ class SystemDescriber {
         keyed,
         (what, key, service: object) => {
           if (what === "new") this.#paths.name(service, String(key));
+          if (this.#takenKeys.has(String(key))) return;
           this.#keep(`service ${String(key)} ${what === "new" ? "born" : "ended"}`, String(key));
         },
       ],

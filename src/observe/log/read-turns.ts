@@ -11,6 +11,8 @@ import type { Kinds } from "../../service/kinds.ts";
 import { storedKinds } from "../state/key-figures.ts";
 import { TurnDescriber, type TurnDescription } from "./describe-turn.ts";
 import { kernelWithoutApp } from "./read-directory.ts";
+import { countTags } from "../../turn/keys/sleeper-work.ts";
+import { sleeperTag, spaceOf } from "../../turn/sorted/sleeper-format.ts";
 
 export interface TurnsRead {
   readonly kernel: Kernel;
@@ -21,6 +23,8 @@ export interface TurnsRead {
   services(): readonly string[];
   /** Whether a service has had this stored name in the turns that were read so far. */
   hasService(name: string): boolean;
+  /** Whether keys of this name's kind sleep after these turns. No sorted file is read, so the key itself may not exist. */
+  maySleep(name: string): boolean;
   /** The kinds of the app after the turns that were read so far. */
   kinds(): Kinds | undefined;
 }
@@ -79,6 +83,7 @@ export function describeTurns(
     turns: turns(),
     services: () => describer.services,
     kinds: () => describer.state && storedKinds(describer.state),
+    maySleep: (name) => countTags(describer.state ?? {}, sleeperTag.space(spaceOf(name))) > 0,
     hasService: (name) => describer.paths.hasName(name),
   };
 }

@@ -4,6 +4,7 @@ import type { EffectReport } from "./effects.ts";
 import type { FoundValue } from "./search-state.ts";
 import type { SuspendedCallReport } from "./suspended.ts";
 import { rhythmOf, type TimerReport } from "./timers.ts";
+import { merged } from "./merged.ts";
 
 export type HitKind = "state" | "call" | "reply" | "deferred" | "timer" | "effect" | "message" | "dead" | "turn";
 
@@ -11,6 +12,8 @@ export interface Hit {
   readonly kind: HitKind;
   /** The ID that the command for this kind of hit takes. Absent for values in the state, replies and messages. */
   readonly id?: number;
+  /** In place of `id`, for a call of a sleeping key. */
+  readonly callId?: string;
   /** In a node with parts: the one in which it was found. */
   readonly part?: number;
   /** A path in the state, or a call with its arguments. */
@@ -25,6 +28,15 @@ export interface Findings {
   readonly more: readonly HitKind[];
   /** What was not searched and why, in whole sentences. */
   readonly gaps: readonly string[];
+  /** Absent if the node has no sleeping keys. */
+  readonly sleepers?: SleeperSearchProgress;
+}
+
+export interface SleeperSearchProgress {
+  readonly searched: number;
+  readonly total: number;
+  /** The next search for the same word goes on where this one has stopped. */
+  readonly continues: boolean;
 }
 
 export const maxPerKind = 20;
@@ -36,13 +48,16 @@ export class Hits implements Findings {
   readonly hits: Hit[] = [];
   readonly more: HitKind[] = [];
   readonly gaps: string[] = [];
+  declare sleepers?: SleeperSearchProgress;
 
   add({ what, about, ...rest }: Hit): void {
     if (this.hits.filter(({ kind }) => kind === rest.kind).length >= maxPerKind) this.haveMore(rest.kind);
     else this.hits.push({ ...rest, what: cut(what), about: about.slice(0, maxLines).map(cut) });
   }
 
-  addAll({ hits, more, gaps }: Findings): void {
+  addAll({ hits, more, gaps, sleepers }: Findings): void {
+    if (sleepers !== undefined)
+      this.sleepers = this.sleepers === undefined ? sleepers : merged([this.sleepers, sleepers]);
     for (const hit of hits) this.add(hit);
     for (const kind of more) this.haveMore(kind);
     this.gaps.push(...gaps);
@@ -68,14 +83,19 @@ export function valueHit({ path, text, within }: FoundValue): Hit {
   return { kind: "state", what: path, about: [within === undefined ? text : `${text} in ${within}`] };
 }
 
-export function callHit({ id, what, since, waitsFor, functions }: SuspendedCallReport): Hit {
+export function callHit({ id, what, since, waitsFor, functions }: SuspendedCallReport<number | string>): Hit {
   const sources = waitsFor.join(", ") || "nothing";
   const frames = functions.map(({ function: title, file, line, locals }) => {
     const values = Object.entries(locals).map(([name, value]) => `${name}=${value}`);
     return [`at ${title}`, ...values, ...(file === "" ? [] : [`(${file}:${line})`])].join(" ");
   });
   const waits = `waits ${sources.startsWith("until ") ? "" : "for "}${sources}${since === null ? "" : `, since ${since}`}`;
-  return { kind: "call", id, what: what || "a call that nobody awaits", about: [waits, ...frames] };
+  return {
+    kind: "call",
+    ...(typeof id === "number" ? { id } : { callId: id }),
+    what: what || "a call that nobody awaits",
+    about: [waits, ...frames],
+  };
 }
 
 export function timerHit(timer: TimerReport): Hit {

@@ -26,6 +26,17 @@ import {
 } from "../format/view.ts";
 import { allServices, findService } from "../../turn/state/service-table.ts";
 import { ImageMeter } from "../../heap/images/image-meter.ts";
+import { countSleepers } from "../../turn/keys/sleeper-work.ts";
+import type { SleepFigures } from "../format/sleep-lines.ts";
+import {
+  copyOfSleeper,
+  findSleeper,
+  firstSleepers,
+  type SleeperCopy,
+  sleepersAfter,
+  type SleeperSource,
+} from "./sleeper-copies.ts";
+import { pendingOfKey, pendingWithSleepers } from "./sleeper-pending.ts";
 
 export interface Inspection {
   /** The path as requested; empty for the list of services. */
@@ -38,8 +49,18 @@ export interface Inspection {
    * not measured.
    */
   readonly measured?: boolean;
-  /** Timers and other pending work; only with the list of services. */
+  /** Timers and other pending work; only with the list of services, and for a whole key of a node whose keys can sleep. */
   readonly pending?: PendingReport;
+  /** Only in a sleeping key, which is shown as it was stored: the version of the app that stored it, if that is not the present one. */
+  readonly asleep?: { readonly version?: number };
+  /** Only with the list of services. */
+  readonly sleep?: SleepFigures;
+}
+
+export interface SleeperAccess {
+  readonly source: SleeperSource;
+  /** About how many sleeping keys may be read for one list. */
+  readonly maxKeys: number;
 }
 
 export interface Measuring {
@@ -55,39 +76,81 @@ export function inspectState(
   bounds: Partial<ViewBounds> = {},
   measuring?: Measuring,
   withPending = true,
+  sleepers?: SleeperAccess,
 ): Inspection {
   const all = { ...defaultBounds, ...bounds };
   if (path === "") {
-    const sizes = new Map<object, Sized>();
-    const shown: ViewBounds = { ...all, depth: bounds.depth ?? 1, skip: 0 };
-    const { keyed = new Map<string, object>(), services } = state;
-    const skip = all.skip ?? 0;
-    const fields: [string, View][] = [];
-    let seen = 0;
-    for (const [name, service] of allServices(state)) {
-      if (seen >= services.size && fields.length >= all.items) break;
-      if (seen++ >= skip) fields.push([name, viewOf(service, shown, name, sizes)]);
-    }
-    const size = services.size + keyed.size;
-    const view: View = { $: "object", size, fields, ...(size > seen ? { more: size - seen } : {}) };
-    const roots = [services, keyed].filter(({ size }) => size > 0);
-    return {
-      path,
-      view,
-      ...measured(measuring, roots, sizes),
-      ...(withPending ? { pending: pendingOf(state, all.items) } : {}),
-    };
+    const listed = listServices(state, { ...all, depth: bounds.depth ?? 1 }, measuring, sleepers);
+    if (!withPending) return listed;
+    const pending = sleepers
+      ? pendingWithSleepers(sleepers.source, all.items, sleepers.maxKeys)
+      : pendingOf(state, all.items);
+    return { ...listed, pending };
   }
-  const start = serviceIn(path, state);
-  if (state.part === undefined) return inspectService(state, start, path, all, measuring);
+  const start = serviceIn(path, state, sleepers);
+  const inspect = (): Inspection => {
+    const { service: name, length } = start;
+    const sleeper = sleepers && findSleeper(sleepers.source, name);
+    const own = sleeper === undefined ? state : copyOfSleeper(sleepers!.source, sleeper, true).state;
+    const canSleep = own.keyed?.has(name) === true && (state.kinds !== undefined || state.sleep !== undefined);
+    return {
+      ...inspectService(own, start, path, all, measuring),
+      ...(withPending && canSleep && length === path.length && { pending: pendingOfKey(own, state, name, all.items) }),
+      ...(sleeper && { asleep: sleeper.version === state.version ? {} : { version: sleeper.version } }),
+    };
+  };
+  if (state.part === undefined) return inspect();
   const { service } = start;
   // Another part may have a service whose name fits better.
   try {
-    return { ...inspectService(state, start, path, all, measuring), service };
+    return { ...inspect(), service };
   } catch (error) {
-    if (!(error instanceof MaceKenError)) throw error;
+    if (!(error instanceof MaceKenError) || error.code !== "MK_PATH_UNKNOWN") throw error;
     throw new MaceKenError("MK_PATH_UNKNOWN", error.message, { details: { ...(error.details as object), service } });
   }
+}
+
+/** The named services come first, then the awake keys, then the sleeping ones. */
+function listServices(
+  state: NodeState,
+  bounds: ViewBounds,
+  measuring: Measuring | undefined,
+  sleepers: SleeperAccess | undefined,
+): Inspection {
+  const sizes = new Map<object, Sized>();
+  const { items, skip = 0 } = bounds;
+  const { keyed = new Map<string, object>(), services } = state;
+  const fields: [string, View][] = [];
+  const show = (name: string, service: object): void => {
+    fields.push([name, viewOf(service, { ...bounds, skip: 0 }, name, sizes)]);
+  };
+  let seen = 0;
+  for (const [name, service] of allServices(state)) {
+    if (seen >= services.size && fields.length >= items) break;
+    if (seen++ >= skip) show(name, service);
+  }
+  const skipped = Math.max(0, skip - seen);
+  const copies = sleepers === undefined ? [] : copiesOfPage(sleepers, skipped, items - fields.length);
+  for (const { name, service } of copies) show(name, service);
+  const size = services.size + keyed.size + countSleepers(state);
+  const more = size - seen - skipped - copies.length;
+  const view: View = { $: "object", size, fields, ...(more > 0 ? { more } : {}) };
+  const roots = [...[services, keyed].filter((table) => table.size > 0), ...copies.map(({ service }) => service)];
+  return { path: "", view, ...measured(measuring, roots, sizes) };
+}
+
+function copiesOfPage({ source, maxKeys }: SleeperAccess, skip: number, count: number): SleeperCopy[] {
+  const copies: SleeperCopy[] = [];
+  if (count <= 0) return copies;
+  const all = sleepersAfter(source);
+  let skipped = 0;
+  while (skipped < skip && all.next().done !== true) skipped++;
+  // The limit then applies only to large keys.
+  for (const sleeper of firstSleepers(all, count + maxKeys)) {
+    copies.push(copyOfSleeper(source, sleeper, true));
+    if (copies.length === count) break;
+  }
+  return copies;
 }
 
 /** The beginning of a path: the stored name of a service, and the length of the text that names it. */
@@ -139,10 +202,13 @@ const maxNamed = 1_000;
 const maxListed = 50;
 
 /** The service that the path begins with. Names of services may contain dots, so the longest one that fits is meant. */
-function serviceIn(path: string, state: NodeState): PathStart {
+function serviceIn(path: string, state: NodeState, sleepers: SleeperAccess | undefined): PathStart {
   const kinds = storedKinds(state);
+  const exists = (name: string): boolean =>
+    findService(state, name) !== undefined ||
+    (sleepers !== undefined && findSleeper(sleepers.source, name) !== undefined);
   for (const text of serviceTextsIn(path)) {
-    const service = storedNamesOf(text, kinds).find((name) => findService(state, name) !== undefined);
+    const service = storedNamesOf(text, kinds).find(exists);
     if (service !== undefined) return { service, length: text.length };
   }
   const names: string[] = [];
@@ -150,10 +216,13 @@ function serviceIn(path: string, state: NodeState): PathStart {
     if (names.length === maxNamed) break;
     names.push(formatName(name));
   }
+  if (sleepers !== undefined)
+    for (const { name } of firstSleepers(sleepersAfter(sleepers.source), maxNamed - names.length))
+      names.push(formatName(name));
   const asked = path.split(/\.(?!-)|\[/, 1)[0]!;
   const near = nearestName(asked, names);
   const known =
-    names.length > maxListed
+    names.length > maxListed || countSleepers(state) > names.length
       ? "`maceken keys DIR` lists the keys"
       : `there ${names.length === 1 ? "is" : "are"} ${names.join(", ") || "none"}`;
   throw new MaceKenError(

@@ -10,11 +10,19 @@ import type { RowTable } from "../../turn/state/key-tables.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { ListState } from "../format/list-state.ts";
 import { joinedBy } from "./merged.ts";
+import type { SleepFigures } from "../format/sleep-lines.ts";
+import { hasSleepFigures, mergeSleepFigures, sleepFigures } from "./sleep-figures.ts";
+import { countTags } from "../../turn/keys/sleeper-work.ts";
+import { spacesOf } from "../../turn/sorted/all-key-names.ts";
+import { sleeperTag } from "../../turn/sorted/sleeper-format.ts";
 
 export interface KindFigures {
   readonly name: string;
   readonly path: string;
+  /** Awake and asleep. */
   readonly keys: number;
+  /** Absent if none of them sleeps. */
+  readonly asleep?: number;
 }
 
 export interface ListFigures extends ListState {
@@ -25,18 +33,21 @@ export interface ListFigures extends ListState {
   readonly rows: number;
 }
 
-/** All fields are absent if the app has no kinds. */
+/** The first three fields are absent if the app has no kinds. */
 export interface KeyFigures {
   readonly kinds?: readonly KindFigures[];
   readonly lists?: readonly ListFigures[];
   /** The stored names of erased keys below which keys are still being removed. */
   readonly erasing?: readonly string[];
+  /** Absent until the node has tried to move data into sorted files. */
+  readonly sleep?: SleepFigures;
 }
 
 /** How the figures of parts are merged. Only part 0 has `waitsForPart`. */
 export const keyFigureRules = {
   kinds: joinedBy<KindFigures>(({ name }) => name),
   lists: joinedBy<ListFigures>(({ name }) => name),
+  sleep: mergeSleepFigures,
 };
 
 /** Undefined unless the kernel runs turns on its state. */
@@ -55,12 +66,15 @@ export function storedKinds({ kinds, services }: Pick<NodeState, "kinds" | "serv
 }
 
 export function keyFigures(kernel: KernelView): KeyFigures {
-  if (!kernel.hasState || kernel.state.kinds === undefined) return {};
+  if (!kernel.hasState) return {};
+  const sleep = hasSleepFigures(kernel) ? { sleep: sleepFigures(kernel) } : {};
+  if (kernel.state.kinds === undefined) return sleep;
   const { lists, erasing = [] } = kernel.state;
   return {
     kinds: kindFigures(kernel),
     lists: Array.from(lists?.keys() ?? [], (name) => listFigures(kernel, name)),
     erasing: [...erasing],
+    ...sleep,
   };
 }
 
@@ -73,7 +87,10 @@ function kindFigures(kernel: KernelView): KindFigures[] {
       const kind = kinds.keyOf(name)?.kind;
       if (kind !== undefined) counts.set(kind, counts.get(kind)! + 1);
     }
-  return Array.from(counts, ([{ name, path }, keys]) => ({ name, path, keys }));
+  return Array.from(counts, ([kind, awake]) => {
+    const asleep = countTags(kernel.state, ...spacesOf(kind).map(sleeperTag.space));
+    return { name: kind.name, path: kind.path, keys: awake + asleep, ...(asleep > 0 && { asleep }) };
+  });
 }
 
 export function listFigures(kernel: KernelView, name: string): ListFigures {
@@ -82,7 +99,7 @@ export function listFigures(kernel: KernelView, name: string): ListFigures {
   return {
     name,
     global: list.isGlobal,
-    rows: indexesOf(kernel)?.lists.stored.indexOf(list.rows).size ?? countRows(list.rows),
+    rows: (indexesOf(kernel)?.lists.stored.indexOf(list.rows).size ?? countRows(list.rows)) + (list.rowsOnDisk ?? 0),
     ...(list.rebuild !== undefined && { rebuilding: list.rebuild.reason }),
     ...(waitsForPart !== undefined && { waitsForPart }),
     ...(list.hasFailed === true && { failed: true }),

@@ -1,6 +1,6 @@
 /**
  * Pages of a node's keys in the order of their stored names, with keyset pagination. A running node reads the keys of kinds from its ordered
- * index. The keys of `keyed(make)` and the state of a stopped node have no index, so their table is scanned.
+ * index. The keys of `keyed(make)` and the state of a stopped node have no index, so their table is scanned. Sleeping keys are in order in the sorted files.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
@@ -12,6 +12,8 @@ import type { NodeState } from "../../turn/state/node-state.ts";
 import { typedSegments, storedNamesOf } from "../format/typed-keys.ts";
 import { compareTexts, FirstItems, type Scan } from "./first-items.ts";
 import { indexesOf, storedKinds } from "./key-figures.ts";
+import { spacesOf } from "../../turn/sorted/all-key-names.ts";
+import { findSleeper } from "./sleeper-copies.ts";
 
 export interface KeyReport {
   /** The stored name, which is also the cursor for the next page. */
@@ -53,7 +55,20 @@ export async function keyPage(kernel: KernelView, query: KeyQuery, scan: Scan): 
   const { name: single, ranges, hasUnnamed = false } = select(kinds, query.path);
   const after = query.after === undefined ? "" : (storedNamesOf(query.after, kinds)[0] ?? query.after);
   const found = new FirstItems<string>(limit + 1, compareTexts);
-  if (single !== undefined && single > after && keyed.has(single)) found.add(single);
+  if (single !== undefined && single > after && (keyed.has(single) || findSleeper(kernel, single))) found.add(single);
+  const addSleepers = (space: string, prefix: string): void => {
+    if (state.sleep === undefined) return;
+    let count = 0;
+    for (const name of kernel.executor.sleepers.names(space, prefix, after)) {
+      count++;
+      if (count > limit + 1 || !found.accepts(name)) return;
+      found.add(name);
+    }
+  };
+  for (const { kind, prefix } of ranges) for (const space of spacesOf(kind)) addSleepers(space, prefix);
+  const hasUnnamedSleepers = hasUnnamed && kinds.unnamed === undefined;
+  if (hasUnnamedSleepers) addSleepers("", "");
+  const files = state.sorted?.files;
   let indexed = 0;
   if (indexes !== undefined)
     for (const { kind, prefix } of ranges) {
@@ -69,7 +84,9 @@ export async function keyPage(kernel: KernelView, query: KeyQuery, scan: Scan): 
     await scan(keyed.keys(), (name) => {
       if (name > after && found.accepts(name) && isScanned(name)) found.add(name);
     });
-  // The scan sees a key twice if it has ended and was made again in the meantime.
+  // A key may have fallen asleep before the scan came to it.
+  if (hasUnnamedSleepers && state.sorted?.files !== files) addSleepers("", "");
+  // The scan sees a key twice if it has ended and was made again, or has woken, in the meantime.
   const names = [...new Set(found.first)];
   return { keys: names.slice(0, limit).map((name) => keyReport(state, kinds, name)), more: found.count > limit };
 }

@@ -17,6 +17,10 @@ import { findService } from "../../turn/state/service-table.ts";
 import { programStack } from "../format/program-frames.ts";
 import { type KeyFigures, keyFigures, type ListFigures } from "./key-figures.ts";
 import { causeTexts, type PartView } from "./missing-parts.ts";
+import { countTags, totalsOf } from "../../turn/keys/sleeper-work.ts";
+import { workTag } from "../../turn/sorted/sleeper-format.ts";
+import { awakeReasonTexts, type SleepFigures } from "../format/sleep-lines.ts";
+import { hasSleepFigures, sleepFigures } from "./sleep-figures.ts";
 
 /** Answers to requests over HTTP, by their status: below 400, below 500, 503, and the others. */
 export type AnswerCounts = Record<"ok" | "refused" | "unavailable" | "failed", number>;
@@ -148,7 +152,7 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
   gauge(
     "suspended_calls",
     "Calls that are suspended at an await.",
-    kernel.hasState ? (kernel.state.suspended?.size ?? 0) : 0,
+    kernel.hasState ? totalsOf(kernel.state).suspended : 0,
   );
   gauge(
     "deferred_messages",
@@ -162,7 +166,8 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
   );
   const paused = (driver.pausedEffects ?? []).map((name) => [`{effect=${quoted(name)}}`, 1] as const);
   gauge("effects_paused", "1 while an operator has paused the effect.", paused);
-  gauge("timers", "Durable timers that are set.", kernel.queue.timerCount);
+  const sleepingTimers = kernel.hasState ? countTags(kernel.state, workTag.timer, workTag.awaitedTimer) : 0;
+  gauge("timers", "Durable timers that are set.", kernel.queue.timerCount + sleepingTimers);
   gauge(
     "outbox_messages",
     "Messages that the peer has not acknowledged.",
@@ -179,7 +184,9 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
     perPeer(kernel, (channel) => channel.inbox.length),
   );
   if (kernel.hasState && kernel.state.keyed !== undefined)
-    text += keyMetricsText(keyFigures(kernel), kernel.state.keyed.size);
+    text += keyMetricsText(keyFigures(kernel), totalsOf(kernel.state).keys);
+  if (kernel.hasState && (kernel.options.app.hasSleepingKeys || hasSleepFigures(kernel)))
+    text += sleepMetricsText(sleepFigures(kernel), kernel.memory.verdict.shortage !== undefined);
   if (driver.log) logMetrics(counter, gauge, driver.log);
   text += histogramText("turn_seconds", "How long turns took, by handler.", byLabel("handler", driver.turnTimes));
   text += histogramText("effect_seconds", "How long tries of effects took.", [
@@ -228,7 +235,7 @@ export function keyMetricsText({ kinds = [], lists = [], erasing = [] }: KeyFigu
   const byList = (valueOf: (list: ListFigures) => number | boolean): Sample[] =>
     lists.map((list) => [`{list=${quoted(list.name)}}`, Number(valueOf(list))]);
   const gauges: Parameters<Metric>[] = [
-    ["keys", "Keys, by kind. The kind is empty for keys of keyed(make).", byKind],
+    ["keys", "Keys, awake and asleep, by kind. The kind is empty for keys of keyed(make).", byKind],
     ["erasures", "Erased keys below which keys are still being removed.", erasing.length],
     ["list_rows", "Rows of the list, for all owners together.", byList(({ rows }) => rows)],
     [
@@ -243,6 +250,29 @@ export function keyMetricsText({ kinds = [], lists = [], erasing = [] }: KeyFigu
     ],
   ];
   return gauges.map((gauge) => metricText("gauge", ...gauge)).join("");
+}
+
+export function sleepMetricsText(figures: SleepFigures, isMemoryShort: boolean): string {
+  const { stuck = [], wakings = 0, sleeps = 0, failures = {} } = figures;
+  const byReason = Object.keys(awakeReasonTexts).map(
+    (reason): Sample => [`{reason="${reason}"}`, stuck.find((each) => each.reason === reason)?.keys ?? 0],
+  );
+  const byWork = Object.entries<number>(failures).map(([work, count]): Sample => [`{work="${work}"}`, count]);
+  const all: Parameters<typeof metricText>[] = [
+    ["gauge", "keys_awake", "Keys that are in memory.", figures.awake],
+    ["gauge", "keys_asleep", "Keys that sleep in the sorted files.", figures.asleep],
+    ["gauge", "keys_outdated", "Sleeping keys that an earlier version of the app has stored.", figures.outdated],
+    ["gauge", "keys_stuck", "Idle keys that the last sweep could not put to sleep, by reason.", byReason],
+    ["gauge", "memory_short", "1 while the node is short of memory.", Number(isMemoryShort)],
+    ["counter", "key_wakings", "How often a sleeping key came back into memory.", wakings],
+    ["counter", "key_sleeps", "How often a key fell asleep.", sleeps],
+    ["gauge", "idempotency_keys_on_disk", "Idempotency keys that are in the sorted files.", figures.idempotencyKeys],
+    ["gauge", "sorted_files", "Sorted files that belong to the state.", figures.files],
+    ["gauge", "sorted_bytes", "Bytes of the sorted files.", figures.bytes],
+    ["gauge", "sorted_peak_bytes", "Disk space that the sorted files need while all are merged.", figures.peakBytes],
+    ["counter", "sorted_failures", "Reads, sweeps and merges of sorted files that failed.", byWork],
+  ];
+  return all.map((metric) => metricText(...metric)).join("");
 }
 
 function liveMetrics(counter: Metric, gauge: Metric, live: LiveFigures): void {
@@ -414,7 +444,7 @@ function isNumber(value: unknown): boolean {
 }
 
 /**
- * A proxy over the keyed services. A node may have a million, so they are only enumerated if a metric does that. Named
+ * A proxy over the awake keys. A node may have a million, so they are only enumerated if a metric does that. Named
  * services can be read, but are not enumerated.
  */
 function byKey(keyed: ReadonlyMap<string, object>, findByText: (key: string) => object | undefined): object {

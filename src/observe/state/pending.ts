@@ -5,7 +5,7 @@
 import { visibleLine } from "../../base/visible-text.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { formatValue, formatValueList } from "../format/print-view.ts";
-import { suspendedCallReports, suspendedCallText } from "./suspended.ts";
+import { type SuspendedCallReport, suspendedCallReports, suspendedCallText } from "./suspended.ts";
 import { rhythmOf, soonestTimers, type TimerReport } from "./timers.ts";
 import { serviceName } from "../../turn/running/turn-input.ts";
 import { requestText } from "./describe-payload.ts";
@@ -53,7 +53,12 @@ export function pendingOf(state: NodeState, max: number): PendingReport {
 
 function suspendedOf(state: NodeState, max: number): FirstOf {
   const { calls, count } = suspendedCallReports(state, 0, max);
-  return { count, first: calls.map((call) => suspendedCallText(call).trimEnd().replaceAll("\n", "\n  ")) };
+  return { count, first: calls.map(suspendedText) };
+}
+
+/** A call as an entry of `PendingReport`. */
+export function suspendedText(call: SuspendedCallReport<number | string>): string {
+  return suspendedCallText(call).trimEnd().replaceAll("\n", "\n  ");
 }
 
 /** Counts the entries for which `counts` is true, and describes the first `max` of them. */

@@ -1,6 +1,7 @@
 /**
  * Pages of a list for operators, across its owners and groups, with keyset pagination. Each part shows the rows of its own keys, also of a
- * global list. A running node reads its ordered index, and the state of a stopped node is scanned. Needs no code of the program.
+ * global list. A running node reads its ordered index, and the state of a stopped node is scanned. The rows of sleeping
+ * keys come from the sorted files. Needs no code of the program.
  */
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
@@ -17,6 +18,7 @@ import { afterAll } from "../../turn/state/sorted-texts.ts";
 import { plainOf } from "../format/plain-value.ts";
 import { compareTexts, FirstItems, type Scan } from "./first-items.ts";
 import { indexesOf, type ListFigures, listFigures, storedKinds } from "./key-figures.ts";
+import { scanRowsOnDisk } from "../../turn/lists/rows-on-disk.ts";
 
 export interface RowReport {
   /** The stored name of the row's key, and the parameters of its path. */
@@ -100,12 +102,19 @@ function rangeOfQuery({ isGlobal }: StoredList, { list, owner, group = [], rever
 /** Reads one row more than the limit, which shows whether there is a next page. */
 async function readRows(kernel: KernelView, list: StoredList, range: Range, scan: Scan): Promise<string[]> {
   const { from, below, reverse, limit } = range;
-  const index = indexesOf(kernel)?.lists.stored.indexOf(list.rows);
-  if (index !== undefined) return reverse ? index.last(limit + 1, from, below) : index.first(limit + 1, from, below);
   const found = new FirstItems<string>(limit + 1, reverse ? (a, b) => compareTexts(b, a) : compareTexts);
-  await scan(list.rows.values(), (rows) => {
-    for (const row of rowsIn(rows)) if (row >= from && row < below) found.add(row);
-  });
+  for (const row of scanRowsOnDisk(kernel.executor.sleepers.store, list, { from, below, reverse })) {
+    found.add(row);
+    if (found.count > limit) break;
+  }
+  const index = indexesOf(kernel)?.lists.stored.indexOf(list.rows);
+  if (index !== undefined)
+    for (const row of reverse ? index.last(limit + 1, from, below) : index.first(limit + 1, from, below))
+      found.add(row);
+  else
+    await scan(list.rows.values(), (rows) => {
+      for (const row of rowsIn(rows)) if (row >= from && row < below) found.add(row);
+    });
   return found.first;
 }
 

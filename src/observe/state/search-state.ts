@@ -8,6 +8,8 @@ import { fieldText } from "../format/field-text.ts";
 import { brief, printView } from "../format/print-view.ts";
 import { keyText, containerContents, viewOf, type ContainerContents } from "../format/view.ts";
 import type { Matches } from "../format/word-match.ts";
+import { performance } from "node:perf_hooks";
+import { copyOfSleeper, type SleeperCopy, sleepersAfter, type SleeperSource } from "./sleeper-copies.ts";
 
 export interface FoundValue {
   /** The path as `inspect` takes it, such as `bank.accounts["anna"]`. */
@@ -27,7 +29,7 @@ interface Visit {
 
 /** Returns the first `max` paths whose key or value matches, and whether there are more. */
 export function searchState(
-  state: NodeState,
+  state: Pick<NodeState, "services" | "keyed">,
   matches: Matches,
   max: number,
 ): { readonly found: readonly FoundValue[]; readonly more: boolean } {
@@ -58,6 +60,28 @@ export function searchState(
     }
   }
   return { found: found.slice(0, max), more: found.length > max };
+}
+
+export function searchKey({ name, service }: SleeperCopy, matches: Matches, max: number): readonly FoundValue[] {
+  return searchState({ services: new Map([[name, service]]) }, matches, max).found;
+}
+
+/** Like `searchState`, and then searches sleeping keys for up to `maxMs`. `more` is also true if some of them are left. */
+export function searchWithSleepers(
+  source: SleeperSource,
+  matches: Matches,
+  max: number,
+  maxMs: number,
+): ReturnType<typeof searchState> {
+  const awake = searchState(source.state, matches, max);
+  if (awake.more) return awake;
+  const found = [...awake.found];
+  const endMs = performance.now() + maxMs;
+  for (const sleeper of sleepersAfter(source)) {
+    found.push(...searchKey(copyOfSleeper(source, sleeper), matches, max + 1));
+    if (found.length > max || performance.now() > endMs) return { found: found.slice(0, max), more: true };
+  }
+  return { found, more: false };
 }
 
 type Key = ContainerContents extends { each(): Iterable<readonly [infer K, unknown]> } ? K : never;

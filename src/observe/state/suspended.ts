@@ -21,8 +21,9 @@ export interface SuspendedFunctionReport {
   readonly locals: Readonly<Record<string, string>>;
 }
 
-export interface SuspendedCallReport {
-  readonly id: number;
+export interface SuspendedCallReport<Id = number> {
+  /** For a call of a sleeping key it is a text (sleeper-pending.ts). */
+  readonly id: Id;
   /** `bank.transfer`; empty for a call that nobody awaits. */
   readonly what: string;
   readonly since: string | null;
@@ -121,7 +122,13 @@ function sourcesOf(awaited: DurablePromise | null, state: NodeState): string[] {
 }
 
 /** `12  bank.transfer, since …, waits for reply of north/depot.move`, and a line for each function. */
-export function suspendedCallText({ id, what, since, waitsFor, functions }: SuspendedCallReport): string {
+export function suspendedCallText({
+  id,
+  what,
+  since,
+  waitsFor,
+  functions,
+}: SuspendedCallReport<number | string>): string {
   const lines = functions.map(({ function: title, file, line, locals }) => {
     const location = file === "" ? "" : ` (${file}:${line})`;
     const values = Object.entries(locals)

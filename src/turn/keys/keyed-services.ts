@@ -64,6 +64,8 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
   #newborn: Newborn | undefined;
   /** The service that is used for the first time since the restart. */
   #restarted: object | undefined;
+  /** A live query runs again after every change of the node, so it does not count as a use of its key. */
+  #isLiveQuery = false;
   #ended: Set<object> | undefined;
   #erased: Set<string> | undefined;
 
@@ -135,6 +137,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
       requireCreating(this.typeOf(name)!, request);
       throw postponeTurn(turn, `${formatName(erasure)} is still being erased`);
     }
+    this.#isLiveQuery = turn.mustRead === "live";
     const known = turn.state.keyed!.get(name);
     if (known === undefined) return this.#readCopy(turn, request) ?? this.#make(turn, request);
     if (!this.indexes.isLive) noteKeyed(known, name);
@@ -401,7 +404,8 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
   /** The turn is over, and what it did counts. */
   done(): void {
     if (this.#restarted !== undefined) this.#awake.add(this.#restarted);
-    const name = this.#hasSleepingKeys && this.#sleeping.copy === undefined ? this.ownerName : undefined;
+    const isUse = this.#hasSleepingKeys && this.#sleeping.copy === undefined && !this.#isLiveQuery;
+    const name = isUse ? this.ownerName : undefined;
     if (name !== undefined) this.#noteUse(name);
     this.#sleeping.endTurn(this.indexes.isLive);
     this.undone();
@@ -414,6 +418,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     this.#unowned = undefined;
     this.#newborn = undefined;
     this.#restarted = undefined;
+    this.#isLiveQuery = false;
     this.#ended = undefined;
     this.#erased = undefined;
     this.indexes.forgetTurn();

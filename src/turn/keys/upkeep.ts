@@ -8,9 +8,10 @@
 import { upkeepService } from "../../base/service-key.ts";
 import { type CopyMessage, receiveCopy } from "../lists/global-rows.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import type { RequestMessage } from "../state/node-state.ts";
+import type { DeadLetter, RequestMessage } from "../state/node-state.ts";
 import { continueErasure } from "./erasing.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
+import { cancelCallOfKey, retryLetterOfKey } from "./sleeper-operations.ts";
 
 /** Only the node itself, and its other parts, can send these. To anybody else there is no such service. */
 export function isUpkeep({ service, sender }: RequestMessage): boolean {
@@ -26,6 +27,8 @@ export function runUpkeep(turn: ActiveTurn, indexes: KeyIndexes, { method, args 
     indexes.lists.rebuild.step(turn);
     scheduleRebuild(turn, indexes);
   } else if (method === "wake") turn.keys!.wake(turn, args[0] as string);
+  else if (method === "cancel") cancelCallOfKey(turn, ...(args as [string, string]));
+  else if (method === "retry") retryLetterOfKey(turn, ...(args as [string, number, DeadLetter]));
   else if (method === "resend") beginRebuild(turn, indexes, args[0] as string, "part 0 needs its rows");
   else receiveCopy(turn, indexes.sleepers.store, [method, ...args] as unknown as CopyMessage);
 }
@@ -56,6 +59,16 @@ function schedule(turn: ActiveTurn, { work }: KeyIndexes, method: "erase" | "reb
 /** Wakes a key by a message, which is tried again and parked if that fails. */
 export function wakeLater(turn: ActiveTurn, name: string): void {
   send(turn, "wake", [name]);
+}
+
+/** Cancels a call of a sleeping key in a later turn, which wakes the key. */
+export function cancelLater(turn: ActiveTurn, name: string, token: string): void {
+  send(turn, "cancel", [name, token]);
+}
+
+/** Retries a dead letter of a sleeping key in a later turn, which wakes the key. The letter must have left its table. */
+export function retryLater(turn: ActiveTurn, name: string, id: number, letter: DeadLetter): void {
+  send(turn, "retry", [name, id, letter]);
 }
 
 function send(turn: ActiveTurn, method: string, args: readonly unknown[]): void {

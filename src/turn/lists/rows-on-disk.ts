@@ -41,7 +41,11 @@ export class RowsOnDisk implements RowSource {
 }
 
 /** The rows of a range, which may span groups. Reads lazily, and waits for the disk if necessary. */
-export function* scanRowsOnDisk(store: SortedStore, rows: NumberedRows, range: KeyRange): Iterable<string> {
+export function* scanRowsOnDisk(
+  store: Pick<SortedStore, "scan">,
+  rows: NumberedRows,
+  range: KeyRange,
+): Iterable<string> {
   if (!hasRowsOnDisk(rows) || range.from >= range.below) return;
   for (const [key, value] of store.scan(inTable(rows.table, range))) if (isRowKey(key)) yield rowInEntry(key, value);
 }

@@ -61,6 +61,16 @@ export class Sleepers {
     return bytes && decodeSleeper(name, bytes);
   }
 
+  /** Whether the key sleeps. Never throws: if the files cannot be read, the turn that needs the key reports that. */
+  mayHave(name: string): boolean {
+    try {
+      return this.find(name) !== undefined;
+    } catch (error) {
+      if (!(error instanceof MaceKenError)) throw error;
+      return true;
+    }
+  }
+
   #get(key: string, turn: PostponedTurn | undefined): Uint8Array | undefined {
     return turn === undefined ? this.store.get(key) : this.store.getInTurn(turn, key);
   }

@@ -34,8 +34,22 @@ export class SleepingTimers {
     this.#store = store;
   }
 
+  /** The first timer of each sleeping key, in order. It reads lazily. Errors: MK_LOG_DAMAGED. */
+  static *all(
+    store: Pick<SortedStore, "scan">,
+    { sleep }: NodeState,
+    from = sleep!.timersFrom,
+  ): Iterable<SleepingTimer> {
+    const shiftMs = earliestShiftMs(sleep!.shifts);
+    for (const [entry, bytes] of store.scan({ from, below: afterAllTimers })) {
+      const { dueAt, id } = timeInTimerKey(entry);
+      yield { entry, name: decodeTexts(bytes)[0]!, dueAt: dueAt + shiftMs, id };
+    }
+  }
+
   /** Call it only between turns. Errors: MK_LOG_DAMAGED. */
-  first({ sleep, sorted }: NodeState): SleepingTimer | undefined {
+  first(state: NodeState): SleepingTimer | undefined {
+    const { sleep, sorted } = state;
     if (sleep === undefined) return undefined;
     if (sorted!.files !== this.#files || sleep.shifts !== this.#shifts) {
       this.#files = sorted!.files;
@@ -44,15 +58,14 @@ export class SleepingTimers {
       this.#next.clear();
     }
     while (this.#next.length > 0 && sorted!.deleted.has(this.#next.peek()!.entry)) this.#next.shift();
-    if (this.#next.length === 0 && this.#from !== afterAllTimers) this.#readMore(earliestShiftMs(sleep.shifts));
+    if (this.#next.length === 0 && this.#from !== afterAllTimers) this.#readMore(state);
     return this.#next.peek();
   }
 
-  #readMore(shiftMs: number): void {
-    for (const [entry, bytes] of this.#store.scan({ from: this.#from, below: afterAllTimers })) {
-      const { dueAt, id } = timeInTimerKey(entry);
-      this.#next.push({ entry, name: decodeTexts(bytes)[0]!, dueAt: dueAt + shiftMs, id });
-      this.#from = `${entry}\0`;
+  #readMore(state: NodeState): void {
+    for (const timer of SleepingTimers.all(this.#store, state, this.#from)) {
+      this.#next.push(timer);
+      this.#from = `${timer.entry}\0`;
       if (this.#next.length === readAhead) return;
     }
     this.#from = afterAllTimers;

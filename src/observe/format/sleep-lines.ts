@@ -1,0 +1,65 @@
+/** The figures of sleeping keys as labelled lines, for `maceken status` and the dashboard. */
+import { formatName } from "../../base/service-key.ts";
+import type { AwakeReason } from "../../turn/keys/falling-asleep.ts";
+import { readableBytes } from "./readable-bytes.ts";
+
+/** The idle keys that the last sweep could not put to sleep for one reason. */
+export interface StuckFigures {
+  readonly reason: AwakeReason;
+  readonly keys: number;
+  /** The stored name of one of them. */
+  readonly example: string;
+  /** Only for "shared": where that key has the object. */
+  readonly path?: string;
+}
+
+export interface SleepFigures {
+  readonly awake: number;
+  readonly asleep: number;
+  /** The sleeping keys that an earlier version of the app has stored. */
+  readonly outdated: number;
+  /** The idempotency keys that are in the files. */
+  readonly idempotencyKeys: number;
+  readonly files: number;
+  readonly bytes: number;
+  /** The disk space that the files need while all of them are merged into a new one. */
+  readonly peakBytes: number;
+  /** The rest is about the process, so a stopped node does not have it. */
+  readonly stuck?: readonly StuckFigures[];
+  readonly wakings?: number;
+  readonly sleeps?: number;
+  readonly failures?: Readonly<Record<"read" | "sweep" | "merge", number>>;
+}
+
+export const awakeReasonTexts: Readonly<Record<AwakeReason, string>> = {
+  shared: "an object shared with another service",
+  effect: "an effect under way",
+  deferred: "a deferred message",
+  exclusive: "an exclusive call",
+  held: "a held call",
+  ended: "calls from before the key ended",
+  timer: "a timer that is due soon",
+  erasing: "an erasure under way",
+};
+
+/** `3 because of a held call, such as orders/17`. */
+export function formatStuck({ reason, keys, example, path }: StuckFigures): string {
+  return `${keys} because of ${awakeReasonTexts[reason]}, such as ${formatName(example)}${path ? `: ${path}` : ""}`;
+}
+
+/** Leaves out most figures that are 0. */
+export function sleepLines(figures: SleepFigures): [label: string, text: string][] {
+  const { awake, asleep, outdated, files, bytes, peakBytes, stuck = [], wakings, sleeps, failures = {} } = figures;
+  const lines: [string, string | number | undefined][] = [
+    ["keys awake", awake + asleep === 0 ? 0 : String(awake)],
+    ["keys asleep", asleep],
+    ["asleep since an earlier version", outdated],
+    ...stuck.map((each): [string, string] => ["unable to sleep", formatStuck(each)]),
+    ["idempotency keys on disk", figures.idempotencyKeys],
+    ["sorted files", `${files} with ${readableBytes(bytes)}; up to ${readableBytes(peakBytes)} during a merge`],
+    ["wakings since start", wakings],
+    ["sleeps since start", sleeps],
+    ...Object.entries<number>(failures).map(([work, count]): [string, number] => [`failed ${work}s`, count]),
+  ];
+  return lines.filter(([, value]) => value).map(([label, value]) => [label, String(value)]);
+}

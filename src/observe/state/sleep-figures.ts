@@ -1,0 +1,55 @@
+/** The figures of sleeping keys and their sorted files, for `status`, the dashboard and the metrics. They are exact, and no file is read. */
+import type { KernelView } from "../../kernel/kernel-view.ts";
+import { pathOfShared } from "../../kernel/sleep/stuck-notes.ts";
+import type { AwakeReason, StuckKeys } from "../../turn/keys/falling-asleep.ts";
+import { countSleepers, countTags } from "../../turn/keys/sleeper-work.ts";
+import { sleeperTag } from "../../turn/sorted/sleeper-format.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import type { SleepFigures, StuckFigures } from "../format/sleep-lines.ts";
+import { joinedBy, merged } from "./merged.ts";
+
+/** Whether there is anything to report. */
+export function hasSleepFigures({ state, sleep }: KernelView): boolean {
+  return state.sorted !== undefined || (sleep?.sweeper.stuck.size ?? 0) > 0;
+}
+
+export function sleepFigures({ state, sleep, executor }: KernelView): SleepFigures {
+  const files = state.sorted?.files ?? [];
+  const bytes = files.reduce((sum, file) => sum + file.bytes, 0);
+  const stored: SleepFigures = {
+    awake: state.keyed?.size ?? 0,
+    asleep: countSleepers(state),
+    outdated: countOutdated(state),
+    idempotencyKeys: 0,
+    files: files.length,
+    bytes,
+    peakBytes: 2 * bytes,
+  };
+  if (sleep === undefined) return stored;
+  return {
+    ...stored,
+    stuck: Array.from(sleep.sweeper.stuck, ([reason, keys]) => stuckFigures(state, reason, keys)),
+    wakings: sleep.wokenCount,
+    sleeps: sleep.sweeper.sleptCount,
+    failures: { ...executor.sleepers.store.failures.counts },
+  };
+}
+
+export function countOutdated(state: NodeState): number {
+  return countSleepers(state) - countTags(state, sleeperTag.version(state.version));
+}
+
+/** The search for a path may visit many objects, so it runs once after each sweep. */
+const sharedPaths = new WeakMap<StuckKeys, string>();
+
+function stuckFigures(state: NodeState, reason: AwakeReason, stuck: StuckKeys): StuckFigures {
+  const figures = { reason, keys: stuck.count, example: stuck.name };
+  if (reason !== "shared") return figures;
+  const path = sharedPaths.get(stuck) ?? pathOfShared(state, stuck);
+  sharedPaths.set(stuck, path);
+  return { ...figures, path };
+}
+
+export function mergeSleepFigures(parts: SleepFigures[]): SleepFigures {
+  return merged(parts, { stuck: joinedBy<StuckFigures>(({ reason }) => reason) });
+}

@@ -1,0 +1,98 @@
+/**
+ * What an operator can do to a key that sleeps: cancel one of its calls, or retry one of its dead letters. The operation only sends a message
+ * of the node to itself (upkeep.ts), whose turn wakes the key. So it also works on a stopped node, which has no code to wake a key with.
+ */
+import { cancelCall, framesBelow } from "../../async/suspended-calls.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { hash53 } from "../../base/hash.ts";
+import { Writer } from "../../codec/writer.ts";
+import { classOfInstance } from "../../heap/classes/class-registry.ts";
+import { retryLetter } from "../failures/letter-operations.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import type { DeadInput } from "../running/turn-input.ts";
+import { putLetter } from "../state/dead-letters.ts";
+import { DeadLetter, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
+import { findService } from "../state/service-table.ts";
+import { type WaitingCall, waitingCalls } from "../state/suspended-call.ts";
+import { serviceIn } from "./key-work.ts";
+import { ownerOfCall } from "./promise-owners.ts";
+
+/**
+ * The suspended calls of a key that is in `state`, each with a *token*. The heap's IDs do not survive a sleep, so the token is a hash of facts
+ * that do not change while the call goes on. Calls with the same hash also get the number of the timer or reply that they wait for.
+ */
+export function callsOfKey(
+  state: NodeState,
+  name: string,
+): { readonly token: string; readonly waiting: WaitingCall }[] {
+  const service = state.keyed?.get(name);
+  const calls: { hash: string; waiting: WaitingCall }[] = [];
+  const counts = new Map<string, number>();
+  for (const waiting of waitingCalls(state)) {
+    const { promise, call } = waiting;
+    const isOwn = call === undefined ? ownerOfCall(state, promise) === service : serviceIn(call.what) === name;
+    if (!isOwn || service === undefined) continue;
+    const hash = hashOf(waiting);
+    calls.push({ hash, waiting });
+    counts.set(hash, (counts.get(hash) ?? 0) + 1);
+  }
+  return calls.map(({ hash, waiting }) => ({
+    token: counts.get(hash) === 1 ? hash : `${hash}-${awaitedNumberOf(waiting)}`,
+    waiting,
+  }));
+}
+
+/** A token stays valid when other calls of the key begin or end. */
+export function findCallOfKey(state: NodeState, name: string, token: string): WaitingCall | undefined {
+  const isMeant = (waiting: WaitingCall): boolean =>
+    [hashOf(waiting), `${hashOf(waiting)}-${awaitedNumberOf(waiting)}`].includes(token);
+  return callsOfKey(state, name).find(({ waiting }) => isMeant(waiting))?.waiting;
+}
+
+const hashDigits = 6;
+
+function hashOf({ promise, call }: WaitingCall): string {
+  const writer = new Writer(256);
+  if (call !== undefined) writer.string(JSON.stringify([call.what, call.since, call.origin]));
+  else {
+    const [outermost] = framesBelow(promise);
+    // The end of the name of a frame's class changes with its code.
+    writer.string(classOfInstance(outermost!)?.name.replace(/@.*/, "") ?? "");
+  }
+  return (hash53(writer.view()) % 36 ** hashDigits).toString(36).padStart(hashDigits, "0");
+}
+
+function awaitedNumberOf({ promise }: WaitingCall): number {
+  const source = ([...framesBelow(promise)].at(-1)?.$awaits ?? promise).source;
+  if (source instanceof TimerState) return source.id;
+  return source instanceof ReplyState ? source.call : 0;
+}
+
+/** Throws MK_CANCELLED at the `await` of the suspended function, which may catch the error and continue. */
+export function cancelWaiting(turn: ActiveTurn, found: WaitingCall | undefined): void {
+  if (found === undefined) return;
+  const { promise, call } = found;
+  if (turn.keys?.enterCall(turn, promise) === false) return;
+  if (call !== undefined) turn.cleanCalls.continues(call);
+  cancelCall(promise, new MaceKenError("MK_CANCELLED", `${call?.what ?? "a call"} was cancelled by an operator`));
+}
+
+export function cancelCallOfKey(turn: ActiveTurn, name: string, token: string): void {
+  turn.keys?.requireAwake(turn, name);
+  cancelWaiting(turn, findCallOfKey(turn.state, name, token));
+}
+
+/** The name of the service that must be awake for a retry of the letter, if it is not in the heap. A request wakes its key by itself. */
+export function absentServiceOf(state: NodeState, letter: DeadLetter): string | undefined {
+  const input = letter.input as DeadInput;
+  if (state.sleep === undefined || input.kind === "request" || !("service" in input)) return undefined;
+  return findService(state, input.service) === undefined ? input.service : undefined;
+}
+
+/** `letter` has left the table. It returns there if it cannot run, unless its key has ended or was erased since. */
+export function retryLetterOfKey(turn: ActiveTurn, name: string, id: number, letter: DeadLetter): void {
+  turn.keys!.requireAwake(turn, name);
+  if (!turn.state.keyed!.has(name)) return;
+  putLetter(turn.state, id, new DeadLetter(letter.at, letter.input, letter.error, letter.attempts, letter.key));
+  retryLetter(turn, id);
+}
