@@ -124,6 +124,20 @@ groups:
         for: 3h
         labels: { severity: ticket }
         annotations: { summary: "{{ $labels.instance }} cannot remove old turns from its archive: its dashboard says why" }
+      - alert: MaceKenKeysCannotSleep
+        expr: sum without (reason) (maceken_keys_stuck) > 0 and max_over_time(maceken_memory_short[5m]) == 1
+        for: 1m
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.instance }} is short of memory, and {{ $value }} idle keys cannot sleep: `maceken status DIR` says why" }
+      # A failed merge is tried again after a minute, and loses nothing. A failed sweep fills the memory, and a failed read fails requests.
+      - alert: MaceKenSortedFilesFail
+        expr: increase(maceken_sorted_failures_total{work!="merge"}[10m]) > 0
+        labels: { severity: page }
+        annotations: { summary: "A {{ $labels.work }} of sorted files on {{ $labels.instance }} has failed: its dashboard and its notes say why" }
+      - alert: MaceKenMergesFail
+        expr: increase(maceken_sorted_failures_total{work="merge"}[10m]) > 0
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} cannot merge its sorted files, so they grow: its dashboard and its notes say why" }
       - alert: MaceKenDeadLetters
         expr: maceken_dead_letters > 0
         labels: { severity: ticket }

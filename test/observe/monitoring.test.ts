@@ -67,6 +67,9 @@ test("each alert fires when it should, and none for a healthy node", { skip }, (
     ['maceken_effect_tries_total{instance="a",effect="e",outcome="failed"}', "0+1x60", "MaceKenEffectsFail"],
     ['maceken_effect_tries_total{instance="a",effect="e",outcome="retried"}', "0+4x60", "MaceKenEffectsWait"],
     ['maceken_log_sync_seconds_sum{instance="a"}', "0+60x60", "MaceKenSlowCommits"],
+    ['maceken_keys_stuck{instance="a",reason="shared"}', "9x60", "MaceKenKeysCannotSleep"],
+    ['maceken_sorted_failures_total{instance="a",work="read"}', "0+1x60", "MaceKenSortedFilesFail"],
+    ['maceken_sorted_failures_total{instance="a",work="merge"}', "0+1x60", "MaceKenMergesFail"],
     ['maceken_dead_letters{instance="a"}', "0x30 2x30", "MaceKenDeadLetters"],
     ['maceken_peer_connected{instance="a",peer="b"}', "0x60", "MaceKenPeerAway"],
     ['maceken_outbox_bytes{instance="a",peer="b"}', "100000000+1000000x60", "MaceKenOutboxGrows"],
@@ -75,6 +78,7 @@ test("each alert fires when it should, and none for a healthy node", { skip }, (
   ] as const;
   const series = ill.map(([name, values]): { series: string; values: string } => ({ series: name, values }));
   series.push(
+    { series: 'maceken_memory_short{instance="a"}', values: "1x60" },
     { series: 'maceken_info{instance="b",name="n"}', values: "1x60" },
     { series: 'maceken_info{instance="c",name="s"}', values: "1x60" },
     { series: 'maceken_info{instance="d",name="s"}', values: "1x60" },
@@ -90,6 +94,8 @@ test("each alert fires when it should, and none for a healthy node", { skip }, (
     value: 1,
   }));
   const well = [
+    ['maceken_keys_stuck{instance="a",reason="effect"}', "9x60"],
+    ['maceken_memory_short{instance="a"}', "0x60"],
     ['up{job="maceken",instance="a"}', "1x60"],
     ['maceken_held_back{instance="a"}', "0x60"],
     ['maceken_turn_executed{instance="a"}', "0+100000x60"],

@@ -12,6 +12,7 @@ import { programFrames } from "../../observe/format/program-frames.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { loadApp } from "../command/load-app.ts";
 import { printError } from "../command/output.ts";
+import { totalsOf } from "../../turn/keys/sleeper-work.ts";
 
 /** How long a standby may need to remove its copy of the data. */
 const standbyEndTimeoutMs = 5_000;
@@ -97,7 +98,7 @@ export async function runNode({ file, json, options }: RunSettings, caller: Node
 }
 
 async function drain({ state }: KernelView, caller: NodeCaller): Promise<void> {
-  while ((state.suspended?.size ?? 0) > 0) await delay(drainPollMs);
+  while (totalsOf(state).suspended > 0) await delay(drainPollMs);
   await caller.onDrained();
 }
 

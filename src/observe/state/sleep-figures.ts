@@ -7,6 +7,7 @@ import { sleeperTag } from "../../turn/sorted/sleeper-format.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { SleepFigures, StuckFigures } from "../format/sleep-lines.ts";
 import { joinedBy, merged } from "./merged.ts";
+import { countIdempotencyKeys } from "../../turn/sorted/idempotency-counts.ts";
 
 /** Whether there is anything to report. */
 export function hasSleepFigures({ state, sleep }: KernelView): boolean {
@@ -20,7 +21,7 @@ export function sleepFigures({ state, sleep, executor }: KernelView): SleepFigur
     awake: state.keyed?.size ?? 0,
     asleep: countSleepers(state),
     outdated: countOutdated(state),
-    idempotencyKeys: 0,
+    idempotencyKeys: countIdempotencyKeys(state).onDisk,
     files: files.length,
     bytes,
     peakBytes: 2 * bytes,
