@@ -2,6 +2,7 @@
 import type { HeapView } from "../heap/heap.ts";
 import type { Channel } from "../protocol/channel.ts";
 import type { Outbox } from "../protocol/outbox.ts";
+import type { StuckKeys } from "../turn/keys/falling-asleep.ts";
 import type { KeyIndexes } from "../turn/keys/key-indexes.ts";
 import type { RowIndex } from "../turn/lists/row-index.ts";
 import type { Sleepers } from "../turn/sorted/sleepers.ts";
@@ -83,6 +84,7 @@ export interface SleepersView extends Pick<Sleepers, "count" | "find" | "callsTo
 export interface SleepView {
   readonly wokenCount: number;
   readonly sweeper: Readonly<Pick<Sweeper, "sleptCount" | "stuck">>;
+  pathOfShared(stuck: StuckKeys): string;
 }
 
 export interface KeyIndexesView extends Pick<KeyIndexes, "kinds" | "isLive"> {

@@ -174,7 +174,7 @@ for (const [where, parts] of [
     assert.match(await shop.text("calls ls", calls[0]!), /^\S+ {2}(orders\/3\.wait|a call that nobody awaits)/);
     await shop.text("calls cancel", calls[0]!);
     await shop.text("dead retry", letters[0]!.trim());
-    assert.equal((await shop.json("dead ls")).length, 1);
+    assert.equal((await shop.json("dead ls")).length, 1, await shop.text("dead ls"));
     await shop.up(true);
     await shop.text("calls cancel", ...calls.slice(1));
     await shop.text("dead retry", letters[1]!.trim());

@@ -24,11 +24,11 @@ export interface NodeAnswer<T> {
   /** The process that uses the directory although it could not be asked; absent if there is none. */
   readonly holder?: LockOwner;
   /** Given if the answer is a page from the directory, and further pages follow. Whoever gets it must close it. */
-  readonly loaded?: LoadedNode;
+  readonly loaded?: LoadedState;
 }
 
 /** A state that was read from a directory, so that further requests need not read the log again. */
-export interface LoadedNode {
+export interface LoadedState {
   answer(request: ControlRequest): Promise<unknown>;
   close(): void;
 }
@@ -53,7 +53,7 @@ export async function ask<T>(
   installRuntime();
   // The directory may belong to a node that is still starting.
   const { kernel, unknownClasses, sorted } = await whileRunning(path, () => readDirectory(resolve(path)));
-  const loaded: LoadedNode = { answer: (next) => answerFromState(kernel.view, next), close: () => sorted.close() };
+  const loaded: LoadedState = { answer: (next) => answerFromState(kernel.view, next), close: () => sorted.close() };
   let continues = false;
   try {
     const stored = await loaded.answer(request);

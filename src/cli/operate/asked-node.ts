@@ -22,7 +22,7 @@ import { exitCode } from "../command/exit-codes.ts";
 import { type CopyNeeds, withNode } from "../command/log-option.ts";
 import { errorAsJson } from "../command/output.ts";
 import { usage, wholeNumber } from "../command/parse.ts";
-import { ask, type LoadedNode, type NodeAnswer, type Done, operate, type Order } from "./ask.ts";
+import { ask, type LoadedState, type NodeAnswer, type Done, operate, type Order } from "./ask.ts";
 import { KeyProgress } from "./long-output.ts";
 
 /** A part, or all of a node in one piece. */
@@ -267,7 +267,7 @@ async function listPart<Entry extends { readonly id: EntryId }>(
   onPage: (sleepers: SleeperCursor) => void,
 ): Promise<void> {
   const field = commandTable[command].listField!;
-  let loaded: LoadedNode | undefined;
+  let loaded: LoadedState | undefined;
   const send = async (request: ControlRequest): Promise<Readonly<Record<string, unknown>>> => {
     const result =
       loaded === undefined ? await part.ask(request, app) : { answer: await loaded.answer(request), loaded };

@@ -1,5 +1,5 @@
 /** The variable `services` of `maceken query` for a node with sleeping keys: a Map that reads them from the sorted files whenever it is asked. */
-import { copyOfSleeper, findSleeper, sleepersAfter, type SleeperSource } from "../../observe/state/sleeper-copies.ts";
+import { copyOfSleeper, sleeperNamed, sleepersAfter, type SleeperSource } from "../../observe/state/sleeper-copies.ts";
 import { countSleepers } from "../../turn/keys/sleeper-work.ts";
 import type { Sleeper } from "../../turn/sorted/sleeper-format.ts";
 import { allServices } from "../../turn/state/service-table.ts";
@@ -47,7 +47,7 @@ class ServicesWithSleepers extends Map<string, object> {
   #find(name: unknown): [SleeperSource, Sleeper] | undefined {
     if (typeof name !== "string") return undefined;
     for (const part of this.#parts) {
-      const sleeper = findSleeper(part, name);
+      const sleeper = sleeperNamed(part, name);
       if (sleeper !== undefined) return [part, sleeper];
     }
     return undefined;

@@ -14,6 +14,8 @@ import { type SleepingTimer, SleepingTimers } from "../../turn/sorted/sleeping-t
 import type { Lane } from "../waiting/lanes.ts";
 import type { SleepPorts } from "./sleep-ports.ts";
 import { type Listed, SortedFileList } from "./sorted-file-list.ts";
+import { pathOfShared } from "./stuck-notes.ts";
+import type { StuckKeys } from "../../turn/keys/falling-asleep.ts";
 import { Sweeper } from "./sweeper.ts";
 import type { Need } from "../../turn/running/postponing.ts";
 import type { Operation } from "../contract/kernel-input.ts";
@@ -101,6 +103,11 @@ export class KernelSleep {
       run: () => this.#ports.executor.wake(name),
       committed: () => this.wokenCount++,
     };
+  }
+
+  /** For operators: where a key that cannot sleep has the object that it shares. */
+  pathOfShared(stuck: StuckKeys): string {
+    return pathOfShared(this.#ports.state, stuck);
   }
 
   // ---- timers

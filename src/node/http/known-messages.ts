@@ -9,7 +9,7 @@ import { classOfService } from "../../service/service-class.ts";
 import { entryOf, requireEntry, requireMessageEntry } from "../../turn/running/dispatch.ts";
 import type { MessageKind } from "./http-edge.ts";
 import type { Route } from "./router.ts";
-import { copyOfSleeper, findSleeper } from "../../observe/state/sleeper-copies.ts";
+import { copyOfSleeper, sleeperNamed } from "../../observe/state/sleeper-copies.ts";
 
 /** How many keys are searched for one without a kind. */
 const maxSampledKeys = 100;
@@ -93,7 +93,7 @@ function sampleSleeperType(kernel: KernelView): ServiceClass | undefined {
   if (!sleepers.store.isAvailable) return undefined;
   try {
     const [name] = sleepers.names("");
-    return name === undefined ? undefined : classOfService(copyOfSleeper(kernel, findSleeper(kernel, name)!).service);
+    return name === undefined ? undefined : classOfService(copyOfSleeper(kernel, sleeperNamed(kernel, name)!).service);
   } catch (error) {
     // The turn of a request for that key reports the damage.
     if (error instanceof MaceKenError) return undefined;

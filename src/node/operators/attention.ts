@@ -17,7 +17,7 @@ import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import type { Attention } from "./dashboard-data.ts";
 import type { FailingHandlers, TurnStopwatch, SlowTurn } from "../watching/turn-stopwatch.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
-import { inSlices } from "./slices.ts";
+import { inSlices } from "../process/slices.ts";
 import { formatStuck } from "../../observe/format/sleep-lines.ts";
 import { hasSleepFigures, sleepFigures } from "../../observe/state/sleep-figures.ts";
 import { absentServiceOf } from "../../turn/keys/sleeper-operations.ts";

@@ -17,7 +17,7 @@ import type { Overview, PeersFound, TimesOf } from "./dashboard-data.ts";
 import type { NodeFindings } from "./find-client.ts";
 import { Finder } from "./find.ts";
 import { Past, type PastQuestion } from "./past.ts";
-import { inSlices } from "./slices.ts";
+import { inSlices } from "../process/slices.ts";
 import { totalsOf } from "../../turn/keys/sleeper-work.ts";
 
 export interface DashboardOptions extends Watched {

@@ -14,7 +14,7 @@ import { readPayload, type Payload } from "../../turn/state/payload.ts";
 import type { NodeWriter } from "./command-row.ts";
 import { type SleeperSource, stateWithKey } from "../../observe/state/sleeper-copies.ts";
 import { absentServiceOf } from "../../turn/keys/sleeper-operations.ts";
-import { inSlices } from "./slices.ts";
+import { inSlices } from "../process/slices.ts";
 
 export interface DeadLetterReport {
   readonly id: number;

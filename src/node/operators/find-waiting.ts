@@ -11,7 +11,7 @@ import { deferredReport } from "../../observe/state/deferred.ts";
 import { effectReport } from "../../observe/state/effects.ts";
 import { callHit, effectHit, Hits, letterHit, timerHit, type Hit, type HitKind } from "../../observe/state/hits.ts";
 import { outcomeText, describePayload, requestText } from "../../observe/state/describe-payload.ts";
-import type { SleeperCopy } from "../../observe/state/sleeper-copies.ts";
+import type { KeyCopy } from "../../observe/state/sleeper-copies.ts";
 import { callReportOfKey } from "../../observe/state/sleeper-pending.ts";
 import { type SuspendedCallReport, suspendedCallReport } from "../../observe/state/suspended.ts";
 import { timerReport } from "../../observe/state/timers.ts";
@@ -33,7 +33,7 @@ import { type WaitingCall, waitingCallsByStep } from "../../turn/state/suspended
 import { TimedPromise } from "../../turn/state/timed-promises.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
 import { deadLetterReport } from "./dead-letters.ts";
-import { inSlices } from "./slices.ts";
+import { inSlices } from "../process/slices.ts";
 
 export interface Searched {
   readonly kernel: KernelView;
@@ -80,7 +80,7 @@ export async function findWaiting(node: Searched, matches: Matches, timeoutMs: n
 }
 
 /** Searches the calls and timers of a sleeping key, without a pause. */
-export function findWaitingInKey({ name, state }: SleeperCopy, matches: Matches, hits: Hits): void {
+export function findWaitingInKey({ name, state }: KeyCopy, matches: Matches, hits: Hits): void {
   const lists: readonly (readonly [HitKind, Candidates])[] = [
     ["call", calls(state, (waiting) => callReportOfKey(state, name, waiting))],
     ["reply", replies(state)],

@@ -7,7 +7,7 @@ import { peerNames } from "./attention.ts";
 import { maxNodes, type NodeFindings } from "./find-client.ts";
 import type { StoredQuestion } from "./find-stored.ts";
 import { findWaiting, type Searched } from "./find-waiting.ts";
-import { inSlices } from "./slices.ts";
+import { inSlices } from "../process/slices.ts";
 
 const waitingTimeoutMs = 4_000;
 /** This is shorter than the clients' timeout. */

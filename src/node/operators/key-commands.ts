@@ -6,7 +6,7 @@ import { merged } from "../../observe/state/merged.ts";
 import { compareRows, requireList, rowPage } from "../../observe/state/row-pages.ts";
 import type { Sortable } from "../../service/list.ts";
 import { type Check, exactly, listOf, naturalNumber, optional, reads, text, writes } from "./command-row.ts";
-import { inSlices } from "./slices.ts";
+import { inSlices } from "../process/slices.ts";
 
 /** The limit for one page. A row has up to 4 KB, and a running node runs no turns while it decodes them. */
 const maxPageEntries = 500;

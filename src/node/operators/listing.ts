@@ -16,8 +16,8 @@ import {
   type ReadRow,
   text,
 } from "./command-row.ts";
-import { inSlices } from "./slices.ts";
-import { copyOfSleeper, hasAnyTag, type SleeperCopy, sleepersAfter } from "../../observe/state/sleeper-copies.ts";
+import { inSlices } from "../process/slices.ts";
+import { copyOfSleeper, hasAnyTag, type KeyCopy, sleepersAfter } from "../../observe/state/sleeper-copies.ts";
 import { countSleepers, countTags } from "../../turn/keys/sleeper-work.ts";
 
 export type EntryId = number | string;
@@ -46,7 +46,7 @@ export const sleeperArguments = { afterKey: optional(text), awake: optional(exac
 export interface SleeperListing<Report> {
   /** Only keys with one of these tags have entries. */
   readonly tags: readonly string[];
-  reports(copy: SleeperCopy): readonly Report[];
+  reports(copy: KeyCopy): readonly Report[];
 }
 
 const maxSleeperEntries = 1_000;

@@ -30,9 +30,9 @@ import { countSleepers } from "../../turn/keys/sleeper-work.ts";
 import type { SleepFigures } from "../format/sleep-lines.ts";
 import {
   copyOfSleeper,
-  findSleeper,
+  sleeperNamed,
   firstSleepers,
-  type SleeperCopy,
+  type KeyCopy,
   sleepersAfter,
   type SleeperSource,
 } from "./sleeper-copies.ts";
@@ -90,7 +90,7 @@ export function inspectState(
   const start = serviceIn(path, state, sleepers);
   const inspect = (): Inspection => {
     const { service: name, length } = start;
-    const sleeper = sleepers && findSleeper(sleepers.source, name);
+    const sleeper = sleepers && sleeperNamed(sleepers.source, name);
     const own = sleeper === undefined ? state : copyOfSleeper(sleepers!.source, sleeper, true).state;
     const canSleep = own.keyed?.has(name) === true && (state.kinds !== undefined || state.sleep !== undefined);
     return {
@@ -139,8 +139,8 @@ function listServices(
   return { path: "", view, ...measured(measuring, roots, sizes) };
 }
 
-function copiesOfPage({ source, maxKeys }: SleeperAccess, skip: number, count: number): SleeperCopy[] {
-  const copies: SleeperCopy[] = [];
+function copiesOfPage({ source, maxKeys }: SleeperAccess, skip: number, count: number): KeyCopy[] {
+  const copies: KeyCopy[] = [];
   if (count <= 0) return copies;
   const all = sleepersAfter(source);
   let skipped = 0;
@@ -206,7 +206,7 @@ function serviceIn(path: string, state: NodeState, sleepers: SleeperAccess | und
   const kinds = storedKinds(state);
   const exists = (name: string): boolean =>
     findService(state, name) !== undefined ||
-    (sleepers !== undefined && findSleeper(sleepers.source, name) !== undefined);
+    (sleepers !== undefined && sleeperNamed(sleepers.source, name) !== undefined);
   for (const text of serviceTextsIn(path)) {
     const service = storedNamesOf(text, kinds).find(exists);
     if (service !== undefined) return { service, length: text.length };

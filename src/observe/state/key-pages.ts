@@ -13,7 +13,7 @@ import { typedSegments, storedNamesOf } from "../format/typed-keys.ts";
 import { compareTexts, FirstItems, type Scan } from "./first-items.ts";
 import { indexesOf, storedKinds } from "./key-figures.ts";
 import { spacesOf } from "../../turn/sorted/all-key-names.ts";
-import { findSleeper } from "./sleeper-copies.ts";
+import { sleeperNamed } from "./sleeper-copies.ts";
 
 export interface KeyReport {
   /** The stored name, which is also the cursor for the next page. */
@@ -55,7 +55,7 @@ export async function keyPage(kernel: KernelView, query: KeyQuery, scan: Scan): 
   const { name: single, ranges, hasUnnamed = false } = select(kinds, query.path);
   const after = query.after === undefined ? "" : (storedNamesOf(query.after, kinds)[0] ?? query.after);
   const found = new FirstItems<string>(limit + 1, compareTexts);
-  if (single !== undefined && single > after && (keyed.has(single) || findSleeper(kernel, single))) found.add(single);
+  if (single !== undefined && single > after && (keyed.has(single) || sleeperNamed(kernel, single))) found.add(single);
   const addSleepers = (space: string, prefix: string): void => {
     if (state.sleep === undefined) return;
     let count = 0;

@@ -9,7 +9,7 @@ import { brief, printView } from "../format/print-view.ts";
 import { keyText, containerContents, viewOf, type ContainerContents } from "../format/view.ts";
 import type { Matches } from "../format/word-match.ts";
 import { performance } from "node:perf_hooks";
-import { copyOfSleeper, type SleeperCopy, sleepersAfter, type SleeperSource } from "./sleeper-copies.ts";
+import { copyOfSleeper, type KeyCopy, sleepersAfter, type SleeperSource } from "./sleeper-copies.ts";
 
 export interface FoundValue {
   /** The path as `inspect` takes it, such as `bank.accounts["anna"]`. */
@@ -62,7 +62,7 @@ export function searchState(
   return { found: found.slice(0, max), more: found.length > max };
 }
 
-export function searchKey({ name, service }: SleeperCopy, matches: Matches, max: number): readonly FoundValue[] {
+export function searchKey({ name, service }: KeyCopy, matches: Matches, max: number): readonly FoundValue[] {
   return searchState({ services: new Map([[name, service]]) }, matches, max).found;
 }
 

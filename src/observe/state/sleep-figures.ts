@@ -1,6 +1,5 @@
 /** The figures of sleeping keys and their sorted files, for `status`, the dashboard and the metrics. They are exact, and no file is read. */
-import type { KernelView } from "../../kernel/kernel-view.ts";
-import { pathOfShared } from "../../kernel/sleep/stuck-notes.ts";
+import type { KernelView, SleepView } from "../../kernel/kernel-view.ts";
 import type { AwakeReason, StuckKeys } from "../../turn/keys/falling-asleep.ts";
 import { countSleepers, countTags } from "../../turn/keys/sleeper-work.ts";
 import { sleeperTag } from "../../turn/sorted/sleeper-format.ts";
@@ -29,7 +28,7 @@ export function sleepFigures({ state, sleep, executor }: KernelView): SleepFigur
   if (sleep === undefined) return stored;
   return {
     ...stored,
-    stuck: Array.from(sleep.sweeper.stuck, ([reason, keys]) => stuckFigures(state, reason, keys)),
+    stuck: Array.from(sleep.sweeper.stuck, ([reason, keys]) => stuckFigures(sleep, reason, keys)),
     wakings: sleep.wokenCount,
     sleeps: sleep.sweeper.sleptCount,
     failures: { ...executor.sleepers.store.failures.counts },
@@ -43,10 +42,10 @@ export function countOutdated(state: NodeState): number {
 /** The search for a path may visit many objects, so it runs once after each sweep. */
 const sharedPaths = new WeakMap<StuckKeys, string>();
 
-function stuckFigures(state: NodeState, reason: AwakeReason, stuck: StuckKeys): StuckFigures {
+function stuckFigures(sleep: SleepView, reason: AwakeReason, stuck: StuckKeys): StuckFigures {
   const figures = { reason, keys: stuck.count, example: stuck.name };
   if (reason !== "shared") return figures;
-  const path = sharedPaths.get(stuck) ?? pathOfShared(state, stuck);
+  const path = sharedPaths.get(stuck) ?? sleep.pathOfShared(stuck);
   sharedPaths.set(stuck, path);
   return { ...figures, path };
 }

@@ -8,7 +8,7 @@ import { noteKeyed } from "../../turn/state/service-table.ts";
 
 export type SleeperSource = Pick<KernelView, "state" | "executor">;
 
-export interface SleeperCopy {
+export interface KeyCopy {
   readonly name: string;
   readonly service: object;
   /** The node's state as if this were its only key, and the key's timers and calls its only work. All reports can be made of it. */
@@ -18,7 +18,7 @@ export interface SleeperCopy {
 const noEntries = new Map<never, never>();
 
 /** The objects are as they were stored: no upgrade is applied, and volatile fields are missing. `isMeasured`: for `ImageMeter`. */
-export function copyOfSleeper({ state, executor }: SleeperSource, sleeper: Sleeper, isMeasured = false): SleeperCopy {
+export function copyOfSleeper({ state, executor }: SleeperSource, sleeper: Sleeper, isMeasured = false): KeyCopy {
   const { name } = sleeper;
   const group = executor.sleepers.load(sleeper, { decodes: true });
   if (isMeasured) watchGroup(group);
@@ -35,14 +35,14 @@ export function copyOfSleeper({ state, executor }: SleeperSource, sleeper: Sleep
   return { name, service, state: own };
 }
 
-export function findSleeper({ state, executor }: SleeperSource, name: string): Sleeper | undefined {
+export function sleeperNamed({ state, executor }: SleeperSource, name: string): Sleeper | undefined {
   return state.sleep === undefined ? undefined : executor.sleepers.find(name);
 }
 
 /** A state that has this key: the node's own if the key is awake. Undefined if there is no such key. */
 export function stateWithKey(source: SleeperSource, name: string): NodeState | undefined {
   if (source.state.keyed?.has(name) === true) return source.state;
-  const sleeper = findSleeper(source, name);
+  const sleeper = sleeperNamed(source, name);
   return sleeper && copyOfSleeper(source, sleeper).state;
 }
 
