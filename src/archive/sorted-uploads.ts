@@ -7,7 +7,7 @@ import { MaceKenError } from "../base/error.ts";
 import type { SortedFileId } from "../base/sorted-files.ts";
 import { type Disk, DiskError, type DiskFile, closeFile, pathIn } from "../log/disk/disk.ts";
 import { listLogFiles, sortedName } from "../log/disk/file-names.ts";
-import { peekSortedFile } from "../log/reading/peek-sorted.ts";
+import { peekSortedFile } from "../log/sorted/whole-file.ts";
 import { sortedChunkName, sortedLabel } from "./archive-names.ts";
 import { type ObjectStore, putChecked } from "./object-store.ts";
 import type { ArchivedSorted } from "./sorted-chunks.ts";

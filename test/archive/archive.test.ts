@@ -4,26 +4,31 @@
  * step, with a store in memory that fails before and after its operations.
  */
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { appendFileSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { ArchiveWriter } from "#maceken/archive/archive-writer.js";
 import { checkArchive } from "#maceken/archive/check-archive.js";
 import { DirectoryStore } from "#maceken/archive/directory-store.js";
-import { fetchAnswers, fetchMoment } from "#maceken/archive/fetch-moment.js";
+import { fetchAnswers, fetchMoment, fetchSorted } from "#maceken/archive/fetch-moment.js";
+import { superfluousObjects } from "#maceken/archive/retention.js";
 import { gapsBetween, stretchesIn, stretchWith, type Wanted } from "#maceken/archive/stretches.js";
 import { MaceKenError } from "#maceken/base/error.js";
+import type { SortedFileId } from "#maceken/base/sorted-files.js";
 import { type MaceNode, startNode } from "#maceken/index.js";
 import type { Kernel } from "#maceken/kernel/kernel.js";
 import { readManifest, writeManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
+import { sortedName } from "#maceken/log/disk/file-names.js";
+import { writeSortedFile } from "#maceken/log/sorted/whole-file.js";
 import { coreOf } from "#maceken/kernel/kernel-core.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { identityName } from "#maceken/transport/identity-node.js";
 import { releases } from "../fixtures/releases.ts";
 import { effort, generator, testSeed } from "../log/harness.ts";
+import { entriesOf } from "../log/sorted-harness.ts";
 import { MemoryStore } from "./memory-store.ts";
 import { appOf, Counter, Echo, Talker } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
@@ -399,6 +404,93 @@ test("long answers and messages that wait for a peer are in the archive too", as
   assert.equal(await ask("a"), "a".repeat(1_000_000));
   assert.equal(nodeInternals(archived.node).kernel.view.state.dead.size, 150);
   await archived.node.stop();
+});
+
+/** The content of a sorted file of about 2 KB, which is five chunks. */
+function sortedContent(id: SortedFileId): Buffer {
+  const directory = mkdtempSync(join(root, "sorted-"));
+  writeSortedFile(disk, directory, id, entriesOf(0, 20, 90));
+  return readFileSync(join(directory, sortedName(id.number)));
+}
+
+/** The archive treats the files in the node's directory alike, whether or not a state lists them. */
+const sortedPath = ({ directory }: Archived, { number }: SortedFileId): string => join(directory, sortedName(number));
+const sortedObjects = ({ store }: Archived): string[] =>
+  [...store.objects.keys()].filter((key) => key.includes("/sorted-"));
+
+async function fetchedSorted({ store }: Archived, id: SortedFileId): Promise<Buffer> {
+  const directory = mkdtempSync(join(root, "fetched-"));
+  await fetchSorted(store, (await stretchesIn(store)).at(-1)!, [id], disk, directory);
+  return readFileSync(join(directory, sortedName(id.number)));
+}
+
+test("a sorted file is uploaded once, also while it is written and by writers that end, and before the log", async () => {
+  const archived = await new Archived().start();
+  const first = { number: 1, salt: 11 };
+  writeFileSync(sortedPath(archived, first), sortedContent(first));
+  // The first upload is interrupted before the line has any log.
+  archived.store.fault = () => assert.ok(sortedObjects(archived).length < 2);
+  await assert.rejects(archived.archive(), /MK_ARCHIVE_UNAVAILABLE/);
+  assert.equal(archived.store.objects.size, 2);
+  archived.store.fault = () => {};
+  archived.newWriter();
+  await archived.archive();
+  assert.deepEqual(await fetchedSorted(archived, first), sortedContent(first));
+  const chunks = Math.ceil(sortedContent(first).length / 400);
+  assert.equal(sortedObjects(archived).length, chunks);
+
+  // A process dies during a merge, and the next one gives the number to another file.
+  const lost = { number: 2, salt: 22 };
+  writeFileSync(sortedPath(archived, lost), sortedContent(lost).subarray(0, 900));
+  await archived.archive();
+  assert.equal(sortedObjects(archived).length, chunks + 2);
+  const second = { number: 2, salt: 33 };
+  writeFileSync(sortedPath(archived, second), sortedContent(second).subarray(0, 1_200));
+  await archived.archive();
+  archived.newWriter();
+  appendFileSync(sortedPath(archived, second), sortedContent(second).subarray(1_200));
+  await archived.add();
+  await archived.archive();
+  await archived.node.stop();
+  assert.deepEqual(await fetchedSorted(archived, second), sortedContent(second));
+  await assert.rejects(fetchedSorted(archived, lost), /is missing in the archive from byte 800 on/);
+  assert.equal(sortedObjects(archived).length, 2 * chunks + 2);
+  assert.match([...archived.store.objects.keys()].at(-1)!, /\/log-/);
+  const stretches = await stretchesIn(archived.store);
+  assert.deepEqual([stretches.length, archived.gaps, await checkArchive(archived.store, stretches)], [1, 0, []]);
+
+  const [firstChunk] = sortedObjects(archived);
+  archived.store.objects.get(firstChunk!)![20]! ^= 1;
+  archived.store.objects.delete(sortedObjects(archived).at(-2)!);
+  const problems = (await checkArchive(archived.store, stretches)).map(({ message }) => message).join("\n");
+  assert.match(problems, /^.*sorted-0+2-0+33-.* is missing .*\n.*sorted-0+1-0+11-.* is damaged.*$/);
+});
+
+test("a sorted file stays in the archive as long as a turn that is kept may list it", async () => {
+  const archived = await new Archived({ keepMs: 8 * day }).start();
+  const [replaced, lasting, later] = [1, 2, 3].map((number) => ({ number, salt: number })) as [
+    SortedFileId,
+    SortedFileId,
+    SortedFileId,
+  ];
+  const archiveWith = async (...ids: SortedFileId[]): Promise<void> => {
+    for (const id of ids) writeFileSync(sortedPath(archived, id), sortedContent(id));
+    await archived.add();
+    await archived.archive();
+  };
+  await archiveWith(replaced, lasting);
+  rmSync(sortedPath(archived, replaced));
+  archived.laterMs += 2 * day;
+  await archiveWith();
+  assert.deepEqual(await fetchedSorted(archived, replaced), sortedContent(replaced));
+  await archiveWith(later);
+  rmSync(sortedPath(archived, later));
+  const superfluous = await superfluousObjects(archived.store, "counter", Date.now() + day);
+  await archived.node.stop();
+  for (const { folder, name } of superfluous) await archived.store.remove(folder, name);
+  await assert.rejects(fetchedSorted(archived, replaced), isCode("MK_ARCHIVE_DAMAGED"));
+  for (const id of [lasting, later]) assert.deepEqual(await fetchedSorted(archived, id), sortedContent(id));
+  assert.deepEqual(await checkArchive(archived.store, await stretchesIn(archived.store)), []);
 });
 
 test("options that make no sense are refused before the node starts", async () => {

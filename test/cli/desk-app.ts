@@ -20,7 +20,7 @@ export class Org extends Service {
 }
 export class Ticket extends Service<typeof effects> {
   static readonly messages: Messages<Ticket> = {
-    create: { creates: true }, close: true, busy: true, quote: true, wait: true,
+    create: { creates: true }, close: true, busy: true, quote: true, wait: true, remind: true,
     whenClosed: { guard: (t) => t.status === "closed", otherwise: "defer" },
   };
   static readonly lists = {
@@ -36,6 +36,7 @@ export class Ticket extends Service<typeof effects> {
   quote(times: number) { return this.title.repeat(times); }
   whenClosed(_text: string) {}
   async wait(text: string) { await this.turn.sleep("1 d"); return text; }
+  remind(text: string) { this.turn.schedule(this.explode, "1 d", text); }
   busy() {
     this.turn.schedule(this.explode, "1 d", this.title);
     this.turn.schedule(this.explode, 0, this.title);
@@ -67,6 +68,8 @@ export default app({ version: ${version} })
 export class Desk extends Folder {
   #node: Started | undefined;
   #url = "";
+  /** Whether the next start puts keys to sleep whenever the node is idle. */
+  sleeps = false;
 
   constructor() {
     super();
@@ -77,7 +80,10 @@ export class Desk extends Folder {
     const file = more[0]?.endsWith(".ts") ? more.shift()! : "desk.ts";
     const place = more.includes("--log") ? [] : ["--data", data];
     // The full audit, which is the default in tests, reads the whole heap after each turn.
-    this.#node = this.start(["run", file, "--name", "desk", ...place, "--http", "0", "--audit", "off", ...more]);
+    this.#node = this.start(
+      ["run", file, "--name", "desk", ...place, "--http", "0", "--audit", "off", ...more],
+      this.sleeps ? { NODE_ENV: "development" } : {},
+    );
     this.#url = await this.#node.url();
   }
 

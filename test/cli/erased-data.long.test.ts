@@ -13,6 +13,7 @@ import { until } from "../lib/until.ts";
 import { Desk, deskApp } from "./desk-app.ts";
 
 const desk = new Desk();
+let backups = 0;
 
 /** The name of an organisation in this one of four parts. */
 function orgIn(part: number, stem: string): string {
@@ -140,6 +141,46 @@ test("a backup waits for a node that has just started, and does not take command
   assert.deepEqual(occurrences("early", "Secret"), []);
   await desk.down();
 });
+
+for (const parts of ["1", "2"])
+  test(`erased keys that slept are in no later backup, and leave the node's files with \`compact\`, with ${parts} part(s)`, async (t) => {
+    const data = `asleep-${parts}`;
+    const org = orgIn(1, "Doomed");
+    const inSortedFiles = (directory: string, text: string): string[] =>
+      occurrences(directory, text).filter((found) => /^[^:]*sorted-/.test(found));
+    desk.sleeps = true;
+    t.after(() => {
+      desk.sleeps = false;
+    });
+    await desk.up(data, "--parts", parts);
+    await desk.fill("acme", 2, "Kept title");
+    await desk.fill(org, 600, "Secret title");
+    await desk.post(`/orgs/${org}/tickets/599/quote`, [1], "short");
+    await desk.post(`/orgs/${org}/tickets/598/remind`, ["Secret wish"]);
+    await until("the tickets sleep", async () => {
+      await desk.text("backup", data, `slept-${parts}-${++backups}`);
+      return inSortedFiles(`slept-${parts}-${backups}`, "Secret wish").length > 0;
+    });
+    // From now on keys stay awake, so the tombstones of the erased ones wait in the state, with their names.
+    await desk.down();
+    desk.sleeps = false;
+    await desk.up(data, "--parts", parts);
+    await desk.post(`/orgs/${org}/leave`);
+    await until("part 0 has removed the rows", async () => (await desk.post("/reports/count")).body === 2);
+    assert.doesNotMatch(await desk.text("backup", data, `erased-${parts}`), /erased keys/);
+    for (const text of ["Doomed", "Secret"]) assert.deepEqual(occurrences(`erased-${parts}`, text), []);
+    assert.notDeepEqual(inSortedFiles(`erased-${parts}`, "Kept title"), []);
+
+    const { before, after } = await desk.json("compact", data);
+    assert.ok(after.bytes <= before.bytes && after.files <= Number(parts), JSON.stringify({ before, after }));
+    await desk.down();
+    for (const text of ["Doomed", "Secret"]) assert.deepEqual(inSortedFiles(data, text), []);
+    await desk.text("restore", `erased-${parts}`, `woken-${parts}`);
+    await desk.up(`woken-${parts}`, "--parts", parts);
+    assert.equal((await desk.post("/orgs/acme/tickets/2/quote", [1])).body, "Kept title");
+    assert.equal((await desk.post(`/orgs/${org}/tickets/2/quote`, [1])).body.code, "MK_NO_SUCH_KEY");
+    await desk.down();
+  });
 
 const orgs = [0, 1, 2, 3].map((part) => orgIn(part, "org"));
 

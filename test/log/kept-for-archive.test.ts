@@ -87,3 +87,21 @@ test("an archive that is away for too long gets a gap, and the space of the log 
     "MK_LOG_READ_FAILED",
   );
 });
+
+test("replaced sorted files wait for the archive at any size, and are only given up together with the log", () => {
+  const hold = new KeptForArchive(1_000);
+  const released: string[] = [];
+  const add = (kind: "segment" | "file" | "sorted", group: number, bytes: number): void =>
+    hold.add({ kind, group, bytes, release: () => released.push(`${kind} ${group}`) });
+  add("sorted", 1, 0);
+  add("sorted", 2, 0);
+  hold.reached({ ...progress, group: 1, files: 0 });
+  add("file", 2, 1_001);
+  assert.deepEqual(released.splice(0), ["sorted 1", "file 2"]);
+  // The log may fall further behind while a large file is uploaded.
+  hold.reached({ ...progress, group: 1, files: 1, backlogBytes: 500 });
+  add("segment", 3, 1_500);
+  assert.deepEqual(released, []);
+  add("segment", 4, 1);
+  assert.deepEqual(released, ["sorted 2", "segment 3", "segment 4"]);
+});

@@ -202,7 +202,7 @@ async function awaitErasures(directories: readonly string[]): Promise<readonly s
   };
   const listErasures = async (): Promise<string[]> => (await askAll()).flatMap(({ erasing = [] }) => erasing);
   const first = await askAll(awaitStatus);
-  if (first.every(({ kinds }) => kinds === undefined)) return [];
+  if (first.every(({ kinds, erasing }) => kinds === undefined && erasing === undefined)) return [];
   let left = first.flatMap(({ erasing = [] }) => erasing);
   for (let waitedMs = 0; left.length > 0 && waitedMs < erasureTimeoutMs; waitedMs += pollMs) {
     await delay(pollMs);

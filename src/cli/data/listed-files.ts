@@ -11,6 +11,8 @@ import { LogFollower } from "../../log/reading/log-follower.ts";
 import { checkSortedFile, type SortedDamage } from "../../log/reading/sorted-damage.ts";
 import type { FileReport } from "../../log/reading/verify.ts";
 import { readDirectory, requireDirectory } from "../../observe/log/read-directory.ts";
+import { findsExpired } from "../../turn/expired-entries.ts";
+import { nameInSleeperKey } from "../../turn/sorted/sleeper-format.ts";
 import { ByteProgress } from "../command/byte-progress.ts";
 import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
 
@@ -26,10 +28,11 @@ export function sortedViewOf(path: string, upTo = Infinity, pinning?: PinningDis
   if (!mayListSorted(firstChunk, log.entries())) return { files: [], deleted: new Set() };
   const read = readDirectory(path, upTo, pinning);
   if (pinning === undefined) read.sorted.close();
-  const { sorted } = read.kernel.view.state;
+  const { state } = read.kernel.view;
+  const { sorted } = state;
   // Copies, so that the loaded heap can be collected.
   const files = Array.from(sorted?.files ?? [], ({ number, salt }) => ({ number, salt }));
-  return { files, deleted: new Set(sorted?.deleted) };
+  return { files, deleted: new Set(sorted?.deleted), isExpired: findsExpired(state) };
 }
 
 export interface CheckedFiles {
@@ -81,15 +84,27 @@ export function requireIntactFiles(directory: string, files: readonly SortedFile
 }
 
 function withKeys({ error, after, last }: SortedDamage): MaceKenError {
+  if (last === "") return error;
   const from = after === undefined ? "from the first" : `after ${formatEntryKey(after)}`;
-  const range = last === undefined ? "all sleeping keys" : `the entries ${from}, up to ${formatEntryKey(last)}`;
+  const range = last === undefined ? "any sleeping key" : `the entries ${from}, up to ${formatEntryKey(last)}`;
   return new MaceKenError(error.code as ErrorCode, `${error.message}. This may concern ${range}`, {
     details: { ...(error.details as object | undefined), after: after ?? null, last: last ?? null },
     remedy: error.remedy,
   });
 }
 
+/** By the first letter of an entry's key. The rest of such a key would mean nothing to an operator. */
+const entryKinds: Readonly<Record<string, string>> = {
+  a: "an idempotency key",
+  c: "a waiting call",
+  i: "an idempotency key",
+  o: "a row of a list",
+  p: "an idempotency key",
+  r: "a row of a list",
+  t: "a timer",
+};
+
 function formatEntryKey(key: string): string {
-  if (key.startsWith("k")) return `the key ${formatName(key.slice(key.indexOf(" ") + 1))}`;
-  return JSON.stringify(key);
+  if (key.startsWith("k")) return `the key ${formatName(nameInSleeperKey(key))}`;
+  return entryKinds[key[0]!] ?? JSON.stringify(key);
 }

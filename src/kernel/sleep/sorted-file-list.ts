@@ -6,11 +6,9 @@ import { MaceKenError } from "../../base/error.ts";
 import { hash53 } from "../../base/hash.ts";
 import type { SortedEntry, SortedFileId, SortedFileInfo, SortedFileSize } from "../../base/sorted-files.ts";
 import { Writer } from "../../codec/writer.ts";
-import { findsDroppedRows } from "../../turn/lists/row-entries.ts";
+import { findsExpired } from "../../turn/expired-entries.ts";
 import { forgetExpired } from "../../turn/sorted/idempotency-counts.ts";
-import { isExpiredEntry } from "../../turn/sorted/idempotency-format.ts";
 import type { SortedBatch } from "../../turn/sorted/sorted-store.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
 import { isPurgeDue, planMerge } from "./merge-policy.ts";
 import type { SleepPorts } from "./sleep-ports.ts";
 
@@ -185,11 +183,4 @@ export class SortedFileList {
   written(file: number, result: WriteResult): void {
     this.#unlisted.get(file)!(result);
   }
-}
-
-/** Finds the entries that a merge which begins now may leave out: rows of lists that are gone, and expired idempotency keys. */
-function findsExpired(state: NodeState): (key: string, value: Uint8Array) => boolean {
-  const isDroppedRow = findsDroppedRows(state);
-  const expiredUpTo = state.idempotency?.expiredUpTo;
-  return (key, value) => isExpiredEntry(key, value, expiredUpTo) || isDroppedRow(key);
 }

@@ -1,9 +1,9 @@
 /**
- * Copies sorted files for a backup, without the entries that no longer count: those that a newer file or the state hides, and
- * tombstones. Each copy keeps its number and salt, so the state lists it as it listed the original. The copies are valid only
+ * Copies sorted files for a backup, without the entries that no longer count: those that a newer file or the state hides, expired
+ * ones, and tombstones. Each copy keeps its number and salt, so the state lists it as it listed the original. The copies are valid only
  * together, and only for the states for which they were filtered. One k-way merge reads and writes all files at once.
  */
-import type { SortedFileId } from "../../base/sorted-files.ts";
+import type { SortedFileId, SortedMerge } from "../../base/sorted-files.ts";
 import { closeFile, type Disk, type DiskFile, pathIn, readWholeFile, writeWholeFile } from "../disk/disk.ts";
 import { filteredName, sortedName } from "../disk/file-names.ts";
 import { withLogErrors } from "../disk/log-error.ts";
@@ -17,6 +17,8 @@ export interface SortedView {
   /** The newest first. */
   readonly files: readonly SortedFileId[];
   readonly deleted: ReadonlySet<string>;
+  /** As in a merge, such an entry counts as a tombstone. Of a long value, it gets only the beginning. */
+  readonly isExpired?: SortedMerge["isExpired"];
 }
 
 export interface LiveCopy {
@@ -123,15 +125,25 @@ function enqueue(queue: Source[], source: Source): void {
 
 /** `holders`: the files that have an entry for one key. */
 function entriesToKeep(holders: readonly Source[], views: readonly SortedView[]): Source[] {
-  const { key } = holders[0]!.cursor;
-  const winners = views.map(({ deleted }, view) =>
-    deleted.size > 0 && deleted.has(key.decode()) ? undefined : newestOf(holders, view),
+  const key = holders[0]!.cursor.key.decode();
+  const winners = views.map(({ deleted }, view) => (deleted.has(key) ? undefined : newestOf(holders, view)));
+  const kept = holders.filter((source) =>
+    views.some((view, at) => winners[at] === source && isLive(source, key, view)),
   );
-  const values = holders.filter((source) => winners.includes(source) && !source.cursor.isTombstone);
-  // A tombstone stays only if it has to hide a value that another view needs.
-  const hidesValue = (source: Source): boolean =>
-    winners.some((winner, view) => winner === source && newestOf(values, view) !== undefined);
-  return holders.filter((source) => (source.cursor.isTombstone ? hidesValue(source) : values.includes(source)));
+  // A dead entry stays only if it has to hide one that is kept for another view.
+  for (let count = 0; count < kept.length; ) {
+    count = kept.length;
+    for (const [view, winner] of winners.entries())
+      if (winner !== undefined && !kept.includes(winner) && newestOf(kept, view) !== undefined) kept.push(winner);
+  }
+  return kept;
+}
+
+function isLive({ cursor }: Source, key: string, { isExpired }: SortedView): boolean {
+  if (cursor.isTombstone) return false;
+  if (isExpired === undefined) return true;
+  const { longValue } = cursor;
+  return !isExpired(key, longValue === undefined ? cursor.inlineValue : cursor.source.chunks(longValue).next().value!);
 }
 
 function newestOf(sources: readonly Source[], view: number): Source | undefined {

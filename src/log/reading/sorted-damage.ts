@@ -8,7 +8,7 @@ import type { Disk } from "../disk/disk.ts";
 import { withLogErrors } from "../disk/log-error.ts";
 import { BlockEntry, entryCount, entryKinds } from "../sorted/block-format.ts";
 import { pointerAt } from "../sorted/file-cursor.ts";
-import { type FilePointer, pointerBytes } from "../sorted/file-format.ts";
+import { type FilePointer, pointerBytes, sortedHeader } from "../sorted/file-format.ts";
 import { KeyBytes } from "../sorted/key-bytes.ts";
 import { SequentialFile } from "../sorted/sequential-file.ts";
 
@@ -49,7 +49,8 @@ export function checkSortedFile(
     } catch (error) {
       if (!(error instanceof MaceKenError)) throw error;
       const before = damage.at(-1);
-      const joins = before !== undefined && (before.last! >= (from ?? "") || damage.length === maxRanges);
+      const joins =
+        before !== undefined && ((before.last !== "" && before.last! >= (from ?? "")) || damage.length === maxRanges);
       if (!joins) damage.push({ error, after: from, last });
       else if (last! > before.last!) before.last = last;
       return undefined;
@@ -69,6 +70,8 @@ export function checkSortedFile(
   };
   try {
     const top = attempt(undefined, () => source.top());
+    // No lookup reads the header, so its range is empty.
+    if (top !== undefined) attempt("", () => source.file.read(sortedHeader));
     for (let partition = 0; top !== undefined && partition < entryCount(top); partition++) {
       const last = keyAt(top, partition);
       const readIndex = (): Uint8Array => {

@@ -68,8 +68,9 @@ export function storedKinds({ kinds, services }: Pick<NodeState, "kinds" | "serv
 export function keyFigures(kernel: KernelView): KeyFigures {
   if (!kernel.hasState) return {};
   const sleep = hasSleepFigures(kernel) ? { sleep: sleepFigures(kernel) } : {};
-  if (kernel.state.kinds === undefined) return sleep;
-  const { lists, erasing = [] } = kernel.state;
+  const { kinds, lists, erasing = new Set<string>() } = kernel.state;
+  // Without kinds, an erasure takes time only if it has to delete idempotency keys from the sorted files.
+  if (kinds === undefined) return erasing.size === 0 ? sleep : { ...sleep, erasing: [...erasing] };
   return {
     kinds: kindFigures(kernel),
     lists: Array.from(lists?.keys() ?? [], (name) => listFigures(kernel, name)),
