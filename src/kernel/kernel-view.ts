@@ -2,6 +2,7 @@
 import type { HeapView } from "../heap/heap.ts";
 import type { Channel } from "../protocol/channel.ts";
 import type { Outbox } from "../protocol/outbox.ts";
+import type { StuckKeys } from "../turn/keys/falling-asleep.ts";
 import type { KeyIndexes } from "../turn/keys/key-indexes.ts";
 import type { RowIndex } from "../turn/lists/row-index.ts";
 import type { Sleepers } from "../turn/sorted/sleepers.ts";
@@ -74,13 +75,16 @@ export interface KernelView {
   readonly sleep: SleepView | undefined;
 }
 
-export interface SleepersView extends Pick<Sleepers, "count" | "find" | "names" | "all" | "load"> {
-  readonly store: Pick<SortedStore, "get" | "scan"> & { readonly failures: Pick<SortedFailures, "counts" | "last"> };
+export interface SleepersView extends Pick<Sleepers, "count" | "find" | "callsTo" | "names" | "all" | "load"> {
+  readonly store: Pick<SortedStore, "isAvailable" | "get" | "scan"> & {
+    readonly failures: Pick<SortedFailures, "counts" | "last">;
+  };
 }
 
 export interface SleepView {
   readonly wokenCount: number;
   readonly sweeper: Readonly<Pick<Sweeper, "sleptCount" | "stuck">>;
+  pathOfShared(stuck: StuckKeys): string;
 }
 
 export interface KeyIndexesView extends Pick<KeyIndexes, "kinds" | "isLive"> {
