@@ -16,6 +16,8 @@ const backoffMs = 5_000;
 const soonMs = 5_000;
 /** A deleted entry gets its tombstone after this time at the latest, so that a merge can remove its data. */
 const maxDeletedMs = 3_600_000;
+/** Sizes are measured as a loader needs them. With their indexes, the orders of `npm run bench:sleep` take 1.7 times as much in a running node. */
+const memoryPerLoadByte = 2;
 /** A start knows only the number of the awake keys, and assumes this size for each. */
 const assumedKeyBytes = 2_048;
 
@@ -41,6 +43,8 @@ export class Sweeper {
   readonly #files: SortedFileList;
   readonly #firstTimerEntry: () => string;
   readonly #notes: StuckNotes;
+  /** The limit for awake keys, in the bytes that a loader would need for them. */
+  readonly #maxBytes: number;
   #sweep: Sweep | undefined;
   /** The callers that wait for a sweep which has not begun. */
   #waiting: Listed[] = [];
@@ -58,8 +62,9 @@ export class Sweeper {
     this.#firstTimerEntry = firstTimerEntry;
     this.#notes = new StuckNotes(ports);
     const { executor, limits, memory } = ports;
+    this.#maxBytes = limits.awakeBytes / memoryPerLoadByte;
     const assumedBytes = (executor.keyIndexes?.recent.size ?? 0) * assumedKeyBytes;
-    this.#dueAtBytes = memory.addedBytes + limits.awakeBytes / 2 - assumedBytes;
+    this.#dueAtBytes = memory.addedBytes + this.#maxBytes / 2 - assumedBytes;
   }
 
   get isSweeping(): boolean {
@@ -74,10 +79,10 @@ export class Sweeper {
   /** Whether further keys must wait, because the heap fills faster than the sweep empties it (backpressure). */
   get isBehind(): boolean {
     if (this.#sweep === undefined) return false;
-    const { memory, limits, keyMemory } = this.#ports;
+    const { memory, keyMemory } = this.#ports;
     if (keyMemory.isFull) return true;
     if (this.#sweep.keys === undefined) return false;
-    return memory.addedBytes - this.#beganAtBytes - this.#sweep.keys.freedBytes > limits.awakeBytes / 2;
+    return memory.addedBytes - this.#beganAtBytes - this.#sweep.keys.freedBytes > this.#maxBytes / 2;
   }
 
   /** When `considerSweep` has to be called although no turn runs, in node time. */
@@ -127,13 +132,13 @@ export class Sweeper {
   }
 
   #fallingAsleep(purpose: "memory" | "all"): FallingAsleep | undefined {
-    const { heap, executor, limits, clock, memory } = this.#ports;
+    const { heap, executor, clock, memory } = this.#ports;
     const indexes = executor.keyIndexes;
     if (indexes === undefined || indexes.recent.size === 0) {
-      this.#dueAtBytes = memory.addedBytes + limits.awakeBytes / 2;
+      this.#dueAtBytes = memory.addedBytes + this.#maxBytes / 2;
       return undefined;
     }
-    const awakeBytes = purpose === "all" ? 0 : limits.awakeBytes;
+    const awakeBytes = purpose === "all" ? 0 : this.#maxBytes;
     return new FallingAsleep(heap, indexes, executor.replies, {
       keepBytes: awakeBytes / 2,
       enoughBytes: awakeBytes * 0.75,
@@ -155,8 +160,8 @@ export class Sweeper {
   }
 
   #copiedRows(purpose: "memory" | "all"): Iterable<SortedBatch | undefined> {
-    const { state, options, executor, limits } = this.#ports;
-    return moveCopiesToDisk(state, options.app.kinds, executor.sorted, purpose === "all" ? 0 : limits.awakeBytes / 8);
+    const { state, options, executor } = this.#ports;
+    return moveCopiesToDisk(state, options.app.kinds, executor.sorted, purpose === "all" ? 0 : this.#maxBytes / 8);
   }
 
   /** Each file gets the counts of the groups of lists whose rows it changes. */
@@ -190,7 +195,7 @@ export class Sweeper {
   }
 
   #end({ steps, keys, waiting }: Sweep, failure: MaceKenError | null | undefined): void {
-    const { queue, limits, clock } = this.#ports;
+    const { queue, clock } = this.#ports;
     steps.return();
     this.#sweep = undefined;
     queue.resumeUnready();
@@ -209,7 +214,7 @@ export class Sweeper {
     this.stuck = keys.stuck;
     this.#notes.report(keys.stuck.get("shared"));
     // Keys that cannot sleep may fill the limit alone. Sweeps then follow at a distance that keeps their cost in proportion.
-    const roomBytes = Math.max(limits.awakeBytes - keys.awakeBytes, keys.awakeBytes / 4);
+    const roomBytes = Math.max(this.#maxBytes - keys.awakeBytes, keys.awakeBytes / 4);
     this.#dueAtBytes = this.#beganAtBytes + roomBytes;
   }
 }
