@@ -220,7 +220,7 @@ export const errorCodes = {
   ),
   MK_KEY_REUSED: code("Use a new Idempotency-Key for a request with other arguments."),
   MK_KEYS_FULL: code(
-    "Try again later: keys are kept for 24 hours. --answers-quota allows more disk space for their answers; a larger heap holds more keys.",
+    "Try again later: keys are kept for 24 hours. --answers-quota allows more disk space for their answers. A larger heap holds more of the keys and sessions that cannot move to disk.",
     true,
   ),
   MK_CLIENT_UNREACHABLE: code("Check that the node is running and listens on this address.", true, false),

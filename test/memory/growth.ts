@@ -54,7 +54,6 @@ export const growths: readonly Growth[] = [
     args: () => [],
     key: (i) => ({ "idempotency-key": `${i} ${"k".repeat(30)}` }),
     most: 100_000,
-    codes: ["MK_KEYS_FULL"],
   },
   {
     name: "sessions of clients that ask once",

@@ -13,7 +13,7 @@ import type { KernelLimits, KernelOptions, MemoryVerdict } from "../contract/ker
 const keyBytes = 512;
 const sessionBytes = 256;
 /** A node that has sorted files anyway moves this many keys at a time, which keeps its snapshots and restarts short. */
-const usualMoveCount = 16_000;
+const usualMoveCount = 15_000;
 /** While the whole heap is short, this many keys are worth a move. */
 const minMoveCount = 1_000;
 /** After a move that has freed nothing, new keys are refused for this long without another try. */
