@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { touch } from "#maceken/heap/changes/barrier.js";
 import { app, type Deferred, type MaceKenError, type Messages, Rejection, Service } from "#maceken/index.js";
-import { countIdempotencyKeys } from "#maceken/turn/sorted/idempotency-counts.js";
+import { countIdempotencyKeys, IdempotencyShare } from "#maceken/turn/sorted/idempotency-counts.js";
 import { pathOf } from "../log/sorted-harness.ts";
 import { KernelOnFiles, type KernelSetting, shown } from "./kernel-on-files.ts";
 
@@ -259,6 +259,19 @@ describe("expiry", () => {
       const left = [answers!.memoryBytes, answers!.fileBytes, answers!.files.size, idempotency!.answerBytes];
       assert.deepEqual(left, [0, 0, 0, 0]);
     });
+});
+
+test("a part counts only the keys that it gets, and keeps only their files of long answers", () => {
+  const node = new KernelOnFiles(plainApp, { limits: { ...small, answerMemoryBytes: 500 } });
+  for (const at of range(10)) node.call("till.echo", ["x".repeat(1_000)], { key: `${at}` });
+  const { state, executor, queue } = node.kernel;
+  const sizes = (): number[] => [counts(node).onDisk, state.answers!.files.size];
+  const [keys, files] = sizes() as [number, number];
+  const share = new IdempotencyShare(state);
+  for (const [key, value] of executor.sorted.scan({ from: "ik 3", below: "j" })) share.add(key, value);
+  queue.addSystem({ kind: "system", what: "the node is divided", run: () => share.applyTo(state) });
+  node.call("till.add");
+  assert.deepEqual(sizes(), [keys - 3, files - 3]);
 });
 
 describe("erasure", () => {
