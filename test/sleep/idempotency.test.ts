@@ -58,8 +58,17 @@ class Till extends Service {
   }
 }
 
-class Shop extends Till {}
-class Order extends Till {}
+class Shop extends Till {
+  constructor(_shop: string) {
+    super();
+  }
+}
+
+class Order extends Till {
+  constructor(_shop: string, _id: string) {
+    super();
+  }
+}
 
 const hour = 3_600_000;
 const plainApp = app({ version: 1 }).service("till", () => new Till());
