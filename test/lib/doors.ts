@@ -162,6 +162,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "sleeping-timers",
     "sortable",
     "sorted-failures",
+    "sorted-store",
     "sorted-texts",
     "suspended-call",
     "timed-promises",
