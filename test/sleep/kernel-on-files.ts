@@ -31,6 +31,8 @@ export class KernelOnFiles {
   isDiskFull = false;
   /** A read that may defer does so until it has been prefetched. */
   isDiskSlow = false;
+  deferredScans = 0;
+  scannedEntries = 0;
   readonly #setting: KernelSetting;
   readonly #records: Uint8Array[] = [];
   readonly #answerFiles = new Map<number, Uint8Array>();
@@ -80,8 +82,21 @@ export class KernelOnFiles {
         if (mayDefer && this.isDiskSlow && !this.#prefetched.has(key)) throw new NotCached();
         return this.#files.get(files, key, false);
       },
-      scan: (files, range) => this.#files.scan(files, range, false),
+      scan: (files, range, mayDefer) => this.#scan(files, range, mayDefer),
     };
+  }
+
+  *#scan(...[files, range, mayDefer]: Parameters<SortedReader["scan"]>): ReturnType<SortedReader["scan"]> {
+    const isInRange = (read: SortedRead): boolean =>
+      typeof read === "object" && read.from === range.from && read.below === range.below;
+    if (mayDefer && this.isDiskSlow && ![...this.#prefetched].some(isInRange)) {
+      this.deferredScans++;
+      throw new NotCached();
+    }
+    for (const entry of this.#files.scan(files, range, false)) {
+      this.scannedEntries++;
+      yield entry;
+    }
   }
 
   get #time(): { monotonicMs: number; wallMs: number } {

@@ -57,7 +57,7 @@ export class RebuildBatch {
     for (const name of this.#lists.names.withPrefix(this.#list.kind, prefix, after, damaged)) {
       turn.ports.rebuilds?.({ list: this.#list.id, name });
       const isErased = this.#lists.isBeingErased(turn.state, name);
-      const sleeper = isErased || turn.state.keyed!.has(name) ? undefined : this.#lists.sleepers.find(name);
+      const sleeper = isErased || turn.state.keyed!.has(name) ? undefined : this.#find(name);
       const awaitsUpgrade = sleeper !== undefined && this.#lists.awaitsUpgrade(turn.state, sleeper);
       // Upgrades run in turns of their own, before the next batch. That batch begins with the first of these keys.
       if (awaitsUpgrade && turn.keys!.upgradeLater(turn, name)) awaitsUpgrades = true;
@@ -75,6 +75,19 @@ export class RebuildBatch {
       if (cost >= batchCost || imageBytes >= maxImageBytes) return done;
     }
     return awaitsUpgrades ? done : undefined;
+  }
+
+  /** A lookup reads other blocks than a scan. A key that it cannot read is in neither table, so nothing is written for it. */
+  #find(name: string): Sleeper | undefined {
+    try {
+      const sleeper = this.#lists.sleepers.find(name);
+      if (sleeper !== undefined) this.#rowsOf(sleeper);
+      return sleeper;
+    } catch (error) {
+      if (!(error instanceof MaceKenError) || error.code !== "MK_LOG_DAMAGED") throw error;
+      this.#damage ??= error;
+      return undefined;
+    }
   }
 
   #rebuildAwake(name: string): StoredRows | undefined {
