@@ -50,7 +50,9 @@ class Shop {
   /** `command` may have two words. */
   async text(command: string, ...args: string[]): Promise<string> {
     const place = command === "find" ? ["--nodes", "nodes.txt"] : this.place;
-    const { code, stdout, stderr } = await folder.ask(...command.split(" "), ...place, ...args);
+    const all = [...command.split(" "), ...place, ...args];
+    // A query switches the write barrier off for its process.
+    const { code, stdout, stderr } = await (/cancel|retry/.test(command) ? folder.start(all).ended : folder.ask(...all));
     assert.equal(code, 0, `${command}: ${stdout}${stderr}`);
     return stdout;
   }
@@ -174,7 +176,7 @@ for (const [where, parts] of [
     assert.match(await shop.text("calls ls", calls[0]!), /^\S+ {2}(orders\/3\.wait|a call that nobody awaits)/);
     await shop.text("calls cancel", calls[0]!);
     await shop.text("dead retry", letters[0]!.trim());
-    assert.equal((await shop.json("dead ls")).length, 1, await shop.text("dead ls"));
+    assert.equal((await shop.json("dead ls")).length, 1);
     await shop.up(true);
     await shop.text("calls cancel", ...calls.slice(1));
     await shop.text("dead retry", letters[1]!.trim());
