@@ -116,7 +116,7 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
   /**
    * Adds figures of your own to `/metrics`, read from the state whenever somebody asks. A name that ends in `_total` is a counter. An object gives one
    * figure for each of its keys, with the label `kind`. Throws MK_APP_INVALID if a name is invalid.
-   * The functions run between two turns, so they should be quick, and they cannot change anything.
+   * The functions run between two turns, so they should be quick, and they cannot change anything. They see only the keys that are awake.
    * @example
    * app({ version: 1 })
    *   .service("bank", () => new Bank())

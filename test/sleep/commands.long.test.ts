@@ -209,6 +209,12 @@ test("listings and queries go through more keys than the heap of the command hol
   await shop.untilAsleep(count);
   const timers = await shop.text("timers ls");
   assert.equal(new Set(timers.split("\n").slice(1, -1)).size, 2_100);
+  const { executed } = await shop.json("status");
+  await shop.text("compact");
+  const at = ["--at", String(executed)];
+  const gone = await folder.ask("query", "large", "services.keys()", ...at);
+  assert.match(gone.stderr, /^MK_USAGE: the log no longer has the sleeping keys of turn/);
+  assert.equal(await shop.json("query", "gate.held.length", ...at), 0);
   await shop.text("snapshot");
   await shop.down();
   assert.equal(await shop.text("timers ls"), timers);

@@ -8,6 +8,8 @@ export class Order extends Service {
     place: { creates: true },
     busy: true,
     wait: true,
+    ask: true,
+    askLater: true,
     remind: true,
     breakTimer: true,
     repair: true,
@@ -17,7 +19,7 @@ export class Order extends Service {
     read: { readOnly: true },
   };
   static readonly lists = {
-    byRank: list((order: Order) => ({ group: ["all"], order: order.rank, row: order.title })),
+    byRank: list((order: Order) => ({ group: ["all"], order: order.rank, row: order.title.slice(0, 100) })),
   };
   readonly id: string;
   title = "";
@@ -54,6 +56,13 @@ export class Order extends Service {
     } catch {
       this.events.push(`cancelled ${label}`);
     }
+  }
+  askLater() {
+    void ref(Order, this.id).ask();
+  }
+  async ask() {
+    await ref<Gate>("shop/gate").hold();
+    this.events.push("answered");
   }
   private async loop() {
     try {

@@ -10,7 +10,8 @@ import { after, before, test } from "node:test";
 import { Spool } from "#maceken/cli/operate/spool.js";
 import { startNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { sleepTroubles } from "#maceken/node/operators/attention.js";
+import type { KeyIndexes } from "#maceken/turn/keys/key-indexes.js";
+import { attentionOf, sleepTroubles } from "#maceken/node/operators/attention.js";
 import { findAsleep } from "#maceken/node/operators/find-stored.js";
 import { Hits } from "#maceken/observe/state/hits.js";
 import { call } from "../cli/harness.ts";
@@ -109,7 +110,7 @@ test("a search of sleeping keys goes on where it has stopped", () => {
   ]);
 });
 
-test("a live query keeps no key awake, and gets an event only when its answer changes", async () => {
+test("a live query on a sleeping key gets an event only when its answer changes", async () => {
   const stop = new AbortController();
   const response = await fetch(`${urlOf("http")}/orders/5/read`, {
     headers: { accept: "text/event-stream" },
@@ -139,6 +140,24 @@ test("keys that share an object are reported with its path, and so is a disk wit
   assert.deepEqual([stuck!.level, disk!.what], ["warn", "The disk has no room for a merge"]);
 });
 
+test("a live query does not count as a use of an awake key, which could otherwise never sleep", async (t) => {
+  const use = t.mock.method((kernel().executor.keyIndexes as KeyIndexes).recent, "use");
+  const response = await fetch(`${urlOf("http")}/orders/5/read`, { headers: { accept: "text/event-stream" } });
+  for await (const text of response.body!.pipeThrough(new TextDecoderStream())) if (text.includes("washer")) break;
+  assert.equal(use.mock.callCount(), 0);
+  await post("/orders/5/read");
+  assert.equal(use.mock.callCount(), 1);
+});
+
+test("a call that has long waited for a reply needs attention although its key sleeps", async () => {
+  await post("/orders/4/askLater");
+  await until("the key waits and sleeps", () => kernel().executor.sleepers.count("calls") === 2);
+  const watched = { kernel: kernel(), effects: nodeInternals(node).effects, watch: nodeInternals(node).watch };
+  const others = { refuses: () => undefined, figures: () => ({}), directory: undefined };
+  const found = await attentionOf({ ...watched, ...others }, Date.now() + 60_000);
+  assert.match(found.find(({ what }) => what === "orders.--4.ask waits")!.why, /^for reply of shop\/gate\.hold/);
+});
+
 test("damage fails the commands that need the key, and is reported", async () => {
   await node.stop();
   for (const name of readdirSync(data).filter((each) => each.startsWith("sorted-")))
@@ -146,7 +165,7 @@ test("damage fails the commands that need the key, and is reported", async () =>
   node = await start();
   assert.equal((await ask({ command: "inspect", path: "orders/2" })).code, "MK_LOG_DAMAGED");
   assert.equal((await ask({ command: "timers ls" })).code, "MK_LOG_DAMAGED");
-  assert.equal((await ask({ command: "inspect", path: "gate.held", depth: 1 })).view.size, 1);
+  assert.equal((await ask({ command: "inspect", path: "gate.held", depth: 1 })).view.size, 2);
   assert.ok((await metric('sorted_failures_total{work="read"}')) >= 2);
   const { attention } = await ask({ command: "overview" });
   assert.ok(attention.some(({ what }: { what: string }) => what === "Sorted files could not be read"));

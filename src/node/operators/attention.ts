@@ -5,7 +5,7 @@
  */
 import { statfsSync } from "node:fs";
 import { pending } from "../../async/durable-promise.ts";
-import { firstLine } from "../../base/error.ts";
+import { firstLine, MaceKenError } from "../../base/error.ts";
 import { span } from "../../base/span.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { ArchiveProgress } from "../../log/disk/kept-for-archive.ts";
@@ -22,8 +22,9 @@ import { formatStuck } from "../../observe/format/sleep-lines.ts";
 import { hasSleepFigures, sleepFigures } from "../../observe/state/sleep-figures.ts";
 import { absentServiceOf } from "../../turn/keys/sleeper-operations.ts";
 import type { SortedWork } from "../../turn/sorted/sorted-failures.ts";
-import type { DeadLetter } from "../../turn/state/node-state.ts";
+import type { DeadLetter, NodeState } from "../../turn/state/node-state.ts";
 import { canRetryLetter } from "./dead-letters.ts";
+import { copyOfSleeper, firstSleepers, longestWaiters } from "../../observe/state/sleeper-copies.ts";
 
 export interface Watched {
   readonly kernel: KernelView;
@@ -42,6 +43,7 @@ const slowForMs = 10 * 60_000;
 /** A call that has waited this long for an answer is reported as stuck. */
 const stuckAfterMs = 30_000;
 const maxCalls = 20_000;
+const maxSleepingCalls = 20;
 const maxArchiveLagMs = 60_000;
 /** The disk is reported as slow when more turns than this wait for it. */
 const maxUnsyncedTurns = 1_000;
@@ -317,20 +319,34 @@ function slowHandlers(slowTurns: readonly SlowTurn[], nowMs: number): Attention[
     }));
 }
 
+/** Each call with the state that has it. Of the sleeping keys, only those that have waited longest for a reply are read. */
+function* suspendedCalls(kernel: KernelView): Iterable<readonly [SuspendedCall, NodeState]> {
+  let sleeping: NodeState[] = [];
+  try {
+    const waiters = firstSleepers(longestWaiters(kernel, maxSleepingCalls), 5 * maxSleepingCalls);
+    sleeping = Array.from(waiters, (sleeper) => copyOfSleeper(kernel, sleeper).state);
+  } catch (error) {
+    // A failed read is reported by itself.
+    if (!(error instanceof MaceKenError)) throw error;
+  }
+  for (const state of [...sleeping, kernel.state]) for (const call of state.suspended ?? []) yield [call, state];
+}
+
 /** Calls of one handler are usually stuck for one reason, so the oldest stands for them. */
-async function stuckCalls({ state, options: { name, part } }: KernelView, nowMs: number): Promise<Attention[]> {
-  const byHandler = new Map<string, { oldest: SuspendedCall; count: number }>();
+async function stuckCalls(kernel: KernelView, nowMs: number): Promise<Attention[]> {
+  const { name, part } = kernel.options;
+  const byHandler = new Map<string, { oldest: SuspendedCall; state: NodeState; count: number }>();
   let seen = 0;
-  await inSlices(state.suspended ?? [], (call) => {
+  await inSlices(suspendedCalls(kernel), ([call, state]) => {
     if (call.since > nowMs - stuckAfterMs) return true;
     seen++;
     if (seen > maxCalls) return false;
     if (!waitsForOthers(call, state)) return true;
     const known = byHandler.get(call.what);
-    if (known === undefined) byHandler.set(call.what, { oldest: call, count: 1 });
+    if (known === undefined) byHandler.set(call.what, { oldest: call, state, count: 1 });
     else {
       known.count++;
-      if (call.since < known.oldest.since) known.oldest = call;
+      if (call.since < known.oldest.since) Object.assign(known, { oldest: call, state });
     }
     return true;
   });
@@ -338,7 +354,7 @@ async function stuckCalls({ state, options: { name, part } }: KernelView, nowMs:
   const stuck = all
     .slice(0, maxOfKind)
     .filter(({ oldest }) => oldest.promise.state === pending)
-    .map(({ oldest, count }): Attention => {
+    .map(({ oldest, state, count }): Attention => {
       const { what, waitsFor, functions } = suspendedCallReport({ promise: oldest.promise, call: oldest }, state);
       const { function: title, file, line } = functions.at(-1) ?? { function: "", file: "", line: 0 };
       const location = file === "" ? title : `${title}, ${file.slice(file.lastIndexOf("/") + 1)}:${line}`;

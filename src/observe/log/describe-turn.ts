@@ -207,7 +207,7 @@ class SystemDescriber {
   /** The table of erasures before and after the turn, because the last turn of an erasure removes it from the state. */
   readonly #erasing: readonly (object | undefined)[];
 
-  /** The keys that wake in this turn. Their timers, calls and rows only move into the heap. */
+  /** The keys that wake in this turn. Their timers, calls, rows and idempotency keys only move into the heap. */
   readonly #woken: ReadonlySet<string>;
   readonly #takenKeys: ReadonlySet<string>;
 
@@ -242,9 +242,11 @@ class SystemDescriber {
     if (object === state.suspended || object === state.holds) return this.#callsEnded(entries);
     // The outline describes the code, so its changes are not changes of the data.
     if (object === state.outline) return true;
-    const { sorted, sleep } = state;
+    const { sorted, sleep, idempotency } = state;
+    if (idempotency && [idempotency, idempotency.answerFiles, ...idempotency.periods].includes(object as never))
+      return true;
     if (sorted !== undefined && [sorted, sorted.deleted, sleep, sleep?.counts].includes(object as never)) return true;
-    if (this.#woken.size > 0 && (object === state.timers || object === state.calls)) return true;
+    if (this.#woken.size > 0 && [state.timers, state.calls, state.keys].includes(object as never)) return true;
     if (this.#keyTables(object, entries, before)) return true;
     // These objects only count dead letters and stored answers, which are described themselves.
     const { answers, refused } = state;

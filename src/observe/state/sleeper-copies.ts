@@ -2,7 +2,7 @@
 import { watchGroup } from "../../heap/loading/group-reader.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { workTablesOf } from "../../turn/keys/sleeper-work.ts";
-import { allSleepers, type Sleeper, sleeperKey } from "../../turn/sorted/sleeper-format.ts";
+import { allCalls, allSleepers, decodeTexts, type Sleeper, sleeperKey } from "../../turn/sorted/sleeper-format.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { noteKeyed } from "../../turn/state/service-table.ts";
 
@@ -75,6 +75,20 @@ export function* firstSleepers(sleepers: Iterable<Sleeper>, maxKeys: number): Ge
     yield sleeper;
     remaining -= 1 + Math.floor(sleeper.image.length / bytesPerKey);
     if (remaining <= 0) return;
+  }
+}
+
+/** The sleeping keys that wait for the outcomes of the oldest `maxCalls` calls. */
+export function* longestWaiters(source: SleeperSource, maxCalls: number): Generator<Sleeper, void> {
+  if (source.state.sleep === undefined) return;
+  const names: string[] = [];
+  for (const [, bytes] of source.executor.sleepers.store.scan(allCalls)) {
+    names.push(decodeTexts(bytes)[0]!);
+    if (names.length === maxCalls) break;
+  }
+  for (const name of new Set(names)) {
+    const sleeper = sleeperNamed(source, name);
+    if (sleeper !== undefined) yield sleeper;
   }
 }
 
