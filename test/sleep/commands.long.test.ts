@@ -4,7 +4,9 @@
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
+import { callControl } from "#maceken/node/operators/control-socket.js";
 import { call, Folder, type Started } from "../cli/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
@@ -52,7 +54,9 @@ class Shop {
     const place = command === "find" ? ["--nodes", "nodes.txt"] : this.place;
     const all = [...command.split(" "), ...place, ...args];
     // A query switches the write barrier off for its process.
-    const { code, stdout, stderr } = await (/cancel|retry/.test(command) ? folder.start(all).ended : folder.ask(...all));
+    const { code, stdout, stderr } = await (/cancel|retry/.test(command)
+      ? folder.start(all).ended
+      : folder.ask(...all));
     assert.equal(code, 0, `${command}: ${stdout}${stderr}`);
     return stdout;
   }
@@ -215,7 +219,9 @@ test("listings and queries go through more keys than the heap of the command hol
   const gone = await folder.ask("query", "large", "services.keys()", ...at);
   assert.match(gone.stderr, /^MK_USAGE: the log no longer has the sleeping keys of turn/);
   assert.equal(await shop.json("query", "gate.held.length", ...at), 0);
-  await shop.text("snapshot");
+  // The command replays the log since the last snapshot, which may have had all keys in it.
+  const snapshot = (): Promise<any> => callControl(join(folder.path, "large"), { command: "snapshot" });
+  await until("a snapshot is taken", async () => (await snapshot()).done);
   await shop.down();
   assert.equal(await shop.text("timers ls"), timers);
   const expression =

@@ -17,6 +17,7 @@ import { Hits } from "#maceken/observe/state/hits.js";
 import { call } from "../cli/harness.ts";
 import { until } from "../lib/until.ts";
 import shop from "./operated-app.ts";
+import { FailingHandlers } from "#maceken/node/watching/turn-stopwatch.js";
 
 process.env["NODE_ENV"] = "development";
 const data = mkdtempSync(join(tmpdir(), "maceken-sleep-"));
@@ -152,7 +153,11 @@ test("a live query does not count as a use of an awake key, which could otherwis
 test("a call that has long waited for a reply needs attention although its key sleeps", async () => {
   await post("/orders/4/askLater");
   await until("the key waits and sleeps", () => kernel().executor.sleepers.count("calls") === 2);
-  const watched = { kernel: kernel(), effects: nodeInternals(node).effects, watch: nodeInternals(node).watch };
+  const watched = {
+    kernel: kernel(),
+    effects: nodeInternals(node).effects,
+    watch: { lately: [], failing: new FailingHandlers() },
+  };
   const others = { refuses: () => undefined, figures: () => ({}), directory: undefined };
   const found = await attentionOf({ ...watched, ...others }, Date.now() + 60_000);
   assert.match(found.find(({ what }) => what === "orders.--4.ask waits")!.why, /^for reply of shop\/gate\.hold/);
