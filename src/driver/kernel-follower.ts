@@ -118,9 +118,11 @@ export class KernelFollower {
   }
 }
 
-/** Does a dry run of the first turn, on a kernel that is not used afterwards. Returns how long it took, in ms. */
+/** Does a dry run of the first turn, and of some sleeping keys, on a kernel that is not used afterwards. Returns how long the turn took, in ms. */
 export function rehearse(follower: KernelFollower, time: TimeOfStep, nowMs: () => number): number {
   const beganMs = nowMs();
   follower.loader.finish(time);
-  return nowMs() - beganMs;
+  const tookMs = nowMs() - beganMs;
+  follower.loader.sleeperTrials?.requireSampleWakes();
+  return tookMs;
 }

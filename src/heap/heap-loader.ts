@@ -203,7 +203,7 @@ export class HeapLoader {
     assert(root !== undefined, "a recovered heap has a root");
     this.#decodeAll(root);
     const last = options.lastCode?.(root);
-    const outdated = new OutdatedObjects(this.#heap.shapes, last?.constructed);
+    const outdated = new OutdatedObjects(this.#heap.shapes, { constructed: last?.constructed });
     this.risks = last && new FieldRisks(this.#heap.shapes.all, last, (shape) => outdated.changeOf(shape));
     this.risks?.collect(loaded);
     for (const index of loaded.changed) this.#prepareAt(index);

@@ -295,6 +295,20 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     this.constants.commit();
   }
 
+  /** Throws what `commit` would throw. The turn stays open, and must be undone. */
+  tryCommit(): void {
+    const writer = new Writer();
+    const shapesBefore = this.shapes.size;
+    try {
+      this.#patch.copiesErrors = false;
+      while (!this.#writePatch(writer)) this.#takeBack(writer, 0, shapesBefore);
+    } catch (error) {
+      throw error instanceof Refused ? this.#describe(error) : error;
+    } finally {
+      this.#takeBack(writer, 0, shapesBefore);
+    }
+  }
+
   /** Returns false if the patch must be written again. Errors get copies only in a patch that is refused without them. */
   #writePatch(writer: Writer): boolean {
     const patch = this.#patch;

@@ -7,21 +7,29 @@ import { Reader } from "../codec/reader.ts";
 import type { Channel } from "../protocol/channel.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import { HeapLoader } from "../heap/heap-loader.ts";
+import type { LastCode } from "../heap/loading/field-risks.ts";
+import type { ClassChange } from "../heap/loading/outdated-objects.ts";
+import type { TurnClock } from "../turn/running/turn-ports.ts";
+import { countDueKeys } from "../turn/sorted/code-tags.ts";
 import type { LoaderWatch } from "../heap/loading/loader-watch.ts";
 import { type NodeState, ReplyState } from "../turn/state/node-state.ts";
-import { applyFates, formatCallFrame, formatFrameMove } from "../turn/failures/outdated-frames.ts";
-import { findOutdatedArguments } from "../turn/failures/outdated-arguments.ts";
+import { applyFates } from "../turn/failures/outdated-frames.ts";
+import { type ArgumentProblem, findOutdatedArguments, problemOfCall } from "../turn/failures/outdated-arguments.ts";
 import { liveRoots } from "../turn/keys/live-roots.ts";
 import { hasSameOutline, LastOutline, noteOutline } from "../turn/state/code-outline.ts";
 import { callOf } from "../turn/state/payload.ts";
-import { checkApp, countEqual, requireSamePart, requireCompatibleVersion } from "./start/check-app.ts";
+import { checkApp, describeFit, requireSamePart, requireCompatibleVersion } from "./start/check-app.ts";
 import type { Kernel } from "./kernel.ts";
 import { coreOf, type KernelCore } from "./kernel-core.ts";
 import type { KernelEffect, Note } from "./contract/kernel-effect.ts";
 import type { TimeOfStep } from "./contract/kernel-input.ts";
-import { judgeHarm } from "./start/upgrade-harm.ts";
+import { SleeperPlan } from "./start/sleeper-plan.ts";
+import { SleeperTrials } from "./start/sleeper-trials.ts";
+import { SleepingCode } from "./start/sleeping-code.ts";
+import { distinct, judgeHarm } from "./start/upgrade-harm.ts";
 import {
   changedConstantNotes,
+  passNotes,
   upgradeNotes,
   type UpgradeFacts,
   type UpgradeWarning,
@@ -37,7 +45,7 @@ import {
   RecordNames,
 } from "./records/record.ts";
 
-export type { RecordHead, UpgradeFacts, UpgradeWarning };
+export type { RecordHead, SleeperPlan, SleeperTrials, UpgradeFacts, UpgradeWarning };
 
 /** Observes the turns of the log while they are loaded, for tools that describe them to people. */
 export interface LogWatch extends LoaderWatch {
@@ -93,6 +101,10 @@ export class KernelLoader {
   upgrade: UpgradeFacts | undefined;
   /** The notes among the effects of `finish` that report `upgrade.warnings`. */
   warningNotes: readonly Note[] = [];
+  /** What the new code means for the sleeping keys. Set together with `upgrade`. */
+  sleeperPlan: SleeperPlan | undefined;
+  /** Tries the upgrade of sleeping keys. Set by a `finish` that succeeds, if any key sleeps. */
+  sleeperTrials: SleeperTrials | undefined;
   readonly #kernel: KernelCore;
   readonly #heap: HeapLoader;
   #watch: LogWatch | undefined;
@@ -278,6 +290,11 @@ export class KernelLoader {
     const kernel = this.#kernel;
     const { app } = kernel.options;
     const outline = new LastOutline(this.state);
+    const last: LastCode = {
+      // On the way back, the older program's constructors say nothing about what the newer one has stored.
+      constructed: this.state.version > app.version ? undefined : this.state.constructed,
+      kindOf: (className, field) => outline.kind(className, field),
+    };
     const waiting: ReplyState[] = [];
     const outdated = this.#heap.finish((reply) => waiting.push(reply as ReplyState), {
       type: ReplyState,
@@ -286,19 +303,20 @@ export class KernelLoader {
       skipsDroppedVolatiles: app.hasKeys,
       onProgress: () => kernel.options.memory?.loading(),
       onComplete: () => kernel.options.memory?.loaded(),
-      lastCode: () => ({
-        // On the way back, the older program's constructors say nothing about what the newer one has stored.
-        constructed: this.state.version > app.version ? undefined : this.state.constructed,
-        kindOf: (className, field) => outline.kind(className, field),
-      }),
+      lastCode: () => last,
     });
     const risks = this.#heap.risks!;
-    for (const note of changedConstantNotes(this.#heap.changedConstants)) kernel.note(note);
+    const asleep = new SleepingCode(kernel.state, kernel.executor.sleepers);
+    const sleepers = new SleeperPlan(kernel.state, asleep, app.version, last);
+    this.sleeperPlan = sleepers;
+    const constants = [...this.#heap.changedConstants, ...sleepers.changedConstants];
+    for (const note of changedConstantNotes(constants)) kernel.note(note);
     const changes = outdated.changes();
     this.upgrade = {
       fromVersion: kernel.state.version,
       services: [...kernel.state.services.keys()],
       changes,
+      changesAsleep: sleepers.changes,
       lost: [],
       resumed: [],
       moved: [],
@@ -307,20 +325,10 @@ export class KernelLoader {
     };
     this.#onState?.(kernel.state);
     requireSamePart(this.state, kernel.options.name, kernel.options.part);
-    const { lost, resumed, fates, stuck } = checkApp(
-      { state: kernel.state, missing: this.#heap.classes.missing, changes },
-      kernel.options.app,
-      kernel.options.takesBack === true,
-    );
-    this.upgrade = {
-      ...this.upgrade,
-      lost: lost.map(({ what }) => what),
-      resumed: resumed.map(({ frame, method }) => `${formatCallFrame(frame)}, goes on in ${method}`),
-      stuck: countEqual(stuck),
-      moved: countEqual(
-        [...fates].flatMap(([frame, fate]) => ("move" in fate ? [formatFrameMove(frame, fate.move)] : [])),
-      ),
-    };
+    const data = { state: kernel.state, missing: this.#heap.classes.missing, changes, sleepers };
+    const fit = checkApp(data, app, kernel.options.takesBack === true);
+    const { lost, resumed, fates } = fit;
+    this.upgrade = { ...this.upgrade, ...describeFit(fit) };
     for (const note of upgradeNotes(this.upgrade, kernel.options.app)) kernel.note(note);
     const { size: letters } = kernel.state.dead;
     if (letters > 0)
@@ -330,14 +338,22 @@ export class KernelLoader {
       });
     this.#noteReplies(waiting);
     if (kernel.options.tracer !== undefined) restoreTraces(kernel);
-    const work = hasSameOutline(kernel.state, app) ? [] : findOutdatedArguments(kernel.state, app, outline);
-    return kernel.resume(
+    const isSameOutline = hasSameOutline(kernel.state, app);
+    const work = isSameOutline ? [] : findOutdatedArguments(kernel.state, app, outline, asleep.services);
+    const problems = new Map<string, ArgumentProblem>();
+    for (const call of isSameOutline ? [] : asleep.calls) {
+      const problem = problemOfCall(call, app, outline);
+      if (problem !== undefined) problems.set(call.tag, problem);
+    }
+    const mayHaveChanged = sleepers.isNew || (!isSameOutline && kernel.state.outline !== undefined);
+    const effects = kernel.resume(
       time,
       { now: this.#now, skew: this.#skew },
       {
         lost,
         resumed,
-        unset: new Map(changes.flatMap(({ name, unset }) => (unset.length === 0 ? [] : [[name, unset]]))),
+        unset: unsetFields([...changes, ...sleepers.changes]),
+        sleepingServices: [...asleep.services.values()].flat(),
         left: risks.left,
         checkHarm: () => {
           const warnings = judgeHarm(kernel.state, risks.find(), work);
@@ -347,6 +363,7 @@ export class KernelLoader {
           if (kernel.options.keepsOutline !== false) noteOutline(kernel.state, app);
         },
         bringUpToDate() {
+          sleepers.store();
           applyFates(fates);
           outdated.bringUpToDate();
           risks.watch();
@@ -360,6 +377,25 @@ export class KernelLoader {
         },
       },
     );
+    if (asleep.services.size === 0) return effects;
+    const { executor } = kernel;
+    const clock = (): TurnClock => ({ now: kernel.clock.now, turnNumber: kernel.executed + 1, lastId: kernel.lastId });
+    const trials = new SleeperTrials(sleepers, { executor, last, problems, setFields: risks.setFields, clock });
+    if (mayHaveChanged) trials.tryExamples();
+    const notes = this.#judgeSleepers(trials);
+    return [...effects, ...notes.map((note) => ({ kind: "note", note }) as const)];
+  }
+
+  /** Returns the notes about sleeping keys. The first turn has run, but its record is dropped if this throws. */
+  #judgeSleepers(trials: SleeperTrials): Note[] {
+    trials.requireNoHarm();
+    const known = this.upgrade!.warnings;
+    const warnings = distinct([...known, ...trials.warnings()]);
+    const notes = warnings.slice(known.length).map(warningNote);
+    this.upgrade = { ...this.upgrade!, warnings };
+    this.warningNotes = [...this.warningNotes, ...notes];
+    this.sleeperTrials = trials;
+    return [...notes, ...passNotes(countDueKeys(this.#kernel.state))];
   }
 
   /**
@@ -391,6 +427,13 @@ export class KernelLoader {
   get recorded(): { readonly now: number; readonly skew: number } {
     return { now: this.#now, skew: this.#skew };
   }
+}
+
+function unsetFields(changes: readonly ClassChange[]): Map<string, readonly string[]> {
+  const fields = new Map<string, readonly string[]>();
+  for (const { name, unset } of changes)
+    if (unset.length > 0) fields.set(name, [...(fields.get(name) ?? []), ...unset]);
+  return fields;
 }
 
 /** Gives each message in an outbox the trace of the call that sent it, if that call still waits for an answer. */

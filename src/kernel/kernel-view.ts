@@ -75,7 +75,8 @@ export interface KernelView {
   readonly sleep: SleepView | undefined;
 }
 
-export interface SleepersView extends Pick<Sleepers, "count" | "find" | "callsTo" | "names" | "all" | "load"> {
+export interface SleepersView
+  extends Pick<Sleepers, "count" | "find" | "callsTo" | "names" | "all" | "load" | "findOutdated"> {
   readonly store: Pick<SortedStore, "isAvailable" | "get" | "scan"> & {
     readonly failures: Pick<SortedFailures, "counts" | "last">;
   };

@@ -62,6 +62,8 @@ export interface RestartWork {
   readonly unset: ConstructedFields;
   /** The fields that stored objects keep although their class has lost them, by class. */
   readonly left?: ConstructedFields;
+  /** An object of each class that the services of sleeping keys have. */
+  readonly sleepingServices?: readonly object[];
   /** Runs last, when the program has had its chance to repair the data. Throws if the new code would harm them. */
   checkHarm?(): void;
   /** If the node was restored from a backup: gives it a new incarnation. */
@@ -82,6 +84,7 @@ export function runRestart(
   const { state } = turn;
   const from = state.version;
   const types = new Set(Array.from(allServices(state), ([, service]) => classOfService(service)));
+  for (const service of work.sleepingServices ?? []) types.add(classOfService(service));
   for (const type of types) checkExclusive(type as unknown as ServiceClass, app.failure);
   if (keys !== undefined) beginKeys(turn, keys, false);
   if (keys !== undefined && work.lost.length + work.resumed.length > 0) rebuildAfterChanges(turn, keys, "calls");
@@ -134,6 +137,7 @@ function dropKeyTables(state: NodeState): void {
   delete written.kinds;
   delete written.lists;
   delete written.erasing;
+  delete written.sleep;
 }
 
 function callUpgraded(turn: ActiveTurn, keys: KeyedServices | undefined, from: number): void {

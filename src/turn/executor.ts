@@ -29,6 +29,7 @@ import {
   type DeadInput,
   describeInput,
   handlerOf,
+  requestOf,
   senderOf,
   traceOfInput,
   type TurnInput,
@@ -58,6 +59,12 @@ import { postponeFunctions } from "./returned-work.ts";
 import type { KeyIndexes } from "./keys/key-indexes.ts";
 import { isUpkeep } from "./keys/upkeep.ts";
 import { Sleepers } from "./sorted/sleepers.ts";
+import { AssertionFailure } from "../base/assert.ts";
+import type { StoredGroup } from "../heap/loading/group-reader.ts";
+import { describeUnwoken } from "./failures/unwoken-inputs.ts";
+import type { WakingWatch } from "./keys/waking.ts";
+import { describeFailure } from "./keys/woken-upgrade.ts";
+import { keyToWake } from "./running/upkeep-messages.ts";
 import { SortedStore } from "./sorted/sorted-store.ts";
 
 export type TurnResult =
@@ -86,6 +93,11 @@ export interface ParkOptions {
     /** The message was refused, and did not fail. */
     readonly refused?: RefusedShare;
   };
+}
+
+export interface WakingTrial extends WakingWatch {
+  /** Called before the turn is undone, unless it has failed or the key is being erased. */
+  done(group: StoredGroup, outputs: TurnOutputs): void;
 }
 
 export class TurnExecutor {
@@ -224,6 +236,8 @@ export class TurnExecutor {
     clock: TurnClock,
     options: { readonly mustRecord: boolean },
   ): TurnResult {
+    if (failed.kind === "failed" && this.#passTakes(input, failed.error))
+      return this.#try(input, writer, clock, options, undefined);
     let result = failed;
     // Some suspended calls failed. They end, the input is consumed all the same, and the other calls that it resumed
     // continue.
@@ -242,6 +256,13 @@ export class TurnExecutor {
     }
     if (result.kind === "failed") this.#reportFailure(input, result.error);
     return result.kind === "committed" && threw !== undefined ? { ...result, threw } : result;
+  }
+
+  /** A key that the pass of an upgrade cannot wake is only reported. The pass goes on at once. */
+  #passTakes(input: TurnInput, error: unknown): boolean {
+    const request = this.state.sleep?.pass === undefined ? undefined : requestOf(input, this.state);
+    const name = request?.method === "upgradeKey" ? keyToWake(request) : undefined;
+    return name !== undefined && this.#keyed!.indexes.pass.takeFailure(name, error);
   }
 
   /** Call it when the turn is undone, so that the tables still say whose input it was. */
@@ -338,6 +359,8 @@ export class TurnExecutor {
         turn.work.endLost();
         turn.work.run();
       }
+      const mayBeUnwoken = letter !== undefined && reply === undefined && this.state.sleep !== undefined;
+      const unwoken = mayBeUnwoken ? describeUnwoken(input, this.state, this.sleepers) : undefined;
       const kept =
         letter === undefined
           ? undefined
@@ -347,7 +370,8 @@ export class TurnExecutor {
       const timer = input.kind === "timer" ? this.state.timers.get(input.id) : undefined;
       const request = consume(turn, input, settledCall);
       if (letter?.endsTimer === true && input.kind === "timer") this.state.timers.delete(input.id);
-      if (letter !== undefined) this.#keepLetter(turn, kept!, letter, timer);
+      if (unwoken !== undefined) turn.addLetter(unwoken.input, letter!.error, letter!.attempts, unwoken.key);
+      else if (letter !== undefined) this.#keepLetter(turn, kept!, letter, timer);
       if (holds) postpone(turn, awaited === undefined ? request : callsAbove(awaited), outcome);
       else if (request !== undefined) {
         const told = letter !== undefined && isFinalCall(request.origin) ? settledOutcome(outcome) : outcome;
@@ -451,6 +475,33 @@ export class TurnExecutor {
   /** Inside a system turn: wakes a key, if it sleeps. */
   wake(name: string): void {
     this.#keyed!.wake(activeTurn("waking a key"), name);
+  }
+
+  /** Wakes a sleeping key in a turn that is undone. Returns why it cannot wake; undefined if it can. */
+  tryWaking(name: string, clock: TurnClock, trial: WakingTrial): MaceKenError | undefined {
+    const keyed = this.#keyed!;
+    const turn = this.#begin(this.state, { kind: "self" }, clock);
+    let group: StoredGroup | undefined;
+    const loaded = (stored: StoredGroup): void => {
+      group = stored;
+      trial.loaded(stored);
+    };
+    try {
+      keyed.watchWaking({ ...trial, loaded });
+      keyed.wake(turn, name);
+      turn.settleSends();
+      keyed.finish(turn);
+      if (keyed.owner) this.#heap.tryCommit();
+      if (group !== undefined) trial.done(group, turn.outputs);
+      return undefined;
+    } catch (error) {
+      if (error instanceof AssertionFailure) throw error;
+      return mustWait(error) ? undefined : describeFailure(name, error);
+    } finally {
+      this.#undo();
+      this.#end();
+      this.#ports.watch?.ends();
+    }
   }
 
   /** Whether messages of this method are kept until the node runs without --drain-calls. */

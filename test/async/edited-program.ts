@@ -6,7 +6,7 @@ import { findMove, type FrameMove } from "#maceken/async/moved-frames.js";
 import { childrenOfObject } from "#maceken/heap/heap.js";
 import { isFrameClass } from "#maceken/base/frame-class.js";
 import { classOfInstance, StandInRecord } from "#maceken/heap/classes/class-registry.js";
-import { isSuspended } from "#maceken/turn/failures/outdated-frames.js";
+import { isSuspended } from "#maceken/async/suspended-calls.js";
 import type { Random } from "../lib/random.ts";
 
 const statement = /^this\.log\((\d+), .*\);$/;

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { tryUpgrade } from "#maceken/cli/data/try-upgrade.js";
+import { tryUpgrade } from "#maceken/cli/upgrade/try-upgrade.js";
 import { startNode } from "#maceken/index.js";
 import { programVersion } from "../lib/program-version.ts";
 
@@ -40,7 +40,7 @@ test("an upgrade and the way back are told beforehand, with the values that the 
     },
   ];
   await run(euros);
-  const up = tryUpgrade(data, programVersion(cents) as never, false);
+  const up = tryUpgrade(data, programVersion(cents) as never, { takesBack: false });
   assert.deepEqual([up.error, up.changed, up.services.born], [null, changed, ["audit"]]);
   assert.deepEqual(up.changedObjects, [
     {
@@ -59,14 +59,15 @@ test("an upgrade and the way back are told beforehand, with the values that the 
   ]);
   await run(cents);
 
-  assert.equal(tryUpgrade(data, programVersion(euros) as never, false).error?.code, "MK_VERSION_LOWER");
-  const back = tryUpgrade(data, programVersion(euros) as never, true);
+  assert.equal(tryUpgrade(data, programVersion(euros) as never, { takesBack: false }).error?.code, "MK_VERSION_LOWER");
+  const back = tryUpgrade(data, programVersion(euros) as never, { takesBack: true });
   assert.deepEqual([back.error, back.changed, back.changedBefore], [null, [], changed]);
   assert.deepEqual(back.services, { born: [], removed: ["audit"], upgraded: [] });
   assert.deepEqual([back.waiting.timers.count, back.deadLetters], [1, ["timer audit.look (the service is removed)"]]);
   assert.deepEqual(await run(euros, { takeBack: true }), [500, 800], "older code cannot undo what the newer one did");
 
-  const again = (): number | undefined => tryUpgrade(data, programVersion(cents) as never, false).upgradedBefore;
+  const again = (): number | undefined =>
+    tryUpgrade(data, programVersion(cents) as never, { takesBack: false }).upgradedBefore;
   assert.deepEqual([up.upgradedBefore, back.upgradedBefore, again()], [undefined, undefined, 2]);
   await run(cents);
   assert.equal(again(), undefined);
@@ -82,7 +83,7 @@ test("of many changed objects all count, and a few are shown", async () => {
   const node = await startNode({ app: programVersion(program(1, "")), name: "hall", data: many, onNote() {} } as never);
   await node.stop();
   const raised = `upgraded() { for (const [key, seat] of this.seats) { seat.price++; this.seats.set(key, seat); } }`;
-  const { changedObjects } = tryUpgrade(many, programVersion(program(2, raised)) as never, false);
+  const { changedObjects } = tryUpgrade(many, programVersion(program(2, raised)) as never, { takesBack: false });
   assert.deepEqual(
     changedObjects!.map(({ class: name, objects, first }) => [name, objects, first.length]),
     [

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
-import { MessagesOfPeers } from "#maceken/cli/data/messages-of-peers.js";
+import { MessagesOfPeers } from "#maceken/cli/upgrade/messages-of-peers.js";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { TestWorld } from "../lib/test-world.ts";

@@ -55,11 +55,11 @@ async function tryOnCopy({ file, options, directory }: TrialOrder): Promise<numb
   whenParentEnds(() => process.exit());
   // The parent gets the signal too, and ends this process.
   void stopRequested();
-  const { tryUpgrade } = await import("../data/try-upgrade.ts");
+  const { tryUpgrade } = await import("../upgrade/try-upgrade.ts");
   const app = await loadApp(file);
   await loadRetired(app);
   const hasData = directory !== undefined && existsSync(directory) && readManifest(new NodeDisk(), directory)?.born;
-  const trial = hasData ? tryUpgrade(directory, app, options.takeBack === true) : undefined;
+  const trial = hasData ? tryUpgrade(directory, app, { takesBack: options.takeBack === true }) : undefined;
   if (trial?.error) throw trial.error;
   await sendToParent({ say: "tried", version: app.version, fromVersion: trial?.fromVersion });
   return exitCode.ok;

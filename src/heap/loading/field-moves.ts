@@ -81,6 +81,12 @@ function findMoves(shape: Shape, type: ClassRecord): FieldMoves {
   return { moved, deleted, blocked, error };
 }
 
+/** The name that `renamedFields` gives to a stored field, which may be the same one; null if the field is deleted. */
+export function todaysNameOf(type: ClassRecord, stored: string): string | null {
+  const name = lastName(type, stored);
+  return name === null || name === stored ? name : (findField(type, name)?.name ?? stored);
+}
+
 /** Follows a field that was renamed several times. */
 function lastName(type: ClassRecord, first: string | null): string | null {
   let name = first;

@@ -54,18 +54,25 @@ export class FieldRisks {
   readonly #checks = new Map<Shape, FieldCheck[]>();
   readonly #last: LastCode;
 
-  /** `shapes`: all that the log has defined. */
-  constructor(shapes: readonly Shape[], last: LastCode, changeOf: (shape: Shape) => ClassChange) {
+  /** After `find`: the new fields that the upgrade has set in some object, each as `CLASS FIELD`. */
+  readonly setFields: Set<string>;
+
+  /** `shapes`: those of the objects that will be collected. */
+  constructor(
+    shapes: readonly Shape[],
+    last: LastCode,
+    changeOf: (shape: Shape) => ClassChange,
+    setFields = new Set<string>(),
+  ) {
     this.#last = last;
+    this.setFields = setFields;
     for (const shape of shapes) {
-      const { record } = shape;
-      if (record === undefined || record instanceof StandInRecord || shape.constant !== undefined) continue;
-      // Call frames and encoded values have no fields that a programmer has named.
-      if (record.info?.notes !== undefined || record.info?.codec !== undefined) continue;
+      if (!hasNamedFields(shape)) continue;
+      const record = shape.record!;
       const gone = this.#goneFields(shape, record);
       const checks = [
-        ...this.#hidingChecks(shape, record),
-        ...(gone.length > 0 || !shape.isCurrent ? replacedChecks(record, gone, changeOf(shape)) : []),
+        ...hidingRisks(shape, last).map(whileStored),
+        ...(gone.length > 0 || !shape.isCurrent ? replacedChecks(record, gone, changeOf(shape), setFields) : []),
         ...blockedChecks(shape, record),
         ...this.#retypedChecks(shape, record),
       ];
@@ -76,10 +83,18 @@ export class FieldRisks {
   /** Call it while the objects still have the shapes with which they were stored. */
   collect(loaded: LoadedObjects): void {
     if (this.#checks.size === 0) return;
-    loaded.eachOf(this.#checks, (index, checks) => {
-      const object = loaded.objects.at(index);
-      for (const check of checks) if (check.concerns?.(object) !== false) check.objects.push(object);
-    });
+    loaded.eachOf(this.#checks, (index) => this.see(loaded.objects.at(index), loaded.shapes.at(index)));
+  }
+
+  /** The same as `collect`, for one object. */
+  see(object: object, shape: Shape): void {
+    for (const check of this.#checks.get(shape) ?? [])
+      if (check.concerns?.(object) !== false) check.objects.push(object);
+  }
+
+  /** False if no object of these shapes can have a risk. */
+  get hasChecks(): boolean {
+    return this.#checks.size > 0;
   }
 
   /** The objects that `collect` has found. */
@@ -108,18 +123,13 @@ export class FieldRisks {
     return found.filter(({ objects }) => objects.length > 0);
   }
 
-  /** Whether the code that ran last had this public field. */
-  #hadField(shape: Shape, name: string): boolean {
-    return isDeclaredIn(shape, name) || wasConstructed(this.#last.constructed, shape.storedName!, name);
-  }
-
   /** Returns the public fields that have gone since the last start, and adds to `left`. */
   #goneFields(shape: Shape, record: ClassRecord): string[] {
     const gone: string[] = [];
     const { moved, deleted, blocked } = movesOf(shape);
     const renamed = [...deleted, ...[...moved, ...blocked].map(({ from }) => from)];
     for (const name of propertiesOf(shape)) {
-      const hadField = this.#hadField(shape, name);
+      const hadField = wasField(shape, name, this.#last);
       if (!hadField && !isLeftSince(this.#last.constructed, shape.storedName!, name)) continue;
       if (name in record.type.prototype || record.volatiles.has(name) || findField(record, name) !== undefined)
         continue;
@@ -128,17 +138,6 @@ export class FieldRisks {
       if (hadField && !renamed.includes(name)) gone.push(name);
     }
     return gone;
-  }
-
-  #hidingChecks(shape: Shape, record: ClassRecord): FieldCheck[] {
-    return propertiesOf(shape).flatMap((field, index) => {
-      const member = hiddenMember(record, field);
-      if (member === undefined) return [];
-      const isNew = this.#hadField(shape, field) || isLeftSince(this.#last.constructed, shape.storedName!, field);
-      // A getter that keeps its result with `Object.defineProperty` hides itself on purpose.
-      if (!isNew && (shape.attributes[index] ?? "0") !== "0") return [];
-      return [whileStored({ className: record.name, kind: "hiding", field, member, isNew })];
-    });
   }
 
   #retypedChecks(shape: Shape, type: ClassRecord): FieldCheck[] {
@@ -154,6 +153,34 @@ export class FieldRisks {
       }
     return checks;
   }
+}
+
+/** Whether the code that ran last had this public field. */
+function wasField(shape: Shape, name: string, { constructed }: LastCode): boolean {
+  return isDeclaredIn(shape, name) || wasConstructed(constructed, shape.storedName!, name);
+}
+
+function hidingRisks(shape: Shape, last: LastCode): (FieldRisk & { readonly kind: "hiding" })[] {
+  const record = shape.record!;
+  return propertiesOf(shape).flatMap((field, index) => {
+    const member = hiddenMember(record, field);
+    if (member === undefined) return [];
+    const isNew = wasField(shape, field, last) || isLeftSince(last.constructed, shape.storedName!, field);
+    // A getter that keeps its result with `Object.defineProperty` hides itself on purpose.
+    if (!isNew && (shape.attributes[index] ?? "0") !== "0") return [];
+    return [{ className: record.name, kind: "hiding", field, member, isNew }];
+  });
+}
+
+/** The stored fields of the shape that hide a member, and did not in the code that ran last. */
+export function newlyHidingFields(shape: Shape, last: LastCode): string[] {
+  return hasNamedFields(shape) ? hidingRisks(shape, last).flatMap(({ field, isNew }) => (isNew ? [field] : [])) : [];
+}
+
+/** Call frames and encoded values have no fields that a programmer has named. */
+function hasNamedFields({ record, constant }: Shape): boolean {
+  if (record === undefined || record instanceof StandInRecord || constant !== undefined) return false;
+  return record.info?.notes === undefined && record.info?.codec === undefined;
 }
 
 function propertiesOf(shape: Shape): readonly string[] {
@@ -188,7 +215,12 @@ function blockedChecks(shape: Shape, { name: className }: ClassRecord): FieldChe
 }
 
 /** `left`: the public fields that are gone. */
-function replacedChecks(type: ClassRecord, left: readonly string[], change: ClassChange): FieldCheck[] {
+function replacedChecks(
+  type: ClassRecord,
+  left: readonly string[],
+  change: ClassChange,
+  setFields: Set<string>,
+): FieldCheck[] {
   let gone = [...left, ...change.dropped];
   const added: FieldSlot[] = [];
   for (const name of new Set([...change.added, ...change.unset])) {
@@ -199,7 +231,7 @@ function replacedChecks(type: ClassRecord, left: readonly string[], change: Clas
     if (gone.some((each) => words.has(each))) gone = gone.filter((each) => !words.has(each));
     else added.push(field);
   }
-  return gone.length > 0 && added.length > 0 ? [new ReplacedCheck(type.name, gone, added)] : [];
+  return gone.length > 0 && added.length > 0 ? [new ReplacedCheck(type.name, gone, added, setFields)] : [];
 }
 
 /**
@@ -211,10 +243,12 @@ class ReplacedCheck implements FieldCheck {
   readonly #className: string;
   readonly #gone: readonly string[];
   readonly #added: readonly FieldSlot[];
+  readonly #setFields: Set<string>;
   /** For each new field, what each object got from the initialiser. */
   #initial: readonly { readonly values: readonly unknown[]; readonly sizes: readonly number[] }[] = [];
 
-  constructor(className: string, gone: readonly string[], added: readonly FieldSlot[]) {
+  constructor(className: string, gone: readonly string[], added: readonly FieldSlot[], setFields: Set<string>) {
+    this.#setFields = setFields;
     this.#className = className;
     this.#gone = gone;
     this.#added = added;
@@ -229,6 +263,7 @@ class ReplacedCheck implements FieldCheck {
 
   find(): FoundRisk[] {
     const added = this.#added.filter((field, i) => !this.#wasSet(field, i)).map(({ name }) => name);
+    for (const { name } of this.#added) if (!added.includes(name)) this.#setFields.add(`${this.#className} ${name}`);
     const loses = (object: object, name: string): boolean =>
       name.startsWith("#") || (Object.hasOwn(object, name) && (object as Properties)[name] !== undefined);
     const gone = this.#gone.filter((name) => this.objects.some((object) => loses(object, name)));

@@ -4,7 +4,6 @@
  */
 import type { Reader } from "../../codec/reader.ts";
 import { isTracked, track } from "../changes/tracked-collections.ts";
-import type { ConstructedFields } from "../classes/constructed-fields.ts";
 import type { Content } from "../classes/encoded-values.ts";
 import { makeVolatiles } from "./make-volatiles.ts";
 import { noteUnusual } from "../classes/unusual-objects.ts";
@@ -14,8 +13,8 @@ import { restoreIntegrity } from "../objects/own-properties.ts";
 import type { Shape } from "../objects/shapes.ts";
 import { decodeLoaded, undecodable } from "./decode-loaded.ts";
 import { ImageReader, isProgramConstant } from "./image-reader.ts";
-import { OutdatedObjects } from "./outdated-objects.ts";
 import { forgetLast } from "../changes/barrier.ts";
+import { OutdatedObjects, type PastCode } from "./outdated-objects.ts";
 
 /** The objects of an image as they were stored, without the program's constants. */
 export interface StoredGroup {
@@ -31,6 +30,8 @@ export class GroupReader {
   readonly #heap: Heap;
   /** All images give the same IDs, which the reader takes for IDs that are used again. */
   #images: ImageReader;
+  /** What is known about the shapes of each past. `current`: those whose objects need no change. */
+  readonly #pasts = new WeakMap<PastCode, { readonly model: OutdatedObjects; readonly current: Set<Shape> }>();
 
   constructor(heap: Heap) {
     this.#heap = heap;
@@ -78,23 +79,23 @@ export class GroupReader {
   }
 
   /** The objects of the group whose classes have changed since it was stored. Undefined if there are none. */
-  findOutdated(
-    { objects, shapes }: StoredGroup,
-    constructed: ConstructedFields | undefined,
-  ): OutdatedObjects | undefined {
+  findOutdated({ objects, shapes }: StoredGroup, past: PastCode): OutdatedObjects | undefined {
+    let known = this.#pasts.get(past);
+    if (known === undefined) {
+      known = { model: new OutdatedObjects(this.#heap.shapes, past), current: new Set() };
+      this.#pasts.set(past, known);
+    }
+    const { model, current } = known;
     let outdated: OutdatedObjects | undefined;
     for (let i = 0; i < objects.length; i++) {
       const shape = shapes[i]!;
-      if (shape.record === undefined || this.#current.has(shape)) continue;
-      outdated ??= new OutdatedObjects(this.#heap.shapes, constructed);
-      if (shape.isCurrent && !outdated.concerns(shape)) this.#current.add(shape);
+      if (shape.record === undefined || current.has(shape)) continue;
+      outdated ??= model.forOthers();
+      if (shape.isCurrent && !outdated.concerns(shape)) current.add(shape);
       else outdated.see(objects[i]!, shape);
     }
     return outdated !== undefined && outdated.count > 0 ? outdated : undefined;
   }
-
-  /** The shapes whose objects need no change. */
-  readonly #current = new Set<Shape>();
 }
 
 /** Call it when the objects have all their stored fields: makes volatile fields, and freezes what was frozen. */

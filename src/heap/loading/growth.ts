@@ -13,12 +13,13 @@ import { makeBare } from "../classes/bare-instances.ts";
 import type { ClassRecord } from "../classes/class-record.ts";
 import { StandInRecord } from "../classes/class-registry.ts";
 import { undeclaredOf } from "../classes/constructed-fields.ts";
-import { isPersistent, mark, unnumbered } from "../objects/mark.ts";
+import { mark, unnumbered } from "../objects/mark.ts";
 import { type Properties, setOwn } from "../objects/own-properties.ts";
 import type { Shape, ShapeTable } from "../objects/shapes.ts";
 import { droppedValues, storedPrivates } from "./class-resolver.ts";
 import { hasMoves } from "./field-moves.ts";
 import { newFields } from "./outdated-objects.ts";
+import { type CollectionKind, collectionKind, emptyOf, uniformValueOf } from "./uniform-fields.ts";
 
 /** What the state says about the last start that gave fields to many objects. */
 export interface StoredGrowth {
@@ -34,8 +35,6 @@ interface NewPrivates {
   readonly positions: readonly number[];
   readonly values: readonly unknown[];
 }
-
-type CollectionKind = "denseArray" | "map" | "set" | "object";
 
 export class Growth {
   readonly from: Shape;
@@ -116,21 +115,11 @@ function newPrivates(from: Shape, to: Shape, source: object): NewPrivates[] {
 
 type Names = ReadonlyMap<string, string>;
 
-function emptyOf(kind: CollectionKind): object {
-  return kind === "denseArray" ? [] : kind === "map" ? new Map() : kind === "set" ? new Set() : {};
-}
-
 function makeCollection(kind: CollectionKind, shapes: ShapeTable): object {
   const collection = emptyOf(kind);
   if (kind === "map" || kind === "set") track(collection, kind);
   mark(collection, unnumbered, kind === "object" ? shapes.plan("object", undefined, []) : shapes.fixed[kind]!);
   return collection;
-}
-
-/** The kind of an empty collection; undefined for a primitive. */
-function collectionKind(value: unknown): CollectionKind | undefined {
-  if (typeof value !== "object" || value === null) return undefined;
-  return Array.isArray(value) ? "denseArray" : value instanceof Map ? "map" : value instanceof Set ? "set" : "object";
 }
 
 /** Undefined if the objects of the shape need more than uniform new fields, or nothing. */
@@ -140,24 +129,15 @@ export function growthOf(from: Shape, shapes: ShapeTable): Growth | undefined {
   if (hasMoves(from)) return undefined;
   const source = makeBare(record) as Properties;
   const added: string[] = [];
-  for (const { name, record: owner, position } of newFields(from, new Set())) {
-    if (name in record.type.prototype) return undefined;
-    const make = owner.initialisers[name];
-    if (make !== undefined && owner.info?.uniform?.includes(name) !== true) return undefined;
-    try {
-      const value = make?.call(undefined as never);
-      const isOwn = position < 0 && isEmpty(value) && value !== make!.call(undefined as never);
-      if (!isValue(value) && !isOwn) return undefined;
-      if (position >= 0) {
-        owner.setPrivate(source, position, value);
-        continue;
-      }
-      source[name] = value;
-    } catch {
-      // The first turn will hit the same error, and report it with the field's name.
-      return undefined;
+  for (const field of newFields(from, new Set())) {
+    const { name, record: owner, position } = field;
+    const uniform = name in record.type.prototype ? undefined : uniformValueOf(field);
+    if (uniform === undefined || (position >= 0 && collectionKind(uniform.value) !== undefined)) return undefined;
+    if (position >= 0) owner.setPrivate(source, position, uniform.value);
+    else {
+      source[name] = uniform.value;
+      added.push(name);
     }
-    added.push(name);
   }
   const to = shapes.plan("instance", record, [...keys, ...added]);
   return keepsPrivates(from, to) ? new Growth(from, to, source, shapes) : undefined;
@@ -196,15 +176,4 @@ function keepsPrivates(from: Shape, to: Shape): boolean {
     from.classes.every(({ className, privates }) => privates.every((name) => now.get(className)?.includes(name))) &&
     !to.classes.some(({ privates }) => privates.some((name) => name.includes("~")))
   );
-}
-
-function isValue(value: unknown): boolean {
-  return value === null || (typeof value !== "object" && typeof value !== "function" && typeof value !== "symbol");
-}
-
-function isEmpty(value: unknown): boolean {
-  if (typeof value !== "object" || value === null || isPersistent(value)) return false;
-  const prototype = Object.getPrototypeOf(value) as unknown;
-  if (prototype === Map.prototype || prototype === Set.prototype) return (value as Set<unknown>).size === 0;
-  return (prototype === Array.prototype || prototype === Object.prototype) && Reflect.ownKeys(value).length <= 1;
 }

@@ -16,10 +16,12 @@ import {
   isMissingSince,
   undeclaredOf,
 } from "../classes/constructed-fields.ts";
+import { setOwn } from "../objects/own-properties.ts";
 import type { Shape, ShapeTable, StoredClass } from "../objects/shapes.ts";
 import { currentNameOf, droppedPrivates, storedPrivates } from "./class-resolver.ts";
-import { type FieldSlot, hasMoves, moveFields, movesOf, writeField } from "./field-moves.ts";
+import { type FieldSlot, hasMoves, moveFields, movesOf, todaysNameOf, writeField } from "./field-moves.ts";
 import type { Growth } from "./growth.ts";
+import { copyOfUniform, uniformValueOf } from "./uniform-fields.ts";
 
 /** How a class differs from its stored objects, for people. */
 export interface ClassChange {
@@ -47,12 +49,26 @@ interface MissingFields {
   readonly unset: readonly string[];
 }
 
+/** What is known about the code that has last seen some objects. */
+export interface PastCode {
+  /** What its constructors made, if the state says it. */
+  readonly constructed: ConstructedFields | undefined;
+  /** For objects that have missed starts: how many shapes the log had before the first of these. */
+  readonly shapeCount?: number;
+  /** By the number of a shape: the new fields that these starts have given to all other objects of the shape, with their values. */
+  readonly missed?: ReadonlyMap<number, { readonly given: GivenFields }>;
+}
+
+type GivenFields = ReadonlyMap<string, unknown>;
+
+const noneGiven: GivenFields = new Map();
+
 export class OutdatedObjects {
   #objects: object[] = [];
   #shapes: Shape[] = [];
   /** The objects that the state only holds until it removes them. Their new fields are undefined. */
   #dying: ReadonlySet<object> = new Set();
-  readonly #missing = new Map<Shape, MissingFields>();
+  #missing = new Map<Shape, MissingFields>();
   readonly #keys = new Map<ClassRecord, ReadonlySet<string>>();
   readonly #table: ShapeTable;
   /** Rejections that were stored before they had a `code`. */
@@ -61,14 +77,21 @@ export class OutdatedObjects {
   /** New fields that many objects have already, and that are not written object by object. */
   grown: readonly Growth[] = [];
 
-  readonly #constructed: ConstructedFields | undefined;
+  readonly #past: PastCode;
   /** For each shape, how many objects only miss fields that a constructor sets, and need no other change. */
   readonly #missingFields = new Map<Shape, number>();
 
-  /** `table`: all shapes that the log has defined. `constructed`: what constructors made at the last start, if the state says it. */
-  constructor(table: ShapeTable, constructed: ConstructedFields | undefined) {
+  /** `table`: all shapes that the log has defined. */
+  constructor(table: ShapeTable, past: PastCode) {
     this.#table = table;
-    this.#constructed = constructed;
+    this.#past = past;
+  }
+
+  /** An empty collection for other objects of the same past. It shares what is known about their shapes. */
+  forOthers(): OutdatedObjects {
+    const others = new OutdatedObjects(this.#table, this.#past);
+    others.#missing = this.#missing;
+    return others;
   }
 
   get count(): number {
@@ -78,7 +101,7 @@ export class OutdatedObjects {
   /** Collects the object if its class has changed since it was stored. */
   see(object: object, shape: Shape): void {
     if (isOfError(shape) && object instanceof Rejection && lacksCode(object)) this.#uncoded.push(object);
-    if (shape.isCurrent && this.#missingIn(shape).added.length === 0 && !hasMoves(shape)) {
+    if (shape.isCurrent && this.#missingIn(shape).added.length === 0 && !this.#movesOrGives(shape)) {
       if (this.#missingIn(shape).unset.length > 0)
         this.#missingFields.set(shape, (this.#missingFields.get(shape) ?? 0) + 1);
       return;
@@ -106,7 +129,46 @@ export class OutdatedObjects {
   concerns(shape: Shape): boolean {
     if (shape.record === undefined) return false;
     const { added, unset } = this.#missingIn(shape);
-    return added.length + unset.length > 0 || isOfError(shape) || hasMoves(shape);
+    return added.length + unset.length > 0 || isOfError(shape) || this.#movesOrGives(shape);
+  }
+
+  #movesOrGives(shape: Shape): boolean {
+    return hasMoves(shape) || this.#givenTo(shape).size > 0;
+  }
+
+  #givenTo({ number }: Shape): GivenFields {
+    return this.#past.missed?.get(number)?.given ?? noneGiven;
+  }
+
+  /** The new fields of the shape that all its objects get alike, with their values. */
+  uniformValuesOf(shape: Shape): Map<string, unknown> {
+    const { added } = this.#missingIn(shape);
+    const values = new Map<string, unknown>();
+    for (const field of added) {
+      // A class and its parent may have private fields of the same name.
+      if (added.some((other) => other !== field && other.name === field.name)) continue;
+      const uniform = uniformValueOf(field, constructedBy(shape.record!).get(field.name)?.isSure);
+      if (uniform !== undefined) values.set(field.name, uniform.value);
+    }
+    return values;
+  }
+
+  /** Whether objects of the shape need nothing but the fields in `given`, so that no code of the program runs, and no value is lost. */
+  isUniform(shape: Shape, given: GivenFields): boolean {
+    const { record, storedName, classes, keys } = shape;
+    return (
+      this.#missingIn(shape).added.every(({ name }) => given.has(name)) &&
+      !hasMoves(shape) &&
+      storedName === record!.name &&
+      classes.every(({ className }) => currentNameOf(className) === className) &&
+      droppedPrivates(shape).length === 0 &&
+      !keys.some((key) => record!.volatiles.has(key))
+    );
+  }
+
+  /** Whether the collected objects only get fields whose values the past says. */
+  get areUniform(): boolean {
+    return [...new Set(this.#shapes)].every((shape) => this.isUniform(shape, this.#givenTo(shape)));
   }
 
   /**
@@ -124,18 +186,37 @@ export class OutdatedObjects {
   bringUpToDate(): void {
     for (let i = this.#objects.length - 1; i >= 0; i--) touch(this.#objects[i]!);
     for (let i = this.#objects.length - 1; i >= 0; i--) moveFields(this.#objects[i]!, this.#shapes[i]!);
+    if (this.#past.missed !== undefined)
+      for (let i = this.#objects.length - 1; i >= 0; i--) this.#give(this.#objects[i]!, this.#shapes[i]!);
     for (let i = this.#objects.length - 1; i >= 0; i--) this.#initialise(this.#objects[i]!, this.#shapes[i]!);
     // Initialisers may still read the fields that are deleted.
     for (let i = this.#objects.length - 1; i >= 0; i--)
-      for (const name of movesOf(this.#shapes[i]!).deleted) Reflect.deleteProperty(this.#objects[i]!, name);
+      for (const name of this.#deletedIn(this.#shapes[i]!)) Reflect.deleteProperty(this.#objects[i]!, name);
     for (const rejection of this.#uncoded) giveCode(touch(rejection));
     this.#afterwards();
+  }
+
+  /** A public field that the class has lost since stays a property, as in the objects that got it in time. */
+  #give(object: object, shape: Shape): void {
+    const { added } = this.#missingIn(shape);
+    for (const [name, value] of this.#givenTo(shape)) {
+      const field = added.find((each) => each.name === name);
+      if (field !== undefined && field.position >= 0) writeField(object, field, copyOfUniform(value));
+      else if (!name.startsWith("#") && !Object.hasOwn(object, name)) setOwn(object, name, copyOfUniform(value));
+    }
+  }
+
+  #deletedIn(shape: Shape): readonly string[] {
+    const { deleted } = movesOf(shape);
+    const given = this.#givenTo(shape);
+    if (given.size === 0) return deleted;
+    return [...deleted, ...[...given.keys()].filter((name) => todaysNameOf(shape.record!, name) === null)];
   }
 
   #initialise(object: object, shape: Shape): void {
     for (const field of this.#missingIn(shape).added) {
       const { name, record, position } = field;
-      if (position < 0 && Object.hasOwn(object, name)) continue;
+      if (position < 0 ? Object.hasOwn(object, name) : this.#givenTo(shape).has(name)) continue;
       const make = this.#dying.has(object) ? undefined : record.initialisers[name];
       let value: unknown;
       try {
@@ -154,7 +235,10 @@ export class OutdatedObjects {
   #keysOf(record: ClassRecord): ReadonlySet<string> {
     let keys = this.#keys.get(record);
     if (keys === undefined) {
-      keys = record.assignsFields || constructedBy(record).size > 0 ? this.#table.keysOf(record) : new Set<string>();
+      keys =
+        record.assignsFields || constructedBy(record).size > 0
+          ? this.#table.keysOf(record, this.#past.shapeCount)
+          : new Set<string>();
       this.#keys.set(record, keys);
     }
     return keys;
@@ -163,7 +247,7 @@ export class OutdatedObjects {
   #missingIn(shape: Shape): MissingFields {
     let missing = this.#missing.get(shape);
     if (missing === undefined) {
-      missing = missingFields(shape, this.#keysOf(shape.record!), this.#constructed);
+      missing = missingFields(shape, this.#keysOf(shape.record!), this.#past.constructed);
       this.#missing.set(shape, missing);
     }
     return missing;

@@ -382,9 +382,9 @@ export class ShapeTable {
     }
   }
 
-  /** The names of all properties that stored objects of the class have ever had. */
-  keysOf(record: ClassRecord): ReadonlySet<string> {
-    return new Set(this.#shapes.flatMap((shape) => (shape.record === record ? shape.keys : none)));
+  /** The names of all properties that stored objects of the class have ever had, according to the first `count` shapes. */
+  keysOf(record: ClassRecord, count = Infinity): ReadonlySet<string> {
+    return new Set(this.#shapes.slice(0, count).flatMap((shape) => (shape.record === record ? shape.keys : none)));
   }
 
   at(number: number): Shape | undefined {

@@ -19,10 +19,25 @@ import { findLostWork, lostFrame, type LostWork } from "../../turn/failures/lost
 import { outdatedHeldFrames } from "../../turn/failures/held-calls.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { lostAgain, lostFramesAgain } from "../../turn/returned-work.ts";
-import { fateOf, type FrameFate, formatCallFrame, type ResumedFrame } from "../../turn/failures/outdated-frames.ts";
+import {
+  fateOf,
+  type FrameFate,
+  formatCallFrame,
+  formatFrameMove,
+  type ResumedFrame,
+} from "../../turn/failures/outdated-frames.ts";
 import { allServices, indexServiceNames } from "../../turn/state/service-table.ts";
 import { TimedPromise } from "../../turn/state/timed-promises.ts";
 import { checkKeyed } from "./check-keys.ts";
+import {
+  findMissingClasses,
+  findSleepingWork,
+  formatSleepingWork,
+  requireUpgradable,
+  type SleepingWork,
+} from "./check-sleepers.ts";
+import type { SleeperPlan } from "./sleeper-plan.ts";
+import { formatSleepers, type UpgradeFacts } from "./upgrade-facts.ts";
 
 export interface AppFit {
   /** Pending work that the app can no longer do. The app says that this becomes dead letters. */
@@ -33,6 +48,8 @@ export interface AppFit {
   readonly fates: ReadonlyMap<object, FrameFate>;
   /** Dead letters of held calls that cannot go on: they stay, and can only be dropped. */
   readonly stuck: readonly string[];
+  /** What becomes of the work of sleeping keys when they wake. */
+  readonly asleep: SleepingWork;
 }
 
 /** The stored data that the check examines. */
@@ -42,21 +59,26 @@ export interface StoredData {
   readonly missing: readonly StandInRecord[];
   /** How the classes of stored objects have changed. */
   readonly changes: readonly ClassChange[];
+  readonly sleepers: SleeperPlan;
 }
 
 /**
  * `takesBack`: an older version of the app may start. The services and work that only the newer version has are then
  * lost.
  */
-export function checkApp({ state, missing, changes }: StoredData, app: AppDefinition, takesBack: boolean): AppFit {
+export function checkApp(data: StoredData, app: AppDefinition, takesBack: boolean): AppFit {
+  const { state, missing, changes, sleepers } = data;
   requireCompatibleVersion(state, app, takesBack);
   const isWayBack = app.version < state.version;
+  checkKeyed(state, app, sleepers.code);
   checkServices(state, app, isWayBack);
-  if (isWayBack) checkFields(state, app, changes);
+  if (isWayBack) checkFields(state, app, changes, sleepers.changes);
   indexServiceNames(state);
   const staying = new Set(state.keyed?.values());
   for (const [name, service] of state.services) if (app.factories.has(name)) staying.add(service);
-  const outdated = missing.length > 0 ? checkClasses(state, staying, missing) : [];
+  const outdated = missing.length > 0 ? checkClasses(data, staying) : [];
+  requireUpgradable(sleepers);
+  const asleep = findSleepingWork(sleepers);
   const fates = new Map(outdated.map((frame) => [frame, fateOf(frame)]));
   const stuck = missing.length > 0 ? addHeld(fates, state) : [];
   const resumed: ResumedFrame[] = [];
@@ -72,25 +94,47 @@ export function checkApp({ state, missing, changes }: StoredData, app: AppDefini
   }
   for (const frame of again.stay) fates.delete(frame);
   const isParked = app.missingMethods === "dead-letters";
-  if (lostFrames.length > 0 && !isParked) {
+  if (lostFrames.length + asleep.lostFrames.length > 0 && !isParked) {
     const list = lostFrames.map(({ what }) => what);
+    const sleeping = formatSleepingWork(asleep.lostFrames);
+    const count = asleep.lostFrames.reduce((sum, each) => sum + each.count, list.length);
     throw new MaceKenError(
       "MK_FRAMES_OUTDATED",
-      `${list.length} suspended ${list.length === 1 ? "call waits" : "calls wait"} in code that has changed: ${shortList(countEqual(list))}`,
-      { details: list },
+      `${count} suspended ${count === 1 ? "call waits" : "calls wait"} in code that has changed: ${shortList([...countEqual(list), ...sleeping])}`,
+      { details: [...list, ...sleeping] },
     );
   }
-  const found = findLostWork(state, staying);
+  const found = findLostWork(state, staying, (name, method) => sleepers.code.lacksMethod(name, method));
   const lost = [...found.map((work) => lostAgain(state, work) ?? work), ...again.lost.values(), ...lostFrames];
   const list = found.flatMap((work) =>
     (isWayBack && work.isOfRemoved) || lostAgain(state, work) !== undefined ? [] : [work.what],
   );
-  if (list.length === 0 || isParked) return { lost, resumed, fates, stuck };
+  const sleeping = formatSleepingWork(asleep.lostCalls);
+  if (list.length + sleeping.length === 0 || isParked) return { lost, resumed, fates, stuck, asleep };
   throw new MaceKenError(
     "MK_METHOD_MISSING",
-    `stored work needs methods that no longer exist: ${shortList(countEqual(list))}`,
-    { details: list },
+    `stored work needs methods that no longer exist: ${shortList([...countEqual(list), ...sleeping])}`,
+    { details: [...list, ...sleeping] },
   );
+}
+
+export function describeFit({
+  lost,
+  resumed,
+  fates,
+  stuck,
+  asleep,
+}: AppFit): Pick<UpgradeFacts, "lost" | "resumed" | "moved" | "stuck"> {
+  const moved = [...fates].flatMap(([frame, fate]) => ("move" in fate ? [formatFrameMove(frame, fate.move)] : []));
+  return {
+    lost: [...lost.map(({ what }) => what), ...formatSleepingWork([...asleep.lostCalls, ...asleep.lostFrames])],
+    resumed: [
+      ...resumed.map(({ frame, method }) => `${formatCallFrame(frame)}, goes on in ${method}`),
+      ...formatSleepingWork(asleep.resumed),
+    ],
+    moved: [...countEqual(moved), ...formatSleepingWork(asleep.moved)],
+    stuck: countEqual(stuck),
+  };
 }
 
 /**
@@ -130,13 +174,18 @@ export function requireCompatibleVersion(state: NodeState, app: AppDefinition, t
  * Refuses a rollback that would add fields. Initialisers are written for new objects and for data of earlier versions.
  * In data of a later version, they would replace what that version has stored in another form.
  */
-function checkFields({ version }: NodeState, app: AppDefinition, changes: readonly ClassChange[]): void {
-  const list = changes.flatMap(({ name, added, objects }) =>
-    added.map(
-      (field) =>
-        `${name.slice(name.lastIndexOf("#") + 1)}.${field} (${objects} ${objects === 1 ? "object" : "objects"})`,
-    ),
-  );
+function checkFields(
+  { version }: NodeState,
+  app: AppDefinition,
+  changes: readonly ClassChange[],
+  changesAsleep: readonly ClassChange[],
+): void {
+  const fieldsIn = ({ name, added }: ClassChange, where: string): string[] =>
+    added.map((field) => `${name.slice(name.lastIndexOf("#") + 1)}.${field} (${where})`);
+  const list = [
+    ...changes.flatMap((change) => fieldsIn(change, formatObjects(change.objects))),
+    ...changesAsleep.flatMap((change) => fieldsIn(change, `in ${formatSleepers(change.objects)}`)),
+  ];
   if (list.length > 0)
     throw new MaceKenError(
       "MK_VERSION_LOWER",
@@ -149,7 +198,6 @@ function checkFields({ version }: NodeState, app: AppDefinition, changes: readon
 }
 
 function checkServices(state: NodeState, app: AppDefinition, isWayBack: boolean): void {
-  checkKeyed(state, app);
   const gone = [...state.services.keys()].filter((name) => !app.factories.has(name));
   const unlisted = isWayBack ? [] : gone.filter((name) => !app.removed.includes(name));
   if (unlisted.length > 0)
@@ -178,11 +226,7 @@ function checkServices(state: NodeState, app: AppDefinition, isWayBack: boolean)
  * them. Returns the suspended functions that no longer exist: their frames are such objects too, but there are ways to
  * continue without the class.
  */
-function checkClasses(
-  state: NodeState,
-  staying: ReadonlySet<object>,
-  missing: readonly StandInRecord[],
-): readonly object[] {
+function checkClasses({ state, missing, sleepers }: StoredData, staying: ReadonlySet<object>): readonly object[] {
   const found = new Map<StandInRecord, { path: string; objects: number }>();
   const frames: object[] = [];
   const isGone = (value: unknown): boolean =>
@@ -202,16 +246,26 @@ function checkClasses(
     if (known === undefined) found.set(record, { path, objects: 1 });
     else known.objects++;
   }
-  if (found.size === 0) return frames;
+  const asleep = findMissingClasses(sleepers);
+  const needed = missing.filter((record) => found.has(record) || asleep.has(record));
+  if (needed.length === 0) return frames;
   requireProgramClasses();
-  const details = missing
-    .filter((record) => found.has(record))
-    .map((record) => ({ name: record.compiledName, ...found.get(record)!, candidates: record.candidates }));
-  const list = details.map(({ name, path, objects, candidates }) => {
-    const maybe = candidates.length > 0 ? `; it may be one of ${candidates.join(", ")}` : "";
-    return `${name} (${objects} ${objects === 1 ? "object" : "objects"}, such as ${path}${maybe})`;
+  const details = needed.map((record) => {
+    const { keys, example } = asleep.get(record) ?? {};
+    const { path = example, objects = 0 } = found.get(record) ?? {};
+    const name = record.compiledName;
+    return { name, path, objects, candidates: record.candidates, ...(keys !== undefined && { sleepingKeys: keys }) };
   });
-  const areConstants = [...found.keys()].every(({ isConstant }) => isConstant);
+  const list = details.map(({ name, path, objects, candidates, sleepingKeys }) => {
+    const maybe = candidates.length > 0 ? `; it may be one of ${candidates.join(", ")}` : "";
+    const pieces = [
+      ...(objects === 0 ? [] : [formatObjects(objects)]),
+      ...(sleepingKeys === undefined ? [] : [`in ${formatSleepers(sleepingKeys)}`]),
+      ...(path === undefined ? [] : [`such as ${path}`]),
+    ];
+    return `${name} (${pieces.join(", ")}${maybe})`;
+  });
+  const areConstants = needed.every(({ isConstant }) => isConstant);
   const [one, several] = areConstants ? ["a static field", "static fields"] : ["a class", "classes"];
   throw new MaceKenError(
     "MK_CLASS_MISSING",
@@ -244,7 +298,11 @@ function* whatStays(state: NodeState, staying: ReadonlySet<object>): Iterable<[s
       yield [`callback ${reply.method || "?"} of ${reply.what}`, reply];
 }
 
-export function countEqual(list: readonly string[]): string[] {
+function formatObjects(count: number): string {
+  return count === 1 ? "1 object" : `${count} objects`;
+}
+
+function countEqual(list: readonly string[]): string[] {
   const counts = new Map<string, number>();
   for (const each of list) counts.set(each, (counts.get(each) ?? 0) + 1);
   return [...counts].map(([each, count]) => (count === 1 ? each : `${each} (${count} times)`));

@@ -3,11 +3,13 @@ import { MaceKenError } from "../../base/error.ts";
 import { formatName, pathOfName } from "../../base/service-key.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
+import type { SleepingCode } from "./sleeping-code.ts";
 
 /** Another version of the app may add `keyed`, and may remove it as long as no key is stored. */
-export function checkKeyed({ keyed, kinds, version }: NodeState, app: AppDefinition): void {
+export function checkKeyed(state: NodeState, app: AppDefinition, asleep: SleepingCode): void {
+  const { keyed, kinds, version, services } = state;
   const isSameVersion = app.version === version;
-  if (!app.hasKeys && keyed !== undefined && (isSameVersion || keyed.size > 0))
+  if (!app.hasKeys && keyed !== undefined && (isSameVersion || keyed.size + asleep.services.size > 0))
     throw new MaceKenError(
       "MK_APP_INVALID",
       "the data are of an app with a service for each key, and this app names its services",
@@ -23,7 +25,8 @@ export function checkKeyed({ keyed, kinds, version }: NodeState, app: AppDefinit
         remedy: "Raise the app's version, or give the new app a node of its own, with another name and data directory.",
       },
     );
-  const taken = [...app.factories.keys()].filter((name) => keyed?.has(name));
+  const isTaken = (name: string): boolean => keyed?.has(name) === true || asleep.sleepers.find(name) !== undefined;
+  const taken = [...app.factories.keys()].filter((name) => !services.has(name) && isTaken(name));
   if (taken.length > 0)
     throw new MaceKenError(
       "MK_APP_INVALID",
@@ -35,8 +38,26 @@ export function checkKeyed({ keyed, kinds, version }: NodeState, app: AppDefinit
       },
     );
   if (kinds === undefined && app.perKey !== undefined) return;
-  for (const name of keyed?.keys() ?? [])
-    if (!app.has(name) || app.kinds.storedName(name) !== name) throw unreachableKey(name, kinds, app);
+  for (const names of [keyed?.keys() ?? [], sleepersToCheck(state, app, asleep)])
+    for (const name of names)
+      if (!app.has(name) || app.kinds.storedName(name) !== name) throw unreachableKey(name, kinds, app);
+}
+
+/** The names of a space have one form, so its first name stands for all. None is read for a kind that is declared as before. */
+function* sleepersToCheck({ kinds, services }: NodeState, app: AppDefinition, asleep: SleepingCode): Iterable<string> {
+  for (const space of asleep.services.keys()) {
+    const before = kinds?.get(space);
+    const now = app.kinds.all.get(space);
+    const isSame = space === "" ? app.hasUnnamedKeys : before?.path === now?.path && now?.wasUnnamed === false;
+    if (isSame) continue;
+    // A kind with `wasUnnamed` has paths only for the keys that are called like a named service.
+    let left = services.size + 1;
+    for (const name of asleep.sleepers.names(space)) {
+      yield name;
+      left--;
+      if (left === 0) break;
+    }
+  }
 }
 
 function unreachableKey(name: string, stored: NodeState["kinds"], app: AppDefinition): MaceKenError {

@@ -21,6 +21,8 @@ export interface UpgradeFacts {
   /** The services in the data. */
   readonly services: readonly string[];
   readonly changes: readonly ClassChange[];
+  /** The same for sleeping keys, which change when they wake. Here `objects` counts keys. */
+  readonly changesAsleep: readonly ClassChange[];
   /** Pending work that becomes dead letters. */
   readonly lost: readonly string[];
   /** Suspended functions that other methods take over. */
@@ -38,7 +40,7 @@ export function warningNote({ message, remedy }: UpgradeWarning): Note {
 }
 
 export function* upgradeNotes(
-  { fromVersion, services, changes, lost, resumed, moved, stuck }: UpgradeFacts,
+  { fromVersion, services, changes, changesAsleep, lost, resumed, moved, stuck }: UpgradeFacts,
   app: AppDefinition,
 ): Iterable<Note> {
   const { version } = app;
@@ -48,16 +50,38 @@ export function* upgradeNotes(
     for (const name of services.filter((each) => !app.has(each)))
       yield { level: "warn", message: `the service ${name} of version ${fromVersion} is deleted` };
   }
-  for (const change of changes) {
-    if (hasChanged(change))
-      yield { level: change.dropped.length > 0 ? "warn" : "info", message: describeClassChange(change) };
-    if (change.unset.length > 0) yield { level: "warn", message: describeUnset(change) };
-  }
+  for (const change of changes) yield* changeNotes(change, false);
+  for (const change of changesAsleep) yield* changeNotes(change, true);
   for (const what of [...resumed, ...moved]) yield { level: "info", message: what };
   for (const what of stuck)
     yield { level: "warn", code: "MK_FRAMES_OUTDATED", message: `a held call cannot go on: ${what}` };
   for (const what of lost)
     yield { level: "warn", code: "MK_METHOD_MISSING", message: `moved to the dead letters: ${what}` };
+}
+
+function* changeNotes(change: ClassChange, isAsleep: boolean): Iterable<Note> {
+  const { objects } = change;
+  const noun = objects === 1 ? "object" : "objects";
+  if (hasChanged(change)) {
+    const message = `${describeClassChange(change)} (${isAsleep ? `in ${formatSleepers(objects)}` : `${objects} ${noun}`})`;
+    yield { level: change.dropped.length > 0 ? "warn" : "info", message };
+  }
+  if (change.unset.length === 0) return;
+  yield {
+    level: "warn",
+    message: describeUnset(change, isAsleep ? formatSleepers(objects) : `${objects} stored ${noun}`),
+  };
+}
+
+/** `due`: how many sleeping keys the upgrade has to wake, at most. */
+export function passNotes(due: number): Note[] {
+  return due === 0
+    ? []
+    : [{ level: "info", message: `the upgrade wakes up to ${formatSleepers(due)} in the background` }];
+}
+
+export function formatSleepers(count: number): string {
+  return count === 1 ? "1 sleeping key" : `${count} sleeping keys`;
 }
 
 export function* changedConstantNotes(constants: readonly Constant[]): Iterable<Note> {
@@ -82,13 +106,13 @@ function hasChanged({ name, storedName, added, dropped, left, unset, renamed }: 
   );
 }
 
-function describeUnset({ name, unset, objects }: ClassChange): string {
+function describeUnset({ name, unset }: ClassChange, where: string): string {
   const fields = unset.map((field) => `${name}.${field}`).join(", ");
-  return `${fields} ${unset.length === 1 ? "is" : "are"} undefined in ${objects === 1 ? "1 stored object" : `${objects} stored objects`}: only a constructor sets ${unset.length === 1 ? "it" : "them"}, and constructors do not run again. Give the class an initialiser, \`${unset[0]} = …\`, or set ${unset.length === 1 ? "it" : "them"} in \`upgraded\``;
+  return `${fields} ${unset.length === 1 ? "is" : "are"} undefined in ${where}: only a constructor sets ${unset.length === 1 ? "it" : "them"}, and constructors do not run again. Give the class an initialiser, \`${unset[0]} = …\`, or set ${unset.length === 1 ? "it" : "them"} in \`upgraded\``;
 }
 
-/** Formats a change, for example as `Bank: new notes, #seq; dropped #old (1 object)`. */
-function describeClassChange({ name, storedName, objects, added, dropped, left, renamed = {} }: ClassChange): string {
+/** Formats a change, for example as `Bank: new notes, #seq; dropped #old`. */
+function describeClassChange({ name, storedName, added, dropped, left, renamed = {} }: ClassChange): string {
   const pieces = [
     ...Object.entries(renamed).map(([from, to]) => (to === null ? `deleted ${from}` : `renamed ${from} to ${to}`)),
     ...(added.length > 0 ? [`new ${added.join(", ")}`] : []),
@@ -96,5 +120,5 @@ function describeClassChange({ name, storedName, objects, added, dropped, left, 
     ...(left.length > 0 ? [`no longer declared, still stored: ${left.join(", ")}`] : []),
     ...(name === storedName ? [] : [`was ${storedName}`]),
   ];
-  return `${name}: ${pieces.length === 0 ? "fields in another order" : pieces.join("; ")} (${objects} ${objects === 1 ? "object" : "objects"})`;
+  return `${name}: ${pieces.length === 0 ? "fields in another order" : pieces.join("; ")}`;
 }

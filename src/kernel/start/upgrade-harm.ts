@@ -8,7 +8,7 @@ import { shortName } from "../../heap/classes/class-record.ts";
 import { childrenOfObject } from "../../heap/heap.ts";
 import type { FieldRisk, FoundRisk } from "../../heap/loading/field-risks.ts";
 import { maxArguments, minArguments, type ParameterList } from "../../service/parameters.ts";
-import type { OutdatedArguments } from "../../turn/failures/outdated-arguments.ts";
+import type { ArgumentProblem, OutdatedArguments } from "../../turn/failures/outdated-arguments.ts";
 import { labelsOfRoot, type NodeState } from "../../turn/state/node-state.ts";
 import type { UpgradeWarning } from "./upgrade-facts.ts";
 
@@ -19,15 +19,20 @@ export function judgeHarm(
   work: readonly OutdatedArguments[],
 ): UpgradeWarning[] {
   const risks = reachableRisks(state, fields);
+  requireNoCertainHarm(risks);
+  return distinct([...risks.map(fieldWarning), ...work.filter((each) => each.remains()).map(workWarning)]);
+}
+
+/** Errors: MK_FIELD_HIDES_MEMBER. */
+export function requireNoCertainHarm(risks: readonly FieldRisk[]): void {
   const certain = distinct(risks.filter((risk) => risk.kind === "hiding" && risk.isNew).map(fieldWarning));
   if (certain.length > 0) {
     const list = certain.map(({ message }) => message);
     throw new MaceKenError("MK_FIELD_HIDES_MEMBER", list.join("; "), { details: list, remedy: certain[0]!.remedy });
   }
-  return distinct([...risks.map(fieldWarning), ...work.filter((each) => each.remains()).map(workWarning)]);
 }
 
-function distinct(warnings: readonly UpgradeWarning[]): UpgradeWarning[] {
+export function distinct(warnings: readonly UpgradeWarning[]): UpgradeWarning[] {
   return [...new Map(warnings.map((warning) => [warning.message, warning])).values()];
 }
 
@@ -61,7 +66,7 @@ function reachableRisks(state: NodeState, found: readonly FoundRisk[]): FieldRis
   return found.map(({ risk }) => risk).filter((risk) => !unseen.has(risk));
 }
 
-function fieldWarning(risk: FieldRisk): UpgradeWarning {
+export function fieldWarning(risk: FieldRisk): UpgradeWarning {
   const type = shortName(risk.className);
   const declare = (from: string, to: string | null): string =>
     `\`static renamedFields = { ${/^[\w$]+$/.test(from) ? from : JSON.stringify(from)}: ${JSON.stringify(to)} }\``;
@@ -106,7 +111,7 @@ function withArticle(kind: string): string {
   return `${kind === "array" ? "an" : "a"} ${kind}`;
 }
 
-function workWarning({ work, target, problem, count, before, now }: OutdatedArguments): UpgradeWarning {
+export function workWarning({ work, target, problem, count, before, now }: ArgumentProblem): UpgradeWarning {
   const stored = `${work} has ${count} stored ${count === 1 ? "argument" : "arguments"} for ${target}`;
   const change =
     problem === "moved"

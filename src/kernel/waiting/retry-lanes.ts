@@ -11,6 +11,7 @@ import { keptFor } from "../../turn/set-aside.ts";
 import type { LocalMessage, NodeState } from "../../turn/state/node-state.ts";
 import { lengthOfArguments } from "../../turn/state/payload.ts";
 import { callOfInput, serviceName, type TurnInput, requestOf } from "../../turn/running/turn-input.ts";
+import { keyToWake } from "../../turn/running/upkeep-messages.ts";
 import { makeLane, type Lane } from "./lanes.ts";
 
 /**
@@ -170,6 +171,9 @@ function groupOf(input: TurnInput, state: NodeState, peer: string | undefined): 
 
 function groupOfMessage(input: TurnInput, state: NodeState, sender = ""): string {
   const request = requestOf(input, state);
+  // A key that cannot wake must not hold up other background work. The keys of an upgrade are not tried again, and keep their order.
+  const sleeper = request === undefined || request.method === "upgradeKey" ? undefined : keyToWake(request);
+  if (sleeper !== undefined) return `waking ${sleeper}`;
   if (request !== undefined) return `${sender} to ${request.service}`;
   const call = callOfInput(input, state);
   const service = state.calls.get(call)?.service ?? null;

@@ -18,6 +18,9 @@ export interface SleepFigures {
   readonly asleep: number;
   /** The sleeping keys that an earlier version of the app has stored. */
   readonly outdated: number;
+  /** How many of the sleeping keys an upgrade has yet to wake, at most, and how many it could not wake. */
+  readonly upgradeDue: number;
+  readonly upgradeFailed: number;
   /** The idempotency keys that are in the files. */
   readonly idempotencyKeys: number;
   readonly files: number;
@@ -54,6 +57,8 @@ export function sleepLines(figures: SleepFigures): [label: string, text: string]
     ["keys awake", awake + asleep === 0 ? 0 : String(awake)],
     ["keys asleep", asleep],
     ["asleep since an earlier version", outdated],
+    ["waiting for an upgrade", figures.upgradeDue],
+    ["could not be upgraded", figures.upgradeFailed],
     ...stuck.map((each): [string, string] => ["unable to sleep", formatStuck(each)]),
     ["idempotency keys on disk", figures.idempotencyKeys],
     ["sorted files", `${files} with ${readableBytes(bytes)}; up to ${readableBytes(peakBytes)} during a merge`],

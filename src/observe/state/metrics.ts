@@ -262,6 +262,8 @@ export function sleepMetricsText(figures: SleepFigures, isMemoryShort: boolean):
     ["gauge", "keys_awake", "Keys that are in memory.", figures.awake],
     ["gauge", "keys_asleep", "Keys that sleep in the sorted files.", figures.asleep],
     ["gauge", "keys_outdated", "Sleeping keys that an earlier version of the app has stored.", figures.outdated],
+    ["gauge", "keys_upgrade_due", "Sleeping keys that an upgrade has yet to wake, at most.", figures.upgradeDue],
+    ["gauge", "keys_upgrade_failed", "Sleeping keys that an upgrade could not wake.", figures.upgradeFailed],
     ["gauge", "keys_stuck", "Idle keys that the last sweep could not put to sleep, by reason.", byReason],
     ["gauge", "memory_short", "1 while the node is short of memory.", Number(isMemoryShort)],
     ["counter", "key_wakings", "How often a sleeping key came back into memory.", wakings],

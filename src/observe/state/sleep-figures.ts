@@ -2,6 +2,7 @@
 import type { KernelView, SleepView } from "../../kernel/kernel-view.ts";
 import type { AwakeReason, StuckKeys } from "../../turn/keys/falling-asleep.ts";
 import { countSleepers, countTags } from "../../turn/keys/sleeper-work.ts";
+import { countDueKeys } from "../../turn/sorted/code-tags.ts";
 import { sleeperTag } from "../../turn/sorted/sleeper-format.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { SleepFigures, StuckFigures } from "../format/sleep-lines.ts";
@@ -16,10 +17,13 @@ export function hasSleepFigures({ state, sleep }: KernelView): boolean {
 export function sleepFigures({ state, sleep, executor }: KernelView): SleepFigures {
   const files = state.sorted?.files ?? [];
   const bytes = files.reduce((sum, file) => sum + file.bytes, 0);
+  const upgradeDue = countDueKeys(state);
   const stored: SleepFigures = {
     awake: state.keyed?.size ?? 0,
     asleep: countSleepers(state),
     outdated: countOutdated(state),
+    upgradeDue,
+    upgradeFailed: Math.min(upgradeDue, state.sleep?.pass?.failed ?? 0),
     idempotencyKeys: countIdempotencyKeys(state).onDisk,
     files: files.length,
     bytes,

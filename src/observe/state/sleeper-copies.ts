@@ -17,10 +17,12 @@ export interface KeyCopy {
 
 const noEntries = new Map<never, never>();
 
-/** The objects are as they were stored: no upgrade is applied, and volatile fields are missing. `isMeasured`: for `ImageMeter`. */
+/** No upgrade that needs code of the program is applied, and volatile fields are missing. `isMeasured`: for `ImageMeter`. */
 export function copyOfSleeper({ state, executor }: SleeperSource, sleeper: Sleeper, isMeasured = false): KeyCopy {
   const { name } = sleeper;
   const group = executor.sleepers.load(sleeper, { decodes: true });
+  const outdated = executor.sleepers.findOutdated(sleeper, group);
+  if (outdated?.areUniform === true) outdated.bringUpToDate();
   if (isMeasured) watchGroup(group);
   const service = group.roots[0]!;
   noteKeyed(service, name);

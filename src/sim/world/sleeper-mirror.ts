@@ -103,7 +103,9 @@ export class SleeperMirror {
     const sleeper = decodeSleeper(name, bytes);
     const group = this.#sleepers.load(sleeper, { decodes: true });
     const { roots, objects } = group;
-    this.#sleepers.groups.findOutdated(group, this.#state.constructed)?.bringUpToDate();
+    const outdated = this.#sleepers.findOutdated(sleeper, group);
+    // Initialisers must run only once, in the turn that wakes the key.
+    if (outdated?.areUniform === true) outdated.bringUpToDate();
     completeGroup(group);
     watchGroup(group);
     return {

@@ -30,6 +30,7 @@ export function retryLetter(turn: ActiveTurn, id: number): void {
   if (!canRetry(state, letter)) return;
   if (isHeldLetter(input)) releaseHeld(turn, input);
   else if (input.kind === "effect" && "effect" in input) runEffectAgain(turn, input.effect);
+  else if ("sleeper" in input) turn.addLocal({ call: input.call, outcome: input.outcome });
   else if (!("service" in input)) return;
   else if (input.kind === "request") {
     const { service, method, args, sender } = input;
@@ -56,6 +57,8 @@ export function canRetry(state: NodeState, { input }: DeadLetter): boolean {
     readonly method?: string;
   };
   if (kind === "effect") return effect !== undefined;
+  // An outcome whose key could not wake.
+  if ("sleeper" in (input as object)) return true;
   if (service === undefined || method === undefined) return false;
   const found = findService(state, service);
   // A request for a method that no longer exists is refused, as a new request would be.

@@ -8,7 +8,7 @@ import { abandonCall, describeFrame } from "../../async/suspended-calls.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { findMethod } from "../running/continuation.ts";
-import type { NodeState, ReplyState, RequestMessage, TimerState } from "../state/node-state.ts";
+import { type NodeState, ReplyState, type RequestMessage, TimerState } from "../state/node-state.ts";
 import { failFrame, formatCallFrame } from "./outdated-frames.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { findService, isNamed, lastNameOf } from "../state/service-table.ts";
@@ -40,8 +40,36 @@ const ofRemoved = (service: string, method: string): Missing => ({
   isOfRemoved: true,
 });
 
-/** `staying`: the services that the app still has. */
-export function findLostWork(state: NodeState, staying: ReadonlySet<object>): LostWork[] {
+/** The work that is examined. */
+interface StoredWork {
+  readonly timers: Iterable<TimerState>;
+  readonly calls: Iterable<ReplyState>;
+  readonly deferred?: NodeState["deferred"];
+  readonly local?: NodeState["local"];
+  readonly suspended?: Iterable<SuspendedCall> | undefined;
+  /** Whether a key of this name sleeps, and has no such method. */
+  sleeperLacks?(name: string, method: string): boolean;
+}
+
+/** `staying`: the services in the heap that the app still has. */
+export function findLostWork(
+  state: NodeState,
+  staying: ReadonlySet<object>,
+  sleeperLacks: NonNullable<StoredWork["sleeperLacks"]>,
+): LostWork[] {
+  const { timers, calls, deferred, local, suspended } = state;
+  const work = { timers: timers.values(), calls: calls.values(), deferred, local, suspended, sleeperLacks };
+  return findLostIn(state, staying, work);
+}
+
+/** For a key that has just woken. `roots`: its service, and its entries in the node's tables. */
+export function findLostWorkOfKey(state: NodeState, roots: readonly object[]): LostWork[] {
+  const timers = roots.filter((root) => root instanceof TimerState);
+  const calls = roots.filter((root) => root instanceof ReplyState);
+  return findLostIn(state, new Set(roots.slice(0, 1)), { timers, calls });
+}
+
+function findLostIn(state: NodeState, staying: ReadonlySet<object>, work: StoredWork): LostWork[] {
   const missing = (service: object, method: string): Missing | undefined => {
     const name = serviceName(service, state);
     // A keyed service that has ended is in no table, but its continuations still run.
@@ -60,7 +88,7 @@ export function findLostWork(state: NodeState, staying: ReadonlySet<object>): Lo
     const { where, isOfRemoved } = missed;
     lost.push({ id, what: what(where), isOfRemoved, owner, park: (turn) => park(turn, where) });
   };
-  for (const timer of state.timers.values()) {
+  for (const timer of work.timers) {
     // The first turn drops the timers that an earlier release has kept for ended keys.
     const hasEnded = state.keyed !== undefined && !staying.has(timer.service) && !isNamed(state, timer.service);
     if (timer.service instanceof TimedPromise || hasEnded) continue;
@@ -73,7 +101,7 @@ export function findLostWork(state: NodeState, staying: ReadonlySet<object>): Lo
       timer.service,
     );
   }
-  for (const reply of state.calls.values()) {
+  for (const reply of work.calls) {
     const missed = reply.service === null ? undefined : missing(reply.service, reply.method);
     add(
       reply.call,
@@ -85,17 +113,20 @@ export function findLostWork(state: NodeState, staying: ReadonlySet<object>): Lo
   }
   const missingOf = (request: RequestMessage): Missing | undefined => {
     const service = findService(state, request.service);
-    if (service === undefined && state.keyed !== undefined) return undefined;
+    if (service === undefined && state.keyed !== undefined) {
+      const isLost = work.sleeperLacks!(request.service, request.method);
+      return isLost ? { where: `${request.service}.${request.method}`, isOfRemoved: false } : undefined;
+    }
     return service === undefined ? ofRemoved(request.service, request.method) : missing(service, request.method);
   };
-  for (const [id, request] of state.deferred)
+  for (const [id, request] of work.deferred ?? [])
     add(
       id,
       missingOf(request),
       (where) => `deferred message ${where}`,
       (turn, where) => parkRequest(turn, state.deferred, id, request, `the deferred message's method ${where}`),
     );
-  for (const [id, message] of state.local) {
+  for (const [id, message] of work.local ?? []) {
     if (!("request" in message)) continue;
     const { request } = message;
     add(
@@ -106,7 +137,7 @@ export function findLostWork(state: NodeState, staying: ReadonlySet<object>): Lo
         parkRequest(turn, state.local, id, request, `the method ${where} of a message of the node to itself`),
     );
   }
-  for (const call of state.suspended ?? []) {
+  for (const call of work.suspended ?? []) {
     const dot = call.what.lastIndexOf(".");
     const service = findService(state, call.what.slice(0, dot));
     if (service === undefined || staying.has(service)) continue;
@@ -150,7 +181,12 @@ function parkCall(turn: ActiveTurn, { promise, what }: SuspendedCall): void {
 function parkTimer(turn: ActiveTurn, timer: TimerState, where: string): void {
   const { id, method, args, periodMs } = timer;
   turn.state.timers.delete(id);
-  addLetter(turn, { kind: "timer", id, method, args, periodMs }, `the method ${where} of a timer`, timer.service);
+  addLetter(
+    turn,
+    { kind: "timer", id, method, args: [...args], periodMs },
+    `the method ${where} of a timer`,
+    timer.service,
+  );
 }
 
 /** When the outcome arrives, nothing waits for it any more. */

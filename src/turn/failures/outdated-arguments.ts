@@ -19,13 +19,13 @@ import { findMethod } from "../running/continuation.ts";
 import { entryOf } from "../running/dispatch.ts";
 import type { DeadInput } from "../running/turn-input.ts";
 import { countGiven } from "../sorted/code-tags.ts";
+import { spaceOf } from "../sorted/sleeper-format.ts";
 import type { LastOutline } from "../state/code-outline.ts";
 import type { EffectState, NodeState } from "../state/node-state.ts";
 import { findService } from "../state/service-table.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 
-/** The same problem of any number of timers, messages or effects. */
-export interface OutdatedArguments {
+export interface ArgumentProblem {
   /** For people: `a timer`. */
   readonly work: string;
   /** `Seats.release`, or the name of an effect. */
@@ -35,6 +35,10 @@ export interface OutdatedArguments {
   readonly count: number;
   readonly before: ParameterList | undefined;
   readonly now: ParameterList;
+}
+
+/** The same problem of any number of timers, messages or effects. */
+export interface OutdatedArguments extends ArgumentProblem {
   /** False if the first turn has ended all of this work. */
   remains(): boolean;
 }
@@ -52,14 +56,35 @@ interface StoredCall {
   readonly how?: "callback" | "message";
 }
 
-/** Call it before the first turn, whose own work has the arguments of the new code. */
-export function findOutdatedArguments(state: NodeState, app: AppDefinition, last: LastOutline): OutdatedArguments[] {
+/** A timer or callback that is in no table. */
+export interface StoredMethodCall {
+  readonly kind: "timer" | "callback";
+  readonly service: object;
+  readonly method: string;
+  readonly args: readonly unknown[];
+}
+
+export function problemOfCall(
+  { kind, service, method: name, args }: StoredMethodCall,
+  app: AppDefinition,
+  last: LastOutline,
+): ArgumentProblem | undefined {
+  return examine({ work: `a ${kind}`, service, name, args, ...(kind === "callback" && { how: kind }) }, app, last);
+}
+
+/**
+ * Call it before the first turn, whose own work has the arguments of the new code. `asleep`: for each space, objects of the classes that
+ * its sleeping keys have.
+ */
+export function findOutdatedArguments(
+  state: NodeState,
+  app: AppDefinition,
+  last: LastOutline,
+  asleep: ServicesBySpace,
+): OutdatedArguments[] {
   /** Calls by their target and number of arguments. The value is null if these calls fit. */
-  const groups = new Map<
-    string,
-    { found: Omit<OutdatedArguments, "remains">; keys: unknown[]; call: StoredCall } | null
-  >();
-  for (const call of storedCalls(state, serviceFinder(state, app))) {
+  const groups = new Map<string, { found: ArgumentProblem; keys: unknown[]; call: StoredCall } | null>();
+  for (const call of storedCalls(state, serviceFinder(state, app, asleep))) {
     const { work, service, name, args } = call;
     const id = `${work} ${service && classOfInstance(service)?.number} ${name} ${args.length} ${countGiven(args)}`;
     if (!groups.has(id)) {
@@ -74,10 +99,10 @@ export function findOutdatedArguments(state: NodeState, app: AppDefinition, last
 }
 
 function examine(
-  call: StoredCall,
+  call: Omit<StoredCall, "table" | "key">,
   app: AppDefinition,
   last: LastOutline,
-): Omit<OutdatedArguments, "remains"> | undefined {
+): ArgumentProblem | undefined {
   const { work, service, name, args, how } = call;
   const callee = service === undefined ? app.effects[name] : findMethod(service, name);
   if (typeof callee !== "function") return undefined;
@@ -110,7 +135,7 @@ function hasMoved(before: ParameterList, now: ParameterList): boolean {
 }
 
 /** Whether the schemas of a message accept that its first `needed` arguments are not all there. */
-function schemasFill({ how, service, name, args }: StoredCall, needed: number): boolean {
+function schemasFill({ how, service, name, args }: Omit<StoredCall, "table" | "key">, needed: number): boolean {
   const schemas = how === "message" ? entryOf(classOfService(service!), name)?.args : undefined;
   if (schemas === undefined || schemas.length < needed) return false;
   return schemas.slice(args.length, needed).every((schema) => {
@@ -125,10 +150,11 @@ function schemasFill({ how, service, name, args }: StoredCall, needed: number): 
   });
 }
 
+type ServicesBySpace = ReadonlyMap<string, readonly object[]>;
 type ServiceFinder = (name: string) => object | undefined;
 
 /** The service of a key may not exist yet. Then another key of its kind stands for it, which has the same class. */
-function serviceFinder(state: NodeState, app: AppDefinition): ServiceFinder {
+function serviceFinder(state: NodeState, app: AppDefinition, asleep: ServicesBySpace): ServiceFinder {
   const examples = new Map<KindDefinition | undefined, object | undefined>();
   const firstOf = (kind: KindDefinition | undefined): object | undefined => {
     for (const [name, service] of state.keyed ?? []) if (app.kinds.keyOf(name)?.kind === kind) return service;
@@ -139,7 +165,7 @@ function serviceFinder(state: NodeState, app: AppDefinition): ServiceFinder {
     if (found !== undefined || !app.isKeyed(name)) return found;
     const kind = app.kinds.keyOf(name)?.kind;
     if (!examples.has(kind)) examples.set(kind, firstOf(kind));
-    return examples.get(kind);
+    return examples.get(kind) ?? asleep.get(spaceOf(app.kinds.storedName(name)))?.[0];
   };
 }
 

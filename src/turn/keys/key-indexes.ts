@@ -10,6 +10,7 @@ import { KeyWork } from "./key-work.ts";
 import { AllKeyNames } from "../sorted/all-key-names.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import { RecentKeys } from "./recent-keys.ts";
+import { UpgradePassRunner } from "./upgrade-pass.ts";
 import type { WaitingReplies } from "../running/waiting-replies.ts";
 
 export class KeyIndexes {
@@ -21,6 +22,7 @@ export class KeyIndexes {
   readonly lists: Lists;
   readonly watcher: TableWatcher;
   readonly sleepers: Sleepers;
+  readonly pass: UpgradePassRunner;
   readonly recent = new RecentKeys();
   /** False on a standby, whose state changes without turns. Its indexes stay empty. */
   readonly isLive: boolean;
@@ -30,6 +32,7 @@ export class KeyIndexes {
 
   constructor(heap: Heap, kinds: Kinds, sleepers: Sleepers, isLive: boolean) {
     this.sleepers = sleepers;
+    this.pass = new UpgradePassRunner(sleepers);
     this.#heap = heap;
     this.kinds = kinds;
     this.isLive = isLive;

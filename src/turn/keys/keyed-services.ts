@@ -9,7 +9,6 @@ import { formatName, isPathName, keyOfName, shardName } from "../../base/service
 import { appended } from "../../base/short-list.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
-import { completeGroup, watchGroup } from "../../heap/loading/group-reader.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import type { ServiceClass } from "../../service/messages.ts";
@@ -33,12 +32,14 @@ import { beginErasure, eraseKey } from "./erasing.ts";
 import { KeyIndexes } from "./key-indexes.ts";
 import { Newborn, requireCreating } from "./newborn.ts";
 import { adoptPromises, ownerOf, ownerOfCall } from "./promise-owners.ts";
-import { scheduleErasure, wakeLater } from "./upkeep.ts";
+import { scheduleErasure, upgradeLater } from "./upkeep.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import { Sleepers } from "../sorted/sleepers.ts";
 import type { SortedStore } from "../sorted/sorted-store.ts";
 import type { WaitingReplies } from "../running/waiting-replies.ts";
+import { copyBeforeUpgrade } from "./read-copies.ts";
 import { SleepingKeys } from "./sleeping-keys.ts";
+import type { WakingWatch } from "./waking.ts";
 
 export class KeyedServices implements TurnKeys<ActiveTurn> {
   readonly kinds: Kinds;
@@ -51,7 +52,6 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
   readonly #sleepers: Sleepers;
   readonly #sleeping: SleepingKeys;
   readonly #hasSleepingKeys: boolean;
-  readonly #askedToUpgrade = new Set<string>();
   /** The class of the service that `keyed(make)` made last. */
   #unnamedType: ServiceClass | undefined;
 
@@ -79,11 +79,13 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     const sleepers = new Sleepers(heap, store);
     const enter = (service: object): void => {
       this.owner = service;
+      // The key's timers have come with this turn.
+      this.indexes.work.addUncommitted();
     };
     this.kinds = app.kinds;
     this.indexes = new KeyIndexes(heap, app.kinds, sleepers, false);
     this.#sleepers = sleepers;
-    this.#sleeping = new SleepingKeys({ heap, sleepers, appVersion: app.version, enter });
+    this.#sleeping = new SleepingKeys({ heap, sleepers, app, enter });
     this.#hasSleepingKeys = app.hasSleepingKeys && store.isAvailable;
     this.#awake = awake;
     this.#app = app;
@@ -179,20 +181,15 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
   }
 
   upgradeLater(turn: ActiveTurn, name: string): boolean {
-    if (this.#askedToUpgrade.delete(name)) return false;
-    this.#askedToUpgrade.add(name);
-    wakeLater(turn, name);
-    return true;
+    return upgradeLater(turn, this.indexes, name);
   }
 
-  copyOf(turn: ActiveTurn, sleeper: Sleeper): object {
-    const group = this.#sleepers.load(sleeper, { decodes: true });
-    const service = group.roots[0]!;
-    noteKeyed(service, sleeper.name);
-    this.#sleepers.groups.findOutdated(group, turn.state.constructed)?.bringUpToDate();
-    completeGroup(group);
-    watchGroup(group);
-    return service;
+  copyOf(sleeper: Sleeper): object {
+    return copyBeforeUpgrade(this.#sleepers, sleeper);
+  }
+
+  watchWaking(watch: WakingWatch): void {
+    this.#sleeping.watchWaking(watch);
   }
 
   nameOfCopy(service: object): string | undefined {
@@ -397,7 +394,6 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     for (const woken of this.#sleeping.woken ?? []) {
       for (const reply of woken.replies) replies.loaded(reply);
       this.#noteUse(woken.name);
-      this.#askedToUpgrade.delete(woken.name);
     }
   }
 

@@ -9,7 +9,7 @@ import type { NodeState } from "../state/node-state.ts";
 import { adoptEndedOfOldReleases, settleEnded } from "./ending.ts";
 import type { KeyedServices } from "./keyed-services.ts";
 import { adoptPromises } from "./promise-owners.ts";
-import { scheduleErasure, scheduleRebuild } from "./upkeep.ts";
+import { scheduleErasure, scheduleRebuild, scheduleUpgrade } from "./upkeep.ts";
 
 /** Before any code of the program runs. */
 export function beginKeys(turn: ActiveTurn, keys: KeyedServices, isBirth: boolean): void {
@@ -63,4 +63,5 @@ export function finishKeys(turn: ActiveTurn, keys: KeyedServices): void {
   keys.lists.rebuild.checkSamples(turn);
   scheduleErasure(turn, indexes);
   scheduleRebuild(turn, indexes);
+  scheduleUpgrade(turn, indexes);
 }

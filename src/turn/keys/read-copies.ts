@@ -2,12 +2,14 @@
  * Copies of sleeping keys, on which messages that only read run without waking the key. A copy is in no table, and the log knows nothing
  * of it. The latest copies are kept, because a page asks the same question again and again.
  */
-import { completeGroup, watchGroup } from "../../heap/loading/group-reader.ts";
+import { whileReading } from "../../heap/changes/barrier.ts";
+import { completeGroup, type StoredGroup, watchGroup } from "../../heap/loading/group-reader.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
+import type { Sleepers } from "../sorted/sleepers.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { noteKeyed } from "../state/service-table.ts";
 import type { WakingPorts } from "./waking.ts";
-import { needsUpgrade } from "./woken-upgrade.ts";
+import { upgradeCopy } from "./woken-upgrade.ts";
 
 /** The limit for the images of the kept copies. Their objects take a few times as much. */
 const maxImageBytes = 2 * 1024 * 1024;
@@ -18,15 +20,28 @@ export interface ReadCopy {
   readonly imageBytes: number;
 }
 
-/** Undefined if the key has to wake, because an upgrade changes it. */
+/** Undefined if the key has to wake, because an upgrade has to run code for it. */
 export function makeReadCopy(state: NodeState, ports: WakingPorts, sleeper: Sleeper): ReadCopy | undefined {
   const group = ports.sleepers.load(sleeper, { decodes: true });
-  if (needsUpgrade(state, ports, sleeper, group)) return undefined;
+  if (!upgradeCopy(state, ports, sleeper, group)) return undefined;
+  return { name: sleeper.name, service: completeCopy(sleeper, group), imageBytes: sleeper.image.length };
+}
+
+/** Also copies a key that an upgrade has yet to wake. It has its new fields, but `upgraded` has not run. */
+export function copyBeforeUpgrade(sleepers: Sleepers, sleeper: Sleeper): object {
+  const group = sleepers.load(sleeper, { decodes: true });
+  const outdated = sleepers.findOutdated(sleeper, group);
+  // An initialiser must not start work for a copy.
+  if (outdated !== undefined) whileReading("a copy of a sleeping key", () => outdated.bringUpToDate());
+  return completeCopy(sleeper, group);
+}
+
+function completeCopy({ name }: Sleeper, group: StoredGroup): object {
   const service = group.roots[0]!;
-  noteKeyed(service, sleeper.name);
+  noteKeyed(service, name);
   completeGroup(group);
   watchGroup(group);
-  return { name: sleeper.name, service, imageBytes: sleeper.image.length };
+  return service;
 }
 
 export class ReadCopies {

@@ -11,7 +11,7 @@ import { entryOf } from "../running/dispatch.ts";
 import { waitUntilReady } from "../running/postponing.ts";
 import type { ReplyState, RequestMessage } from "../state/node-state.ts";
 import { makeReadCopy, ReadCopies, type ReadCopy } from "./read-copies.ts";
-import { wakeKey, type WakingPorts } from "./waking.ts";
+import { wakeKey, type WakingPorts, type WakingWatch } from "./waking.ts";
 
 export class SleepingKeys {
   readonly #ports: WakingPorts;
@@ -69,6 +69,11 @@ export class SleepingKeys {
     this.woken.push({ name, replies: wakeKey(turn, this.#ports, sleeper) });
   }
 
+  /** Lets `watch` see the keys that wake until the turn ends. */
+  watchWaking(watch: WakingWatch): void {
+    this.#ports.trial = watch;
+  }
+
   /** Call it when an erasure begins. No copy is made of a key while it is being erased. */
   forgetCopies(): void {
     this.#copies = new ReadCopies();
@@ -79,6 +84,7 @@ export class SleepingKeys {
     if (this.copy !== undefined && keepsCopy) this.#copies.keep(this.copy);
     this.copy = undefined;
     this.woken = undefined;
+    this.#ports.trial = undefined;
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * Background work on keys: erasures and rebuilds of lists that are too large for one turn, and the rows that parts send each other. It is
+ * Background work on keys: erasures, rebuilds of lists and upgrades of sleeping keys, which are too large for one turn, and the rows that parts send each other. It is
  * driven by messages of the node to itself, so it is durable, takes turns with all other inputs, and needs nothing of the kernel.
  *
  * Erasing and rebuilding each have their own message. So neither waits for the other, and a list function that crashes the process until its
@@ -8,6 +8,7 @@
 import { upkeepService } from "../../base/service-key.ts";
 import { type CopyMessage, receiveCopy } from "../lists/global-rows.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
+import { sendUpkeep } from "../running/upkeep-messages.ts";
 import type { DeadLetter, RequestMessage } from "../state/node-state.ts";
 import { continueErasure } from "./erasing.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
@@ -26,7 +27,11 @@ export function runUpkeep(turn: ActiveTurn, indexes: KeyIndexes, { method, args 
   } else if (method === "rebuild") {
     indexes.lists.rebuild.step(turn);
     scheduleRebuild(turn, indexes);
-  } else if (method === "wake") turn.keys!.wake(turn, args[0] as string);
+  } else if (method === "upgrade") {
+    for (const name of indexes.pass.step(turn)) sendUpkeep(turn, "upgradeKey", [name]);
+    scheduleUpgrade(turn, indexes);
+  } else if (method === "upgradeKey") indexes.pass.upgradeKey(turn, args[0] as string);
+  else if (method === "wake") turn.keys!.wake(turn, args[0] as string);
   else if (method === "cancel") cancelCallOfKey(turn, ...(args as [string, string]));
   else if (method === "retry") retryLetterOfKey(turn, ...(args as [string, number, DeadLetter]));
   else if (method === "resend") beginRebuild(turn, indexes, args[0] as string, "part 0 needs its rows");
@@ -49,29 +54,37 @@ export function scheduleRebuild(turn: ActiveTurn, indexes: KeyIndexes): void {
   if (indexes.lists.rebuild.hasWork(turn.state)) schedule(turn, indexes, "rebuild");
 }
 
+export function scheduleUpgrade(turn: ActiveTurn, indexes: KeyIndexes): void {
+  if (typeof turn.state.sleep?.pass?.after === "string") schedule(turn, indexes, "upgrade");
+}
+
 /** Sends the message for the next batch, unless one is under way. */
-function schedule(turn: ActiveTurn, { work }: KeyIndexes, method: "erase" | "rebuild"): void {
+function schedule(turn: ActiveTurn, { work }: KeyIndexes, method: "erase" | "rebuild" | "upgrade"): void {
   work.addUncommitted();
   if (work.local.of(`${upkeepService}.${method}`).length > 0) return;
-  send(turn, method, []);
+  sendUpkeep(turn, method, []);
+}
+
+/** Has a due key woken ahead of the pass, in a turn of its own. Returns false if that has failed before. */
+export function upgradeLater(turn: ActiveTurn, { pass, work }: KeyIndexes, name: string): boolean {
+  // Such a message becomes a dead letter only if it ends the process.
+  const isPoison = work.dead.of(name).some(([, { input }]) => (input as RequestMessage).method === "upgradeKey");
+  if (isPoison || pass.hasFailed(name)) return false;
+  sendUpkeep(turn, "upgradeKey", [name]);
+  return true;
 }
 
 /** Wakes a key by a message, which is tried again and parked if that fails. */
 export function wakeLater(turn: ActiveTurn, name: string): void {
-  send(turn, "wake", [name]);
+  sendUpkeep(turn, "wake", [name]);
 }
 
 /** Cancels a call of a sleeping key in a later turn, which wakes the key. */
 export function cancelLater(turn: ActiveTurn, name: string, token: string): void {
-  send(turn, "cancel", [name, token]);
+  sendUpkeep(turn, "cancel", [name, token]);
 }
 
 /** Retries a dead letter of a sleeping key in a later turn, which wakes the key. The letter must have left its table. */
 export function retryLater(turn: ActiveTurn, name: string, id: number, letter: DeadLetter): void {
-  send(turn, "retry", [name, id, letter]);
-}
-
-function send(turn: ActiveTurn, method: string, args: readonly unknown[]): void {
-  const origin = { kind: "local", call: 0 } as const;
-  turn.addLocal({ request: { service: upkeepService, method, args, origin, sender: { kind: "self" } } });
+  sendUpkeep(turn, "retry", [name, id, letter]);
 }

@@ -5,7 +5,8 @@
 import { appended } from "../../base/short-list.ts";
 import { DurablePromise } from "../../async/durable-promise.ts";
 import type { Heap } from "../../heap/heap.ts";
-import { completeGroup, type StoredGroup } from "../../heap/loading/group-reader.ts";
+import type { StoredGroup } from "../../heap/loading/group-reader.ts";
+import type { AppDefinition } from "../../service/app.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
@@ -15,10 +16,20 @@ import { getOrCreateSuspended, SuspendedCall } from "../state/suspended-call.ts"
 import { isForwardedEvent } from "./open-answers.ts";
 import { upgradeWoken } from "./woken-upgrade.ts";
 
+/** Sees the objects of a key while it wakes. */
+export interface WakingWatch {
+  /** They are as they were stored. */
+  loaded(group: StoredGroup): void;
+  /** They have their new fields, and `upgraded` has not run yet. */
+  initialised?(): void;
+}
+
 export interface WakingPorts {
   readonly heap: Heap;
   readonly sleepers: Sleepers;
-  readonly appVersion: number;
+  readonly app: Pick<AppDefinition, "missingMethods">;
+  /** Given while a key wakes in a turn that will be undone. */
+  trial?: WakingWatch | undefined;
   /** Called before code of the program runs for the key. */
   enter(service: object): void;
 }
@@ -26,7 +37,8 @@ export interface WakingPorts {
 /** Returns the key's replies, which wait again once the turn has committed. */
 export function wakeKey(turn: ActiveTurn, ports: WakingPorts, sleeper: Sleeper): ReplyState[] {
   const group = restoreKey(turn, ports.sleepers, sleeper, { decodes: true });
-  upgradeWoken(turn, ports, sleeper, group, () => completeGroup(group));
+  ports.trial?.loaded(group);
+  upgradeWoken(turn, ports, sleeper, group);
   return group.objects.filter((object) => object instanceof ReplyState);
 }
 

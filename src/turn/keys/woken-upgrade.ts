@@ -1,53 +1,178 @@
-/** Does for one waking key what a start does for the awake ones: new fields, frames in changed code, and `upgraded(from)`. */
+/**
+ * Does for one waking key what the starts that it has slept through have done for the awake ones, in the same order: frames in changed
+ * code, new and renamed fields, work whose code is gone, `upgraded(from)`, and the methods of `static resume`. Those starts have checked
+ * the key by its tags, and have noted in its era what it has missed (kernel/start/sleeper-plan.ts).
+ */
+import { hasAsyncWork } from "../../async/ready-jobs.ts";
 import { isSuspended } from "../../async/suspended-calls.ts";
-import { MaceKenError } from "../../base/error.ts";
-import { isFrameClass } from "../../base/frame-class.ts";
+import { AssertionFailure } from "../../base/assert.ts";
+import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
+import type { ErrorCode } from "../../base/error-codes.ts";
 import { formatName } from "../../base/service-key.ts";
+import { shortName } from "../../heap/classes/class-record.ts";
 import { StandInRecord } from "../../heap/classes/class-registry.ts";
-import type { StoredGroup } from "../../heap/loading/group-reader.ts";
-import { methodOf } from "../../service/service-class.ts";
-import { applyFates, fateOf, type FrameFate } from "../failures/outdated-frames.ts";
+import { completeGroup, type StoredGroup } from "../../heap/loading/group-reader.ts";
+import type { OutdatedObjects } from "../../heap/loading/outdated-objects.ts";
+import type { Shape } from "../../heap/objects/shapes.ts";
+import { findLostWorkOfKey, lostFrame } from "../failures/lost-work.ts";
+import { applyFates, fateOf, type FrameFate, isOutdated, resumeElsewhere } from "../failures/outdated-frames.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
+import { causeOf } from "../running/async-turn.ts";
 import { callHook } from "../running/call-handler.ts";
+import { mustWait } from "../running/postponing.ts";
+import { awaitsUpgrade, eraOf, isOfFrame } from "../sorted/code-tags.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
+import type { Era } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
+import { reachableFrom } from "./promise-owners.ts";
 import type { WakingPorts } from "./waking.ts";
 
-/** Whether waking would change the key, so that a copy of it must not answer. */
-export function needsUpgrade(state: NodeState, ports: WakingPorts, sleeper: Sleeper, group: StoredGroup): boolean {
-  if (sleeper.version < ports.appVersion && methodOf(group.roots[0]!, "upgraded") !== undefined) return true;
-  if (group.shapes.some(({ record }) => record instanceof StandInRecord)) return true;
-  return ports.sleepers.groups.findOutdated(group, state.constructed) !== undefined;
+/** Gives a copy of a key its new fields. Returns false, and does nothing, if only waking can upgrade the key. */
+export function upgradeCopy(state: NodeState, ports: WakingPorts, sleeper: Sleeper, group: StoredGroup): boolean {
+  const outdated = ports.sleepers.findOutdated(sleeper, group);
+  if (needsCode(state, sleeper, group, outdated)) return false;
+  outdated?.bringUpToDate();
+  return true;
 }
 
-/** `complete` makes the volatile fields, when the objects have their new stored ones. */
-export function upgradeWoken(
-  turn: ActiveTurn,
-  ports: WakingPorts,
-  sleeper: Sleeper,
-  group: StoredGroup,
-  complete: () => void,
-): void {
-  if (!needsUpgrade(turn.state, ports, sleeper, group)) return complete();
-  const service = group.roots[0]!;
-  ports.enter(service);
-  applyFates(fatesOf(sleeper, group));
-  ports.sleepers.groups.findOutdated(group, turn.state.constructed)?.bringUpToDate();
-  complete();
-  if (sleeper.version < ports.appVersion) callHook(service, "upgraded", sleeper.version);
+function needsCode(state: NodeState, sleeper: Sleeper, { shapes }: StoredGroup, outdated?: OutdatedObjects): boolean {
+  return awaitsUpgrade(state, sleeper) || outdated?.areUniform === false || shapes.some(isOfMissingClass);
 }
 
-function fatesOf({ name }: Sleeper, { objects, shapes }: StoredGroup): Map<object, FrameFate> {
-  const fates = new Map<object, FrameFate>();
-  for (const [at, { record }] of shapes.entries()) {
-    if (!(record instanceof StandInRecord)) continue;
-    const object = objects[at]!;
-    const isFrame = isFrameClass(record.compiledName);
-    if (isFrame && !isSuspended(object)) continue;
-    const fate = isFrame ? fateOf(object) : undefined;
-    if (fate === undefined || !("move" in fate))
-      throw new MaceKenError("MK_CLASS_MISSING", `the sleeping key ${formatName(name)} needs ${record.compiledName}`);
-    fates.set(object, fate);
+function isOfMissingClass(shape: Shape): boolean {
+  return shape.record instanceof StandInRecord && !isOfFrame(shape);
+}
+
+/** Call it when the key is in the node's tables again. It also completes the key's objects. Errors name the key. */
+export function upgradeWoken(turn: ActiveTurn, ports: WakingPorts, sleeper: Sleeper, group: StoredGroup): void {
+  const outdated = ports.sleepers.findOutdated(sleeper, group);
+  if (needsCode(turn.state, sleeper, group, outdated)) return new KeyUpgrade(turn, ports, sleeper, group).run(outdated);
+  outdated?.bringUpToDate();
+  completeGroup(group);
+  ports.trial?.initialised?.();
+}
+
+class KeyUpgrade {
+  readonly #turn: ActiveTurn;
+  readonly #ports: WakingPorts;
+  readonly #name: string;
+  readonly #group: StoredGroup;
+  readonly #service: object;
+  readonly #era: Era | undefined;
+  /** For people: the code of the program that runs. */
+  #step = "the function of a volatile field";
+
+  constructor(turn: ActiveTurn, ports: WakingPorts, sleeper: Sleeper, group: StoredGroup) {
+    this.#turn = turn;
+    this.#ports = ports;
+    this.#name = sleeper.name;
+    this.#group = group;
+    this.#service = group.roots[0]!;
+    this.#era = eraOf(turn.state, sleeper);
   }
-  return fates;
+
+  run(outdated: OutdatedObjects | undefined): void {
+    try {
+      this.#upgrade(outdated);
+    } catch (thrown) {
+      const error = causeOf(thrown);
+      if (error instanceof AssertionFailure || mustWait(error)) throw error;
+      throw describeFailure(this.#name, error, this.#step);
+    }
+  }
+
+  #upgrade(outdated: OutdatedObjects | undefined): void {
+    const turn = this.#turn;
+    const service = this.#service;
+    const { objects, shapes } = this.#group;
+    const missing = shapes.find(isOfMissingClass)?.record;
+    if (missing !== undefined)
+      throw new MaceKenError("MK_CLASS_MISSING", `the class ${missing.compiledName} does not exist any more`);
+    const frames = objects.filter((object) => isOutdated(object) && isSuspended(object));
+    const fates = new Map(frames.map((frame): [object, FrameFate] => [frame, fateOf(frame)]));
+    const lostFrames = [...fates].flatMap(([frame, fate]) =>
+      "why" in fate ? [lostFrame(frame, fate.why, service)] : [],
+    );
+    const lost = [...findLostWorkOfKey(turn.state, this.#group.roots), ...lostFrames];
+    if (lost.length > 0 && this.#ports.app.missingMethods !== "dead-letters")
+      throw lostFrames.length > 0
+        ? new MaceKenError("MK_FRAMES_OUTDATED", `a call waits in code that has changed: ${lostFrames[0]!.what}`)
+        : new MaceKenError("MK_METHOD_MISSING", `stored work needs a method that no longer exists: ${lost[0]!.what}`);
+
+    this.#ports.enter(service);
+    applyFates(fates);
+    outdated?.bringUpToDate();
+    completeGroup(this.#group);
+    this.#ports.trial?.initialised?.();
+    for (const { park } of lost) park(turn);
+    const from = this.#era?.missed.get(shapes[objects.indexOf(service)]!.number)?.upgradeFrom;
+    if (from !== undefined) {
+      this.#runReadyFunctions();
+      this.#step = `upgraded(${from})`;
+      callHook(service, "upgraded", from);
+      this.#runReadyFunctions();
+    }
+    for (const [frame, fate] of fates) {
+      if (!("method" in fate)) continue;
+      this.#step = `${fate.method}, which goes on for a suspended call,`;
+      resumeElsewhere(frame, fate.method);
+    }
+    this.#runReadyFunctions();
+    if (hasAsyncWork()) turn.work.demandCaught();
+    this.#requireNothingHidden();
+  }
+
+  #runReadyFunctions(): void {
+    if (!hasAsyncWork()) return;
+    this.#step = "an async function that the upgrade has continued";
+    this.#turn.work.run();
+  }
+
+  /** The start has relied on `upgraded` to remove these fields. */
+  #requireNothingHidden(): void {
+    const { roots, objects, shapes } = this.#group;
+    let reached: ReadonlySet<object> | undefined;
+    for (const [at, { number, record }] of shapes.entries())
+      for (const field of this.#era?.missed.get(number)?.hiding ?? []) {
+        if (!Object.hasOwn(objects[at]!, field)) continue;
+        reached ??= reachableFrom(this.#turn.state, roots, this.#service);
+        if (!reached.has(objects[at]!)) continue;
+        const message = `the stored field ${shortName(record!.name)}.${field} hides the member of that name`;
+        throw new MaceKenError("MK_FIELD_HIDES_MEMBER", message);
+      }
+  }
+}
+
+const remedy =
+  "Fix the code and start again: the key is unchanged, and other keys go on. `maceken upgrade --dry-run` tries every sleeping key. Then retry the key's dead letters.";
+
+/** The codes that say what does not fit. Any other would make a caller think that its own message was at fault. */
+const codesOfUpgrades: ReadonlySet<string> = new Set([
+  "MK_CLASS_MISSING",
+  "MK_CODEC_INVALID",
+  "MK_FIELD_HIDES_MEMBER",
+  "MK_FRAMES_OUTDATED",
+  "MK_METHOD_MISSING",
+  "MK_UPGRADE_FAILED",
+]);
+
+const describedErrors = new WeakSet<object>();
+
+/** Says which key an error of a waking turn is about. `step`: for people, the code that has thrown it. */
+export function describeFailure(name: string, error: unknown, step = "its waking"): MaceKenError {
+  if (error instanceof MaceKenError && describedErrors.has(error)) return error;
+  const subject = `the key ${formatName(name)} cannot wake`;
+  const isOfDisk = error instanceof MaceKenError && error.code.startsWith("MK_LOG_");
+  const described =
+    error instanceof MaceKenError && (isOfDisk || codesOfUpgrades.has(error.code))
+      ? new MaceKenError(error.code as ErrorCode, `${subject}: ${error.message}`, {
+          cause: error.cause,
+          remedy: isOfDisk ? error.remedy : remedy,
+        })
+      : new MaceKenError("MK_UPGRADE_FAILED", `${subject}: ${step} threw ${nameAndMessageOf(error)}`, {
+          cause: error,
+          remedy,
+        });
+  describedErrors.add(described);
+  return described;
 }

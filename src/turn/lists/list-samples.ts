@@ -6,6 +6,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { type DeclaredList, type KindDefinition, prefixBelow } from "../../service/kinds.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { spacesOf } from "../sorted/all-key-names.ts";
+import { awaitsUpgrade } from "../sorted/code-tags.ts";
 import { type Sleeper, sleeperRange, sleeperTag } from "../sorted/sleeper-format.ts";
 import type { Rebuild, StoredList, StoredRows } from "../state/key-tables.ts";
 import { areSameRows, computeRows, type ListedKey } from "./row-format.ts";
@@ -63,7 +64,7 @@ function* sampleOf(turn: ActiveTurn, lists: StoredLists, kind: KindDefinition): 
   if (!lists.sleepers.store.isAvailable) return;
   for (const space of spacesOf(kind))
     for (const sleeper of readSleepers(lists, space, sampleSize - awake.count(kind))) {
-      if (lists.isBeingErased(turn.state, sleeper.name) || lists.awaitsUpgrade(turn.state, sleeper)) continue;
+      if (lists.isBeingErased(turn.state, sleeper.name) || awaitsUpgrade(turn.state, sleeper)) continue;
       const key = lists.copyOf(turn, sleeper);
       if (!(key instanceof MaceKenError)) yield { key, rowsIn: ({ table }) => sleeper.rows.get(table) };
     }

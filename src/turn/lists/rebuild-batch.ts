@@ -8,6 +8,7 @@ import { touch } from "../../heap/changes/barrier.ts";
 import type { DeclaredList } from "../../service/kinds.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { mustWait } from "../running/postponing.ts";
+import { awaitsUpgrade } from "../sorted/code-tags.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { StoredList, StoredRows } from "../state/key-tables.ts";
 import { batchCost, costOfKey } from "./batches.ts";
@@ -58,15 +59,15 @@ export class RebuildBatch {
       turn.ports.rebuilds?.({ list: this.#list.id, name });
       const isErased = this.#lists.isBeingErased(turn.state, name);
       const sleeper = isErased || turn.state.keyed!.has(name) ? undefined : this.#find(name);
-      const awaitsUpgrade = sleeper !== undefined && this.#lists.awaitsUpgrade(turn.state, sleeper);
+      const isDue = sleeper !== undefined && awaitsUpgrade(turn.state, sleeper);
       // Upgrades run in turns of their own, before the next batch. That batch begins with the first of these keys.
-      if (awaitsUpgrade && turn.keys!.upgradeLater(turn, name)) awaitsUpgrades = true;
+      if (isDue && turn.keys!.upgradeLater(turn, name)) awaitsUpgrades = true;
       let rows: StoredRows | undefined;
       if (!awaitsUpgrades) {
         // Instead of waking, a key that is being erased goes at once, also if it is awake.
         if (isErased) turn.keys!.wake(turn, name);
         else if (sleeper === undefined) rows = this.#rebuildAwake(name);
-        else if (awaitsUpgrade) this.#withdraw(sleeper, cannotUpgrade(name));
+        else if (isDue) this.#withdraw(sleeper, cannotUpgrade(name));
         else rows = this.#rebuildSleeper(sleeper);
         done = name;
       }

@@ -3,7 +3,6 @@ import { AssertionFailure } from "../../base/assert.ts";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { formatName } from "../../base/service-key.ts";
 import type { DeclaredList, Kinds } from "../../service/kinds.ts";
-import { methodOf } from "../../service/service-class.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { mustWait } from "../running/postponing.ts";
 import type { RowSource } from "../running/turn-keys.ts";
@@ -80,16 +79,10 @@ export class StoredLists {
     return { name, params: this.kinds.keyOf(name)!.params, service };
   }
 
-  /** Whether the sleeper's rows do not count before it has woken, because an upgrade has yet to change it. */
-  awaitsUpgrade(state: NodeState, sleeper: Sleeper): boolean {
-    const { type } = this.kinds.keyOf(sleeper.name)!.kind;
-    return sleeper.version < state.version && methodOf(type.prototype, "upgraded") !== undefined;
-  }
-
   /** A copy of a sleeper, with the new fields of its classes, on which the functions of lists can run. Returns the error if that fails. */
   copyOf(turn: ActiveTurn, sleeper: Sleeper): ListedKey | MaceKenError {
     try {
-      return this.listedKey(sleeper.name, turn.keys!.copyOf(turn, sleeper));
+      return this.listedKey(sleeper.name, turn.keys!.copyOf(sleeper));
     } catch (error) {
       if (error instanceof AssertionFailure || mustWait(error)) throw error;
       const message = `the sleeping key ${formatName(sleeper.name)} cannot be read: ${messageOf(error)}`;

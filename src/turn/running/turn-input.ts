@@ -307,9 +307,21 @@ export type DeadInput =
       readonly context: readonly unknown[];
       readonly outcome: Outcome<unknown>;
     }
+  | UnwokenOutcome
   | LostCall
   | { readonly kind: "effect"; readonly what: string; readonly effect: EffectState }
   | { readonly kind: KindAlone };
+
+/** An outcome whose key could not wake. The key still waits for it. */
+export interface UnwokenOutcome {
+  readonly kind: "outcome";
+  /** The name of the key; null if not even that could be read. */
+  readonly sleeper: string | null;
+  /** For people. */
+  readonly what: string;
+  readonly call: number;
+  readonly outcome: Outcome<unknown>;
+}
 
 type KindAlone = "outcome" | "local" | "effect" | "system" | "nothing";
 
@@ -352,7 +364,8 @@ export function describeInput(
     }
     case "timer": {
       const { id, service, method, args, periodMs } = state.timers.get(task.id)!;
-      return { kind: "timer", id, service: serviceName(service, state), method, args, periodMs };
+      // A key that shared this array with its letter could not sleep.
+      return { kind: "timer", id, service: serviceName(service, state), method, args: [...args], periodMs };
     }
     case "system":
     case "unusable":

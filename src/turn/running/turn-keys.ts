@@ -46,7 +46,7 @@ export interface TurnKeys<Turn> {
   /** Has a sleeper woken and upgraded in a turn of its own. Returns false if that was tried before, and has failed. */
   upgradeLater(turn: Turn, name: string): boolean;
   /** A new copy of a sleeper's service, which may only be read. It has the new fields of its classes, but `upgraded` has not run. */
-  copyOf(turn: Turn, sleeper: Sleeper): object;
+  copyOf(sleeper: Sleeper): object;
   /** The keyed service that the turn has made, if any. */
   newService(): NewService | undefined;
   /** What a message of the node to itself must say about the key that sends it. `isOwn`: it was sent with `this.turn.send`. */

@@ -12,7 +12,8 @@ import { isSuspended } from "../../async/suspended-calls.ts";
 import { isFrameClass } from "../../base/frame-class.ts";
 import { shapeIn } from "../../heap/objects/mark.ts";
 import type { Shape } from "../../heap/objects/shapes.ts";
-import { ReplyState, TimerState } from "../state/node-state.ts";
+import type { Era } from "../state/key-tables.ts";
+import { type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 
 export interface ShapeTag {
@@ -53,15 +54,13 @@ export function codeTagsOf(era: number, space: string, { roots, objects, shapes 
   let hasFrames = false;
   for (const shape of new Set(shapes)) {
     if (isOfFrame(shape)) hasFrames = true;
-    else if (shape !== ofService && isOfProgram(shape)) tags.push(`C ${era} ${shape.number}`);
+    else if (shape !== ofService && isShapeOfProgram(shape)) tags.push(`C ${era} ${shape.number}`);
   }
   if (hasFrames)
     for (const object of objects) if (isOfFrame(shapeIn(object)!) && isSuspended(object)) tags.push(frameTag(object));
   for (const work of roots) {
-    if (work instanceof TimerState && !(work.service instanceof TimedPromise))
-      tags.push(methodTag("T", work.service, work.method, work.args));
-    else if (work instanceof ReplyState && work.service !== null)
-      tags.push(methodTag("W", work.service, work.method, work.context));
+    const tag = methodTagOf(work, (service) => shapeIn(service)!.number);
+    if (tag !== undefined) tags.push(tag);
   }
   return tags;
 }
@@ -71,7 +70,7 @@ export function isOfFrame({ record }: Shape): boolean {
 }
 
 /** Whether the shape is that of a class or a constant of the program. */
-export function isOfProgram({ record, constant }: Shape): boolean {
+export function isShapeOfProgram({ record, constant }: Shape): boolean {
   return constant !== undefined || (record !== undefined && !record.name.startsWith("maceken#"));
 }
 
@@ -83,8 +82,14 @@ function frameTag(frame: object): string {
   return ["F", number, $at, shapeOfThis ?? 0, ...notKept].join(" ");
 }
 
-function methodTag(letter: "T" | "W", service: object, method: string, args: readonly unknown[]): string {
-  return `${letter} ${shapeIn(service)!.number} ${args.length} ${countGiven(args)} ${method}`;
+/** The tag of a timer or a callback; undefined for any other object. */
+export function methodTagOf(work: object, shapeOf: (service: object) => number): string | undefined {
+  const tag = (letter: "T" | "W", service: object, method: string, args: readonly unknown[]): string =>
+    `${letter} ${shapeOf(service)} ${args.length} ${countGiven(args)} ${method}`;
+  if (work instanceof TimerState && !(work.service instanceof TimedPromise))
+    return tag("T", work.service, work.method, work.args);
+  if (work instanceof ReplyState && work.service !== null) return tag("W", work.service, work.method, work.context);
+  return undefined;
 }
 
 /** The number of arguments, without trailing ones that are undefined. */
@@ -113,7 +118,48 @@ export function parseCodeTag(tag: string): ShapeTag | FrameTag | MethodTag | und
   }
 }
 
+interface Tagged {
+  readonly tags: readonly string[];
+}
+
 /** The tag of a sleeper's service. */
-export function serviceTagOf({ tags }: { readonly tags: readonly string[] }): ShapeTag {
+export function serviceTagOf({ tags }: Tagged): ShapeTag {
   return parseCodeTag(tags.find((tag) => tag.startsWith("S "))!) as ShapeTag;
+}
+
+/** Undefined if the key has missed nothing. */
+export function eraOf({ sleep }: NodeState, sleeper: Tagged): Era | undefined {
+  return sleep?.eras?.get(serviceTagOf(sleeper).era);
+}
+
+/** Whether the key is due: an upgrade has to run code for it, which only waking does. */
+export function awaitsUpgrade({ sleep }: NodeState, { tags }: Tagged): boolean {
+  const due = sleep?.pass?.tags;
+  return due !== undefined && tags.some((tag) => due.includes(tag));
+}
+
+/** How many sleeping keys are due, at most. A key that is due for several reasons may count several times. */
+export function countDueKeys({ sleep }: Pick<NodeState, "sleep">): number {
+  if (sleep?.pass === undefined) return 0;
+  const eras = new Map<number, { keys: number; due: number }>();
+  let dueForWork = 0;
+  for (const [tag, count] of sleep.counts) {
+    const parsed = parseCodeTag(tag);
+    const due = parsed !== undefined && sleep.pass.tags.includes(tag) ? count : 0;
+    if (parsed?.kind !== "shape") {
+      dueForWork += due;
+      continue;
+    }
+    const era = eras.get(parsed.era) ?? { keys: 0, due: 0 };
+    eras.set(parsed.era, era);
+    era.due += due;
+    if (parsed.space !== undefined) era.keys += count;
+  }
+  let all = 0;
+  let dueForShapes = 0;
+  for (const { keys, due } of eras.values()) {
+    all += keys;
+    dueForShapes += Math.min(keys, due);
+  }
+  return Math.min(all, dueForShapes + dueForWork);
 }

@@ -8,10 +8,12 @@ import { Reader } from "../../codec/reader.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { GroupReader, type StoredGroup } from "../../heap/loading/group-reader.ts";
+import type { OutdatedObjects, PastCode } from "../../heap/loading/outdated-objects.ts";
 import { rowsWake } from "../lists/sleeper-rows.ts";
 import type { PostponedTurn } from "../running/postponing.ts";
 import type { SleepState } from "../state/key-tables.ts";
 import { type NodeState, TimerState } from "../state/node-state.ts";
+import { eraOf } from "./code-tags.ts";
 import {
   afterAllTimers,
   allCalls,
@@ -36,6 +38,8 @@ export class Sleepers {
   readonly store: SortedStore;
   readonly groups: GroupReader;
   readonly heap: Heap;
+  /** The past of the keys whose era goes on. */
+  #present: PastCode = { constructed: undefined };
 
   constructor(heap: Heap, store: SortedStore) {
     this.heap = heap;
@@ -83,9 +87,10 @@ export class Sleepers {
     for (const [key] of entries) yield nameInSleeperKey(key);
   }
 
-  /** Reads lazily, in the order of the files. */
-  *all(range = allSleepers): Iterable<Sleeper> {
-    for (const [key, bytes] of this.store.scan(range)) yield decodeSleeper(nameInSleeperKey(key), bytes);
+  /** Reads lazily, in the order of the files. `damaged`: see `scanPastDamage`. */
+  *all(range = allSleepers, damaged?: (error: MaceKenError) => void): Iterable<Sleeper> {
+    const entries = damaged === undefined ? this.store.scan(range) : this.store.scanPastDamage(range, damaged);
+    for (const [key, bytes] of entries) yield decodeSleeper(nameInSleeperKey(key), bytes);
   }
 
   /** The name of the sleeping key that waits for the outcome of this call. */
@@ -119,6 +124,13 @@ export class Sleepers {
     const shifts = this.#state!.shifts.slice(sleeper.shifts);
     if (shifts.length > 0) for (const root of group.roots) if (root instanceof TimerState) followShifts(root, shifts);
     return group;
+  }
+
+  /** The objects of a loaded sleeper whose classes have changed since it fell asleep. Undefined if there are none. */
+  findOutdated(sleeper: Sleeper, group: StoredGroup): OutdatedObjects | undefined {
+    const state = this.heap.root as NodeState;
+    if (this.#present.constructed !== state.constructed) this.#present = { constructed: state.constructed };
+    return this.groups.findOutdated(group, eraOf(state, sleeper) ?? this.#present);
   }
 
   // ---- in a turn

@@ -76,12 +76,12 @@ function methodsOf(record: ClassRecord): Table<ParameterList> {
   );
 }
 
-/** Reads the stored outline, before the first turn changes it. Each answer is undefined if the outline does not say. */
+/** Keeps the stored outline as it was before the first turn. Each answer is undefined if the outline does not say. */
 export class LastOutline {
   readonly #outline: Outline | undefined;
 
   constructor({ outline }: NodeState) {
-    this.#outline = outline;
+    this.#outline = outline && new Map(outline);
   }
 
   method(className: string, name: string): ParameterList | undefined {

@@ -91,13 +91,13 @@ export interface SleepState {
   era?: number;
   /** The eras that have ended, as long as keys of them sleep. */
   eras?: ReadonlyMap<number, Era>;
-  /** Given while keys sleep that an upgrade has yet to wake (upgrades/upgrade-pass.ts). */
+  /** Given while keys sleep that an upgrade has yet to wake (keys/upgrade-pass.ts). */
   pass?: UpgradePass;
 }
 
 /**
  * The time between two starts that would have changed sleeping keys, had they been awake. The rest of the state describes only the last
- * start, so this keeps what the keys of that time have missed (upgrades/sleeper-plan.ts).
+ * start, so this keeps what the keys of that time have missed (kernel/start/sleeper-plan.ts).
  */
 export interface Era {
   /** What the state said about constructors, and how many shapes the log had, when the era ended. */

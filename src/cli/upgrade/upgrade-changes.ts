@@ -26,7 +26,7 @@ export interface ClassOfChanged {
   readonly first: readonly Change[];
 }
 
-const maxExamples = 3;
+export const maxExamples = 3;
 /** Limits how many similar changes are described, because an upgrade may change a million objects. */
 export const maxAlikeChanged = 1_000;
 const maxLineLength = 100;
@@ -55,7 +55,10 @@ export function findTurn(read: TurnsRead, turnNumber: number): TurnDescription |
   return undefined;
 }
 
-export function changesByService({ changes, isPart }: TurnDescription): readonly ServiceChanges[] {
+export function changesByService({
+  changes,
+  isPart,
+}: Pick<TurnDescription, "changes" | "isPart">): readonly ServiceChanges[] {
   const found = new Map<string, { service: string; values: number; isPart: boolean; first: string[] }>();
   for (const change of changes) {
     if (change.what === "new") continue;
@@ -77,7 +80,7 @@ function serviceOrKind(path: string): string {
 /** The class with the most changed objects comes first. */
 export function changesByClass({
   objects = new Map<string, ChangedObjects>(),
-}: TurnDescription): readonly ClassOfChanged[] {
+}: Pick<TurnDescription, "objects">): readonly ClassOfChanged[] {
   return Array.from(objects, ([name, changed]) => ({
     class: name,
     objects: changed.objects,

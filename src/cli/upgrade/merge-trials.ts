@@ -1,15 +1,18 @@
 /** Merges the results of trying an upgrade on each part of a node into one result for the node. */
-import { firstValue, joinedBy, minOf, merged } from "../../observe/state/merged.ts";
+import { firstValue, joinedBy, type MergeRules, minOf, merged } from "../../observe/state/merged.ts";
+import { maxNamedFailures } from "./try-sleepers.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
-
-/** How many examples are kept for each kind of change. */
-const maxExamples = 3;
+import { maxExamples } from "./upgrade-changes.ts";
 
 /** The node would start only if every part would. */
 export function mergeTrials(parts: readonly UpgradeTrial[]): UpgradeTrial {
-  if (parts.length === 1) return parts[0]!;
-  const first = <T>(lists: (readonly T[])[]): T[] => lists.flat().slice(0, maxExamples);
-  return merged(parts, {
+  return parts.length === 1 ? parts[0]! : mergeTrialFindings([parts[0]!, ...parts.slice(1)]);
+}
+
+/** Adds up what was found in several parts, or in the heap and in the sleeping keys of one. */
+export function mergeTrialFindings(findings: readonly [UpgradeTrial, ...Partial<UpgradeTrial>[]]): UpgradeTrial {
+  const first = <E>(lists: (readonly E[])[]): E[] => lists.flat().slice(0, maxExamples);
+  const rules: MergeRules<UpgradeTrial> = {
     fromVersion: minOf,
     toVersion: firstValue,
     upgradedBefore: firstValue,
@@ -25,5 +28,7 @@ export function mergeTrials(parts: readonly UpgradeTrial[]): UpgradeTrial {
     changedObjects: joinedBy((objects) => objects.class, { first }),
     warnings: joinedBy(({ message }) => message),
     notes: joinedBy(({ message }) => message, { fields: firstValue }),
-  });
+    sleeping: (all) => merged(all, { failures: (lists) => lists.flat().slice(0, maxNamedFailures) }),
+  };
+  return merged(findings as readonly UpgradeTrial[], rules);
 }

@@ -2,7 +2,7 @@
  * Which messages other nodes have sent lately, as far as the log still shows them, and which of these a new version would
  * refuse. Messages in flight are in the data of the other nodes, and are likely to be of the same kinds.
  */
-import type { LogWatch, RecordHead } from "../../kernel/kernel-loader.ts";
+import type { LogWatch, RecordHead, SleeperPlan } from "../../kernel/kernel-loader.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { entryOf } from "../../turn/running/dispatch.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
@@ -31,16 +31,17 @@ export class MessagesOfPeers implements LogWatch {
   }
 
   /** The messages for which the services in `state` have no handler. */
-  refusedBy(state: NodeState, peerAt: (channel: number) => string): RefusedMessages[] {
+  refusedBy(state: NodeState, peerAt: (channel: number) => string, asleep?: SleeperPlan): RefusedMessages[] {
     return [...this.#seen]
-      .filter(([what]) => !hasHandler(state, what))
+      .filter(([what]) => !hasHandler(state, asleep, what))
       .map(([what, channels]) => ({ what, count: channels.length, from: [...new Set(channels)].map(peerAt) }));
   }
 }
 
-function hasHandler(state: NodeState, what: string): boolean {
+function hasHandler(state: NodeState, asleep: SleeperPlan | undefined, what: string): boolean {
   const dot = what.lastIndexOf(".");
-  const service = findService(state, what.slice(0, dot));
+  const name = what.slice(0, dot);
+  const service = findService(state, name) ?? asleep?.code.specimenOfKey(name);
   // A keyed service may be created when its next message arrives.
   if (service === undefined) return state.keyed !== undefined;
   return entryOf(classOfService(service), what.slice(dot + 1)) !== undefined;

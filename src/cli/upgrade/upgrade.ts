@@ -9,6 +9,7 @@ import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { withCodeWarnings } from "./code-warnings.ts";
 import { loadApp } from "../command/load-app.ts";
 import { print, printError, printJson, errorAsJson } from "../command/output.ts";
+import { progressLine } from "../command/progress-line.ts";
 import { usage } from "../command/parse.ts";
 import { resumeWarnings, formatSuspendedFate } from "./suspended-fates.ts";
 import { formatPaths } from "../../observe/format/format-names.ts";
@@ -16,9 +17,12 @@ import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import { whileRunning } from "../../observe/log/read-directory.ts";
 import type { PendingReport } from "../../observe/state/pending.ts";
 import type { ClassOfChanged, ServiceChanges } from "./upgrade-changes.ts";
-import { mapParts } from "./map-parts.ts";
+import { mapParts } from "../data/map-parts.ts";
 import { mergeTrials } from "./merge-trials.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
+
+const keysBetweenProgress = 100;
+const maxShownFailures = 10;
 
 export const command: CommandSpec = {
   name: "upgrade",
@@ -30,6 +34,7 @@ export const command: CommandSpec = {
     "`lists` names the lists that would be rebuilt in the background after the start, and why.",
     "`classes` also counts objects that the state has lost since the last snapshot.",
     "`warnings` names likely harm that does not prevent the start, such as a field that seems to be renamed. Use --strict in scripts.",
+    `Every sleeping key is woken in the same way, one at a time. \`sleeping\` names those that could not wake; then the exit code is ${exitCode.appFailed}.`,
     "With --take-back, APP may be older than the data: this shows what `maceken run --take-back` would do.",
     "It names what `upgraded` has changed, as long as the log has that turn.",
   ].join("\n"),
@@ -54,9 +59,17 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
   const { tryUpgrade } = await import("./try-upgrade.ts");
   const { loaded: app, warnings: ofCode } = await withCodeWarnings(() => loadApp(input.arguments["APP"]!));
   await (await import("../../node/running/retired-modules.ts")).loadRetired(app);
+  const beganMs = performance.now();
   const parts = await mapParts(node, async (path, index) => {
     const part = node.whole && { node: node.whole.name, index: index!, count: node.parts.length };
-    const own = await whileRunning(path, () => tryUpgrade(path, app, input.flags["take-back"] === true, part));
+    const progress = progressLine(process.stderr);
+    const onProgress = (tried: number, keys: number): void => {
+      if (tried % keysBetweenProgress !== 0) return;
+      const text = `${tried.toLocaleString("en")} of ${countOf(keys, "sleeping key")} tried`;
+      progress.show((performance.now() - beganMs) / 1000, index === undefined ? text : `part ${index}: ${text}`);
+    };
+    const options = { takesBack: input.flags["take-back"] === true, part, onProgress };
+    const own = await whileRunning(path, () => tryUpgrade(path, app, options)).finally(() => progress.clear());
     return { ...own, error: inPart(index, own.error) };
   });
   const tried = mergeTrials(parts);
@@ -75,6 +88,7 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
     if (error !== null) printError(error, false);
   }
   if (error !== null) return exitCodeOf(error);
+  if ((trial.sleeping?.failed ?? 0) > 0) return exitCode.appFailed;
   return input.flags["strict"] === true && trial.warnings.length > 0 ? exitCode.appFailed : exitCode.ok;
 }
 
@@ -110,6 +124,7 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
     );
   if (isWayBack)
     section("later", [`when a newer version is deployed again, upgraded(${toVersion}) runs a second time`]);
+  section("sleeping", sleepingRows(trial));
   section("waiting", waitingRows(trial.waiting));
   section("dead letters", trial.deadLetters);
   section("suspended", trial.suspended.map(formatSuspendedFate));
@@ -149,7 +164,9 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
     trial.warnings.length === 0
       ? ""
       : ` There ${trial.warnings.length === 1 ? "is" : "are"} ${countOf(trial.warnings.length, "warning")}.`;
-  const starts = `It would start${isWayBack ? " with --take-back" : ""}.${warned}`;
+  const failed = trial.sleeping?.failed ?? 0;
+  const unwoken = failed === 0 ? "" : `, but ${countOf(failed, "sleeping key")} could not wake`;
+  const starts = `It would start${isWayBack ? " with --take-back" : ""}${unwoken}.${warned}`;
   lines.push(error === null ? `${starts} Nothing was changed.` : "It would be refused. Nothing was changed.");
   if (error === null && peers.length > 0)
     lines.push(
@@ -223,6 +240,17 @@ function changeRows({ service, values, isPart, first }: ServiceChanges): string[
   return [`${service}  ${count}`, ...first.map((line) => `  ${line}`), ...(values > first.length ? ["  …"] : [])];
 }
 
+function sleepingRows({ sleeping }: UpgradeTrial): string[] {
+  if (sleeping === undefined) return [];
+  const { keys, due, failed, failures } = sleeping;
+  const shown = failures.slice(0, maxShownFailures);
+  return [
+    `${countOf(keys, "key")} tried${due === 0 ? "" : `; ${due.toLocaleString("en")} would be woken in the background`}`,
+    ...shown.map(({ message }) => `! ${message}`),
+    ...(failed > shown.length ? [`! and ${(failed - shown.length).toLocaleString("en")} more`] : []),
+  ];
+}
+
 function waitingRows({ timers, waiting, toItself, deferred, effects, suspended }: PendingReport): string[] {
   const counts: [number, string][] = [
     [timers.count, "timer"],
@@ -259,6 +287,7 @@ function isAlreadyReported(message: string, { classes, fromVersion, toVersion }:
   return (
     message === `upgraded from version ${fromVersion} to ${toVersion}` ||
     message === `taken back from version ${fromVersion} to ${toVersion}` ||
+    message.startsWith("the upgrade wakes up to ") ||
     /^the list \S+ is rebuilt from /.test(message) ||
     /^the service \S+ of version \d+ is deleted$/.test(message) ||
     classes.some(({ name }) => message.startsWith(`${name}: `) || message.startsWith(`${name}.`))

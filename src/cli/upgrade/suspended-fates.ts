@@ -8,7 +8,7 @@ import { describeFrame, framesBelow, isSuspended } from "../../async/suspended-c
 import { shortName } from "../../heap/classes/class-record.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import { isOfRetiredModule } from "../../heap/loading/retired-classes.ts";
-import type { UpgradeWarning } from "../../kernel/kernel-loader.ts";
+import type { SleeperPlan, UpgradeWarning } from "../../kernel/kernel-loader.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { outdatedHeldFrames } from "../../turn/failures/held-calls.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
@@ -37,13 +37,27 @@ export interface SuspendedFate {
   count: number;
 }
 
-export function suspendedFates(state: NodeState, app: AppDefinition): readonly SuspendedFate[] {
+/** A suspended function in the heap, or one that stands for `count` functions of sleeping keys. */
+interface CountedFrame {
+  readonly frame: CallFrame;
+  readonly count: number;
+}
+
+function* framesOf(state: NodeState, isMeant: (frame: object) => boolean): Iterable<CountedFrame> {
+  for (const { promise } of waitingCalls(state))
+    for (const frame of framesBelow(promise)) if (isMeant(frame)) yield { frame, count: 1 };
+}
+
+function sleepingFrames({ code }: SleeperPlan): CountedFrame[] {
+  return code.frames.map(({ specimen, count }) => ({ frame: specimen as CallFrame, count }));
+}
+
+export function suspendedFates(state: NodeState, app: AppDefinition, asleep: SleeperPlan): readonly SuspendedFate[] {
   const found = new Map<string, SuspendedFate>();
   const held = new Set<object>(outdatedHeldFrames(state));
   const removed = new Set([...state.services].filter(([name]) => !app.has(name)).map(([, service]) => service));
-  for (const { promise } of waitingCalls(state))
-    for (const frame of framesBelow(promise)) {
-      if (!isSuspended(frame)) continue;
+  for (const frames of [framesOf(state, isSuspended), sleepingFrames(asleep)])
+    for (const { frame, count } of frames) {
       const number = awaitNumberOf(frame) ?? frame.$at;
       const fate = {
         function: describeFrame(frame).title,
@@ -53,8 +67,8 @@ export function suspendedFates(state: NodeState, app: AppDefinition): readonly S
       };
       const key = JSON.stringify(fate);
       const known = found.get(key);
-      if (known === undefined) found.set(key, { ...fate, count: 1 });
-      else known.count++;
+      if (known === undefined) found.set(key, { ...fate, count });
+      else known.count += count;
     }
   return [...found.values()];
 }
@@ -116,21 +130,26 @@ export interface ResumeEntry {
   readonly others: readonly string[];
 }
 
-export function resumeEntries(state: NodeState): ResumeEntry[] {
-  const frames = [...waitingCalls(state)].flatMap(({ promise }) => [...framesBelow(promise)]).filter(isOutdated);
-  const owners = [...Array.from(allServices(state), ([, service]) => service), ...frames.map(({ $this }) => $this)];
+export function resumeEntries(state: NodeState, asleep: SleeperPlan): ResumeEntry[] {
+  const frames = [...framesOf(state, isOutdated), ...sleepingFrames(asleep).filter(({ frame }) => isOutdated(frame))];
+  const owners = [
+    ...Array.from(allServices(state), ([, service]) => service),
+    ...[...asleep.code.services.values()].flat(),
+    ...frames.map(({ frame }) => frame.$this),
+  ];
   const byClass = new Map(owners.map((owner) => [owner ? classOfInstance(owner) : undefined, owner as object]));
   return [...byClass].flatMap(([record, owner]) => {
     const entries = resumeEntriesOf(owner);
     if (record === undefined || Object.keys(entries).length === 0) return [];
-    const matches = frames.filter(({ $this }) => $this && classOfInstance($this) === record).map(entriesFor);
+    const own = frames.filter(({ frame: { $this } }) => $this && classOfInstance($this) === record);
+    const matches = own.map(({ frame }) => entriesFor(frame));
     const unmatched = new Set(matches.flatMap((each) => (each.some((one) => one in entries) ? [] : each.slice(0, 1))));
     return Object.entries(entries).map(([entry, method]) => ({
       class: shortName(record.name),
       entry,
       method,
       hasMethod: findMethod(owner, method) !== undefined,
-      count: matches.filter((each) => each.includes(entry)).length,
+      count: own.reduce((sum, { count }, at) => sum + (matches[at]!.includes(entry) ? count : 0), 0),
       others: [...unmatched].filter((other) => functionOf(other) === functionOf(entry)),
     }));
   });

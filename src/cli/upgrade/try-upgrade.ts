@@ -1,6 +1,7 @@
 /**
  * Tries an upgrade, or a rollback, on a copy: reads the data directory into memory, runs the first turn of the new code there, and
- * throws everything away. Writes nothing and sends nothing; messages that the turn would send are only counted. The
+ * throws everything away. So does each sleeping key (try-sleepers.ts).
+ * Writes nothing and sends nothing; messages that the turn would send are only counted. The
  * node can keep running.
  */
 import { resolve } from "node:path";
@@ -10,14 +11,24 @@ import { indexOfPart, type NodePart } from "../../base/part.ts";
 import { Kernel } from "../../kernel/kernel.ts";
 import { noPeers } from "../../kernel/contract/kernel-options.ts";
 import type { KernelEffect, Note } from "../../kernel/contract/kernel-effect.ts";
-import { headsIn, KernelLoader, type UpgradeFacts, type UpgradeWarning } from "../../kernel/kernel-loader.ts";
+import {
+  headsIn,
+  KernelLoader,
+  type SleeperTrials,
+  type UpgradeFacts,
+  type UpgradeWarning,
+} from "../../kernel/kernel-loader.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { keyFigures } from "../../observe/state/key-figures.ts";
-import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
+import { StoredReader } from "../../observe/log/stored-reader.ts";
+import { mergeTrialFindings } from "./merge-trials.ts";
+import { SleeperFindings, type SleepersTried, type TrialProgress } from "./try-sleepers.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { namedServices } from "../../turn/birth-and-restart.ts";
 import { MessagesOfPeers, type RefusedMessages } from "./messages-of-peers.ts";
-import { type PendingReport, pendingOf } from "../../observe/state/pending.ts";
+import type { PendingReport } from "../../observe/state/pending.ts";
+import { pendingWithSleepers } from "../../observe/state/sleeper-pending.ts";
 import { describeTurns, type TurnsRead } from "../../observe/log/read-turns.ts";
 import {
   changesByClass,
@@ -82,13 +93,41 @@ export interface UpgradeTrial {
   readonly warnings: readonly UpgradeWarning[];
   /** Messages that the program logged, and the notes of the start other than `warnings`. */
   readonly notes: readonly Note[];
+  /** What the trial of all sleeping keys has found. Absent if no key sleeps, or if the start would be refused. */
+  readonly sleeping?: SleepersTried;
   /** The error with which the start would be refused, or null. */
   readonly error: MaceKenError | null;
 }
 
-/** `takesBack`: the app may be older than the data. Throws only if the directory cannot be read. Errors in the app are part of the result. */
-export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean, part?: NodePart): UpgradeTrial {
-  const disk = new NodeDisk();
+export interface TrialOptions {
+  /** The app may be older than the data. */
+  readonly takesBack: boolean;
+  readonly part?: NodePart | undefined;
+  /**
+   * With this function, all sleeping keys are tried, which takes time in proportion to their number. Without it only a sample is, and a
+   * key in the sample that cannot wake is an error of the app.
+   */
+  readonly onProgress?: TrialProgress;
+}
+
+/** Throws only if the directory cannot be read. Errors in the app are part of the result. */
+export function tryUpgrade(path: string, app: AppDefinition, options: TrialOptions): UpgradeTrial {
+  const disk = new PinningDisk();
+  const sorted = new StoredReader(disk, resolve(path));
+  try {
+    return tryWith(path, app, options, { disk, sorted });
+  } finally {
+    sorted.close();
+  }
+}
+
+function tryWith(
+  path: string,
+  app: AppDefinition,
+  options: TrialOptions,
+  { disk, sorted }: { readonly disk: PinningDisk; readonly sorted: StoredReader },
+): UpgradeTrial {
+  const { takesBack, part, onProgress } = options;
   const { directory, manifest } = requireDirectory(disk, path);
   requireIntactLog(disk, directory, manifest, path);
   const kernel = new Kernel({
@@ -100,6 +139,7 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean,
     newIncarnation,
     durable: true,
     takesBack,
+    sorted,
   });
   const loader = new KernelLoader(kernel);
   const messages = new MessagesOfPeers();
@@ -112,12 +152,14 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean,
       upgrade.turn(head, root);
     },
   });
+  disk.pin(directory);
   loadInto(loader, disk, resolve(directory), manifest.salt);
+  disk.pin(directory);
   const stored = loader.state.part;
   // Only the state says which part a directory has.
   if (part === undefined && stored !== undefined) {
     const node = stored.index === 0 ? manifest.name : manifest.name.slice(0, manifest.name.lastIndexOf("."));
-    return tryUpgrade(path, app, takesBack, { node, ...stored });
+    return tryWith(path, app, { ...options, part: { node, ...stored } }, { disk, sorted });
   }
   const objects = loader.objectCount;
   const turn = kernel.view.executed;
@@ -129,12 +171,13 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean,
   let takenBack: number | undefined;
   loader.beforeCheck((state) => {
     ({ takenBack } = state);
-    waiting = pendingOf(state, maxWaiting);
-    suspended = suspendedFates(state, app);
-    resume = resumeEntries(state);
+    waiting = pendingWithSleepers(kernel.view, maxWaiting, 0);
+    suspended = suspendedFates(state, app, loader.sleeperPlan!);
+    resume = resumeEntries(state, loader.sleeperPlan!);
   });
   try {
     effects = loader.finish({ monotonicMs: performance.now(), wallMs: Date.now() });
+    if (onProgress === undefined) loader.sleeperTrials?.requireSampleWakes();
   } catch (thrown) {
     if (!(thrown instanceof MaceKenError)) throw thrown;
     error = thrown;
@@ -154,7 +197,8 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean,
   const turnBefore = isWayBack && turnNumber !== undefined ? findTurn(readTurns(turnNumber), turnNumber) : undefined;
   const names = namedServices(kernel.view.state, app);
   const warned = new Set(loader.warningNotes.map(({ message }) => message));
-  return {
+  const peerAt = (index: number): string => kernel.view.channels.at(index)!.peer;
+  const ofHeap: UpgradeTrial = {
     node: manifest.name,
     turn,
     objects,
@@ -181,12 +225,30 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean,
     peers: Array.from(kernel.view.channels.all(), ({ peer }) => peer).filter(
       (peer) => indexOfPart(part, peer) === undefined,
     ),
-    refused:
-      error === null ? messages.refusedBy(kernel.view.state, (index) => kernel.view.channels.at(index)!.peer) : [],
+    refused: error === null ? messages.refusedBy(kernel.view.state, peerAt, loader.sleeperPlan) : [],
     warnings: facts.warnings,
     notes: effects.flatMap((effect) =>
       effect.kind === "note" && !warned.has(effect.note.message) ? [effect.note] : [],
     ),
+  };
+  const trials = loader.sleeperTrials;
+  if (trials !== undefined && onProgress !== undefined)
+    return mergeTrialFindings([ofHeap, trySleepers(kernel.view, trials, onProgress)]);
+  // Without a trial, each key counts as one object.
+  return facts.changesAsleep.length === 0 ? ofHeap : mergeTrialFindings([ofHeap, { classes: facts.changesAsleep }]);
+}
+
+function trySleepers({ state }: KernelView, trials: SleeperTrials, onProgress: TrialProgress): Partial<UpgradeTrial> {
+  const findings = new SleeperFindings(state, trials);
+  const sleeping = findings.tryAll(onProgress);
+  return {
+    sleeping,
+    classes: findings.classes,
+    changed: [...findings.changed.values()],
+    changedObjects: [...findings.changedObjects.values()],
+    messages: Array.from(findings.messages, ([to, count]) => ({ to, count })),
+    notes: [...findings.notes.values()],
+    warnings: trials.warnings(),
   };
 }
 

@@ -1,0 +1,15 @@
+/** The messages of the node to itself that drive background work on keys. keys/upkeep.ts handles them. */
+import { upkeepService } from "../../base/service-key.ts";
+import type { RequestMessage } from "../state/node-state.ts";
+import type { ActiveTurn } from "./active-turn.ts";
+
+export function sendUpkeep(turn: ActiveTurn, method: string, args: readonly unknown[]): void {
+  const origin = { kind: "local", call: 0 } as const;
+  turn.addLocal({ request: { service: upkeepService, method, args, origin, sender: { kind: "self" } } });
+}
+
+/** The name of the key that a message is to wake; undefined for any other message. */
+export function keyToWake({ service, method, args, sender }: RequestMessage): string | undefined {
+  const wakes = method === "wake" || method === "retry" || method === "cancel" || method === "upgradeKey";
+  return wakes && service === upkeepService && sender.kind === "self" ? (args[0] as string) : undefined;
+}
