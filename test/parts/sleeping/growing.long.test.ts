@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { partOf } from "maceken";
+import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { until } from "../../lib/until.ts";
 import { Site } from "../../restore-parts/restoring.ts";
 import { openingBalance } from "./bank.ts";
@@ -58,8 +59,13 @@ test("sleeping keys are divided twice with their calls, timers, rows and idempot
     parts.map(({ keys }: { keys: number }) => keys),
     [keysIn(0), keysIn(1)],
   );
-  const status = await site.json("status", "two");
-  assert.deepEqual([status.keyedServices, status.suspendedCalls], [ids.length, ids.length]);
+  for (const index of [0, 1]) {
+    const { kernel, sorted } = readDirectory(site.at(`two/part-${index}`));
+    sorted.close();
+    const { keyed, sleep, lists } = kernel.view.state;
+    const onDisk = [sleep!.counts.get("keys accounts"), ...Array.from(lists!.values(), ({ rowsOnDisk }) => rowsOnDisk)];
+    assert.deepEqual([keyed!.size, onDisk], [0, Array(3).fill(keysIn(index))]);
+  }
   await site.json("restore", "two", "eight", "--parts", "8");
   await site.json("verify", "eight");
   node = await startBank(site.at("eight"), { parts: 8 });
