@@ -36,7 +36,7 @@ export interface MemoryGuardPorts {
   /** False for a node without a log, whose start loads nothing. */
   readonly isDurable: boolean;
   /** Returns the kernel. The guard is created before the kernel, and calls this only later. */
-  kernel(): Pick<KernelView, "memory" | "heap">;
+  kernel(): Pick<KernelView, "memory" | "heap" | "sleep">;
   /** Called when paused work resumes, so that effects can start again. */
   onResume(): void;
   onNote(note: Note): void;
@@ -56,6 +56,8 @@ export class MemoryGuard implements MemoryGauge {
   /** Since when snapshots have failed or been put off; Infinity if the last one succeeded. */
   #noSnapshotSinceMs = Infinity;
   #nextCollectionMs = 0;
+  /** How many keys had fallen asleep at the last poll. */
+  #sleptCount = 0;
   #collectYoungAtBytes: number;
   #nextWaitNoteMs = 0;
   #poll: Scheduled | undefined;
@@ -120,6 +122,10 @@ export class MemoryGuard implements MemoryGauge {
     const { scheduler } = this.#ports;
     this.#poll = scheduler.after(pollMs, () => this.#pollNow());
     const beganMs = scheduler.nowMs();
+    const sleptCount = this.#ports.kernel().sleep?.sweeper.sleptCount ?? 0;
+    // A sweep has made room, which only a collection shows.
+    if (sleptCount > this.#sleptCount) this.#nextCollectionMs = 0;
+    this.#sleptCount = sleptCount;
     if (this.#pressure.level === "none") this.#nextCollectionMs = beganMs + repeatMs;
     else if (beganMs >= this.#nextCollectionMs) {
       this.#pressure.measure(this.#work);
@@ -149,6 +155,8 @@ export class MemoryGuard implements MemoryGauge {
     this.#lastSnapshot = snapshot;
     this.#work.nextPeriod();
     this.#noSnapshotSinceMs = Infinity;
+    // The snapshot may have held keys that have fallen asleep meanwhile.
+    if (this.#sleptCount > 0) this.#nextCollectionMs = 0;
     if (this.#start.level === "none") return;
     // The program's own memory was measured with its garbage, which must not be the reason for a refusal.
     this.#pressure.measure(this.#work);

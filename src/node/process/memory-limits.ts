@@ -5,6 +5,8 @@
 import { oldGenerationBytes } from "./heap-size.ts";
 
 const mebibyte = 1024 * 1024;
+/** About what a small program needs without any state. */
+const programBytes = 16 * mebibyte;
 
 export interface MemoryLimits {
   /** Memory for long-lived objects: `--max-old-space-size`. */
@@ -34,11 +36,14 @@ export function memoryLimits(givenBytes?: number): MemoryLimits {
   // The margin is for work in progress. The engine needs some of it too: in a heap that is nearly full, it spends most
   // of its time on garbage collection, and then gives up.
   const marginBytes = Math.max(32 * mebibyte, Math.min(heapBytes / 4, 64 * mebibyte + heapBytes / 8));
+  const fullBytes = heapBytes - Math.min(marginBytes, heapBytes / 2);
+  // A sweep that is behind lets the awake keys exceed their limit by half, which must not fill a small heap.
+  const awakeRoomBytes = Math.max(heapBytes / 16, (fullBytes - programBytes) / 2.5);
   return {
     heapBytes,
-    fullBytes: heapBytes - Math.min(marginBytes, heapBytes / 2),
+    fullBytes,
     keyBytes: Math.min(heapBytes / 4, 512 * mebibyte),
-    awakeBytes: heapBytes / 4,
+    awakeBytes: Math.min(heapBytes / 4, awakeRoomBytes),
     cacheBytes: Math.min(heapBytes / 8, 128 * mebibyte),
     letterBytes: Math.min(heapBytes / 8, 256 * mebibyte),
     parsedBytes: heapBytes / 4,

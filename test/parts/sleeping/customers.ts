@@ -19,7 +19,7 @@ export class BankFolder extends Folder {
     this.write("bank.ts", readFileSync(new URL("bank.ts", import.meta.url), "utf8"));
   }
 
-  /** Runs the bank in a heap of 64 MiB, of which the awake keys get 16. */
+  /** Runs the bank in a heap of 64 MiB, of which the state can have about 16. */
   runBank(args: readonly string[], env: Record<string, string> = {}): Started {
     const all = ["run", "bank.ts", "--name", "bank", ...args];
     return this.start(all, { NODE_OPTIONS: "--max-old-space-size=64", ...env });
