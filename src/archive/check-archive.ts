@@ -1,5 +1,7 @@
 /** Reads every object that a restore may need, and names those that are damaged or missing. */
 import { MaceKenError } from "../base/error.ts";
+import type { SortedFileId } from "../base/sorted-files.ts";
+import { sortedLabel } from "./archive-names.ts";
 import { getChecked, type ObjectStore, type StoredObject } from "./object-store.ts";
 import { readSnapshotObject } from "./snapshot-copy.ts";
 import { sortedFilesIn, sortedMissing } from "./sorted-chunks.ts";
@@ -9,11 +11,18 @@ const readAtOnce = 16;
 /** Chunks of sorted files are large, so fewer are in memory at a time. */
 const sortedAtOnce = 4;
 
-/** Returns the errors of single objects. `onRead` gets the size of each object. Throws MK_ARCHIVE_UNAVAILABLE. */
+export interface ArchiveCheckOptions {
+  /** Called with the size of each object. */
+  onRead?(bytes: number): void;
+  /** Returns the sorted files that the last state of a stretch lists. No object's name says that. */
+  lastListed?(stretch: Stretch): Promise<readonly SortedFileId[]>;
+}
+
+/** Returns the errors of single objects. Throws MK_ARCHIVE_UNAVAILABLE. */
 export async function checkArchive(
   store: ObjectStore,
   stretches: readonly Stretch[],
-  onRead: (bytes: number) => void = () => {},
+  { onRead = () => {}, lastListed }: ArchiveCheckOptions = {},
 ): Promise<MaceKenError[]> {
   const problems: MaceKenError[] = [];
   const check = async (action: () => Promise<unknown>): Promise<void> => {
@@ -46,6 +55,12 @@ export async function checkArchive(
   for (const [folder, labels] of expected) {
     await checkAll(folder, namesOf(await store.list(folder, "answers-")));
     const files = await sortedFilesIn(store, folder);
+    // A state can be loaded only from objects that are whole.
+    if (files.size > 0 && problems.length === 0 && lastListed !== undefined)
+      await check(async () => {
+        for (const id of await lastListed(stretches.findLast((each) => each.folder === folder)!))
+          labels.add(sortedLabel(id));
+      });
     for (const [label, { hasGap }] of files) if (hasGap) labels.add(label);
     for (const label of labels)
       if (files.get(label)?.isComplete !== true) problems.push(sortedMissing(folder, label, files.get(label)));

@@ -3,7 +3,7 @@
  * `verify` names the keys that damage concerns. Method: real nodes under load, whose orders are read back one by one.
  */
 import assert from "node:assert/strict";
-import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { test } from "node:test";
 import { lockOwner } from "#maceken/log/disk/directory-lock-node.js";
@@ -138,6 +138,17 @@ test("an archive has the sleeping keys of every turn, across merges and a kill; 
 
   const { kernel, sorted } = readDirectory(join(shop.path, "data"), moments[0]!.turn);
   assert.throws(() => sorted.get(kernel.view.state.sorted!.files, "k"), /has merged their files since/);
+  const query = await shop.run("query", "data", "[...services.values()].length", "--at", String(moments[0]!.turn));
+  assert.match(query.stderr, /MK_USAGE.*no longer has the sleeping keys/);
+
+  const listed = basename(shop.sortedFiles("data")[0]!).replace("-", "-00000");
+  const [line] = readdirSync(join(shop.path, "archive")).map((name) => join(shop.path, "archive", name));
+  for (const name of readdirSync(line!)) if (name.startsWith(listed)) rmSync(join(line!, name));
+  for (const args of [
+    ["archive", "archive", "--verify"],
+    ["restore", "archive", "incomplete"],
+  ])
+    assert.match((await shop.ask(...args)).stderr, new RegExp(`MK_ARCHIVE_DAMAGED.*${listed}.* is missing`));
 });
 
 test("a backup, and the node restored from it, do not pretend to have the sleeping keys of earlier turns", async () => {

@@ -5,6 +5,7 @@ import type { ObjectStore } from "../../archive/object-store.ts";
 import { type Period, periodsOf } from "../../archive/periods.ts";
 import { gapsBetween, minLagMs, type Stretch, stretchesIn, wholeNodeOf } from "../../archive/stretches.ts";
 import type { MaceKenError } from "../../base/error.ts";
+import type { SortedFileId } from "../../base/sorted-files.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import { ByteProgress } from "../command/byte-progress.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
@@ -81,7 +82,10 @@ async function run(input: CommandInput): Promise<number> {
 
 async function verify(store: ObjectStore, stretches: readonly Stretch[]): Promise<MaceKenError[]> {
   const progress = new ByteProgress("checked");
-  return checkArchive(store, stretches, (bytes) => progress.add(bytes)).finally(() => progress.end());
+  const onRead = (bytes: number): void => progress.add(bytes);
+  const lastListed = async (stretch: Stretch): Promise<readonly SortedFileId[]> =>
+    (await import("./archived-moment.ts")).lastSortedFiles(store, stretch);
+  return checkArchive(store, stretches, { onRead, lastListed }).finally(() => progress.end());
 }
 
 /** Has only the folders with sorted files. */

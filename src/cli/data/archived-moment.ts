@@ -18,6 +18,7 @@ import {
   wholeNodeOf,
 } from "../../archive/stretches.ts";
 import { nameOfPart } from "../../base/part.ts";
+import type { SortedFileId } from "../../base/sorted-files.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { readManifest } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
@@ -139,7 +140,7 @@ async function fetchOne(
     directory,
     last: withLaterParts(all, stretch, newest.to),
     completeUntilMs: stretch.to.turn === fetched.turn ? fetched.ms : Infinity,
-    peers: isLast || !hasPeers ? new Map() : await lastMarks(store, newest, dirname(directory)),
+    peers: isLast || !hasPeers ? new Map() : await readLastState(store, newest, dirname(directory), marksOf),
     async complete({ state }) {
       await fetchAnswers(store, stretch, fetched, state.answers?.files.keys() ?? [], disk, directory);
       const progress = new ByteProgress("fetched from the archive");
@@ -170,11 +171,24 @@ function withLaterParts(
   return { turn, ms };
 }
 
-async function lastMarks(store: ObjectStore, stretch: Stretch, parent: string): Promise<Map<string, PeerMarks>> {
+/** The sorted files that the state lists after the last turn of the stretch. Errors: those of `fetchMoment`. */
+export async function lastSortedFiles(store: ObjectStore, stretch: Stretch): Promise<readonly SortedFileId[]> {
+  const { installRuntime } = await import("../../async/install.ts");
+  installRuntime();
+  return readLastState(store, stretch, tmpdir(), ({ state }) => state.sorted?.files ?? []);
+}
+
+/** The state is fetched into a temporary directory below `parent`. */
+async function readLastState<T>(
+  store: ObjectStore,
+  stretch: Stretch,
+  parent: string,
+  read: (kernel: KernelView) => T,
+): Promise<T> {
   const directory = mkdtempSync(join(parent, "maceken-restore-"));
   try {
     await fetchMoment(store, stretch, undefined, new NodeDisk(), directory);
-    return marksOf(readDirectory(directory).kernel.view);
+    return read(readDirectory(directory).kernel.view);
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
