@@ -31,7 +31,7 @@ const endsOfFiles = `SELECT name, named.file, seq, position, length(bytes) AS le
 /** Removes the other sorted files from the directory. Errors: MK_DIRECTORY_UNUSABLE. */
 export async function findReusable(session: DatabaseSession, node: string, directory: string): Promise<ReusableFile[]> {
   const { disk } = session.ports;
-  const names = inDirectory(directory, () => disk.list(directory)).filter(isSortedFile);
+  const names = inDirectory(directory, () => (disk.kind(directory) === null ? [] : disk.list(directory))).filter(isSortedFile);
   if (names.length === 0) return [];
   const { rows } = await session.query(endsOfFiles, [node, names], answerMs);
   return inDirectory(directory, () =>
