@@ -127,10 +127,12 @@ class Reports extends Service {
 /** An app takes the lists that its class has at that moment. */
 function deskOf(version: number, lists: keyof typeof listsByWay) {
   Ticket.lists = listsByWay[lists];
+  // Rows that read a volatile field would change with each sleep, and not only with a restart.
+  const sleep = lists !== "restart";
   return app({ version })
     .service("reports", () => new Reports())
     .keyed("orgs/:org", Org)
-    .keyed("orgs/:org/tickets/:id", Ticket);
+    .keyed("orgs/:org/tickets/:id", Ticket, { sleep });
 }
 
 type Desk = ReturnType<typeof deskOf>;

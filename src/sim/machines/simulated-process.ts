@@ -9,6 +9,7 @@ import { MachineClock } from "../../driver/machine-clock.ts";
 import { findLog, recover, type FoundLog } from "../../driver/node-log.ts";
 import type { Scheduled, Scheduler } from "../../driver/ports.ts";
 import { SpaceWatch } from "../../driver/space-watch.ts";
+import { runningHeap } from "../../heap/changes/barrier.ts";
 import { type Attempt, type CrashNote, runOf } from "../../kernel/contract/crash-note.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { KernelLimits, Peering } from "../../kernel/contract/kernel-options.ts";
@@ -344,7 +345,8 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     const { disk, diskFaults, timeline } = this.#ports;
     disk.clock = () => this.#nowMs;
     disk.fault = (operation) => {
-      this.boundary();
+      // A turn only reads, so dying in it is like dying before it. The executor would take the crash for an error of the handler.
+      if (runningHeap() === undefined) this.boundary();
       return diskFaults.fault(operation);
     };
     disk.onBlockingSync = () => this.stall(diskFaults.syncMs());
