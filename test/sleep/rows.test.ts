@@ -287,6 +287,9 @@ class Cart extends Service {
   static readonly messages: Messages<Cart> = { add: true };
   static lists: Record<string, List<[], null, number>> = {};
   items = 0;
+  constructor(_customer: string) {
+    super();
+  }
   add() {
     this.items++;
   }

@@ -7,6 +7,7 @@ import { DurablePromise } from "../../async/durable-promise.ts";
 import type { Heap } from "../../heap/heap.ts";
 import type { StoredGroup } from "../../heap/loading/group-reader.ts";
 import type { AppDefinition } from "../../service/app.ts";
+import { rowsWake } from "../lists/sleeper-rows.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
@@ -52,6 +53,7 @@ export function restoreKey(
   const group = sleepers.load(sleeper, options);
   const service = group.roots[0]!;
   sleepers.remove(sleeper);
+  rowsWake(turn.state, sleepers.store, sleeper.name, sleeper.rows);
   noteKeyed(service, sleeper.name);
   turn.state.keyed!.set(sleeper.name, service);
   restoreWork(turn, sleepers.heap, group);

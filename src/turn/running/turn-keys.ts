@@ -2,7 +2,7 @@
 import type { DurablePromise } from "../../async/durable-promise.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import type { ListDefinition } from "../../service/list.ts";
-import type { Sleeper } from "../sorted/sleeper-format.ts";
+import type { Sleeper } from "../state/key-tables.ts";
 import type { TimerState } from "../state/node-state.ts";
 import { MaceKenError } from "../../base/error.ts";
 

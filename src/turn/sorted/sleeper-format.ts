@@ -11,27 +11,10 @@ import { isPathName, pathSeparator } from "../../base/service-key.ts";
 import type { KeyRange } from "../../base/sorted-files.ts";
 import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
-import { rowsIn, storedRowsOf } from "../lists/row-format.ts";
-import type { StoredRows } from "../state/key-tables.ts";
+import type { Sleeper, SleeperHeader, StoredRows } from "../state/key-tables.ts";
 import { afterAll } from "../state/sorted-texts.ts";
 
-export interface SleeperHeader {
-  /** The version of the app under which the key fell asleep. */
-  readonly version: number;
-  /** How many changes of the clock its timers had followed then. */
-  readonly shifts: number;
-  /** Facts that the state counts over all sleeping keys, so that a start or an operator need not read the keys. */
-  readonly tags: readonly string[];
-  /** The keys of its other entries, which are deleted with it. */
-  readonly entries: readonly string[];
-  /** Its rows, by the number of their table. Each has an entry too, which `entries` does not list (lists/sleeper-rows.ts). */
-  readonly rows: ReadonlyMap<number, StoredRows>;
-}
-
-export interface Sleeper extends SleeperHeader {
-  readonly name: string;
-  readonly image: Uint8Array;
-}
+export type { Sleeper, SleeperHeader };
 
 export const sleeperTag = {
   space: (space: string): string => `keys ${space}`,
@@ -89,7 +72,7 @@ export function encodeSleeper({ version, shifts, tags, entries, rows }: SleeperH
   scratch.uint(rows.size);
   for (const [table, texts] of rows) {
     scratch.uint(table);
-    writeTexts(rowsIn(texts));
+    writeTexts(typeof texts === "string" ? [texts] : texts);
   }
   const bytes = new Uint8Array(scratch.length + image.length);
   bytes.set(scratch.view());
@@ -104,7 +87,11 @@ export function decodeSleeper(name: string, bytes: Uint8Array): Sleeper {
   const tags = readTexts(reader);
   const entries = readTexts(reader);
   const rows = new Map<number, StoredRows>();
-  for (let left = reader.count(); left > 0; left--) rows.set(reader.uint(), storedRowsOf(readTexts(reader))!);
+  for (let left = reader.count(); left > 0; left--) {
+    const table = reader.uint();
+    const texts = readTexts(reader);
+    rows.set(table, texts.length === 1 ? texts[0]! : texts);
+  }
   return { name, version, shifts, tags, entries, rows, image: reader.raw(reader.remaining) };
 }
 

@@ -9,7 +9,6 @@ import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { GroupReader, type StoredGroup } from "../../heap/loading/group-reader.ts";
 import type { OutdatedObjects, PastCode } from "../../heap/loading/outdated-objects.ts";
-import { rowsWake } from "../lists/sleeper-rows.ts";
 import type { PostponedTurn } from "../running/postponing.ts";
 import type { SleepState } from "../state/key-tables.ts";
 import { type NodeState, TimerState } from "../state/node-state.ts";
@@ -139,7 +138,6 @@ export class Sleepers {
   remove(sleeper: Sleeper): void {
     restoreUnfinished(this.heap.root as NodeState, this.store, sleeper.entries);
     this.deleteEntries(sleeper.name, sleeper);
-    rowsWake(this.heap.root as NodeState, this.store, sleeper.name, sleeper.rows);
     this.#addToCounts(sleeper, -1);
   }
 

@@ -80,6 +80,25 @@ export interface SortedState {
   readonly deleted: Set<string>;
 }
 
+/** What the entry of a sleeping key has before its image (sorted/sleeper-format.ts). */
+export interface SleeperHeader {
+  /** The version of the app under which the key fell asleep. */
+  readonly version: number;
+  /** How many changes of the clock its timers had followed then. */
+  readonly shifts: number;
+  /** Facts that the state counts over all sleeping keys, so that a start or an operator need not read the keys. */
+  readonly tags: readonly string[];
+  /** The keys of its other entries, which are deleted with it. */
+  readonly entries: readonly string[];
+  /** Its rows, by the number of their table. Each has an entry too, which `entries` does not list (lists/sleeper-rows.ts). */
+  readonly rows: ReadonlyMap<number, StoredRows>;
+}
+
+export interface Sleeper extends SleeperHeader {
+  readonly name: string;
+  readonly image: Uint8Array;
+}
+
 export interface SleepState {
   /** How many sleeping keys have each tag (sorted/sleeper-format.ts). No count is 0. */
   readonly counts: Map<string, number>;
