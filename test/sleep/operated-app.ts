@@ -123,7 +123,11 @@ export class Note extends Service {
   }
 }
 
-export default app({ version: 1 })
-  .service("gate", () => new Gate())
-  .keyed("orders/:id", Order)
-  .keyed(() => new Note(), { sleep: true });
+export function shopOfVersion(version: number) {
+  return app({ version })
+    .service("gate", () => new Gate())
+    .keyed("orders/:id", Order)
+    .keyed(() => new Note(), { sleep: true });
+}
+
+export default shopOfVersion(1);

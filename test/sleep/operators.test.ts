@@ -16,13 +16,21 @@ import { findAsleep } from "#maceken/node/operators/find-stored.js";
 import { Hits } from "#maceken/observe/state/hits.js";
 import { call } from "../cli/harness.ts";
 import { until } from "../lib/until.ts";
-import shop from "./operated-app.ts";
+import { Order, shopOfVersion } from "./operated-app.ts";
 import { FailingHandlers } from "#maceken/node/watching/turn-stopwatch.js";
 
 process.env["NODE_ENV"] = "development";
 const data = mkdtempSync(join(tmpdir(), "maceken-sleep-"));
-const start = () =>
-  startNode({ app: shop, name: "shop", data, http: "127.0.0.1:0", admin: "127.0.0.1:0", audit: "off", onNote() {} });
+const start = (version: number) =>
+  startNode({
+    app: shopOfVersion(version),
+    name: "shop",
+    data,
+    http: "127.0.0.1:0",
+    admin: "127.0.0.1:0",
+    audit: "off",
+    onNote() {},
+  });
 let node: Awaited<ReturnType<typeof start>>;
 
 const urlOf = (port: "http" | "admin"): string => `http://127.0.0.1:${node.address[port]!.port}`;
@@ -52,7 +60,7 @@ async function metric(name: string): Promise<number> {
 const untilAwake = (count: number) => until("the keys sleep", () => kernel().state.keyed!.size === count);
 
 before(async () => {
-  node = await start();
+  node = await start(1);
   await post("/gate/fill", 1, 5, "bolt");
   await post("/orders/1/busy");
   for (const id of [2, 3, 4]) await post(`/orders/${id}/remind`, 30);
@@ -163,11 +171,29 @@ test("a call that has long waited for a reply needs attention although its key s
   assert.match(found.find(({ what }) => what === "orders.--4.ask waits")!.why, /^for reply of shop\/gate\.hold/);
 });
 
+test("the progress of an upgrade is shown, with the keys that could not wake", async (t) => {
+  await node.stop();
+  const upgraded = function (this: Order): void {
+    if (this.id === "3") throw new Error("not this one");
+  };
+  Object.defineProperty(Order.prototype, "upgraded", { value: upgraded, configurable: true });
+  t.after(() => Reflect.deleteProperty(Order.prototype, "upgraded"));
+  node = await start(2);
+  await until(
+    "one key is left",
+    async () => (await metric("keys_upgrade_due")) === 1 && kernel().state.sleep!.pass!.after === null,
+  );
+  const { sleep } = await ask({ command: "status" });
+  assert.deepEqual([sleep.upgradeDue, sleep.upgradeFailed, sleep.outdated], [1, 1, 1]);
+  assert.deepEqual((await ask({ command: "inspect", path: "orders/3" })).asleep, { version: 1 });
+  assert.equal(sleepTroubles(kernel(), Infinity).at(-1)!.what, "Sleeping keys could not be upgraded");
+});
+
 test("damage fails the commands that need the key, and is reported", async () => {
   await node.stop();
   for (const name of readdirSync(data).filter((each) => each.startsWith("sorted-")))
     writeFileSync(join(data, name), Buffer.alloc(statSync(join(data, name)).size));
-  node = await start();
+  node = await start(2);
   assert.equal((await ask({ command: "inspect", path: "orders/2" })).code, "MK_LOG_DAMAGED");
   assert.equal((await ask({ command: "timers ls" })).code, "MK_LOG_DAMAGED");
   assert.equal((await ask({ command: "inspect", path: "gate.held", depth: 1 })).view.size, 2);

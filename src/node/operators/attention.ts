@@ -166,7 +166,7 @@ const sortedTroubles: Readonly<Record<SortedWork, Pick<Attention, "level" | "wha
 };
 
 export function sleepTroubles(kernel: KernelView, freeBytes: number): Attention[] {
-  const { stuck = [], bytes, peakBytes } = sleepFigures(kernel);
+  const { stuck = [], bytes, peakBytes, upgradeFailed } = sleepFigures(kernel);
   const found = Array.from(
     kernel.executor.sleepers.store.failures.last,
     ([work, { message, remedy }]): Attention => ({ ...sortedTroubles[work], why: message, remedy }),
@@ -182,6 +182,13 @@ export function sleepTroubles(kernel: KernelView, freeBytes: number): Attention[
       remedy: lasting.some(({ reason }) => reason === "shared")
         ? "Give each key its own copy of the shared object, or freeze the object where its module defines it."
         : "Let the work of these keys finish, or give the node more memory.",
+    });
+  if (upgradeFailed > 0)
+    found.push({
+      level: "warn",
+      what: "Sleeping keys could not be upgraded",
+      why: `the upgrade has failed for ${upgradeFailed} of them`,
+      remedy: "`maceken upgrade --dry-run` names the keys and their errors. The next start tries again.",
     });
   if (freeBytes < peakBytes - bytes)
     found.push({

@@ -245,7 +245,11 @@ class SystemDescriber {
     const { sorted, sleep, idempotency } = state;
     if (idempotency && [idempotency, idempotency.answerFiles, ...idempotency.periods].includes(object as never))
       return true;
-    if (sorted !== undefined && [sorted, sorted.deleted, sleep, sleep?.counts].includes(object as never)) return true;
+    if (
+      sorted !== undefined &&
+      [sorted, sorted.deleted, sleep, sleep?.counts, sleep?.pass, sleep?.eras].includes(object as never)
+    )
+      return true;
     if (this.#woken.size > 0 && [state.timers, state.calls, state.keys].includes(object as never)) return true;
     if (this.#keyTables(object, entries, before)) return true;
     // These objects only count dead letters and stored answers, which are described themselves.
