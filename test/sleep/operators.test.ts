@@ -171,13 +171,12 @@ test("a call that has long waited for a reply needs attention although its key s
   assert.match(found.find(({ what }) => what === "orders.--4.ask waits")!.why, /^for reply of shop\/gate\.hold/);
 });
 
-test("the progress of an upgrade is shown, with the keys that could not wake", async (t) => {
+test("the progress of an upgrade is shown, with the keys that could not wake", async () => {
   await node.stop();
   const upgraded = function (this: Order): void {
     if (this.id === "3") throw new Error("not this one");
   };
   Object.defineProperty(Order.prototype, "upgraded", { value: upgraded, configurable: true });
-  t.after(() => Reflect.deleteProperty(Order.prototype, "upgraded"));
   node = await start(2);
   await until(
     "one key is left",
