@@ -197,6 +197,12 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     return this.#amortised;
   }
 
+  /** Call it when keys have fallen asleep, so that the audits keep none of their objects. */
+  releaseAudited(): void {
+    this.#audit?.abandonWalk();
+    this.#amortised?.forgetRemoved();
+  }
+
   /** Undefined if `openAudit` was never called. */
   get audit(): HeapAudit | undefined {
     return this.#audit;

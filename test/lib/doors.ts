@@ -417,6 +417,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "timeline",
     "turn-limit",
     "turn-traps",
+    "whole-state",
     "world-definition",
     "world-mistakes",
   ],

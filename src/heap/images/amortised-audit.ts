@@ -72,6 +72,11 @@ export class AmortisedAudit {
     else this.#walk();
   }
 
+  /** Call it when objects have lost their IDs, because the checksums of removed objects that refer to them change with that. */
+  forgetRemoved(): void {
+    this.#known = [];
+  }
+
   /** Walks the heap now, unless no turn has run since the last walk. */
   catchUp(): void {
     if (this.#turnsSinceWalk > 0) this.#walk();

@@ -3,14 +3,14 @@
  * of the group's roots. Its IDs count from 1, and its shapes have the numbers of the heap's log, which keeps every shape for ever.
  */
 import type { Writer } from "../../codec/writer.ts";
-import type { Heap } from "../heap.ts";
+import type { SnapshottedHeap } from "./heap-snapshot.ts";
 import { idOf, mark, shapeIn } from "../objects/mark.ts";
 import type { Shape } from "../objects/shapes.ts";
 import { sleepingShape } from "../objects/sleeping-shape.ts";
-import { ImageWriter, Refused } from "./image-writer.ts";
+import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
 import { refuseDetached } from "./storable-shape.ts";
 
-export class GroupImageWriter extends ImageWriter<Heap> {
+export class GroupImageWriter extends ImageWriter<SnapshottedHeap> {
   /** The objects of the image in the order of their IDs. */
   readonly #ids = new Map<object, number>();
   #shapes: Shape[] = [];
@@ -95,8 +95,7 @@ export class GroupImageWriter extends ImageWriter<Heap> {
  * Call it after the turn that has made these objects unreachable. A variable of a module may still hold one, and a write to it would be
  * lost, so the barrier refuses such writes from now on. A snapshot that is being taken may still need the objects' marks.
  */
-export function markAsleep(heap: Heap, objects: readonly object[]): void {
-  heap.audit?.abandonWalk();
+export function markAsleep(heap: ImagedHeap, objects: readonly object[]): void {
   if (heap.logged.snapshot !== undefined) return;
   for (const object of objects) if (idOf(object) !== 0) mark(object, 0, sleepingShape);
 }

@@ -4,7 +4,7 @@
  * kept if two groups claim it, or if a patch changes it or refers to it meanwhile. A group without a kept object can leave the heap.
  */
 import { Writer } from "../../codec/writer.ts";
-import type { Heap } from "../heap.ts";
+import type { SnapshottedHeap } from "./heap-snapshot.ts";
 import { IdSet } from "../objects/id-set.ts";
 import { idOf, shapeIn } from "../objects/mark.ts";
 import type { Shape } from "../objects/shapes.ts";
@@ -13,7 +13,7 @@ import { isLarge } from "./large-image.ts";
 import { objectBytes, textBytes } from "./load-size.ts";
 import type { PatchWatcher } from "./logged-objects.ts";
 
-export class SharingCheck extends ImageWriter<Heap> implements PatchWatcher {
+export class SharingCheck extends ImageWriter<SnapshottedHeap> implements PatchWatcher {
   /** How many objects and slots were visited, as a measure of time. */
   work = 0;
   readonly #firstNewId: number;
@@ -35,7 +35,7 @@ export class SharingCheck extends ImageWriter<Heap> implements PatchWatcher {
    * `tables`: the Maps and Sets that list the roots of the groups. `isListed`: whether an object that is no root has an entry there
    * that leaves with its group.
    */
-  constructor(heap: Heap, tables: readonly object[], isListed: (object: object) => boolean) {
+  constructor(heap: SnapshottedHeap, tables: readonly object[], isListed: (object: object) => boolean) {
     super(new Writer(4096), heap);
     this.#firstNewId = heap.nextId;
     this.#tables = new Set(tables);

@@ -7,7 +7,7 @@ import { isTracked, track } from "../changes/tracked-collections.ts";
 import type { Content } from "../classes/encoded-values.ts";
 import { makeVolatiles } from "./make-volatiles.ts";
 import { noteUnusual } from "../classes/unusual-objects.ts";
-import type { Heap } from "../heap.ts";
+import type { ImagedHeap } from "../images/image-writer.ts";
 import { mark } from "../objects/mark.ts";
 import { restoreIntegrity } from "../objects/own-properties.ts";
 import type { Shape } from "../objects/shapes.ts";
@@ -27,13 +27,13 @@ export interface StoredGroup {
 const maxKeptObjects = 1_000;
 
 export class GroupReader {
-  readonly #heap: Heap;
+  readonly #heap: ImagedHeap;
   /** All images give the same IDs, which the reader takes for IDs that are used again. */
   #images: ImageReader;
   /** What is known about the shapes of each past. `current`: those whose objects need no change. */
   readonly #pasts = new WeakMap<PastCode, { readonly model: OutdatedObjects; readonly current: Set<Shape> }>();
 
-  constructor(heap: Heap) {
+  constructor(heap: ImagedHeap) {
     this.#heap = heap;
     this.#images = new ImageReader(heap.shapes);
   }

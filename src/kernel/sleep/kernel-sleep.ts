@@ -17,11 +17,12 @@ import { type Listed, SortedFileList } from "./sorted-file-list.ts";
 import { pathOfShared } from "./stuck-notes.ts";
 import type { StuckKeys } from "../../turn/keys/falling-asleep.ts";
 import { Sweeper } from "./sweeper.ts";
-import type { Need } from "../../turn/running/postponing.ts";
+import { isDiskError, type Need, waitsForDisk } from "../../turn/running/postponing.ts";
 import type { Operation } from "../contract/kernel-input.ts";
 
-/** After the entries of timers could not be read, they are left alone for this long. */
-const unreadableBackoffMs = 60_000;
+/** For how long the timers of sleepers are left alone after damage was found, and after an error of the disk. */
+const damageBackoffMs = 60_000;
+const diskBackoffMs = 1_000;
 /** When a turn has to wait for the disk, the keys of this many inputs behind it are read too. */
 const readAhead = 64;
 
@@ -123,7 +124,7 @@ export class KernelSleep {
       return first;
     } catch (error) {
       if (!(error instanceof MaceKenError)) throw error;
-      this.#noTimersBefore = clock.now + unreadableBackoffMs;
+      this.#noTimersBefore = clock.now + (isDiskError(error) ? diskBackoffMs : damageBackoffMs);
       const message = `the timers of sleeping keys cannot be read, so they do not fire: ${error.message}`;
       this.#ports.note({ level: "error", code: error.code, message, fields: { remedy: error.remedy } });
       return undefined;
@@ -142,8 +143,7 @@ export class KernelSleep {
     const waking = this.wakingOf(name);
     const run = (): void => {
       const hasFailed = this.#triedEntry === entry;
-      this.#triedEntry = entry;
-      if (!hasFailed) return waking.run();
+      if (!hasFailed) return this.#tryWaking(entry, waking);
       this.#ports.executor.sorted.delete(entry);
       wakeLater(activeTurn("a timer"), name);
     };
@@ -152,6 +152,20 @@ export class KernelSleep {
       waking.committed!();
     };
     return { ...waking, run, committed };
+  }
+
+  /** An error of the disk does not count as a try. */
+  #tryWaking(entry: string, waking: SystemInput): void {
+    this.#triedEntry = entry;
+    try {
+      waking.run();
+    } catch (error) {
+      if (waitsForDisk(error)) {
+        this.#triedEntry = undefined;
+        this.#noTimersBefore = this.#ports.clock.now + diskBackoffMs;
+      }
+      throw error;
+    }
   }
 }
 

@@ -16,7 +16,7 @@ import { type TrappedTurn, runTrapped } from "../time/turn-traps.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import type { TurnClock } from "../../turn/running/turn-ports.ts";
-import { isPostponed, Unready } from "../../turn/running/postponing.ts";
+import { isPostponed, waitsForDisk } from "../../turn/running/postponing.ts";
 import { SleeperMirror } from "../world/sleeper-mirror.ts";
 
 type NextTurn = NonNullable<ReturnType<KernelCore["queue"]["next"]>>;
@@ -209,7 +209,7 @@ export class KernelTap {
       const consumed = this.#consumed(input);
       this.#listener.begins(input, consumed, clock);
       const result = this.#turn(() => run(input, writer, clock, options));
-      if (result.kind === "failed" && result.error instanceof Unready) this.#listener.unready?.(consumed);
+      if (result.kind === "failed" && waitsForDisk(result.error)) this.#listener.unready?.(consumed);
       else if (result.kind === "failed" && isPostponed(result.error))
         this.#listener.postponed(this.#tapped(consumed, clock, result, undefined), messageOf(result.error));
       else if (result.kind === "failed") this.#listener.failed(input, result.error);

@@ -295,6 +295,7 @@ export class FallingAsleep {
       this.awakeBytes -= bytes;
       this.freedBytes += bytes;
     }
+    if (left.length > 0) this.#heap.releaseAudited();
     this.sleptCount += left.length;
   }
 }

@@ -36,8 +36,8 @@ export function waitUntilReady(turn: PostponedTurn, need: Need): Unready {
 const postponements = new WeakSet<object>();
 
 /** Marks the turn, and returns the error to throw. */
-export function postponeTurn(turn: PostponedTurn, why: string): MaceKenError {
-  const error = new MaceKenError("MK_HELD_BACK", why);
+export function postponeTurn(turn: PostponedTurn, why: string, cause?: MaceKenError): MaceKenError {
+  const error = new MaceKenError("MK_HELD_BACK", why, cause && { cause });
   postponements.add(error);
   turn.postponed ??= error;
   return error;
@@ -50,4 +50,13 @@ export function isPostponed(error: unknown): boolean {
 /** Nothing is wrong with the input: it keeps its place, and runs when there is room or its key is ready. */
 export function mustWait(error: unknown): boolean {
   return isFull(error) || isPostponed(error);
+}
+
+export function isDiskError(error: unknown): error is MaceKenError {
+  return error instanceof MaceKenError && error.code === "MK_LOG_READ_FAILED";
+}
+
+/** Whether the input waits only because its data are on disk, and would have run in a node whose keys never sleep. */
+export function waitsForDisk(error: unknown): boolean {
+  return error instanceof Unready || (isPostponed(error) && isDiskError((error as MaceKenError).cause));
 }

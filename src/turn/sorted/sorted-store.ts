@@ -17,11 +17,13 @@ import {
 import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { stateOf } from "../../heap/objects/mark.ts";
-import { type PostponedTurn, waitUntilReady } from "../running/postponing.ts";
+import { isDiskError, type PostponedTurn, postponeTurn, waitUntilReady } from "../running/postponing.ts";
 import type { TurnPorts } from "../running/turn-ports.ts";
 import type { SortedState } from "../state/key-tables.ts";
 import { type NodeState, raiseFormat } from "../state/node-state.ts";
 import { SortedFailures } from "./sorted-failures.ts";
+import { currentTurn } from "../../service/turn-context.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
 
 /** A scan that passes more deleted entries in a row remembers where they end. */
 const maxSkipped = 64;
@@ -88,8 +90,7 @@ export class SortedStore {
     try {
       return this.#reader.get(sorted.files, key, mayDefer);
     } catch (error) {
-      this.failures.failed("read", error);
-      throw error;
+      throw this.#readFailed(error);
     }
   }
 
@@ -154,9 +155,19 @@ export class SortedStore {
         }
       }
     } catch (error) {
-      this.failures.failed("read", error);
-      throw error;
+      throw this.#readFailed(error);
     }
+  }
+
+  /** Returns what to throw. Unlike damage, an error of the disk may pass, so it postpones the running turn and fails no input. */
+  #readFailed(error: unknown): unknown {
+    const earlier = this.failures.last.get("read");
+    this.failures.failed("read", error);
+    const turn = currentTurn() as ActiveTurn | undefined;
+    if (!isDiskError(error) || turn === undefined || turn.sender.kind === "birth") return error;
+    const message = `inputs wait, because a sorted file cannot be read: ${error.message}`;
+    if (earlier?.message !== error.message) turn.outputs.note({ level: "error", message, fields: { remedy: error.remedy } });
+    return postponeTurn(turn, message, error);
   }
 
   #orWait<T>(turn: PostponedTurn, read: SortedRead, attempt: (mayDefer: boolean) => T): T {
