@@ -43,7 +43,11 @@ export function metricsPage(): string {
     effectTimes: { ok: times, failed: times },
   });
   const stored = { awake: 0, asleep: 0, outdated: 0, idempotencyKeys: 0, files: 0, bytes: 0, peakBytes: 0 };
-  return page + ofKeys + sleepMetricsText({ ...stored, failures: { read: 0, sweep: 0, merge: 0 } }, false);
+  return (
+    page +
+    ofKeys +
+    sleepMetricsText({ ...stored, upgradeDue: 0, upgradeFailed: 0, failures: { read: 0, sweep: 0, merge: 0 } }, false)
+  );
 }
 
 /** What a node with parts adds. */
