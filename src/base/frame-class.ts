@@ -78,3 +78,11 @@ export function splitClassName(name: string): readonly [path: string, ownName: s
 export function isFrameClass(name: string): boolean {
   return frameClassEnding.test(name);
 }
+
+/**
+ * The key under which functions of a retired module reach a private member of the current class. The compiler emits the
+ * key, and the heap defines an accessor for it.
+ */
+export function retiredKey(className: string, name: string): string {
+  return `maceken.retired ${className}.${name}`;
+}

@@ -13,7 +13,7 @@ import type { NodeState } from "../turn/state/node-state.ts";
 import type { KernelCounters, KernelLimits, KernelOptions } from "./contract/kernel-options.ts";
 import type { Reach } from "./peers/peers.ts";
 import type { RunLedger } from "./records/run-ledger.ts";
-import type { Sweeper } from "./sleep/sweeper.ts";
+import type { HeapSweeper } from "./sleep/sweeper.ts";
 import type { MemoryUse } from "./waiting/memory-use.ts";
 
 export type { Reach };
@@ -84,7 +84,7 @@ export interface SleepersView
 
 export interface SleepView {
   readonly wokenCount: number;
-  readonly sweeper: Readonly<Pick<Sweeper, "sleptCount" | "stuck">>;
+  readonly sweeper: Readonly<Pick<HeapSweeper, "sleptCount" | "stuck">>;
   pathOfShared(stuck: StuckKeys): string;
 }
 

@@ -21,7 +21,7 @@ import { homeOfEntry, isExpiredEntry } from "./sorted/idempotency-format.ts";
 import {
   allSleepers,
   callInKey,
-  callKey,
+  callEntryKey,
   decodeSleeper,
   decodeTexts,
   encodeSleeper,
@@ -74,7 +74,7 @@ export class OldEntries {
 
   /** The new part of the sleeping key that waits for this call; undefined if none does. */
   waiterOf(call: number): number | undefined {
-    const key = callKey(call);
+    const key = callEntryKey(call);
     if (!this.#counts.has(sleeperTag.calls) || this.#deleted.has(key)) return undefined;
     const value = this.#reader.get(this.#files, key, false);
     return value && this.heirOf(decodeTexts(value)[0]);
@@ -206,7 +206,7 @@ export class EntryDivider {
     const ownEntries = new Set(entries);
     let hasChanged = false;
     for (const reply of objects) {
-      if (!(reply instanceof ReplyState) || !ownEntries.has(callKey(reply.call))) continue;
+      if (!(reply instanceof ReplyState) || !ownEntries.has(callEntryKey(reply.call))) continue;
       const node = routes.nextHop(reply, part);
       hasChanged ||= node !== reply.node;
       Object.assign(reply, { node });

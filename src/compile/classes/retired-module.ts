@@ -4,7 +4,7 @@
  * classes are replaced with the current ones. Lines do not move. Runs between async-functions.ts and barrier.ts.
  */
 import MagicString from "magic-string";
-import { retiredKey } from "../../base/retired-key.ts";
+import { retiredKey } from "../../base/frame-class.ts";
 import { bare, forEachChild, isClass, type Node } from "../text/ast.ts";
 import { barrierName } from "../writes/barrier-contract.ts";
 

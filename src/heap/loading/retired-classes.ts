@@ -4,8 +4,7 @@
  * of the same name, and the old functions reach the private members of that class through accessors.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { isFrameClass, splitClassName } from "../../base/frame-class.ts";
-import { retiredKey } from "../../base/retired-key.ts";
+import { isFrameClass, splitClassName, retiredKey } from "../../base/frame-class.ts";
 import { touch } from "../changes/barrier.ts";
 import { type Class, ClassRecord, shortName } from "../classes/class-record.ts";
 import { classOfInstance, resolveClass, restoreClass, withdrawClasses } from "../classes/class-registry.ts";

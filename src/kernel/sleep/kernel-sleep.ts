@@ -13,10 +13,10 @@ import { afterAllTimers, sleeperKey } from "../../turn/sorted/sleeper-format.ts"
 import { type SleepingTimer, SleepingTimers } from "../../turn/sorted/sleeping-timers.ts";
 import type { Lane } from "../waiting/lanes.ts";
 import type { SleepPorts } from "./sleep-ports.ts";
-import { type Listed, SortedFileList } from "./sorted-file-list.ts";
+import { type OnListed, SortedFileList } from "./sorted-file-list.ts";
 import { pathOfShared } from "./stuck-notes.ts";
 import type { StuckKeys } from "../../turn/keys/falling-asleep.ts";
-import { Sweeper } from "./sweeper.ts";
+import { HeapSweeper } from "./sweeper.ts";
 import { isDiskError, type Need, waitsForDisk } from "../../turn/running/postponing.ts";
 import type { Operation } from "../contract/kernel-input.ts";
 
@@ -28,7 +28,7 @@ const readAhead = 64;
 
 export class KernelSleep {
   readonly files: SortedFileList;
-  readonly sweeper: Sweeper;
+  readonly sweeper: HeapSweeper;
   /** How many keys have woken in this process. */
   wokenCount = 0;
   readonly #ports: SleepPorts;
@@ -54,7 +54,7 @@ export class KernelSleep {
     this.#ports = ports;
     this.#timers = new SleepingTimers(ports.executor.sorted);
     this.files = new SortedFileList(ports);
-    this.sweeper = new Sweeper(ports, this.files, () => this.#firstTimerEntry());
+    this.sweeper = new HeapSweeper(ports, this.files, () => this.#firstTimerEntry());
   }
 
   /** Call it after the turns of each step, unless the node has ended. Returns when it has to be called again, in node time. */
@@ -73,7 +73,7 @@ export class KernelSleep {
   takeOperation(request: number, { kind }: Operation): boolean {
     if (kind !== "flushSorted" && kind !== "compact") return false;
     const compacts = kind === "compact";
-    const answer: Listed = (failure) =>
+    const answer: OnListed = (failure) =>
       this.#ports.emitWhenDurable({ kind: "answer", request, outcome: outcomeOf(failure) });
     this.sweeper.flush((failure) => (failure === undefined && compacts ? this.files.compact(answer) : answer(failure)));
     return true;

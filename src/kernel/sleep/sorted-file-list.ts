@@ -20,7 +20,7 @@ const policyIntervalMs = 3_600_000;
 /** Null if the file was given up without an error. */
 export type WriteResult = SortedFileSize | MaceKenError | null;
 /** Called when a new file is listed, with undefined, or with the reason why it is not. */
-export type Listed = (failure: MaceKenError | null | undefined) => void;
+export type OnListed = (failure: MaceKenError | null | undefined) => void;
 
 export class SortedFileList {
   /** When `advance` has to be called, in node time. */
@@ -33,7 +33,7 @@ export class SortedFileList {
   /** The files in which a merge has met damage. They are left out, so that the others can still be merged. */
   readonly #damaged = new Set<number>();
   /** The callers that wait until all files are merged into one. */
-  #compactions: Listed[] = [];
+  #compactions: OnListed[] = [];
   #noMergeBefore = 0;
 
   constructor(ports: SleepPorts) {
@@ -57,7 +57,7 @@ export class SortedFileList {
   }
 
   /** `tombstones`: keys in `deleted` that the file hides for good. */
-  add(batch: SortedBatch, tombstones: readonly string[], listed: Listed): void {
+  add(batch: SortedBatch, tombstones: readonly string[], listed: OnListed): void {
     const keys = [...batch.entries.keys(), ...tombstones].sort();
     const entries = keys.map((key): SortedEntry => [key, batch.entries.get(key) ?? null]);
     const file = this.#newFile("sweep", this.#ports.clock.now, listed, {
@@ -72,7 +72,7 @@ export class SortedFileList {
   }
 
   /** Merges all files into one, as soon as no other merge is under way. */
-  compact(listed: Listed): void {
+  compact(listed: OnListed): void {
     this.#compactions.push(listed);
     this.advance();
   }
@@ -92,7 +92,7 @@ export class SortedFileList {
     if (this.isMerging) return;
     const waiting = this.#compactions;
     this.#compactions = [];
-    const tell: Listed = (failure) => {
+    const tell: OnListed = (failure) => {
       for (const listed of waiting) listed(failure);
     };
     if (this.#files.length === 0) tell(undefined);
@@ -107,11 +107,11 @@ export class SortedFileList {
     return sources !== undefined;
   }
 
-  #merge(sources: readonly SortedFileInfo[], listed: Listed): void {
+  #merge(sources: readonly SortedFileInfo[], listed: OnListed): void {
     const { clock, executor } = this.#ports;
     const dropsTombstones = sources.at(-1) === this.#files.at(-1);
     for (const { number } of sources) this.#merging.add(number);
-    const ended: Listed = (failure) => {
+    const ended: OnListed = (failure) => {
       for (const { number } of sources) this.#merging.delete(number);
       if (failure === undefined) this.#releaseReplaced();
       else this.#mergeFailed(failure);
@@ -148,12 +148,12 @@ export class SortedFileList {
   #newFile(
     work: "sweep" | "merge",
     since: number,
-    listed: Listed,
+    listed: OnListed,
     turn: { readonly what: string; run(file: SortedFileInfo): void; committed?(): void },
   ): SortedFileId {
     this.#lastFile++;
     const id = { number: this.#lastFile, salt: this.#newSalt() };
-    const end: Listed = (failure) => {
+    const end: OnListed = (failure) => {
       this.#unlisted.delete(id.number);
       this.#ports.executor.sorted.failures.ended(work, failure);
       listed(failure);

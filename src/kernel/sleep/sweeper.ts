@@ -7,7 +7,7 @@ import { type AwakeReason, FallingAsleep, type StuckKeys } from "../../turn/keys
 import { moveCopiesToDisk } from "../../turn/lists/copies-on-disk.ts";
 import { maxBatch, type SortedBatch } from "../../turn/sorted/sorted-store.ts";
 import type { SleepPorts } from "./sleep-ports.ts";
-import type { Listed, SortedFileList } from "./sorted-file-list.ts";
+import type { OnListed, SortedFileList } from "./sorted-file-list.ts";
 import { StuckNotes } from "./stuck-notes.ts";
 
 /** After a file could not be written, no sweep begins for this long. */
@@ -30,11 +30,11 @@ type SweepStep = { readonly batch: SortedBatch; readonly tombstones: readonly st
 interface Sweep {
   readonly steps: Generator<SweepStep, void>;
   readonly keys: FallingAsleep | undefined;
-  readonly waiting: readonly Listed[];
+  readonly waiting: readonly OnListed[];
   isWriting: boolean;
 }
 
-export class Sweeper {
+export class HeapSweeper {
   /** How many keys have fallen asleep in this process. */
   sleptCount = 0;
   /** The idle keys that the last sweep could not put to sleep. */
@@ -47,7 +47,7 @@ export class Sweeper {
   readonly #maxBytes: number;
   #sweep: Sweep | undefined;
   /** The callers that wait for a sweep which has not begun. */
-  #waiting: Listed[] = [];
+  #waiting: OnListed[] = [];
   /** The next sweep is due when the kernel's `addedBytes` have reached this. */
   #dueAtBytes = 0;
   /** The kernel's `addedBytes` when the last sweep began. */
@@ -93,7 +93,7 @@ export class Sweeper {
   }
 
   /** Calls back when all entries that are deleted now have their tombstones. */
-  flush(listed: Listed): void {
+  flush(listed: OnListed): void {
     this.#waiting.push(listed);
   }
 

@@ -24,7 +24,7 @@ import { absentServiceOf } from "../../turn/keys/sleeper-operations.ts";
 import type { SortedWork } from "../../turn/sorted/sorted-failures.ts";
 import type { DeadLetter, NodeState } from "../../turn/state/node-state.ts";
 import { canRetryLetter } from "./dead-letters.ts";
-import { copyOfSleeper, firstSleepers, longestWaiters } from "../../observe/state/sleeper-copies.ts";
+import { copyOfSleeper, firstSleepers, oldestWaiters } from "../../observe/state/sleeper-copies.ts";
 
 export interface Watched {
   readonly kernel: KernelView;
@@ -330,7 +330,7 @@ function slowHandlers(slowTurns: readonly SlowTurn[], nowMs: number): Attention[
 function* suspendedCalls(kernel: KernelView): Iterable<readonly [SuspendedCall, NodeState]> {
   let sleeping: NodeState[] = [];
   try {
-    const waiters = firstSleepers(longestWaiters(kernel, maxSleepingCalls), 5 * maxSleepingCalls);
+    const waiters = firstSleepers(oldestWaiters(kernel, maxSleepingCalls), 5 * maxSleepingCalls);
     sleeping = Array.from(waiters, (sleeper) => copyOfSleeper(kernel, sleeper).state);
   } catch (error) {
     // A failed read is reported by itself.

@@ -81,7 +81,7 @@ export function* firstSleepers(sleepers: Iterable<Sleeper>, maxKeys: number): Ge
 }
 
 /** The sleeping keys that wait for the outcomes of the oldest `maxCalls` calls. */
-export function* longestWaiters(source: SleeperSource, maxCalls: number): Generator<Sleeper, void> {
+export function* oldestWaiters(source: SleeperSource, maxCalls: number): Generator<Sleeper, void> {
   if (source.state.sleep === undefined) return;
   const names: string[] = [];
   for (const [, bytes] of source.executor.sleepers.store.scan(allCalls)) {

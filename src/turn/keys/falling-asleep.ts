@@ -21,7 +21,7 @@ import type { WaitingReplies } from "../running/waiting-replies.ts";
 import { codeTagsOf } from "../sorted/code-tags.ts";
 import {
   afterAllTimers,
-  callKey,
+  callEntryKey,
   encodeSleeper,
   encodeTexts,
   type SleeperHeader,
@@ -194,7 +194,7 @@ export class FallingAsleep {
     const timerEntry = entryOfFirstTimer(timers, shifts);
     if (timerEntry !== undefined) own.set(timerEntry, encodeTexts([name]));
     const calls = objects.filter((object) => this.#awaitsOutcome(object));
-    for (const { call, node, what } of calls) own.set(callKey(call), encodeTexts([name, node, what]));
+    for (const { call, node, what } of calls) own.set(callEntryKey(call), encodeTexts([name, node, what]));
     const { version } = this.#state;
     const tags = [sleeperTag.space(spaceOf(name)), sleeperTag.version(version)];
     if (timers.length > 0) tags.push(sleeperTag.timers);

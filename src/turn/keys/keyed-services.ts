@@ -64,6 +64,8 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
   #newborn: Newborn | undefined;
   /** The service that is used for the first time since the restart. */
   #restarted: object | undefined;
+  /** Whether the turn before this one was a live query. */
+  #followsLiveQuery = false;
   /** A live query runs again after every change of the node, so it does not count as a use of its key. */
   #isLiveQuery = false;
   #ended: Set<object> | undefined;
@@ -395,6 +397,8 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
       for (const reply of woken.replies) replies.loaded(reply);
       this.#noteUse(woken.name);
     }
+    // In development, the key would sleep at once, and that turn would make the live query run and wake it again.
+    if (this.#followsLiveQuery && this.#sleeping.woken !== undefined) this.indexes.recent.hasNews = false;
   }
 
   /** The turn is over, and what it did counts. */
@@ -414,6 +418,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     this.#unowned = undefined;
     this.#newborn = undefined;
     this.#restarted = undefined;
+    this.#followsLiveQuery = this.#isLiveQuery;
     this.#isLiveQuery = false;
     this.#ended = undefined;
     this.#erased = undefined;

@@ -117,7 +117,7 @@ export function timeInTimerKey(key: string): { readonly dueAt: number; readonly 
 
 export const allCalls: KeyRange = { from: "c", below: "d" };
 
-export function callKey(call: number): string {
+export function callEntryKey(call: number): string {
   return `c${fixedWidth(call)}`;
 }
 

@@ -18,7 +18,7 @@ import {
   allCalls,
   allSleepers,
   callInKey,
-  callKey,
+  callEntryKey,
   decodeSleeper,
   decodeTexts,
   nameInSleeperKey,
@@ -94,7 +94,7 @@ export class Sleepers {
 
   /** The name of the sleeping key that waits for the outcome of this call. */
   waiterOf(call: number, turn?: PostponedTurn): string | undefined {
-    const bytes = this.count(sleeperTag.calls) === 0 ? undefined : this.#get(callKey(call), turn);
+    const bytes = this.count(sleeperTag.calls) === 0 ? undefined : this.#get(callEntryKey(call), turn);
     return bytes && decodeTexts(bytes)[0];
   }
 

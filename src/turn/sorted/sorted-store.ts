@@ -166,7 +166,8 @@ export class SortedStore {
     const turn = currentTurn() as ActiveTurn | undefined;
     if (!isDiskError(error) || turn === undefined || turn.sender.kind === "birth") return error;
     const message = `inputs wait, because a sorted file cannot be read: ${error.message}`;
-    if (earlier?.message !== error.message) turn.outputs.note({ level: "error", message, fields: { remedy: error.remedy } });
+    if (earlier?.message !== error.message)
+      turn.outputs.note({ level: "error", message, fields: { remedy: error.remedy } });
     return postponeTurn(turn, message, error);
   }
 
