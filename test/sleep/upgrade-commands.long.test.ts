@@ -22,7 +22,7 @@ export class Order extends Service {
   result = "";
   constructor(readonly id: string) { super(); }
   place() { this.turn.schedule(this.remind, "1 d"); void this.wait(); }
-  async wait() { await this.paid; this.result = ${result}; }
+  async wait() { await Promise.race([this.paid, this.turn.sleep("2 d")]); this.result = ${result}; }
   remind() {}
   pay() { this.paid.resolve(); }
   get() { return [this.result, this.items[0].cents]; }
@@ -35,7 +35,7 @@ const converts = `upgraded() { for (const item of this.items) item.cents *= 100;
 const throws = `upgraded() { if (this.id === "4") throw new Error("bad data"); }`;
 
 async function json(...args: string[]): Promise<{ code: number | null; value: any }> {
-  const { code, stdout, stderr } = await folder.ask(...args, "--json");
+  const { code, stdout, stderr } = await folder.run(...args, "--json");
   assert.notEqual(stdout, "", stderr);
   return { code, value: JSON.parse(stdout) };
 }
@@ -52,7 +52,7 @@ async function stop(node: Started): Promise<void> {
 }
 
 async function untilAsleep(data: string): Promise<void> {
-  await until(async () => /keys asleep +6\b/.test((await folder.ask("status", data)).stdout));
+  await until("all keys sleep", async () => /keys asleep +6\b/.test((await folder.ask("status", data)).stdout));
 }
 
 for (const parts of [1, 2])
@@ -80,7 +80,7 @@ for (const parts of [1, 2])
     assert.deepEqual(await reportOf(next), { ...awake, sleeping: { keys: 6, due: 6, failed: 0, failures: [] } });
 
     folder.write("shop.ts", program(2, { order: throws }));
-    const { code, stdout } = await folder.ask("upgrade", "--dry-run", data, "shop.ts");
+    const { code, stdout } = await folder.run("upgrade", "--dry-run", data, "shop.ts");
     assert.match(stdout, /! the key orders\/4 cannot wake: upgraded\(1\) threw Error: bad data/);
     assert.match(stdout, /It would start, but 1 sleeping key could not wake\./);
     assert.equal(code, 6);
@@ -107,7 +107,7 @@ test("a take-over is refused if a sleeping key could not wake, and retired code 
   await node.until(/all sleeping keys are upgraded/, "stderr");
   await untilAsleep("taken");
   await call(url, "/orders/4/pay");
-  await until(async () => (await call(url, "/orders/4/get")).body[0] !== "");
+  await until("the call ends", async () => (await call(url, "/orders/4/get")).body[0] !== "");
   assert.deepEqual((await call(url, "/orders/4/get")).body, ["v1", 500]);
   await stop(node);
 });

@@ -6,10 +6,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { countDueKeys } from "#maceken/turn/sorted/code-tags.js";
 import { shown } from "./kernel-on-files.ts";
-import { at, back, day, logsFrom, orderName, type Version, VersionedNode } from "./versions.ts";
+import { at, back, day, Killed, logsFrom, orderName, type Version, VersionedNode } from "./versions.ts";
 
 function shopWith(count: number, first: string | Version = "", limits = {}): { shop: VersionedNode; all: string[] } {
-  const shop = new VersionedNode(first, true, limits);
+  const shop = new VersionedNode(first, true, { limits });
   const all = Array.from({ length: count }, (_, id) => `${id}`);
   for (const id of all) shop.node.ask(`${orderName(id)}.make`);
   shop.node.settle();
@@ -40,7 +40,7 @@ describe("The background pass", () => {
   });
 
   it("is not needed for keys that got new fields in bulk while they were awake", () => {
-    const awake = new VersionedNode("", false);
+    const awake = new VersionedNode("", false, { audit: "off" });
     for (let id = 0; id < 1_000; id++) awake.node.ask(`${orderName(`${id}`)}.make`);
     awake.node.settle();
     awake.sleeps = true;
@@ -83,6 +83,31 @@ describe("A key whose upgrade throws", () => {
     assert.match(shop.deploy(at(3, ""))!.message, /Order\.upgraded\(1\) has yet to run in 1 sleeping key/);
     shop.deploy(at(2, logsFrom));
     assert.deepEqual(new Set(all.map((id) => shop.call(id, "show").log.join())), new Set(["1"]));
+  });
+
+  it("or ends the process, also for its timer, causes no crash loop", () => {
+    const order = `go() { this.turn.schedule(this.ring, 1000); } ring() { this.log.push("rang"); }`;
+    const { shop } = shopWith(4, order);
+    shop.poisonKey = orderName("2");
+    const survives = (): boolean => {
+      try {
+        // The key that only throws makes each start begin the pass again.
+        shop.deploy(at(2, `${order} ${throws}`));
+        shop.node.pass(2_000);
+        return true;
+      } catch (error) {
+        assert.ok(error instanceof Killed, error as Error);
+        return false;
+      }
+    };
+    for (let starts = 1; !survives(); starts++) assert.ok(starts < 15, "the node stays up");
+    assert.ok(survives());
+    assert.deepEqual([shop.call("3", "show").log, countDueKeys(shop.state)], [[1, "rang"], 2]);
+    shop.poisonKey = undefined;
+    shop.deploy(at(2, `${order} ${logsFrom}`));
+    retryAll(shop);
+    shop.node.pass(day);
+    assert.deepEqual([shop.call("2", "show").log, countDueKeys(shop.state)], [[1, "rang"], 0]);
   });
 
   it("is named also if a value cannot be decoded or stored", () => {

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { MaceKenError } from "#maceken/base/error.js";
 import { nameOfPath } from "#maceken/base/service-key.js";
-import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
+import type { CrashNote } from "#maceken/kernel/contract/crash-note.js";
+import { SimulatedCrashNote } from "#maceken/sim/machines/simulated-crash-note.js";
 import type { TurnWatch } from "#maceken/turn/running/turn-ports.js";
 import { programVersion } from "../lib/program-version.ts";
 import { KernelOnFiles, type KernelSetting } from "./kernel-on-files.ts";
@@ -54,19 +55,22 @@ export function orderName(id: string): string {
   return nameOfPath(["orders", id]);
 }
 
-class Killed extends Error {}
+export class Killed extends Error {}
 
 export class VersionedNode {
   readonly node: KernelOnFiles;
   sleeps: boolean;
-  readonly #setting: KernelSetting & { takesBack: boolean; readonly watch: TurnWatch };
+  /** The name of a key whose waking ends the process. */
+  poisonKey: string | undefined;
+  readonly #setting: KernelSetting & { takesBack: boolean; crashNote?: CrashNote; readonly watch: TurnWatch };
+  readonly #crashNotes = new SimulatedCrashNote();
   #running: string | Version;
   #wakingsToKill = Infinity;
 
-  constructor(first: string | Version, sleeps: boolean, limits: Partial<KernelLimits> = {}) {
+  constructor(first: string | Version, sleeps: boolean, setting: KernelSetting = {}) {
     const watch: TurnWatch = {
-      begins: (_, method) => {
-        if (method === "waking") this.#wakingsToKill--;
+      begins: (name, method) => {
+        if (method === "waking") this.#wakingsToKill = name === this.poisonKey ? 0 : this.#wakingsToKill - 1;
       },
       ends: () => {
         if (this.#wakingsToKill > 0) return;
@@ -75,7 +79,7 @@ export class VersionedNode {
       },
     };
     this.sleeps = sleeps;
-    this.#setting = { sleepsNow: () => this.sleeps, takesBack: false, limits, watch };
+    this.#setting = { sleepsNow: () => this.sleeps, takesBack: false, watch, ...setting };
     this.#running = first;
     this.node = new KernelOnFiles(appOf(first), this.#setting);
   }
@@ -91,6 +95,7 @@ export class VersionedNode {
   /** Returns the error that refuses the start. The version before then runs again. */
   deploy(next: string | Version): MaceKenError | undefined {
     this.node.notes.length = 0;
+    this.#setting.crashNote = this.#crashNotes.open();
     this.#setting.takesBack = typeof next !== "string" && next.takesBack === true;
     try {
       this.node.restart(appOf(next));

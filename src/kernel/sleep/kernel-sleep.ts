@@ -9,6 +9,7 @@ import type { SortedRead } from "../../base/sorted-files.ts";
 import { wakeLater } from "../../turn/keys/upkeep.ts";
 import { activeTurn } from "../../turn/running/active-turn.ts";
 import type { SystemInput } from "../../turn/running/turn-input.ts";
+import { awaitsUpgrade } from "../../turn/sorted/code-tags.ts";
 import { afterAllTimers, sleeperKey } from "../../turn/sorted/sleeper-format.ts";
 import { type SleepingTimer, SleepingTimers } from "../../turn/sorted/sleeping-timers.ts";
 import type { Lane } from "../waiting/lanes.ts";
@@ -143,7 +144,7 @@ export class KernelSleep {
     const waking = this.wakingOf(name);
     const run = (): void => {
       const hasFailed = this.#triedEntry === entry;
-      if (!hasFailed) return this.#tryWaking(entry, waking);
+      if (!hasFailed && !this.#mayBePoison(name)) return this.#tryWaking(entry, waking);
       this.#ports.executor.sorted.delete(entry);
       wakeLater(activeTurn("a timer"), name);
     };
@@ -165,6 +166,20 @@ export class KernelSleep {
         this.#noTimersBefore = this.#ports.clock.now + diskBackoffMs;
       }
       throw error;
+    }
+  }
+
+  /** In a crash loop, an upgrade runs only for a message, which is counted and parked if it ends the process (start/poison-inputs.ts). */
+  #mayBePoison(name: string): boolean {
+    const { filter, ledger, state, executor } = this.#ports;
+    if (filter === undefined || ledger.uncleanStops < 2 || state.sleep!.pass === undefined) return false;
+    try {
+      const sleeper = executor.sleepers.find(name);
+      return sleeper !== undefined && awaitsUpgrade(state, sleeper);
+    } catch (error) {
+      // The turn that wakes the key reports this.
+      if (!(error instanceof MaceKenError)) throw error;
+      return false;
     }
   }
 }

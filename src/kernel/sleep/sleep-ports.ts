@@ -20,6 +20,9 @@ export interface SleepPorts {
   readonly queue: TurnQueue;
   readonly memory: MemoryUse;
   readonly keyMemory: KeyMemory;
+  readonly ledger: { readonly uncleanStops: number };
+  /** Given while inputs are watched after a start. */
+  readonly filter: object | undefined;
   note(note: Note): void;
   emit(effect: KernelEffect): void;
   /** Emits the effect when the last executed turn is durable. */

@@ -10,11 +10,13 @@
  * A node that erases keys or rebuilds a list does little else, so nearly every kill would count against that work, and parking
  * it would stop it. Therefore its messages are not written down. The only code of the program that they run is the function of a
  * list, which is written down and counted for each key: kills hit different keys, and a poison function the same one.
+ * A message that wakes one key, which may run its upgrade, is written down like any other.
  */
 import { formatName } from "../../base/service-key.ts";
 import { isUpkeep } from "../../turn/keys/upkeep.ts";
 import { handlerOf, requestOf } from "../../turn/running/turn-input.ts";
 import type { RebuiltKey } from "../../turn/running/turn-ports.ts";
+import { keyToWake } from "../../turn/running/upkeep-messages.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { type Attempt, type CrashNote, isWorthwhile, longRunMs } from "../contract/crash-note.ts";
 import type { RunEvent, RunLedger } from "../records/run-ledger.ts";
@@ -111,7 +113,7 @@ export class PoisonInputs implements InputFilter {
         return undefined;
       }
       const request = requestOf(next.input, state);
-      const isOfUpkeep = request !== undefined && isUpkeep(request);
+      const isOfUpkeep = request !== undefined && isUpkeep(request) && keyToWake(request) === undefined;
       const suspect = isOfUpkeep ? worstKeyOf(input, ledger) : input;
       const attempt = { input: suspect, handler: handlerOf(next.input, state) };
       const deaths = ledger.deaths.get(suspect);
@@ -197,7 +199,7 @@ function worstKeyOf(input: string, { deaths }: RunLedger): string {
 
 /**
  * No two inputs of a node have the same name, except for requests that are equal or have the same key. Returns
- * undefined for system turns, which run no code of the program.
+ * undefined for system turns, which run no code of the program in a crash loop (kernel/sleep/kernel-sleep.ts).
  */
 function nameOf({ input, channel }: NextTurn): string | undefined {
   if (input.kind === "system" || input.kind === "unusable") return undefined;

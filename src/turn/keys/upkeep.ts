@@ -30,8 +30,9 @@ export function runUpkeep(turn: ActiveTurn, indexes: KeyIndexes, { method, args 
   } else if (method === "upgrade") {
     for (const name of indexes.pass.step(turn)) sendUpkeep(turn, "upgradeKey", [name]);
     scheduleUpgrade(turn, indexes);
-  } else if (method === "upgradeKey") indexes.pass.upgradeKey(turn, args[0] as string);
-  else if (method === "wake") turn.keys!.wake(turn, args[0] as string);
+  } else if (method === "upgradeKey") {
+    if (!isPoison(indexes, args[0] as string)) indexes.pass.upgradeKey(turn, args[0] as string);
+  } else if (method === "wake") turn.keys!.wake(turn, args[0] as string);
   else if (method === "cancel") cancelCallOfKey(turn, ...(args as [string, string]));
   else if (method === "retry") retryLetterOfKey(turn, ...(args as [string, number, DeadLetter]));
   else if (method === "resend") beginRebuild(turn, indexes, args[0] as string, "part 0 needs its rows");
@@ -66,12 +67,15 @@ function schedule(turn: ActiveTurn, { work }: KeyIndexes, method: "erase" | "reb
 }
 
 /** Has a due key woken ahead of the pass, in a turn of its own. Returns false if that has failed before. */
-export function upgradeLater(turn: ActiveTurn, { pass, work }: KeyIndexes, name: string): boolean {
-  // Such a message becomes a dead letter only if it ends the process.
-  const isPoison = work.dead.of(name).some(([, { input }]) => (input as RequestMessage).method === "upgradeKey");
-  if (isPoison || pass.hasFailed(name)) return false;
+export function upgradeLater(turn: ActiveTurn, indexes: KeyIndexes, name: string): boolean {
+  if (isPoison(indexes, name) || indexes.pass.hasFailed(name)) return false;
   sendUpkeep(turn, "upgradeKey", [name]);
   return true;
+}
+
+/** Whether the key's upgrade has ended the process until its message became a dead letter. Only a retry of that letter runs it again. */
+function isPoison({ work }: KeyIndexes, name: string): boolean {
+  return work.dead.of(name).some(([, { input }]) => (input as RequestMessage).method === "upgradeKey");
 }
 
 /** Wakes a key by a message, which is tried again and parked if that fails. */
