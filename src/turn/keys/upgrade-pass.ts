@@ -10,7 +10,7 @@ import type { KeyRange } from "../../base/sorted-files.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { isFull } from "../state/dead-letters.ts";
-import { Unready, waitUntilReady } from "../running/postponing.ts";
+import { waitsForDisk, waitUntilReady } from "../running/postponing.ts";
 import { awaitsUpgrade, countDueKeys, parseCodeTag } from "../sorted/code-tags.ts";
 import { sleeperKey, sleeperRange, sleeperTag } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
@@ -88,7 +88,7 @@ export class UpgradePassRunner {
 
   /** Call it when the turn of `upgradeKey` has failed. Returns false if that turn only has to wait. */
   takeFailure(name: string, error: unknown): boolean {
-    if (error instanceof Unready || error instanceof AssertionFailure || isFull(error)) return false;
+    if (waitsForDisk(error) || error instanceof AssertionFailure || isFull(error)) return false;
     this.#failure = { name, error };
     this.#failedNames.add(name);
     if (this.#failedNames.size > maxFailedNames) this.#failedNames.delete(this.#failedNames.values().next().value!);
