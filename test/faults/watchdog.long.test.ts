@@ -155,6 +155,7 @@ test("F18: a slow handler is warned about with its name, at most once a second, 
   const node = folderWith().start(run());
   const url = await urlOf(node);
   assert.equal((await ask(url, "/shop/add")).body, 1);
+  const beganMs = performance.now();
   await ask(url, "/shop/slow", 300);
   const [, ms] = await soon("a warning", node.until(/warn {2}MK_TURN_SLOW shop\.slow ran for (\d+) ms/, "stderr"));
   assert.ok(Number(ms) >= 300, ms);
@@ -168,7 +169,9 @@ test("F18: a slow handler is warned about with its name, at most once a second, 
   assert.ok(Number(/^maceken_slow_turns_total (\d+)$/m.exec(metrics)?.[1]) >= 3, metrics);
   const { code, stderr } = await soon("SIGTERM", node.kill("SIGTERM"));
   assert.equal(code, 0);
-  assert.equal(stderr.match(/MK_TURN_SLOW shop\.slow/g)!.length, 1, stderr);
+  // On a busy machine the turns may be more than a second apart. The first warning comes after 300 ms at the earliest.
+  const maxWarnings = 1 + Math.floor((performance.now() - beganMs - 300) / 1_000);
+  assert.ok(stderr.match(/MK_TURN_SLOW shop\.slow/g)!.length <= maxWarnings, stderr);
 });
 
 test("F18: with --max-turn-ms 0 there is no watchdog, and the thread of one does not keep a node from stopping", async () => {

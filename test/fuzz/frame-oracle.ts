@@ -34,6 +34,9 @@ export function verdictOn(frame: Uint8Array, channel: Channel | undefined): Verd
       reader.uint();
       reader.byte();
       return reader.isAtEnd ? "keep" : "close";
+    case 69:
+      reader.uint();
+      return reader.failed ? "close" : "keep";
     default:
       // Additions of later versions are skipped.
       return type < 64 ? "close" : "keep";
