@@ -1,7 +1,8 @@
 /**
  * How the log names the classes of call frames (async/call-frame.ts), and what it keeps of the awaits of their
  * functions, so that suspended calls can go on in later texts of them. The compiler writes these descriptions
- * (compile/awaits/await-sites.ts), and async/moved-frames.ts reads them.
+ * (compile/awaits/await-sites.ts), and async/moved-frames.ts reads them. Retired modules, in which such calls may go on,
+ * also need a name on which the compiler and the heap agree.
  */
 
 /**

@@ -59,6 +59,7 @@ class Guarded {
       },
       isDurable,
       kernel: () => ({
+        sleep: undefined,
         memory: this.#memory,
         heap: { growthBytes: this.growth * mebibyte, patchGapBytes: this.gaps * mebibyte } as any,
       }),
