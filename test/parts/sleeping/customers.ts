@@ -21,7 +21,7 @@ export class BankFolder extends Folder {
 
   /** Runs the bank in a heap of 64 MiB, of which the state can have about 16. */
   runBank(args: readonly string[], env: Record<string, string> = {}): Started {
-    const all = ["run", "bank.ts", "--name", "bank", ...args];
+    const all = ["run", "bank.ts", "--name", "bank", "--audit", "rolling", ...args];
     return this.start(all, { NODE_OPTIONS: "--max-old-space-size=64", ...env });
   }
 }
