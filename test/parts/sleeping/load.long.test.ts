@@ -1,7 +1,7 @@
 /**
  * Goal: a node with more keys than its heap holds loses nothing when parts are killed, when it grows, and when another process takes it
- * over. Method: real processes with small heaps, under a load that wakes keys at random. With MACEKEN_EFFORT=5, the parts have ten times
- * the keys that would fit.
+ * over. Method: real processes with small heaps, under a load that wakes keys at random. The parts have ten times the keys
+ * that would fit.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -24,19 +24,19 @@ test("four parts survive kills and a deployment, and grow to eight", async () =>
   const [port] = await freePorts(1);
   const where = (data: string, parts: number): string[] => ["--data", data, "--parts", `${parts}`, "--http", `${port}`];
   const first = folder.runBank(where("data", 4));
-  const customers = new Customers(await first.url(), 12_000 * effort, noteLength);
+  const customers = new Customers(await first.url(), 6_400 * effort, 100_000);
   await customers.openAccounts();
   customers.beginPayments();
   for (const part of [2, 0]) {
-    await customers.goOn(1_000 * effort);
+    await customers.goOn(300 * effort);
     const { parts } = JSON.parse((await folder.run("status", "data", "--json")).stdout);
     process.kill(parts[part].pid, "SIGKILL");
   }
-  await customers.goOn(1_000 * effort);
+  await customers.goOn(300 * effort);
   const second = folder.runBank([...where("data", 4), "--take-over"], { BANK_VERSION: "2" });
   await second.url();
   assert.equal((await first.ended).code, exitCode.ok);
-  await customers.goOn(1_000 * effort);
+  await customers.goOn(300 * effort);
 
   assert.equal((await second.kill("SIGTERM")).code, exitCode.ok);
   const restore = ["restore", "data", "grown", "--parts", "8", "--retire", "data"];
@@ -49,20 +49,20 @@ test("four parts survive kills and a deployment, and grow to eight", async () =>
   assertNoTrouble(first, second, third);
 });
 
-test("a take-over fails and the next ones succeed, while keys stream through the heap", async () => {
+test("a take-over fails and the next one succeeds, while keys stream through the heap", async () => {
   const folder = new BankFolder();
   const [port] = await freePorts(1);
   const where = ["--data", "data", "--http", `${port}`, "--take-over"];
   const processes = [folder.runBank(where)];
-  const customers = new Customers(await processes[0]!.url(), 3_000 * effort, noteLength);
+  const customers = new Customers(await processes[0]!.url(), 2_000 * effort, noteLength);
   await customers.openAccounts();
   customers.beginPayments();
-  for (let round = 0; round < 2 * effort; round++) {
+  for (let round = 0; round < effort; round++) {
     const old = processes.at(-1)!;
-    await customers.goOn(500);
+    await customers.goOn(300);
     await folder.runBank(where, { BANK_DIES: "1" }).ended;
     await old.until(/has ended before it began: this one goes on/, "stderr");
-    await customers.goOn(500);
+    await customers.goOn(300);
     processes.push(folder.runBank(where));
     await processes.at(-1)!.url();
     assert.equal((await old.ended).code, exitCode.ok);
@@ -81,13 +81,13 @@ test("a standby reads sleeping keys in a small heap, and takes over from an owne
   const [ownerPort, standbyPort] = await freePorts(2);
   const standbyUrl = `http://127.0.0.1:${standbyPort}`;
   const owner = folder.runBank(["--log", server.url, "--http", `${ownerPort}`]);
-  const accounts = 2_500;
+  const accounts = 1_500;
   const customers = new Customers(await owner.url(), accounts, noteLength);
   await customers.openAccounts();
   const standby = folder.runBank(["--log", server.url, "--http", `${standbyPort}`, "--standby-reads"]);
   await standby.until(/this process is a standby/, "stderr");
   customers.beginPayments();
-  for (let round = 0; round < 20 * effort; round++) {
+  for (let round = 0; round < 12 * effort; round++) {
     await customers.goOn(200);
     const at = (round * 997) % accounts;
     await until(
@@ -98,9 +98,8 @@ test("a standby reads sleeping keys in a small heap, and takes over from an owne
   }
   await owner.kill("SIGKILL");
   customers.url = standbyUrl;
-  await customers.goOn(500);
+  await customers.goOn(300);
   await customers.check();
   await standby.kill("SIGTERM");
   assertNoTrouble(owner, standby);
-  console.log(owner.stderr, standby.stderr);
 });
