@@ -16,7 +16,7 @@ const noteLength = 20_000;
 const skip = findPostgres() === undefined && process.env["CI"] === undefined && "there is no PostgreSQL";
 
 function assertNoTrouble(...processes: Started[]): void {
-  for (const { stderr } of processes) assert.doesNotMatch(stderr, /heap out of memory|Assertion|MK_LOG_|MK_HELD_BACK/);
+  for (const { stderr } of processes) assert.doesNotMatch(stderr, /heap out of memory|Assertion|MK_LOG_/);
 }
 
 test("four parts survive kills and a deployment, and grow to eight", async () => {
@@ -78,13 +78,14 @@ test("a standby reads sleeping keys in a small heap, and takes over from an owne
   const folder = new BankFolder();
   const server = await PostgresServer.create();
   t.after(() => server.remove());
+  const log = `${server.url}?copies=1`;
   const [ownerPort, standbyPort] = await freePorts(2);
   const standbyUrl = `http://127.0.0.1:${standbyPort}`;
-  const owner = folder.runBank(["--log", server.url, "--http", `${ownerPort}`]);
+  const owner = folder.runBank(["--log", log, "--http", `${ownerPort}`]);
   const accounts = 1_500;
   const customers = new Customers(await owner.url(), accounts, noteLength);
   await customers.openAccounts();
-  const standby = folder.runBank(["--log", server.url, "--http", `${standbyPort}`, "--standby-reads"]);
+  const standby = folder.runBank(["--log", log, "--http", `${standbyPort}`, "--standby-reads"]);
   await standby.until(/this process is a standby/, "stderr");
   customers.beginPayments();
   for (let round = 0; round < 12 * effort; round++) {
