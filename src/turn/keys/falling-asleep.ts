@@ -228,6 +228,8 @@ export class FallingAsleep {
 
   #isIdle(name: string): boolean {
     if (this.#indexes.recent.isUsedInSweep(name) || !this.#state.keyed!.has(name)) return false;
+    // The outcome is on its way in a message of the node to itself, which shares it with the reply.
+    if (this.#indexes.work.calls.of(name).some(([, { outcome }]) => outcome !== null)) return false;
     const reason = this.#whyAwake(name);
     if (reason !== undefined) this.#noteStuck(reason, name);
     return reason === undefined;

@@ -22,6 +22,10 @@ class Signature {
 export class Branch extends Service {
   static readonly messages: Messages<Branch> = { count: { creates: true } };
 
+  constructor(_branch: string) {
+    super();
+  }
+
   count(): number {
     return Account.lists.ofBranch().count();
   }
