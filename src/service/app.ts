@@ -60,6 +60,15 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
     make: (made: NamedOf<S>) => T,
   ): App<S & { readonly [P in K]: T }, O & Omit<OutsideOf<T>, keyof E>, U & UserOf<T>, E>;
   /**
+   * Like `keyed(make)`, with options. With `sleep: true`, idle keys sleep on disk when memory gets short, as the keys of a kind do.
+   * @example
+   * app({ version: 1 }).keyed((customer) => new Cart(customer), { sleep: true });
+   */
+  keyed<T extends Service<any>>(
+    make: (key: string) => T,
+    options: { readonly sleep?: boolean | undefined },
+  ): App<S & { readonly [key: string]: T }, O & Omit<OutsideOf<T>, keyof E>, U & UserOf<T>, E>;
+  /**
    * Adds a kind of keys: a service of this class for each key of the path, made when it is first used. A path is `"orgs/:org"`, or below an owner
    * `"orgs/:org/tickets/:id"`. The constructor gets the parameters, which are texts of up to 512 characters. `ref(Ticket, org, id)` leads to a key, and
    * over HTTP `/orgs/acme/tickets/17/METHOD`. The first parameter chooses the part, so a key lies with its owner.
@@ -86,7 +95,6 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
    */
   keyed<T extends Service<any>>(
     make: (key: string) => T,
-    options?: { readonly sleep?: boolean | undefined },
   ): App<S & { readonly [key: string]: T }, O & Omit<OutsideOf<T>, keyof E>, U & UserOf<T>, E>;
   /**
    * Supplies the effects that services declare with `extends Service<typeof effects>`: functions that act outside of the node, such as sending a mail.

@@ -14,14 +14,14 @@ import { upgradeCopy } from "./woken-upgrade.ts";
 /** The limit for the images of the kept copies. Their objects take a few times as much. */
 const maxImageBytes = 2 * 1024 * 1024;
 
-export interface KeyCopy {
+export interface CopyForReading {
   readonly name: string;
   readonly service: object;
   readonly imageBytes: number;
 }
 
 /** Undefined if the key has to wake, because an upgrade has to run code for it. */
-export function makeReadCopy(state: NodeState, ports: WakingPorts, sleeper: Sleeper): KeyCopy | undefined {
+export function makeReadCopy(state: NodeState, ports: WakingPorts, sleeper: Sleeper): CopyForReading | undefined {
   const group = ports.sleepers.load(sleeper, { decodes: true });
   if (!upgradeCopy(state, ports, sleeper, group)) return undefined;
   return { name: sleeper.name, service: completeCopy(sleeper, group), imageBytes: sleeper.image.length };
@@ -46,11 +46,11 @@ function completeCopy({ name }: Sleeper, group: StoredGroup): object {
 
 export class ReadCopies {
   /** The least recently used first. */
-  readonly #copies = new Map<string, KeyCopy>();
+  readonly #copies = new Map<string, CopyForReading>();
   #imageBytes = 0;
 
   /** Removes and returns a copy. */
-  take(name: string): KeyCopy | undefined {
+  take(name: string): CopyForReading | undefined {
     const copy = this.#copies.get(name);
     if (copy === undefined) return undefined;
     this.#copies.delete(name);
@@ -59,7 +59,7 @@ export class ReadCopies {
   }
 
   /** The latest copy is kept however large it is. */
-  keep(copy: KeyCopy): void {
+  keep(copy: CopyForReading): void {
     this.#imageBytes += copy.imageBytes;
     for (const name of this.#copies.keys()) {
       if (this.#imageBytes <= maxImageBytes) break;

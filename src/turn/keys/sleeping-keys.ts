@@ -10,14 +10,14 @@ import type { ActiveTurn } from "../running/active-turn.ts";
 import { entryOf } from "../running/dispatch.ts";
 import { waitUntilReady } from "../running/postponing.ts";
 import type { ReplyState, RequestMessage } from "../state/node-state.ts";
-import { makeReadCopy, ReadCopies, type KeyCopy } from "./read-copies.ts";
+import { makeReadCopy, ReadCopies, type CopyForReading } from "./read-copies.ts";
 import { wakeKey, type WakingPorts, type WakingWatch } from "./waking.ts";
 
 export class SleepingKeys {
   readonly #ports: WakingPorts;
   #copies = new ReadCopies();
   /** The copy on which the running turn reads. */
-  copy: KeyCopy | undefined;
+  copy: CopyForReading | undefined;
   /** The keys that the running turn has woken, with their replies. */
   woken: { readonly name: string; readonly replies: readonly ReplyState[] }[] | undefined;
 
