@@ -10,7 +10,7 @@ import { keptArchive, keptData } from "../fixtures/formats/sorted-1-app.ts";
 import { releasesSince, unpackData } from "../fixtures/releases.ts";
 import { Installation } from "./installation.ts";
 
-const refusal = /MK_DIRECTORY_FORMAT.*records of format 5, which is newer/;
+const refusal = /MK_DIRECTORY_FORMAT.*(?:has format 2|records of format 5), which is newer/;
 
 for (const release of releasesSince("0.2.0").filter(({ version }) => ["0.2.0", "0.3.0"].includes(version)))
   test(`${release.version} refuses a directory and an archive with sleeping keys`, async () => {
@@ -32,5 +32,15 @@ for (const release of releasesSince("0.2.0").filter(({ version }) => ["0.2.0", "
       assert.match(restore.stderr, refusal);
       assert.equal(existsSync(join(installed.directory, "restored")), false);
     }
+    // Its backup would lack the sorted files, and its check would not read them.
+    for (const args of [
+      ["backup", data, "backup"],
+      ["verify", data],
+    ]) {
+      const command = installed.start(...args);
+      await command.ended;
+      assert.match(command.stderr, refusal);
+    }
+    assert.equal(existsSync(join(installed.directory, "backup")), false);
     assert.deepEqual(stored(), before);
   });

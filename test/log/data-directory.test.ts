@@ -65,7 +65,7 @@ test("F11: another node's directory, another format, a damaged manifest, a missi
   );
   const manifest = join(path, "maceken.manifest");
   const text = readFileSync(manifest, "latin1");
-  for (const format of [0, 2]) {
+  for (const format of [0, 3]) {
     const body = text.replace("format 1", `format ${format}`).replace(/crc .*\n$/, "");
     const bytes = Buffer.from(body, "latin1");
     writeFileSync(manifest, `${body}crc ${disk.crc32(bytes, 0, 0, bytes.length).toString(16).padStart(8, "0")}\n`);

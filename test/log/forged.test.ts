@@ -196,7 +196,7 @@ test("F11: a manifest whose checksum is right and that says something else is da
     assert.equal(codeWith(bad), "MK_LOG_DAMAGED", bad);
   }
   assert.equal(codeWith(good.replace("format 1", "format 0")), "MK_DIRECTORY_FORMAT");
-  assert.equal(codeWith(good.replace("format 1", "format 2")), "MK_DIRECTORY_FORMAT");
+  assert.equal(codeWith(good.replace("format 1", "format 3")), "MK_DIRECTORY_FORMAT");
 });
 
 test("F11: what a crash may leave behind is cleared; strangers are named, however many", () => {

@@ -7,12 +7,13 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { closeFile, DiskError, pathIn, type Disk, readWholeFile, writeWholeFile } from "./disk.ts";
-import { isLogFile } from "./file-names.ts";
+import { isLogFile, isSortedFile } from "./file-names.ts";
 import { damaged, remedyFor, withLogErrors } from "./log-error.ts";
 import {
   decodeManifest,
   encodeManifest,
   manifestFormat,
+  sortedManifestFormat,
   manifestName,
   unfinishedName,
   type Manifest,
@@ -73,19 +74,28 @@ export function readManifest(disk: Disk, path: string): Manifest | null {
     if (disk.kind(manifestPath) === null) return null;
     const { format, manifest } = decodeManifest(disk, readWholeFile(disk, manifestPath));
     if (manifest !== null) return manifest;
-    const age = format > manifestFormat ? "newer" : "older";
-    const what = `${path} has format ${format}, which is ${age} than ${manifestFormat}, the one this version writes`;
-    throw new MaceKenError("MK_DIRECTORY_FORMAT", what, { details: { format, expected: manifestFormat } });
+    const isNewer = format > sortedManifestFormat;
+    const expected = isNewer ? sortedManifestFormat : manifestFormat;
+    const known = isNewer ? `newer than ${expected}, the latest` : `older than ${expected}, the earliest`;
+    const what = `${path} has format ${format}, which is ${known} that this version writes`;
+    throw new MaceKenError("MK_DIRECTORY_FORMAT", what, { details: { format, expected } });
   });
 }
 
-/** Replaces the manifest as a whole; durable on return. Throws DiskErrors. */
+/** Replaces the manifest as a whole; durable on return. Sorted files in the directory raise its format. Throws DiskErrors. */
 export function writeManifest(disk: Disk, path: string, manifest: Manifest): void {
   const temporary = pathIn(path, temporaryName);
   if (disk.kind(temporary) !== null) disk.unlink(temporary);
-  writeWholeFile(disk, temporary, [encodeManifest(disk, manifest)]);
+  const format = disk.list(path).some(isSortedFile) ? sortedManifestFormat : manifest.format;
+  writeWholeFile(disk, temporary, [encodeManifest(disk, { ...manifest, format })]);
   disk.rename(temporary, pathIn(path, manifestName));
   disk.syncDirectoryNow(path);
+}
+
+/** Call it after a sorted file was created, and before a record lists it. Blocks for two syncs, but only for the first file. */
+export function raiseFormatForSorted(disk: Disk, path: string): void {
+  const manifest = readManifest(disk, path);
+  if (manifest?.format === manifestFormat) writeManifest(disk, path, manifest);
 }
 
 /**

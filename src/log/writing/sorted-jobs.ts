@@ -6,6 +6,7 @@
 import { assert } from "../../base/assert.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { SortedEntry, SortedFileId, SortedFileSize, SortedMerge } from "../../base/sorted-files.ts";
+import { raiseFormatForSorted } from "../disk/data-directory.ts";
 import { DiskError, mayPass, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
 import type { DiskWork } from "../disk/disk-work.ts";
 import { listLogFiles, sortedName } from "../disk/file-names.ts";
@@ -182,6 +183,7 @@ export class SortedJobs {
     const file = this.#disk.create(job.path);
     const writer = new SortedFileWriter(this.#disk, file, job.id.salt);
     job.open = { file, writer, steps: job.stepsOf(writer) };
+    raiseFormatForSorted(this.#disk, this.#options.directory);
   }
 
   /** A merge leaves twice as much, so that new files can be written for longer. */
