@@ -3,6 +3,7 @@
  * data that does not fit into memory: sleeping keys, their rows, and idempotency keys. The node's state lists the files that count
  * (turn/sorted/), and log/sorted/ writes, merges and reads them. docs/internals/sleep.md describes the whole.
  */
+import { MaceKenError } from "./error.ts";
 
 /** Identifies a file. Its checksums begin with `salt`, so another file with the same number is never taken for it. */
 export interface SortedFileId {
@@ -63,6 +64,15 @@ export class NotCached {}
  * those, and the key may be another customer's.
  */
 export const lastDamagedKeys = new WeakMap<object, string>();
+
+export function isDamage(error: unknown): error is MaceKenError {
+  return error instanceof MaceKenError && error.code === "MK_LOG_DAMAGED";
+}
+
+/** The number of the sorted file that is damaged or missing. Undefined for any other error. */
+export function damagedFileOf({ details }: MaceKenError): number | undefined {
+  return (details as { readonly sortedFile?: number } | null | undefined)?.sortedFile;
+}
 
 /** Merges files that are neighbours in the state's list into one. */
 export interface SortedMerge {

@@ -512,7 +512,12 @@ export class TurnExecutor {
   /** Inside a system turn: every call that waits for the peer gets MK_PEER_LOST. */
   losePeer(peer: string): void {
     const turn = activeTurn("losing a peer");
-    for (const reply of [...this.replies.of(peer), ...this.sleepers.callsTo(peer)]) {
+    const damaged = (error: MaceKenError): void => {
+      const what = `calls of sleeping keys to ${peer} may wait for ever, although it will not answer: ${error}`;
+      const remedy = "Repair the file, find the calls with `maceken calls ls DIR`, and cancel them.";
+      turn.outputs.note({ level: "error", message: what, fields: { remedy } });
+    };
+    for (const reply of [...this.replies.of(peer), ...this.sleepers.callsTo(peer, damaged)]) {
       const error = new MaceKenError(
         "MK_PEER_LOST",
         `${peer} restarted with other data or was removed before it answered ${reply.what}`,

@@ -194,13 +194,22 @@ export class KernelOnFiles {
   }
 
   #write(file: number, write: () => SortedFileSize): void {
-    const result = this.isDiskFull ? new MaceKenError("MK_LOG_WRITE_FAILED", "the disk is full") : write();
+    const result = this.isDiskFull ? new MaceKenError("MK_LOG_WRITE_FAILED", "the disk is full") : resultOf(write);
     this.#afterDisk({ kind: "sortedWritten", file, result });
   }
 
   #afterDisk(input: KernelInput): void {
     const queue = this.isDiskBusy ? this.#waitingForDisk : this.#inputs;
     queue.push(input);
+  }
+}
+
+function resultOf(write: () => SortedFileSize): SortedFileSize | MaceKenError {
+  try {
+    return write();
+  } catch (error) {
+    if (!(error instanceof MaceKenError)) throw error;
+    return error;
   }
 }
 

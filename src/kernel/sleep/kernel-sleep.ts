@@ -5,7 +5,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { formatName } from "../../base/service-key.ts";
-import type { SortedRead } from "../../base/sorted-files.ts";
+import { damagedFileOf, type SortedRead } from "../../base/sorted-files.ts";
 import { wakeLater } from "../../turn/keys/upkeep.ts";
 import { activeTurn } from "../../turn/running/active-turn.ts";
 import type { SystemInput } from "../../turn/running/turn-input.ts";
@@ -21,8 +21,8 @@ import { HeapSweeper } from "./sweeper.ts";
 import { isDiskError, type Need, waitsForDisk } from "../../turn/running/postponing.ts";
 import type { Operation } from "../contract/kernel-input.ts";
 
-/** For how long the timers of sleepers are left alone after damage was found, and after an error of the disk. */
-const damageBackoffMs = 60_000;
+/** For how long the timers of sleepers are left alone after a file of an unknown format was found, and after an error of the disk. */
+const formatBackoffMs = 60_000;
 const diskBackoffMs = 1_000;
 /** When a turn has to wait for the disk, the keys of this many inputs behind it are read too. */
 const readAhead = 64;
@@ -41,6 +41,8 @@ export class KernelSleep {
   #knownFirst: string | undefined;
   /** The entry of the timer whose key the last turn for a timer tried to wake. */
   #triedEntry: string | undefined;
+  /** The files whose damaged timers were reported. */
+  readonly #damagedTimerFiles = new Set<number | undefined>();
 
   /** Undefined if the kernel needs none at its start. It may need one later, for its idempotency keys. */
   static atStart(ports: SleepPorts): KernelSleep | undefined {
@@ -53,7 +55,7 @@ export class KernelSleep {
   constructor(ports: SleepPorts) {
     this.#beginsAfter = ports.executed;
     this.#ports = ports;
-    this.#timers = new SleepingTimers(ports.executor.sorted);
+    this.#timers = new SleepingTimers(ports.executor.sorted, (error) => this.#noteDamagedTimers(error));
     this.files = new SortedFileList(ports);
     this.sweeper = new HeapSweeper(ports, this.files, () => this.#firstTimerEntry());
   }
@@ -125,15 +127,25 @@ export class KernelSleep {
       return first;
     } catch (error) {
       if (!(error instanceof MaceKenError)) throw error;
-      this.#noTimersBefore = clock.now + (isDiskError(error) ? diskBackoffMs : damageBackoffMs);
+      this.#noTimersBefore = clock.now + (isDiskError(error) ? diskBackoffMs : formatBackoffMs);
       const message = `the timers of sleeping keys cannot be read, so they do not fire: ${error.message}`;
       this.#ports.note({ level: "error", code: error.code, message, fields: { remedy: error.remedy } });
       return undefined;
     }
   }
 
+  #noteDamagedTimers(error: MaceKenError): void {
+    if (this.#damagedTimerFiles.has(damagedFileOf(error))) return;
+    this.#damagedTimerFiles.add(damagedFileOf(error));
+    const message = `some timers of sleeping keys cannot be read, and fire only after the repair: ${error.message}`;
+    this.#ports.note({ level: "error", code: error.code, message, fields: { remedy: error.remedy } });
+  }
+
+  /** It stays before any damage, so that those timers are found after a repair. */
   #firstTimerEntry(): string {
-    return this.#knownFirst ?? this.#ports.state.sleep?.timersFrom ?? afterAllTimers;
+    const first = this.#knownFirst ?? this.#ports.state.sleep?.timersFrom ?? afterAllTimers;
+    const { damagedFrom } = this.#timers;
+    return damagedFrom < first ? damagedFrom : first;
   }
 
   /**

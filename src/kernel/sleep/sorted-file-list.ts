@@ -4,7 +4,13 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { hash53 } from "../../base/hash.ts";
-import type { SortedEntry, SortedFileId, SortedFileInfo, SortedFileSize } from "../../base/sorted-files.ts";
+import {
+  damagedFileOf,
+  type SortedEntry,
+  type SortedFileId,
+  type SortedFileInfo,
+  type SortedFileSize,
+} from "../../base/sorted-files.ts";
 import { Writer } from "../../codec/writer.ts";
 import { findsExpired } from "../../turn/expired-entries.ts";
 import { forgetExpired } from "../../turn/sorted/idempotency-counts.ts";
@@ -132,7 +138,7 @@ export class SortedFileList {
 
   #mergeFailed(error: MaceKenError | null): void {
     if (error === null) return;
-    const { sortedFile } = (error.details ?? {}) as { readonly sortedFile?: number };
+    const sortedFile = damagedFileOf(error);
     if (sortedFile === undefined) this.#noMergeBefore = this.#ports.clock.now + mergeBackoffMs;
     else this.#damaged.add(sortedFile);
     const message = `sorted files could not be merged, and stay as they are: ${error.message}`;

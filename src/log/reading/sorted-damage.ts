@@ -49,8 +49,8 @@ export function checkSortedFile(
     } catch (error) {
       if (!(error instanceof MaceKenError)) throw error;
       const before = damage.at(-1);
-      const joins =
-        before !== undefined && ((before.last !== "" && before.last! >= (from ?? "")) || damage.length === maxRanges);
+      const touches = before !== undefined && before.last !== "" && before.last! >= (from ?? "");
+      const joins = before !== undefined && (touches || damage.length === maxRanges);
       if (!joins) damage.push({ error, after: from, last });
       else if (last! > before.last!) before.last = last;
       return undefined;
@@ -74,12 +74,9 @@ export function checkSortedFile(
     if (top !== undefined) attempt("", () => source.file.read(sortedHeader));
     for (let partition = 0; top !== undefined && partition < entryCount(top); partition++) {
       const last = keyAt(top, partition);
-      const readIndex = (): Uint8Array => {
-        // Every lookup in the partition reads its Bloom filter.
-        source.file.read(pointerAt(top, partition, pointerBytes));
-        return source.file.read(pointerAt(top, partition));
-      };
-      const index = attempt(last, readIndex);
+      // Lookups do without a damaged Bloom filter, so its range is empty too.
+      attempt("", () => source.file.read(pointerAt(top, partition, pointerBytes)));
+      const index = attempt(last, () => source.file.read(pointerAt(top, partition)));
       for (let slot = 0; index !== undefined && slot < entryCount(index); slot++) {
         const lastOfBlock = keyAt(index, slot);
         attempt(lastOfBlock, () => checkBlock(pointerAt(index, slot)));

@@ -4,6 +4,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import {
+  isDamage,
   lastDamagedKeys,
   type KeyRange,
   type SortedFileId,
@@ -18,7 +19,7 @@ import { mayContain } from "./bloom-filter.ts";
 import { CachedFiles, type CachedFile } from "./cached-file.ts";
 import { DeadStretches } from "./dead-stretches.ts";
 import { FileCursor, pointerAt } from "./file-cursor.ts";
-import { pointerBytes, valueChunkBytes } from "./file-format.ts";
+import { type FilePointer, pointerBytes, valueChunkBytes } from "./file-format.ts";
 import { KeyBytes } from "./key-bytes.ts";
 import { Prefetcher } from "./prefetcher.ts";
 import { RangeScan } from "./range-scan.ts";
@@ -61,7 +62,7 @@ export class SortedFiles implements SortedReader {
       const file = this.#files.fileOf(id, files);
       const top = file.top();
       const slot = lowerBound(top, key);
-      if (slot === entryCount(top) || !mayContain(file.index(pointerAt(top, slot, pointerBytes)).bytes, hash)) continue;
+      if (slot === entryCount(top) || !mayHave(file, pointerAt(top, slot, pointerBytes), hash)) continue;
       const cursor = new FileCursor(file);
       cursor.seek(key);
       if (cursor.key.compare(key) === 0) return cursor.isTombstone ? undefined : cursor;
@@ -150,6 +151,16 @@ export class SortedFiles implements SortedReader {
   close(): void {
     this.#prefetcher.cancel();
     this.#files.close();
+  }
+}
+
+/** A Bloom filter only saves reads, so a damaged one fails no lookup. */
+function mayHave(file: CachedFile, filter: FilePointer, hash: number): boolean {
+  try {
+    return mayContain(file.index(filter).bytes, hash);
+  } catch (error) {
+    if (!isDamage(error)) throw error;
+    return true;
   }
 }
 

@@ -21,6 +21,8 @@ export interface SleepFigures {
   /** How many of the sleeping keys an upgrade has yet to wake, at most, and how many it could not wake. */
   readonly upgradeDue: number;
   readonly upgradeFailed: number;
+  /** How many erasures wait for the repair of a damaged file. Absent if none does. */
+  readonly stalledErasures?: number;
   /** The idempotency keys that are in the files. */
   readonly idempotencyKeys: number;
   readonly files: number;
@@ -59,6 +61,7 @@ export function sleepLines(figures: SleepFigures): [label: string, text: string]
     ["asleep since an earlier version", outdated],
     ["waiting for an upgrade", figures.upgradeDue],
     ["could not be upgraded", figures.upgradeFailed],
+    ["erasures stopped by damage", figures.stalledErasures],
     ...stuck.map((each): [string, string] => ["unable to sleep", formatStuck(each)]),
     ["idempotency keys on disk", figures.idempotencyKeys],
     ["sorted files", `${files} with ${readableBytes(bytes)}; up to ${readableBytes(peakBytes)} during a merge`],

@@ -24,6 +24,7 @@ export function sleepFigures({ state, sleep, executor }: KernelView): SleepFigur
     outdated: countOutdated(state),
     upgradeDue,
     upgradeFailed: Math.min(upgradeDue, state.sleep?.pass?.failed ?? 0),
+    ...(state.sorted?.stalledErasures && { stalledErasures: state.sorted.stalledErasures.size }),
     idempotencyKeys: countIdempotencyKeys(state).onDisk,
     files: files.length,
     bytes,

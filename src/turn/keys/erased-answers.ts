@@ -9,7 +9,7 @@ import type { KeyRange } from "../../base/sorted-files.ts";
 import { waitUntilReady } from "../running/postponing.ts";
 import { uncountKey } from "../sorted/idempotency-counts.ts";
 import { decodeEntry, isExpiredEntry, parseErasureEntryKey, requestEntryKey } from "../sorted/idempotency-format.ts";
-import type { SortedStore } from "../sorted/sorted-store.ts";
+import type { OnDamage, SortedStore } from "../sorted/sorted-store.ts";
 import {
   answersInFile,
   decodeAnswer,
@@ -47,13 +47,19 @@ export function eraseAnswers(turn: ActiveTurn, work: KeyWork, name: string): num
 
 /**
  * Does the same for at most `max` of the keys in the sorted files whose entries `a` lie in the range. Their tombstones are in the heap
- * until the next move. Returns the number of keys. Errors: MK_LOG_DAMAGED.
+ * until the next move. Returns the number of keys. It leaves out those of a damaged block.
  */
-export function eraseAnswersOnDisk(turn: ActiveTurn, store: SortedStore, range: KeyRange, max: number): number {
+export function eraseAnswersOnDisk(
+  turn: ActiveTurn,
+  store: SortedStore,
+  range: KeyRange,
+  max: number,
+  damaged: OnDamage,
+): number {
   const { state } = turn;
   const counts = state.idempotency;
   if (counts === undefined || (counts.periods.length === 0 && counts.expiredBytes === 0)) return 0;
-  const found = store.readInTurn(turn, range, max);
+  const found = store.readInTurn(turn, range, max, damaged);
   if (found.length > 0 && turn.ports.isCrowded?.() === true) throw waitUntilReady(turn, { kind: "room" });
   for (const [entryKey, value] of found) {
     const { key } = parseErasureEntryKey(entryKey);
@@ -73,9 +79,9 @@ export function eraseAnswersOnDisk(turn: ActiveTurn, store: SortedStore, range: 
   return found.length;
 }
 
-/** An expired answer is still in its file. Its key may have been used again since, and that entry stays. */
+/** An expired answer is still in its file. Its key may have been used again since, and that entry stays. A merge drops one that cannot be read now. */
 function deleteIfExpired(store: SortedStore, entryKey: string, expiredUpTo: number): void {
-  const value = store.get(entryKey);
+  const value = store.getUnlessDamaged(entryKey);
   if (value !== undefined && isExpiredEntry(entryKey, value, expiredUpTo)) store.delete(entryKey);
 }
 

@@ -4,16 +4,19 @@
  *
  * The erasing turn removes the key itself and a first batch of those below. If more are left, the state lists the key in `erasing`, and
  * later turns remove a batch each (upkeep.ts). So a crash is only a delay. A key whose work comes due before its batch is removed then.
+ *
+ * An erasure passes damaged blocks. When nothing else is left it *stalls* until the next start, so that the keys in them stay unreachable.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { formatName } from "../../base/service-key.ts";
 import { appended } from "../../base/short-list.ts";
+import { isDamage } from "../../base/sorted-files.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
 import { type Kinds, prefixBelow } from "../../service/kinds.ts";
 import { batchCost, costOfKey } from "../lists/batches.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { erasureOf } from "../state/erasures.ts";
+import { erasureOf, nextErasure } from "../state/erasures.ts";
 import { removeLetter } from "../state/dead-letters.ts";
 import {
   DeferredState,
@@ -28,11 +31,13 @@ import { lastNameOf } from "../state/service-table.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import type { TurnInput } from "../running/turn-input.ts";
 import { erasureRangeBelow, erasureRangeOf } from "../sorted/idempotency-format.ts";
+import type { Sleeper } from "../sorted/sleeper-format.ts";
+import type { OnDamage } from "../sorted/sorted-store.ts";
 import { eraseAnswers, eraseAnswersOnDisk } from "./erased-answers.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { senderWithin } from "./key-work.ts";
 import { objectsOfKey, openAnswersAmong } from "./open-answers.ts";
-import { restoreKey } from "./waking.ts";
+import { requireRestorable, restoreKey } from "./waking.ts";
 import { mergeSorted } from "../state/sorted-texts.ts";
 
 /** Searching this many objects of a key takes as long as removing one entry from a table. */
@@ -47,10 +52,10 @@ export function beginErasure(turn: ActiveTurn, indexes: KeyIndexes, root: string
   state.erasing!.add(root);
 }
 
-/** Does one turn's share of the oldest erasure, if there is one. */
+/** Does one turn's share of the oldest erasure that can go on, if there is one. */
 export function continueErasure(turn: ActiveTurn, indexes: KeyIndexes): void {
   const { erasing } = turn.state;
-  const [root] = erasing ?? [];
+  const root = nextErasure(turn.state);
   if (erasing === undefined || root === undefined) return;
   erasing.delete(root);
   // An erasure that is not done goes to the end, so that a large one does not hold up the small ones.
@@ -89,30 +94,44 @@ export function eraseKey(turn: ActiveTurn, indexes: KeyIndexes, name: string, ro
 /** Erases some of the keys below `root`, and of the answers that they and `root` have on disk. Returns whether nothing is left. */
 function eraseBatch(turn: ActiveTurn, indexes: KeyIndexes, root: string): boolean {
   const { kinds, sleepers } = indexes;
-  let cost = eraseAnswersOnDisk(turn, sleepers.store, erasureRangeOf(root), batchCost);
-  for (const name of namesBelow(indexes, root)) {
+  let damage: MaceKenError | undefined;
+  const damaged = (error: MaceKenError): void => {
+    damage ??= error;
+  };
+  let cost = eraseAnswersOnDisk(turn, sleepers.store, erasureRangeOf(root), batchCost, damaged);
+  for (const name of namesBelow(indexes, root, damaged)) {
     if (cost >= batchCost) return false;
-    const entries = new KeyErasure(turn, indexes, name, root).run();
+    const entries = new KeyErasure(turn, indexes, name, root).run(damaged);
     if (entries > 0) cost += costOfKey(entries);
   }
   const key = kinds.keyOf(root);
   for (const kind of key === undefined ? [] : kinds.below(key.kind)) {
     if (cost >= batchCost) return false;
     const range = erasureRangeBelow(prefixBelow(kind, key!.params[0]!));
-    cost += eraseAnswersOnDisk(turn, sleepers.store, range, batchCost - cost);
+    cost += eraseAnswersOnDisk(turn, sleepers.store, range, batchCost - cost, damaged);
   }
-  return cost < batchCost;
+  if (cost >= batchCost) return false;
+  if (damage !== undefined) stall(turn, root, damage);
+  return damage === undefined;
+}
+
+function stall({ state, outputs }: ActiveTurn, root: string, damage: MaceKenError): void {
+  const sorted = state.sorted!;
+  if (sorted.stalledErasures === undefined) touch(sorted).stalledErasures = new Set();
+  sorted.stalledErasures!.add(root);
+  const what = `${formatName(root)} is erased, except for data that cannot be read. The next start tries again`;
+  outputs.note({ level: "error", message: `${what}: ${damage}`, fields: { remedy: damage.remedy } });
 }
 
 /** The indexes change only after the commit, so the turn may erase while it reads them. */
-function* namesBelow({ kinds, names, work, sleepers }: KeyIndexes, root: string): Iterable<string> {
+function* namesBelow({ kinds, names, work, sleepers }: KeyIndexes, root: string, damaged: OnDamage): Iterable<string> {
   const key = kinds.keyOf(root);
   const below = key === undefined ? [] : kinds.below(key.kind);
   for (const kind of below) yield* work.namesWith(prefixBelow(kind, key!.params[0]!));
   for (const kind of below) {
     const prefix = prefixBelow(kind, key!.params[0]!);
     // The order must not depend on which keys sleep.
-    yield* mergeSorted(names.withPrefix(kind, prefix), sleepers.names(kind.name, prefix));
+    yield* mergeSorted(names.withPrefix(kind, prefix), sleepers.names(kind.name, prefix, "", damaged));
   }
 }
 
@@ -141,12 +160,12 @@ class KeyErasure {
     this.#root = root;
   }
 
-  /** Returns how many entries it has removed from tables, as a measure of its time. */
-  run(): number {
+  /** Returns how many entries it has removed from tables, as a measure of its time. With `damaged`, a sleeper that cannot be read stays. */
+  run(damaged?: (error: MaceKenError) => void): number {
     const { work, lists } = this.#indexes;
     const name = this.#name;
     const state = this.#state;
-    this.#restoreIfAsleep();
+    this.#restoreIfAsleep(damaged);
     const live = state.keyed!.get(name);
     // Keys of this name that have ended may still have calls.
     const ended = this.#counted(work.ended.of(name)).map(([service]) => service);
@@ -164,10 +183,18 @@ class KeyErasure {
   }
 
   /** Puts a sleeping key back into the tables as it was stored, so that it is erased like any other. None of its code runs. */
-  #restoreIfAsleep(): void {
+  #restoreIfAsleep(damaged: ((error: MaceKenError) => void) | undefined): void {
     const { sleepers, work } = this.#indexes;
-    const sleeper = this.#state.keyed!.has(this.#name) ? undefined : sleepers.find(this.#name);
-    if (sleeper === undefined) return;
+    if (this.#state.keyed!.has(this.#name)) return;
+    let sleeper: Sleeper | undefined;
+    try {
+      sleeper = sleepers.find(this.#name);
+      if (sleeper === undefined) return;
+      requireRestorable(this.#state, sleepers, sleeper);
+    } catch (error) {
+      if (damaged === undefined || !isDamage(error)) throw error;
+      return damaged(error);
+    }
     const { roots } = restoreKey(this.#turn, sleepers, sleeper, { decodes: false });
     if (roots.length > 1 || sleeper.entries.length > 0) work.addUncommitted();
   }

@@ -23,7 +23,7 @@ import { postponeTurn, waitUntilReady } from "../running/postponing.ts";
 import { validateService } from "../running/service-check.ts";
 import type { NewService, Owned, TurnKeys } from "../running/turn-keys.ts";
 import type { AwakeServices } from "../running/turn-ports.ts";
-import { erasureOf, isBeingErased } from "../state/erasures.ts";
+import { erasureOf, formatErasure, isBeingErased } from "../state/erasures.ts";
 import type { NodeState, RequestMessage, TimerState } from "../state/node-state.ts";
 import { indexServiceNames, isNamed, lastNameOf, nameOfService, noteKeyed } from "../state/service-table.ts";
 import { ContentCopy, hasNewObjects } from "./content-copy.ts";
@@ -139,7 +139,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     const erasure = erasureOf(turn.state, this.kinds, name);
     if (erasure !== undefined) {
       requireCreating(this.typeOf(name)!, request);
-      throw postponeTurn(turn, `${formatName(erasure)} is still being erased`);
+      throw postponeTurn(turn, formatErasure(turn.state, erasure));
     }
     this.#isLiveQuery = turn.mustRead === "live";
     const known = turn.state.keyed!.get(name);

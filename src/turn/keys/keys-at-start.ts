@@ -19,6 +19,8 @@ export function beginKeys(turn: ActiveTurn, keys: KeyedServices, isBirth: boolea
   if (keys.kinds.lists.size > 0 && state.minFormat === undefined) touch(state).minFormat = "kinds";
   keys.lists.rebuild.declare(turn, isBirth);
   if (isBirth) return;
+  // The damaged file may have been replaced.
+  if (state.sorted?.stalledErasures !== undefined) delete touch(state.sorted).stalledErasures;
   adoptEndedOfOldReleases(state);
   keys.owner = undefined;
 }

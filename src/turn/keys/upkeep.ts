@@ -9,6 +9,7 @@ import { upkeepService } from "../../base/service-key.ts";
 import { type CopyMessage, receiveCopy } from "../lists/global-rows.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { sendUpkeep } from "../running/upkeep-messages.ts";
+import { nextErasure } from "../state/erasures.ts";
 import type { DeadLetter, RequestMessage } from "../state/node-state.ts";
 import { continueErasure } from "./erasing.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
@@ -48,7 +49,7 @@ export function beginRebuild(turn: ActiveTurn, indexes: KeyIndexes, id: string, 
 }
 
 export function scheduleErasure(turn: ActiveTurn, indexes: KeyIndexes): void {
-  if (turn.state.erasing !== undefined) schedule(turn, indexes, "erase");
+  if (nextErasure(turn.state) !== undefined) schedule(turn, indexes, "erase");
 }
 
 export function scheduleRebuild(turn: ActiveTurn, indexes: KeyIndexes): void {

@@ -7,11 +7,12 @@ import { DurablePromise } from "../../async/durable-promise.ts";
 import type { Heap } from "../../heap/heap.ts";
 import type { StoredGroup } from "../../heap/loading/group-reader.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { rowsWake } from "../lists/sleeper-rows.ts";
+import { rowsOfSleeper, rowsWake } from "../lists/sleeper-rows.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
+import { keyInRequestEntry } from "../sorted/idempotency-format.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
-import { ReplyState, TimerState } from "../state/node-state.ts";
+import { type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
 import { noteKeyed } from "../state/service-table.ts";
 import { getOrCreateSuspended, SuspendedCall } from "../state/suspended-call.ts";
 import { isForwardedEvent } from "./open-answers.ts";
@@ -41,6 +42,12 @@ export function wakeKey(turn: ActiveTurn, ports: WakingPorts, sleeper: Sleeper):
   ports.trial?.loaded(group);
   upgradeWoken(turn, ports, sleeper, group);
   return group.objects.filter((object) => object instanceof ReplyState);
+}
+
+/** Reads the other entries that `restoreKey` needs, and changes nothing. Errors: MK_LOG_DAMAGED. */
+export function requireRestorable({ lists }: NodeState, { store }: Sleepers, sleeper: Sleeper): void {
+  for (const key of sleeper.entries) if (keyInRequestEntry(key) !== undefined) store.get(key);
+  for (const list of lists?.values() ?? []) rowsOfSleeper(store, list, sleeper.rows);
 }
 
 /** Moves a key and its work from the table of sleepers into the node's other tables. */

@@ -6,7 +6,7 @@
  * its own function. So no order of deployments, ways back and restores leaves a copy wrong for good.
  */
 import { MethodAddress } from "../../base/address.ts";
-import { MaceKenError } from "../../base/error.ts";
+import { isDamage } from "../../base/sorted-files.ts";
 import { nameOfPart } from "../../base/part.ts";
 import { upkeepService } from "../../base/service-key.ts";
 import { touch } from "../../heap/changes/barrier.ts";
@@ -63,7 +63,7 @@ export function receiveCopy(turn: ActiveTurn, store: SortedStore, message: CopyM
   try {
     takeCopiedRows(turn, store, copy, name);
   } catch (error) {
-    if (!(error instanceof MaceKenError) || error.code !== "MK_LOG_DAMAGED") throw error;
+    if (!isDamage(error)) throw error;
     const why = `the rows of part ${part} in the list ${id} are requested again, because ${error.message}`;
     outputs.note({ level: "error", message: why, fields: undefined });
     copies!.delete(part);

@@ -3,6 +3,7 @@
  * its rows change. A key for which anything fails gets no rows, so that one key does not keep the whole list from its readers.
  */
 import { MaceKenError, stackOf } from "../../base/error.ts";
+import { isDamage } from "../../base/sorted-files.ts";
 import { formatName, upkeepService } from "../../base/service-key.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { DeclaredList } from "../../service/kinds.ts";
@@ -85,7 +86,7 @@ export class RebuildBatch {
       if (sleeper !== undefined) this.#rowsOf(sleeper);
       return sleeper;
     } catch (error) {
-      if (!(error instanceof MaceKenError) || error.code !== "MK_LOG_DAMAGED") throw error;
+      if (!isDamage(error)) throw error;
       this.#damage ??= error;
       return undefined;
     }

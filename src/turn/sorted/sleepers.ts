@@ -31,7 +31,7 @@ import {
 } from "./sleeper-format.ts";
 import { restoreUnfinished } from "./idempotency-entries.ts";
 import { followShifts } from "./sleeping-timers.ts";
-import type { SortedStore } from "./sorted-store.ts";
+import type { OnDamage, SortedStore } from "./sorted-store.ts";
 
 export class Sleepers {
   readonly store: SortedStore;
@@ -78,18 +78,15 @@ export class Sleepers {
     return turn === undefined ? this.store.get(key) : this.store.getInTurn(turn, key);
   }
 
-  /** The names in one space that begin with `prefix` and sort behind `after`, in order. `damaged`: see `scanPastDamage`. */
-  *names(space: string, prefix = "", after = "", damaged?: (error: MaceKenError) => void): Iterable<string> {
+  /** The names in one space that begin with `prefix` and sort behind `after`, in order. `damaged`: see `SortedStore.scan`. */
+  *names(space: string, prefix = "", after = "", damaged?: OnDamage): Iterable<string> {
     if (this.count(sleeperTag.space(space)) === 0) return;
-    const range = sleeperRange(space, prefix, after);
-    const entries = damaged === undefined ? this.store.scan(range) : this.store.scanPastDamage(range, damaged);
-    for (const [key] of entries) yield nameInSleeperKey(key);
+    for (const [key] of this.store.scan(sleeperRange(space, prefix, after), damaged)) yield nameInSleeperKey(key);
   }
 
-  /** Reads lazily, in the order of the files. `damaged`: see `scanPastDamage`. */
-  *all(range = allSleepers, damaged?: (error: MaceKenError) => void): Iterable<Sleeper> {
-    const entries = damaged === undefined ? this.store.scan(range) : this.store.scanPastDamage(range, damaged);
-    for (const [key, bytes] of entries) yield decodeSleeper(nameInSleeperKey(key), bytes);
+  /** Reads lazily, in the order of the files. `damaged`: see `SortedStore.scan`. */
+  *all(range = allSleepers, damaged?: OnDamage): Iterable<Sleeper> {
+    for (const [key, bytes] of this.store.scan(range, damaged)) yield decodeSleeper(nameInSleeperKey(key), bytes);
   }
 
   /** The name of the sleeping key that waits for the outcome of this call. */
@@ -108,10 +105,10 @@ export class Sleepers {
     }
   }
 
-  /** The calls to a peer whose outcomes sleeping keys wait for. */
-  *callsTo(peer: string): Iterable<{ readonly call: number; readonly what: string }> {
+  /** The calls to a peer whose outcomes sleeping keys wait for. `damaged`: see `SortedStore.scan`. */
+  *callsTo(peer: string, damaged?: OnDamage): Iterable<{ readonly call: number; readonly what: string }> {
     if (this.count(sleeperTag.calls) === 0) return;
-    for (const [key, bytes] of this.store.scan(allCalls)) {
+    for (const [key, bytes] of this.store.scan(allCalls, damaged)) {
       const [, node, what] = decodeTexts(bytes);
       if (node === peer) yield { call: callInKey(key), what: what! };
     }

@@ -3,12 +3,15 @@
  *
  * A change of the clock moves timers, but files do not change. So an entry only promises that its timer is not due earlier. A key that
  * wakes too early follows the changes then, and gets a new entry when it falls asleep again.
+ *
+ * The timers of a damaged block are passed over, so that they hold up no others.
  */
+import type { MaceKenError } from "../../base/error.ts";
 import { Queue } from "../../base/queue.ts";
 import type { SleepState, SortedState, StoredShift } from "../state/key-tables.ts";
 import type { NodeState, TimerState } from "../state/node-state.ts";
 import { afterAllTimers, decodeTexts, timeInTimerKey, timerKey } from "./sleeper-format.ts";
-import type { SortedStore } from "./sorted-store.ts";
+import type { OnDamage, SortedStore } from "./sorted-store.ts";
 
 /** How many entries are read at once. */
 const readAhead = 100;
@@ -23,6 +26,7 @@ export interface SleepingTimer {
 
 export class SleepingTimers {
   readonly #store: SortedStore;
+  readonly #damaged: OnDamage;
   readonly #next = new Queue<SleepingTimer>();
   /** Where reading goes on behind `#next`. */
   #from = afterAllTimers;
@@ -30,24 +34,32 @@ export class SleepingTimers {
   #files: SortedState["files"] | undefined;
   #shifts: SleepState["shifts"] | undefined;
 
-  constructor(store: SortedStore) {
+  /** Entries from this key on may have been passed over. */
+  damagedFrom = afterAllTimers;
+
+  constructor(store: SortedStore, damaged: (error: MaceKenError) => void) {
     this.#store = store;
+    this.#damaged = (error, from) => {
+      if (from < this.damagedFrom) this.damagedFrom = from;
+      damaged(error);
+    };
   }
 
-  /** The first timer of each sleeping key, in order. It reads lazily. Errors: MK_LOG_DAMAGED. */
+  /** The first timer of each sleeping key, in order. It reads lazily. `damaged`: see `SortedStore.scan`. */
   static *all(
     store: Pick<SortedStore, "scan">,
     { sleep }: NodeState,
     from = sleep!.timersFrom,
+    damaged?: OnDamage,
   ): Iterable<SleepingTimer> {
     const shiftMs = earliestShiftMs(sleep!.shifts);
-    for (const [entry, bytes] of store.scan({ from, below: afterAllTimers })) {
+    for (const [entry, bytes] of store.scan({ from, below: afterAllTimers }, damaged)) {
       const { dueAt, id } = timeInTimerKey(entry);
       yield { entry, name: decodeTexts(bytes)[0]!, dueAt: dueAt + shiftMs, id };
     }
   }
 
-  /** Call it only between turns. Errors: MK_LOG_DAMAGED. */
+  /** Call it only between turns. Errors: those of a disk. */
   first(state: NodeState): SleepingTimer | undefined {
     const { sleep, sorted } = state;
     if (sleep === undefined) return undefined;
@@ -55,6 +67,7 @@ export class SleepingTimers {
       this.#files = sorted!.files;
       this.#shifts = sleep.shifts;
       this.#from = sleep.timersFrom;
+      this.damagedFrom = afterAllTimers;
       this.#next.clear();
     }
     while (this.#next.length > 0 && sorted!.deleted.has(this.#next.peek()!.entry)) this.#next.shift();
@@ -63,7 +76,7 @@ export class SleepingTimers {
   }
 
   #readMore(state: NodeState): void {
-    for (const timer of SleepingTimers.all(this.#store, state, this.#from)) {
+    for (const timer of SleepingTimers.all(this.#store, state, this.#from, this.#damaged)) {
       this.#next.push(timer);
       this.#from = `${timer.entry}\0`;
       if (this.#next.length === readAhead) return;

@@ -5,8 +5,10 @@
  * The first character of an entry's key says what it is. docs/internals/sleep.md lists them.
  */
 import { assert } from "../../base/assert.ts";
-import { MaceKenError } from "../../base/error.ts";
+import type { MaceKenError } from "../../base/error.ts";
 import {
+  damagedFileOf,
+  isDamage,
   type KeyRange,
   lastDamagedKeys,
   NotCached,
@@ -24,6 +26,11 @@ import { type NodeState, raiseFormat } from "../state/node-state.ts";
 import { SortedFailures } from "./sorted-failures.ts";
 import { currentTurn } from "../../service/turn-context.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
+
+type Entry = [key: string, value: Uint8Array];
+
+/** Gets the error of a damaged block, and the key from which on entries may be left out. */
+export type OnDamage = (error: MaceKenError, from: string) => void;
 
 /** A scan that passes more deleted entries in a row remembers where they end. */
 const maxSkipped = 64;
@@ -94,48 +101,62 @@ export class SortedStore {
     }
   }
 
-  /** Reads lazily, and waits for the disk if necessary. The open turn may delete entries meanwhile. Errors: MK_LOG_DAMAGED. */
-  scan(range: KeyRange): Iterable<[key: string, value: Uint8Array]> {
-    return this.#scan(range, false);
+  /**
+   * Reads lazily, and waits for the disk if necessary. The open turn may delete entries meanwhile. Errors: MK_LOG_DAMAGED.
+   *
+   * With `damaged`, which is only for scans forwards, it reports each damaged block and goes on. Among the keys that the block may have had,
+   * it reads only the newer files, because the block may hide entries of the older ones.
+   */
+  scan(range: KeyRange, damaged?: OnDamage): Iterable<Entry> {
+    return damaged === undefined ? this.#scan(range, false) : this.#scanPastDamage(range, false, damaged);
   }
 
-  /** The first entries of a range. The turn may be undone, as with `getInTurn`. */
-  readInTurn(turn: PostponedTurn, range: KeyRange, limit: number): [key: string, value: Uint8Array][] {
+  /** The first entries of a range. The turn may be undone, as with `getInTurn`. `damaged`: see `scan`. */
+  readInTurn(turn: PostponedTurn, range: KeyRange, limit: number, damaged?: OnDamage): Entry[] {
     return this.#orWait(turn, { ...range, limit }, (mayDefer) => {
-      const entries: [string, Uint8Array][] = [];
-      for (const entry of this.#scan(range, mayDefer)) if (entries.push(entry) === limit) break;
+      const all = damaged === undefined ? this.#scan(range, mayDefer) : this.#scanPastDamage(range, mayDefer, damaged);
+      const entries: Entry[] = [];
+      for (const entry of all) if (entries.push(entry) === limit) break;
       return entries;
     });
   }
 
-  /** Like `scan`, forwards only. It reports each damaged block, and goes on behind the keys that the block may have had. */
-  *scanPastDamage(range: KeyRange, damaged: (error: MaceKenError) => void): Iterable<[key: string, value: Uint8Array]> {
-    for (let rest = range; rest.from < rest.below; ) {
+  *#scanPastDamage(range: KeyRange, mayDefer: boolean, damaged: OnDamage, files = this.#state?.files): Iterable<Entry> {
+    let { from } = range;
+    while (from < range.below) {
       try {
-        return yield* this.scan(rest);
+        for (const entry of this.#scan({ ...range, from }, mayDefer, files)) {
+          from = `${entry[0]}\0`;
+          yield entry;
+        }
+        return;
       } catch (error) {
-        if (!(error instanceof MaceKenError) || error.code !== "MK_LOG_DAMAGED") throw error;
-        damaged(error);
+        if (!isDamage(error)) throw error;
+        damaged(error, from);
         const last = lastDamagedKeys.get(error);
-        if (last === undefined || last < rest.from) return;
-        rest = behind(rest, last);
+        const below = last === undefined || last < from || last >= range.below ? range.below : `${last}\0`;
+        const at = files!.findIndex(({ number }) => number === damagedFileOf(error));
+        if (at > 0) yield* this.#scanPastDamage({ from, below }, mayDefer, damaged, files!.slice(0, at));
+        from = below;
       }
     }
   }
 
-  *#scan(range: KeyRange, mayDefer: boolean): Iterable<[string, Uint8Array]> {
+  /** `newest`: reads only these files. */
+  *#scan(range: KeyRange, mayDefer: boolean, newest?: SortedState["files"]): Iterable<Entry> {
     const sorted = this.#state;
     if (sorted === undefined) return;
+    const files = newest ?? sorted.files;
     if (sorted.files !== this.#deletedRuns?.files)
       this.#deletedRuns = { files: sorted.files, forwards: new Map(), backwards: new Map() };
     const runs = range.reverse === true ? this.#deletedRuns.backwards : this.#deletedRuns.forwards;
-    // The deletions of the open turn may be undone, so nothing is remembered about them.
-    const remembers = (): boolean => stateOf(sorted.deleted) >= 0;
+    // The deletions of the open turn may be undone, so nothing is remembered about them. A run in some files is none in all of them.
+    const remembers = (): boolean => files === sorted.files && stateOf(sorted.deleted) >= 0;
     let first: string | undefined;
     let skipped = 0;
     try {
       for (let rest: KeyRange | undefined = range; rest !== undefined; ) {
-        const entries = this.#reader.scan(sorted.files, rest, mayDefer);
+        const entries = this.#reader.scan(files, rest, mayDefer);
         rest = undefined;
         for (const entry of entries) {
           const [key] = entry;
@@ -176,6 +197,16 @@ export class SortedStore {
       return attempt(this.#ports.mayDeferReads?.() === true);
     } catch (error) {
       throw error instanceof NotCached ? waitUntilReady(turn, { kind: "read", read }) : error;
+    }
+  }
+
+  /** Like `get`, but a damaged entry counts as absent. */
+  getUnlessDamaged(key: string): Uint8Array | undefined {
+    try {
+      return this.get(key);
+    } catch (error) {
+      if (!isDamage(error)) throw error;
+      return undefined;
     }
   }
 

@@ -78,6 +78,8 @@ export interface SortedState {
   lastFile: number;
   /** The keys of entries that no longer count, although the files have them. The next sweep writes their tombstones. */
   readonly deleted: Set<string>;
+  /** The erased keys of which only data in damaged blocks are left. Their erasures go on at the next start. */
+  stalledErasures?: Set<string>;
 }
 
 /** What the entry of a sleeping key has before its image (sorted/sleeper-format.ts). */
