@@ -1,5 +1,5 @@
 /**
- * `npm run bench:peers`: what TypeScript developers use instead of MaceKen, beside it, in one run on one machine: the same two workloads, the
+ * `npm run bench:peers`: what TypeScript developers use instead of MaceKen, beside it, in one run on one machine: the same workloads, the
  * same client, every system with real syncs. README.md says what is compared.
  */
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -10,23 +10,37 @@ import { describeMachine } from "../lib/machine.ts";
 import { Progress } from "../lib/progress.ts";
 import { round } from "../lib/report.ts";
 import { pageErrors } from "./page-code.ts";
-import { flushesOf, medianOf, ratesOf, type PeerResults } from "./results.ts";
+import { flushesOf, medianOf, ordersOf, ratesOf, type PeerResults } from "./results.ts";
 import { installPeers, MissingError } from "./servers.ts";
-import { systems } from "./systems.ts";
-import { bounces, counters, measureBounces, measureCounters, warmUpMs, type Measured } from "./workloads.ts";
+import { orderSystems, systems } from "./systems.ts";
+import {
+  bounces,
+  counters,
+  measureBounces,
+  measureCounters,
+  measureOrders,
+  orderConnections,
+  warmUpMs,
+  type Measured,
+} from "./workloads.ts";
 
 const command = "npm run bench:peers";
-const names = systems.map(({ name }) => name).join(", ");
-const { only, workload, seconds, runs, save } = campaignOptions({
+const namesOf = (all: readonly { readonly name: string }[]): string => all.map(({ name }) => name).join(", ");
+const { only, workload, keys, seconds, runs, save } = campaignOptions({
   command,
-  about: "Measures other systems and MaceKen with the same two workloads. Installs them first, into bench/peers.",
+  about: "Measures other systems and MaceKen with the same workloads. Installs them first, into bench/peers.",
   options: {
-    only: { default: [], help: `one of ${names}; may be repeated`, value: "NAME" },
+    only: {
+      default: [],
+      help: `one of ${namesOf(systems)}; with --keys, of ${namesOf(orderSystems)}; may be repeated`,
+      value: "NAME",
+    },
     workload: {
       default: [],
       help: `only the workloads with this in their name, such as "64 clients"; may be repeated`,
       value: "TEXT",
     },
+    keys: { default: 0, help: "measures writes to this many orders instead of the other workloads; try 100000" },
     seconds: { default: 4, help: "how long each workload is measured" },
     runs: { default: 3, help: "figures are the medians of so many" },
     save: { default: "bench/results/peers-last.json", help: "where the results go", value: "FILE" },
@@ -36,12 +50,19 @@ const { only, workload, seconds, runs, save } = campaignOptions({
 const measureMs = seconds * 1_000;
 /** Of a system with its servers. */
 const usualStartMs = 2_000;
-const wanted = systems.filter(({ name }) => only.length === 0 || only.includes(name));
-if (wanted.length === 0) wrong(command, `--only takes ${names}`);
+const hasOrders = keys > 0;
+const ordersName = `${keys.toLocaleString("en-US")} orders, ${orderConnections} clients`;
+const isChosen = ({ name }: { readonly name: string }): boolean => only.length === 0 || only.includes(name);
+const offered = hasOrders ? orderSystems : systems;
+const wanted = offered.filter(isChosen);
+if (only.some((name) => !offered.some((system) => system.name === name)))
+  wrong(command, `--only takes ${namesOf(offered)}`);
+if (hasOrders && workload.length > 0) wrong(command, "--keys has only one workload, so leave out --workload");
+if (!Number.isInteger(keys)) wrong(command, "--keys takes a whole number");
 const isWanted = ({ name }: { readonly name: string }): boolean =>
   workload.length === 0 || workload.some((text) => name.includes(text));
 const [wantedCounters, wantedBounces] = [counters.filter(isWanted), bounces.filter(isWanted)];
-const workloads = [...wantedCounters, ...wantedBounces].map(({ name }) => name);
+const workloads = hasOrders ? [ordersName] : [...wantedCounters, ...wantedBounces].map(({ name }) => name);
 if (workloads.length === 0)
   wrong(command, `--workload takes a part of: ${[...counters, ...bounces].map(({ name }) => name).join("; ")}`);
 if (seconds === 0 || runs === 0) wrong(command, "--seconds and --runs take numbers greater than 0");
@@ -53,38 +74,62 @@ mkdirSync(resolve(".maceken-peers"), { recursive: true });
 const root = directoryIn(resolve(".maceken-peers"));
 const machine = describeMachine(root);
 const progress = new Progress(process.stderr);
-const minutes = (runs * wanted.length * workloads.length * (measureMs + warmUpMs + usualStartMs)) / 60_000;
-console.error(`about ${Math.max(1, Math.round(minutes))} min, longer on a busy machine`);
 /** By system and workload, the figure of each run. */
 const figures = new Map<string, Map<string, Measured[]>>(wanted.map(({ name }) => [name, new Map()]));
 const failures: string[] = [];
-const typeErrors = pageErrors();
-if (typeErrors !== "") failures.push(`examples/same-order does not compile:\n${typeErrors}`);
 const client = await Child.start({ module: new URL("../nodes/http-load.ts", import.meta.url) });
 
-// In turn, so that a machine that gets slower does so for all.
-for (let run = 1; run <= runs; run++) {
-  for (const [at, system] of wanted.entries()) {
-    if (failures.some((failure) => failure.startsWith(`${system.name}:`))) continue;
-    progress.begin(`run ${run} of ${runs}: ${system.title}`, at + 1, wanted.length);
-    const directory = directoryIn(root);
-    const note = (workload: string, measured: Measured): void => {
-      const all = figures.get(system.name)!;
-      all.set(workload, [...(all.get(workload) ?? []), measured]);
-    };
-    try {
-      for (const each of wantedCounters)
-        note(each.name, await measureCounters(system, each, { directory: directoryIn(directory), measureMs, client }));
-      for (const each of wantedBounces)
-        note(each.name, await measureBounces(system, each, { directory: directoryIn(directory), measureMs }));
-    } catch (error) {
-      failures.push(
-        `${system.name}: ${error instanceof MissingError ? error.message : error instanceof Error ? error.stack : String(error)}`,
-      );
+/** Gives the measurement a directory, and notes its failure. */
+async function attempt(name: string, measure: (directory: string) => Promise<void>): Promise<void> {
+  const directory = directoryIn(root);
+  try {
+    await measure(directory);
+  } catch (error) {
+    failures.push(
+      `${name}: ${error instanceof MissingError ? error.message : error instanceof Error ? error.stack : String(error)}`,
+    );
+  }
+  rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
+}
+
+async function runCountersAndBounces(): Promise<void> {
+  const minutes = (runs * wanted.length * workloads.length * (measureMs + warmUpMs + usualStartMs)) / 60_000;
+  console.error(`about ${Math.max(1, Math.round(minutes))} min, longer on a busy machine`);
+  const typeErrors = pageErrors();
+  if (typeErrors !== "") failures.push(`examples/same-order does not compile:\n${typeErrors}`);
+  // In turn, so that a machine that gets slower does so for all.
+  for (let run = 1; run <= runs; run++) {
+    for (const [at, system] of systems.filter(isChosen).entries()) {
+      if (failures.some((failure) => failure.startsWith(`${system.name}:`))) continue;
+      progress.begin(`run ${run} of ${runs}: ${system.title}`, at + 1, wanted.length);
+      const note = (workload: string, measured: Measured): void => {
+        const all = figures.get(system.name)!;
+        all.set(workload, [...(all.get(workload) ?? []), measured]);
+      };
+      await attempt(system.name, async (directory) => {
+        for (const each of wantedCounters)
+          note(
+            each.name,
+            await measureCounters(system, each, { directory: directoryIn(directory), measureMs, client }),
+          );
+        for (const each of wantedBounces)
+          note(each.name, await measureBounces(system, each, { directory: directoryIn(directory), measureMs }));
+      });
     }
-    rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
   }
 }
+
+async function runOrders(): Promise<void> {
+  for (const [at, system] of orderSystems.filter(isChosen).entries()) {
+    const onProgress = (text: string): void => progress.begin(`${system.title}: ${text}`, at + 1, wanted.length);
+    await attempt(system.name, async (directory) => {
+      const measured = await measureOrders(system, { directory, measureMs, client, keys, periods: runs, onProgress });
+      figures.get(system.name)!.set(ordersName, measured);
+    });
+  }
+}
+
+await (hasOrders ? runOrders() : runCountersAndBounces());
 await client.stop();
 progress.end();
 rmSync(root, { recursive: true, force: true, maxRetries: 5 });
@@ -116,18 +161,23 @@ const show = (table: readonly (readonly string[])[]): void => {
 };
 // A client that waits for each answer needs a flush for each: who has less does not sync.
 for (const { name } of wanted) {
-  const each = medianOf(results, name, counters[0]!.name, "flushes");
+  const each = hasOrders
+    ? medianOf(results, name, ordersName, "singleClientFlushes")
+    : medianOf(results, name, counters[0]!.name, "flushes");
   if (each < 0.9)
     failures.push(
       `${name}: ${round(each)} flushes of the disk for each answer to a single client: these would not be durable`,
     );
 }
 console.log(
-  `${machine.cores} x ${machine.processor}, Node ${machine.node}, ${machine.fileSystem}, load before ${machine.loadBefore}; median of ${runs}; in brackets, how many times more MaceKen does\n`,
+  `${machine.cores} x ${machine.processor}, Node ${machine.node}, ${machine.fileSystem}, load before ${machine.loadBefore}; median of ${runs}${hasOrders ? "" : "; in brackets, how many times more MaceKen does"}\n`,
 );
-show(ratesOf(results));
-console.log();
-show(flushesOf(results));
+if (hasOrders) show(ordersOf(results));
+else {
+  show(ratesOf(results));
+  console.log();
+  show(flushesOf(results));
+}
 for (const failure of failures) console.log(`\nfailed: ${failure}`);
 mkdirSync(dirname(resolve(save)), { recursive: true });
 writeFileSync(resolve(save), `${JSON.stringify(results, null, 2)}\n`);

@@ -1,8 +1,8 @@
-/** What a run of all systems found, and the two tables that it is shown in. */
+/** What a run of all systems found, and the tables that it is shown in. */
 import type { Machine } from "../lib/machine.ts";
 import { round } from "../lib/report.ts";
 import { quantile } from "../lib/statistics.ts";
-import type { Measured } from "./workloads.ts";
+import type { Measured, MeasuredOrders } from "./workloads.ts";
 
 export interface PeerResults {
   readonly at: string;
@@ -14,7 +14,7 @@ export interface PeerResults {
     readonly name: string;
     readonly title: string;
     /** By workload, the figure of each run. */
-    readonly figures: Readonly<Record<string, readonly Measured[]>>;
+    readonly figures: Readonly<Record<string, readonly (Measured & Partial<MeasuredOrders>)[]>>;
   }[];
   /** What could not be measured, and why. */
   readonly failures: readonly string[];
@@ -25,11 +25,11 @@ export function medianOf(
   { systems }: PeerResults,
   system: string,
   workload: string,
-  what: keyof Measured = "perSecond",
+  what: keyof MeasuredOrders = "perSecond",
 ): number {
   const measured = systems.find(({ name }) => name === system)?.figures[workload] ?? [];
   return quantile(
-    measured.map((each) => each[what]),
+    measured.map((each) => each[what] ?? NaN),
     0.5,
   );
 }
@@ -59,6 +59,28 @@ export function flushesOf(results: PeerResults): string[][] {
     ...systems.map(({ name, title }) => [
       title,
       ...workloads.map((workload) => round(medianOf(results, name, workload, "flushes"))),
+    ]),
+  ];
+}
+
+const orderColumns: readonly (readonly [keyof MeasuredOrders, string])[] = [
+  ["perSecond", "writes a second"],
+  ["p99Ms", "p99, ms"],
+  ["processorMsPerWrite", "processor ms a write"],
+  ["memoryMebibytes", "memory, MiB"],
+  ["flushes", "flushes a write"],
+  ["placedPerSecond", "new orders a second"],
+  ["asleepPercent", "% asleep"],
+];
+
+/** The table of a run with `--keys`, which has only one workload. */
+export function ordersOf(results: PeerResults): string[][] {
+  const workload = results.workloads[0]!;
+  return [
+    [workload, ...orderColumns.map(([, heading]) => heading)],
+    ...results.systems.map(({ name, title }) => [
+      title,
+      ...orderColumns.map(([what]) => round(medianOf(results, name, workload, what))),
     ]),
   ];
 }

@@ -25,9 +25,11 @@ export class MissingError extends Error {}
  */
 export function installPeers(): void {
   if (writtenMs("node_modules/.package-lock.json") > writtenMs("package-lock.json")) return;
-  const { status } = spawnSync("npm", ["ci", "--silent"], {
+  const { status } = spawnSync("npm", ["ci", "--silent", "--no-audit", "--no-fund", "--no-update-notifier"], {
     cwd: fileURLToPath(new URL(".", import.meta.url)),
     stdio: "inherit",
+    // The package of Restate's server reports each installation otherwise.
+    env: { ...process.env, SCARF_ANALYTICS: "false", DO_NOT_TRACK: "1" },
   });
   if (status !== 0) process.exit(status ?? 1);
 }

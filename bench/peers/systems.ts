@@ -5,17 +5,23 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { freePort } from "../../test/lib/free-ports.ts";
 import { Child } from "../lib/child.ts";
+import { copyOrders } from "./copy-objects.ts";
 import { startPostgres, startRedis, startServer, type Server } from "./servers.ts";
 
-export interface Running {
+export interface Started {
   readonly port: number;
+  /** The processes that were started for the system. They may have children. */
+  readonly pids: readonly number[];
+  stop(): Promise<void>;
+}
+
+export interface Running extends Started {
   /** Of a request that adds one; `{key}` stands for the counter's name, here and in the body. */
   readonly path: string;
   readonly body: string;
   begin(pairs: number, inFlight: number): Promise<unknown>;
   /** So far. */
   turns(): Promise<number>;
-  stop(): Promise<void>;
 }
 
 export interface System {
@@ -24,7 +30,23 @@ export interface System {
   start(directory: string, pairs: number): Promise<Running>;
 }
 
-const { resolve } = createRequire(import.meta.url);
+export interface RunningOrders extends Started {
+  /** The path of an order, with `{key}` for its name. `/place` or `/revise` follows it. */
+  readonly path: string;
+  /** The body of a request with these arguments, of which there is at most one. */
+  bodyOf(args: readonly unknown[]): string;
+  /** Makes all orders without a request for each, if that would take too long. */
+  placeAll?(count: number, content: unknown): Promise<void>;
+  /** How many orders are only on disk, if the system reports that. */
+  countAsleep?(): Promise<number>;
+}
+
+/** A system in the workload of orders. */
+export interface OrderSystem extends Pick<System, "name" | "title"> {
+  start(directory: string): Promise<RunningOrders>;
+}
+
+const require = createRequire(import.meta.url);
 const plainLoader = new URL("../programs/plain-loader.mjs", import.meta.url).href;
 
 /** A program of systems/, without MaceKen's compiler. */
@@ -46,6 +68,7 @@ async function overProgram(
   return {
     ...request,
     port: await program.call<number>("port"),
+    pids: [program.pid, ...servers.map(({ pid }) => pid)],
     begin: (pairs, inFlight) => program.call("begin", { pairs, inFlight }),
     turns: () => program.call("turns"),
     async stop() {
@@ -85,6 +108,7 @@ const maceken: System = {
     const both = [left, right];
     return {
       port: await left.call<number>("port"),
+      pids: both.map(({ pid }) => pid),
       path: "/counter/add",
       body: '["{key}"]',
       begin: (_, inFlight) => left.call("begin", inFlight),
@@ -101,7 +125,7 @@ const restate: System = {
   async start(directory) {
     const [ingress, admin, fabric] = [await freePort(), await freePort(), await freePort()];
     const server = await startServer({
-      program: resolve("@restatedev/restate-server-linux-x64/bin/restate-server"),
+      program: require.resolve("@restatedev/restate-server-linux-x64/bin/restate-server"),
       args: [
         "--no-logo",
         "--base-dir",
@@ -140,9 +164,9 @@ const config :Workerd.Config = (
     (name = "main", worker = (
       modules = [(name = "worker", esModule = embed "worker.js")],
       compatibilityDate = "2025-01-01",
-      durableObjectNamespaces = [(className = "Counter", uniqueKey = "counter", enableSql = true), (className = "Player", uniqueKey = "player", enableSql = true)],
+      durableObjectNamespaces = [(className = "Counter", uniqueKey = "counter", enableSql = true), (className = "Player", uniqueKey = "player", enableSql = true), (className = "Order", uniqueKey = "order", enableSql = true)],
       durableObjectStorage = (localDisk = "disk"),
-      bindings = [(name = "COUNTER", durableObjectNamespace = "Counter"), (name = "PLAYER", durableObjectNamespace = "Player")],
+      bindings = [(name = "COUNTER", durableObjectNamespace = "Counter"), (name = "PLAYER", durableObjectNamespace = "Player"), (name = "ORDER", durableObjectNamespace = "Order")],
     )),
     (name = "disk", disk = (path = "${directory}", writable = true)),
   ],
@@ -150,7 +174,9 @@ const config :Workerd.Config = (
 );
 `,
     );
-    const server = await startServer({ program: resolve("workerd/bin/workerd"), args: ["serve", config], port });
+    // Without its install script, the package's command is a wrapper, which would not pass on a signal.
+    const program = (require("workerd") as { readonly default: string }).default;
+    const server = await startServer({ program, args: ["serve", config], port });
     const over = new AbortController();
     let turns = 0;
     const play = async (pair: number, inFlight: number): Promise<void> => {
@@ -162,6 +188,7 @@ const config :Workerd.Config = (
     };
     return {
       port,
+      pids: [server.pid],
       path: "/counter/{key}",
       body: "",
       async begin(pairs, inFlight) {
@@ -210,6 +237,61 @@ export const systems: readonly System[] = [
     start: async (directory) => {
       const server = await startPostgres(directory);
       return withServer(server, "outbox", [server.port, "batched"]);
+    },
+  },
+];
+
+/** The same as in `npm run bench:sleep`. */
+const heapMebibytes = 160;
+
+function plainBodyOf(args: readonly unknown[]): string {
+  return args.length === 0 ? "" : JSON.stringify(args[0]);
+}
+
+/** For a system whose program has orders beside its counters. */
+function withOrders({ name, title, start }: System): OrderSystem {
+  return {
+    name,
+    title,
+    start: async (directory) => ({ ...(await start(directory, 0)), path: "/order/{key}", bodyOf: plainBodyOf }),
+  };
+}
+
+export const orderSystems: readonly OrderSystem[] = [
+  {
+    name: "maceken",
+    title: `MaceKen, heap of ${heapMebibytes} MiB`,
+    async start(directory) {
+      const node = await Child.start({
+        module: new URL("../nodes/peer-orders.ts", import.meta.url),
+        published: true,
+        args: [join(directory, "shop")],
+        nodeArgs: [`--max-old-space-size=${heapMebibytes}`],
+      });
+      return {
+        port: await node.call<number>("port"),
+        pids: [node.pid],
+        path: "/orders/{key}",
+        bodyOf: (args) => JSON.stringify(args),
+        countAsleep: () => node.call("asleep"),
+        stop: () => node.kill(),
+      };
+    },
+  },
+  withOrders(restate),
+  {
+    name: "rows",
+    title: "rows in PostgreSQL",
+    async start(directory) {
+      const server = await startPostgres(directory);
+      return { ...(await withServer(server, "rows", [server.port])), path: "/{key}", bodyOf: plainBodyOf };
+    },
+  },
+  {
+    ...withOrders(workerd),
+    async start(directory) {
+      const running = await withOrders(workerd).start(directory);
+      return { ...running, placeAll: (count, content) => copyOrders(running.port, directory, count, content) };
     },
   },
 ];

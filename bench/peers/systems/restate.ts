@@ -41,8 +41,25 @@ const player = restate.object({
   },
 });
 
+const order = restate.object({
+  name: "order",
+  handlers: {
+    place: async (ctx: restate.ObjectContext, content: unknown) => {
+      ctx.set("content", content);
+      ctx.set("revision", 0);
+      return 0;
+    },
+    revise: async (ctx: restate.ObjectContext) => {
+      const revision = await ctx.get<number>("revision");
+      if (revision === null) throw new restate.TerminalError(`there is no order ${ctx.key}`);
+      ctx.set("revision", revision + 1);
+      return revision + 1;
+    },
+  },
+});
+
 const [, , ingress, admin] = process.argv;
-const server = createServer(restate.createEndpointHandler({ services: [counter, player] }));
+const server = createServer(restate.createEndpointHandler({ services: [counter, player, order] }));
 server.listen(0, "127.0.0.1");
 await once(server, "listening");
 const { port } = server.address() as AddressInfo;

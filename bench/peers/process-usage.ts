@@ -1,0 +1,34 @@
+/** The processor time and the memory of processes with all their descendants, from /proc. Both are NaN where they cannot be read. */
+import { readFileSync } from "node:fs";
+import { descendantsOf } from "../../test/lib/process-space.ts";
+
+/** The unit of the times in /proc. */
+const tickMs = 10;
+
+/** User and system time so far, including that of children that have ended. */
+export function processorMsOf(pids: readonly number[]): number {
+  return sumOverTrees(pids, (pid) => {
+    const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1)!.split(" ");
+    return fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks) * tickMs, 0);
+  });
+}
+
+/** The proportional set size, which counts memory that the processes share only once. The page cache is not in it. */
+export function memoryBytesOf(pids: readonly number[]): number {
+  return sumOverTrees(pids, (pid) => {
+    const rollup = readFileSync(`/proc/${pid}/smaps_rollup`, "utf8");
+    return Number(/^Pss:\s+(\d+) kB/m.exec(rollup)?.[1]) * 1024;
+  });
+}
+
+function sumOverTrees(pids: readonly number[], read: (pid: number) => number): number {
+  // A child may end between being listed and being read, so a failure is tried again.
+  for (let attempt = 0; attempt < 3; attempt++) {
+    try {
+      return pids.flatMap((pid) => [pid, ...descendantsOf(pid)]).reduce((sum, pid) => sum + read(pid), 0);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
+    }
+  }
+  return NaN;
+}
