@@ -15,6 +15,7 @@ class Till extends Service {
     add: { creates: true },
     echo: { creates: true },
     quiet: { creates: true },
+    keep: { creates: true },
     refuse: true,
     wait: { creates: true },
     go: true,
@@ -23,6 +24,7 @@ class Till extends Service {
     leave: true,
   };
   runs = 0;
+  kept = "";
   signal: Deferred<void> | undefined;
   add(_note?: string) {
     return ++this.runs;
@@ -32,6 +34,9 @@ class Till extends Service {
   }
   quiet() {
     this.runs++;
+  }
+  keep(text: string) {
+    this.kept = text;
   }
   refuse() {
     throw new Rejection(`no, after ${this.runs}`);
@@ -247,6 +252,34 @@ describe("expiry", () => {
     assert.equal(node.call("till.add", [], { key: "early" }), 3);
     node.pass(22 * hour);
     assert.deepEqual([node.fileNumbers, counts(node).onDisk], [[], 0]);
+  });
+
+  for (const [size, answerLength] of [
+    ["small", 10],
+    ["large", 150_000],
+  ] as const)
+    for (const restarts of [false, true])
+      test(`a ${size} file that is the only one is removed when all its keys have expired${restarts ? ", after restarts" : ""}`, () => {
+        const node = new KernelOnFiles(plainApp, { limits: { ...small, answerMemoryBytes: Infinity } });
+        for (const at of range(10)) node.call("till.echo", ["x".repeat(answerLength)], { key: `${at}` });
+        node.pass(23 * hour);
+        assert.deepEqual([node.fileNumbers.length, counts(node)], [1, { inMemory: 0, onDisk: 10 }]);
+        for (const _ of range(6)) {
+          if (restarts) node.restart();
+          node.pass(hour / 2);
+        }
+        assert.deepEqual([node.fileNumbers, counts(node).onDisk], [[], 0]);
+      });
+
+  test("a few expired keys leave the only file within seven days, although it is mostly sleepers", () => {
+    const node = new KernelOnFiles(shopApp, atEveryChance);
+    node.call(`${shop("a")}.keep`, ["x".repeat(1_500_000)]);
+    node.call("till.echo", ["secret"], { key: "expires" });
+    node.operate({ kind: "compact" });
+    node.pass(48 * hour);
+    assert.deepEqual([node.fileNumbers.length, node.filesContain("secret")], [1, true]);
+    node.pass(6 * 24 * hour);
+    assert.deepEqual([node.fileNumbers.length, node.filesContain("secret")], [1, false]);
   });
 
   for (const [where, answerMemoryBytes] of [
