@@ -64,6 +64,7 @@ for (const parts of ["1", "2"])
     await checkRestored(shop, ["data"], "from-data", shop.written, parts);
     const refused = await shop.ask("compact", "data");
     assert.match(refused.stderr, /MK_NODE_NOT_RUNNING.*only a running node/);
+    assert.match(refused.stderr, /Start the node as usual, and repeat the command/);
   });
 
 test("damage is found with its keys, and refused before anything is written", async () => {

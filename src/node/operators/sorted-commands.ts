@@ -53,15 +53,15 @@ function sortedCommand(kind: Kind): WriteRow<{ readonly job?: string | undefined
   });
 }
 
-/** Errors: MK_NODE_NOT_RUNNING. */
+/** Errors: MK_NODE_NOT_RUNNING, because only a running node knows whether its archive still needs the replaced files. */
 function beginJob({ kernel, operate, isStopped }: NodeWriter, kind: Kind): string {
   const before = sizeOf(kernel);
   if (isStopped && before.files > 0)
     throw new MaceKenError(
       "MK_NODE_NOT_RUNNING",
-      "only a running node can rewrite its sorted files; nothing was done",
+      "the node is stopped, and only a running node can merge its sorted files; nothing was done",
       {
-        remedy: "Start the node, and repeat the command. The node answers requests meanwhile.",
+        remedy: "Start the node as usual, and repeat the command. The node answers requests while it merges.",
       },
     );
   const ended = (isStopped ? Promise.resolve() : operate({ kind })).then(() => sizeOf(kernel));
