@@ -2,7 +2,7 @@
 import { campaignOptions, randomSeed } from "../lib/campaign-command.ts";
 import { runWithSleepers } from "./sleep-run.ts";
 
-const { seed, accounts, heap, minutes } = campaignOptions({
+const { seed, accounts, heap, minutes, rate } = campaignOptions({
   command: "npm run crash:sleep",
   about: "Kills and upgrades a node whose keys sleep, under load, and then checks every key.",
   options: {
@@ -10,12 +10,14 @@ const { seed, accounts, heap, minutes } = campaignOptions({
     accounts: { default: 400_000, help: "each takes about 2.5 KB of heap when it is awake" },
     heap: { default: 96, help: "the node's --max-old-space-size" },
     minutes: { default: 60, help: "the length of the load after the accounts are made" },
+    rate: { default: 1_000, help: "the most writes a second during that load" },
   },
   again: "A run that fails keeps its data directory.",
 });
 
 console.log(`seed ${seed}: ${accounts} accounts in a heap of ${heap} MiB, ${minutes} min of load`);
-const options = { seed, accounts, heapMiB: heap, loadMs: minutes * 60_000, killEveryMs: 20_000, parent: "." };
+const load = { loadMs: minutes * 60_000, maxRate: rate, killEveryMs: 20_000 };
+const options = { seed, accounts, heapMiB: heap, parent: ".", ...load };
 const { violations, writes, kills, killsInFileWrites, maxWaitMs } = await runWithSleepers(options);
 console.log(
   `${writes} writes, ${kills} kills (${killsInFileWrites} while a sorted file was written), longest wait ${Math.round(maxWaitMs)} ms`,

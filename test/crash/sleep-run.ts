@@ -19,6 +19,8 @@ export interface SleepRunOptions {
   readonly heapMiB: number;
   /** The length of the load after the accounts are made. */
   readonly loadMs: number;
+  /** The most writes a second during that load. There is no limit by default. */
+  readonly maxRate?: number;
   /** The mean time between two kills. */
   readonly killEveryMs: number;
   /** The directory in which the data directory is made. */
@@ -38,6 +40,8 @@ const clients = 32;
 const maxWorkMs = 20_000;
 const answerTimeoutMs = 600_000;
 const auditBatch = 1_000;
+/** Clients that retry more often take the processor from the node while it starts. */
+const retryDelayMs = 250;
 
 export async function runWithSleepers(options: SleepRunOptions): Promise<SleepRunResult> {
   const run = new SleepRun(options, `127.0.0.1:${await freePort()}`);
@@ -99,7 +103,8 @@ class SleepRun implements SleepRunResult {
 
   async #ask(path: string, ...args: unknown[]): Promise<string | undefined> {
     const began = performance.now();
-    const request = { url: `http://${this.#http}/${path}`, key: `${++this.#requests}`, body: JSON.stringify(args) };
+    const key = `${++this.#requests}`;
+    const request = { url: `http://${this.#http}/${path}`, key, body: JSON.stringify(args), retryDelayMs };
     const mayTry = (): boolean => this.violations.length === 0 && performance.now() - began < answerTimeoutMs;
     const answer = await postUntilAnswered(request, mayTry);
     this.maxWaitMs = Math.max(this.maxWaitMs, performance.now() - began);
@@ -146,7 +151,7 @@ class SleepRun implements SleepRunResult {
   }
 
   async load(): Promise<void> {
-    const { accounts, loadMs } = this.#options;
+    const { accounts, loadMs, maxRate = Infinity } = this.#options;
     let made = 0;
     await this.#drive(
       () => made < accounts,
@@ -159,7 +164,7 @@ class SleepRun implements SleepRunResult {
       this.#node = this.#start();
       await this.#drive(
         () => performance.now() < endMs,
-        () => this.#write(),
+        () => Promise.all([this.#write(), delay((1_000 * clients) / maxRate)]),
       );
     }
   }

@@ -7,14 +7,14 @@ export interface KeyedRequest {
   readonly body: string;
   /** The time limit of one attempt. There is none by default. */
   readonly timeoutMs?: number;
+  /** The pause between two attempts. Default 10 ms. */
+  readonly retryDelayMs?: number;
 }
 
 export interface Answer {
   readonly status: number;
   readonly body: string;
 }
-
-const retryDelayMs = 10;
 
 /** Makes one attempt. If no answer arrives, the status is 0 and the body says why. */
 export async function post({ url, key, body, timeoutMs }: KeyedRequest): Promise<Answer> {
@@ -38,7 +38,7 @@ export async function postUntilAnswered(request: KeyedRequest, mayTry: () => boo
   while (mayTry()) {
     const answer = await post(request);
     if (isFinal(answer)) return answer;
-    await delay(retryDelayMs);
+    await delay(request.retryDelayMs ?? 10);
   }
   return undefined;
 }
