@@ -44,6 +44,9 @@ import { workTagsOf } from "./sleeper-work.ts";
 const sliceWork = 30_000;
 /** Writing the image of a key takes about this many times as long as visiting its objects. */
 const imageWorkFactor = 20;
+/** The turn that lists a file takes about 2 µs for each object that leaves, and as long for a key as for ten objects. This keeps it near 40 ms. */
+const maxObjectsInBatch = 20_000;
+const objectsPerKey = 10;
 /** What the tables and indexes need for a key, beside its objects. */
 const bytesPerKey = 400;
 
@@ -163,12 +166,16 @@ export class FallingAsleep {
     const entries = new Map<string, Uint8Array>();
     const packed: PackedKey[] = [];
     let bytes = 0;
-    while (candidates.length > 0 && entries.size < maxBatch.entries && bytes < maxBatch.bytes) {
+    let objects = 0;
+    const hasRoom = (): boolean =>
+      entries.size < maxBatch.entries && bytes < maxBatch.bytes && objects < maxObjectsInBatch;
+    while (candidates.length > 0 && hasRoom()) {
       if (this.#sharing.work >= this.#sliceEnd) yield this.#endSlice();
       const key = this.#pack(candidates.pop()!, entries);
       this.#sharing.work += imageWorkFactor * (key?.objects.length ?? 1);
       if (key === undefined) continue;
       packed.push(key);
+      objects += key.objects.length + objectsPerKey;
       bytes += this.#image.length + 2 * bytesOfRows(key.header.rows.values());
     }
     let left: readonly PackedKey[] = [];
