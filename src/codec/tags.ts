@@ -36,6 +36,8 @@ export const tag = {
   newObject: 33,
   /** In patches of record format 4: a string that begins like the one that was in its place. */
   appended: 34,
+  /** In the image of a group: the number of an object that has stayed in the heap. */
+  shared: 35,
 
   /** 128 + n is the integer n, 0 <= n < 128. */
   smallInteger: 128,

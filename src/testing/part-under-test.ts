@@ -10,7 +10,7 @@ import type { Note } from "../kernel/contract/kernel-effect.ts";
 import type { Peering } from "../kernel/contract/kernel-options.ts";
 import { Kernel } from "../kernel/kernel.ts";
 import { defaultSnapshotPolicy } from "../log/writing/snapshot-policy.ts";
-import { deadLetterReport, type DeadLetterReport } from "../node/operators/dead-letters.ts";
+import { describeLetter, type DeadLetterReport } from "../node/operators/dead-letters.ts";
 import { LazyHttp } from "../node/running/lazy-http.ts";
 import type { SubmittedRequest } from "../node/http/http-edge.ts";
 import type { AppDefinition } from "../service/app.ts";
@@ -296,7 +296,7 @@ export class PartUnderTest {
     const { kernel } = this.machine;
     if (kernel === undefined) return [];
     const { state } = kernel.view;
-    return [...state.dead.keys()].sort((a, b) => a - b).map((id) => deadLetterReport(id, kernel.view));
+    return [...state.dead.keys()].sort((a, b) => a - b).map((id) => describeLetter(id, state.dead.get(id)!, false));
   }
 
   /** Returns the dead letters, and marks them as known to the test. */

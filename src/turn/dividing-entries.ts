@@ -18,6 +18,7 @@ import { decodeSequence } from "./lists/sortable.ts";
 import type { ActiveTurn } from "./running/active-turn.ts";
 import { IdempotencyShare } from "./sorted/idempotency-counts.ts";
 import { homeOfEntry, isExpiredEntry } from "./sorted/idempotency-format.ts";
+import { divideCounts } from "./sorted/shared-objects.ts";
 import {
   allSleepers,
   callInKey,
@@ -265,7 +266,7 @@ export class EntryDivider {
     if (sleep === undefined) return;
     // The next start plans the pass of an upgrade again.
     const { pass: _, ...kept } = sleep;
-    touch(state).sleep = { ...kept, counts: this.#tags.of(part) };
+    touch(state).sleep = { ...kept, ...divideCounts(sleep, this.#tags.of(part)) };
   }
 }
 

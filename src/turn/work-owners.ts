@@ -81,6 +81,8 @@ export class WorkOwners {
     indexServiceNames(state);
     for (const [name, service] of servicesWithEnded(state)) this.#set(service, this.ofName(name));
     for (const [name, service] of servicesWithEnded(state)) this.#takeAllBelow(service, this.ofName(name), name);
+    // The keys that hold these objects are not known yet, so each may go to any part.
+    for (const object of state.sleep?.shared?.objects.values() ?? []) this.#share(object, "a sleeping key");
     this.#placeWork();
   }
 

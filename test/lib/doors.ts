@@ -158,6 +158,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "rows-on-disk",
     "service-table",
     "set-aside",
+    "shared-objects",
     "sleeper-format",
     "sleeper-operations",
     "sleeper-work",

@@ -15,8 +15,8 @@ import {
   type Timer,
   volatile,
 } from "#maceken/index.js";
-import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { startSystem } from "#maceken/testing/testing.js";
+import { watchKernels } from "./watched-kernels.ts";
 
 persistent(URL, { encode: (url) => url.href, decode: (href) => new URL(href) });
 
@@ -53,7 +53,6 @@ class Thing extends Service {
     forward: true,
     release: true,
     leak: true,
-    adopt: true,
     touchLeaked: true,
     end: true,
     erase: true,
@@ -165,12 +164,7 @@ class Thing extends Service {
     leaked = this.own;
     this.own.count++;
   }
-  adopt() {
-    void ref(Thing, "second").touchLeaked(true);
-    this.leak();
-  }
-  touchLeaked(keeps: boolean) {
-    if (keeps) this.own = leaked!;
+  touchLeaked() {
     leaked!.count++;
   }
   end() {
@@ -208,12 +202,7 @@ const shop = app({ version: 1 })
   .keyed("awake/:id", Awake, { sleep: false });
 
 async function start(t: TestContext) {
-  const kernels = new Map<string, KernelCore>();
-  const { step } = KernelCore.prototype;
-  t.mock.method(KernelCore.prototype, "step", function (this: KernelCore, ...args: Parameters<typeof step>) {
-    kernels.set(this.options.name, this);
-    return step.apply(this, args);
-  });
+  const kernels = watchKernels(t);
   const system = await startSystem({ shop, other: shop });
   t.after(() => system.stop());
   const kernel = () => kernels.get("shop")!;
@@ -348,18 +337,10 @@ test("a key that has ended does not come back from an older file", async (t) => 
   assert.deepEqual(await thing("a").add(), [1, 1]);
 });
 
-test("keys that share an object stay awake, and the node says where they hold it", async (t) => {
-  const { thing, awake, kernel } = await start(t);
-  await thing("first").adopt();
-  assert.deepEqual(await awake(), ["things.--first", "things.--second"]);
-  assert.equal(await thing("first").count(), 2);
-  assert.equal(kernel().sleep!.sweeper.stuck.get("shared")?.count, 2);
-});
-
 test("a write to an object of a sleeper is refused", async (t) => {
   const { thing } = await start(t);
   await thing("a").leak();
-  await assert.rejects(thing("b").touchLeaked(false), /after its key had gone to sleep/);
+  await assert.rejects(thing("b").touchLeaked(), /after its key had gone to sleep/);
   assert.equal(await thing("a").count(), 1);
 });
 

@@ -1,7 +1,8 @@
 /** For the tests of operators' commands: orders that can sleep with every kind of waiting work, and notes of `keyed(make)`. */
 import { app, type Deferred, list, type Messages, ref, Service } from "maceken";
 
-const tariff = { percent: 19 };
+/** Sleeping keys cannot share a buffer. */
+const tariff = new ArrayBuffer(8);
 
 export class Order extends Service {
   static readonly messages: Messages<Order> = {

@@ -140,7 +140,7 @@ test("a live query on a sleeping key gets an event only when its answer changes"
   assert.equal(events.match(/^data:/gm)!.length, 2);
 });
 
-test("keys that share an object are reported with its path, and so is a disk without room for a merge", async () => {
+test("keys that share a buffer are reported with its path, and so is a disk without room for a merge", async () => {
   await post("/gate/fill", 6, 6, "bolt");
   await Promise.all([post("/orders/5/share"), post("/orders/6/share")]);
   await until("two keys are stuck", async () => (await metric('keys_stuck{reason="shared"}')) === 2);

@@ -1,7 +1,9 @@
 /**
  * Writes a group of objects as an image that can be read alone (loading/group-reader.ts). It has the layout of a patch that plants an array
  * of the group's roots. Its IDs count from 1, and its shapes have the numbers of the heap's log, which keeps every shape for ever.
+ * An object that the group shares with others stays in the heap, and the image has only its number.
  */
+import { tag } from "../../codec/tags.ts";
 import type { Writer } from "../../codec/writer.ts";
 import type { SnapshottedHeap } from "./heap-snapshot.ts";
 import { idOf, mark, shapeIn } from "../objects/mark.ts";
@@ -9,6 +11,8 @@ import type { Shape } from "../objects/shapes.ts";
 import { sleepingShape } from "../objects/sleeping-shape.ts";
 import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
 import { refuseDetached } from "./storable-shape.ts";
+
+const noShared: ReadonlyMap<number, object> = new Map();
 
 export class GroupImageWriter extends ImageWriter<SnapshottedHeap> {
   /** The objects of the image in the order of their IDs. */
@@ -18,6 +22,14 @@ export class GroupImageWriter extends ImageWriter<SnapshottedHeap> {
   /** Whether the children of a constant or of an encoded value are being written. Other groups may have copies of them. */
   #isInCopy = false;
   #copies: boolean[] = [];
+  #shared = new Map<number, object>();
+  readonly #numberOfShared: (object: object) => number | undefined;
+
+  /** `numberOfShared` returns undefined for an object that belongs into the image. */
+  constructor(writer: Writer, heap: SnapshottedHeap, numberOfShared: (object: object) => number | undefined) {
+    super(writer, heap);
+    this.#numberOfShared = numberOfShared;
+  }
 
   /**
    * Appends the image to the writer, and returns the objects that belong to the group. Undefined if one of them has an untracked write,
@@ -28,6 +40,7 @@ export class GroupImageWriter extends ImageWriter<SnapshottedHeap> {
     this.#shapes = [];
     this.#copies = [];
     this.#own = [];
+    if (this.#shared.size > 0) this.#shared = new Map();
     try {
       writer.u8(1);
       this.#announce(roots, this.shapes.fixed["denseArray"]!, false);
@@ -52,6 +65,11 @@ export class GroupImageWriter extends ImageWriter<SnapshottedHeap> {
     return this.#shapes;
   }
 
+  /** The shared objects that the last image refers to, by their numbers. */
+  get sharedOfImage(): ReadonlyMap<number, object> {
+    return this.#shared.size === 0 ? noShared : this.#shared;
+  }
+
   #announce(object: object, shape: Shape, isCopy: boolean): void {
     const id = this.#shapes.push(shape);
     this.#copies.push(isCopy);
@@ -63,11 +81,19 @@ export class GroupImageWriter extends ImageWriter<SnapshottedHeap> {
     if (heapId === 0 || !this.heap.owns(object)) return this.writeNew(object);
     const id = this.#ids.get(object);
     if (id !== undefined) return this.writeId(id);
+    const number = this.#isInCopy ? undefined : this.#numberOfShared(object);
+    if (number !== undefined) return this.#writeShared(object, number);
     const shape = shapeIn(object)!;
     refuseDetached(object, shape.kind);
     this.#requireLogged(object, shape);
     if (!this.#isInCopy) this.#own.push(object);
     this.#announce(object, shape, this.#isInCopy);
+  }
+
+  #writeShared(object: object, number: number): void {
+    this.#shared.set(number, object);
+    this.writer.u8(tag.shared);
+    this.writer.uint(number);
   }
 
   #requireLogged(object: object, shape: Shape): void {

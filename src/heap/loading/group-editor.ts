@@ -3,6 +3,7 @@
  * heap. They keep their shapes, so the new image needs no shape that the log lacks.
  */
 import { Reader } from "../../codec/reader.ts";
+import { tag } from "../../codec/tags.ts";
 import { Writer } from "../../codec/writer.ts";
 import { type ImagedHeap, ImageWriter } from "../images/image-writer.ts";
 import type { Shape } from "../objects/shapes.ts";
@@ -14,10 +15,17 @@ export class GroupEditor extends ImageWriter {
   readonly #shapeOf = new Map<object, Shape>();
   /** The objects that the new image has announced so far. */
   readonly #ids = new Map<object, number>();
+  /** Empty objects that stand for the shared ones in the image that was read last, with their numbers. */
+  readonly #placeholders = new Map<object, number>();
 
   constructor(heap: ImagedHeap) {
     super(new Writer(4096), heap);
     this.#images = new ImageReader(heap.shapes);
+    this.#images.findShared = (number) => {
+      const placeholder = {};
+      this.#placeholders.set(placeholder, number);
+      return placeholder;
+    };
   }
 
   /** Returns the objects of an image, which the caller may change before `write`. */
@@ -25,6 +33,7 @@ export class GroupEditor extends ImageWriter {
     const images = this.#images;
     const reader = new Reader(image);
     images.highestId = 0;
+    this.#placeholders.clear();
     images.patch(reader, 1);
     reader.expectEnd();
     const { loaded } = images;
@@ -61,6 +70,11 @@ export class GroupEditor extends ImageWriter {
   protected override writeNew(object: object): void {
     const known = this.#ids.get(object);
     if (known !== undefined) return this.writeId(known);
+    const shared = this.#placeholders.get(object);
+    if (shared !== undefined) {
+      this.writer.u8(tag.shared);
+      return this.writer.uint(shared);
+    }
     const shape = this.#shapeOf.get(object);
     if (shape === undefined) return super.writeNew(object);
     this.#ids.set(object, this.#ids.size + 1);

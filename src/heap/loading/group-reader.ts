@@ -16,7 +16,7 @@ import { ImageReader, isProgramConstant } from "./image-reader.ts";
 import { forgetLast } from "../changes/barrier.ts";
 import { OutdatedObjects, type PastCode } from "./outdated-objects.ts";
 
-/** The objects of an image as they were stored, without the program's constants. */
+/** The objects of an image as they were stored, without the program's constants and the shared objects. */
 export interface StoredGroup {
   readonly roots: readonly object[];
   readonly objects: readonly object[];
@@ -28,12 +28,15 @@ const maxKeptObjects = 1_000;
 
 export class GroupReader {
   readonly #heap: ImagedHeap;
+  readonly #findShared: ImageReader["findShared"];
   /** All images give the same IDs, which the reader takes for IDs that are used again. */
   #images: ImageReader;
   /** What is known about the shapes of each past. `current`: those whose objects need no change. */
   readonly #pasts = new WeakMap<PastCode, { readonly model: OutdatedObjects; readonly current: Set<Shape> }>();
 
-  constructor(heap: ImagedHeap) {
+  /** `findShared` returns an object that images refer to by its number. */
+  constructor(heap: ImagedHeap, findShared: (number: number) => object | undefined) {
+    this.#findShared = findShared;
     this.#heap = heap;
     this.#images = new ImageReader(heap.shapes);
   }
@@ -58,6 +61,7 @@ export class GroupReader {
 
   #read(images: ImageReader, reader: Reader, decodes: string | undefined): StoredGroup {
     images.highestId = 0;
+    images.findShared = this.#findShared;
     images.patch(reader, 1);
     reader.expectEnd();
     const { loaded } = images;

@@ -47,6 +47,8 @@ export class ImageReader {
   readonly classes = new StoredClasses();
   /** The values that are in the state already, because it was shown. */
   shown: DecodedValues | undefined;
+  /** For the image of a group: finds an object that has stayed in the heap. */
+  findShared: ((number: number) => object | undefined) | undefined;
   highestId = 0;
   /** Whether there may be values that are stored as something else. */
   hasEncoded = false;
@@ -184,6 +186,8 @@ export class ImageReader {
         return this.#readAnnouncement(reader);
       case tag.ref:
         return refTo(reader.name()) ?? reader.fail("ref to something that is not an address");
+      case tag.shared:
+        return this.findShared?.(reader.uint()) ?? reader.fail("a shared object is not known");
       default:
         return reader.fail(`unknown tag ${first}`);
     }

@@ -1,8 +1,9 @@
-/** Warns about keys that cannot sleep because they share an object, which the program has to change. All other reasons pass by themselves. */
+/** Warns about keys that cannot sleep because they share an object that cannot stay behind in the heap, which the program has to change. All other reasons pass by themselves. */
 import { formatName } from "../../base/service-key.ts";
 import { findPaths } from "../../codec/value-path.ts";
 import { childrenOfObject } from "../../heap/heap.ts";
 import type { StuckKeys } from "../../turn/keys/falling-asleep.ts";
+import { sharingRemedy } from "../../turn/sorted/shared-objects.ts";
 import { spaceOf } from "../../turn/sorted/sleeper-format.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { SleepPorts } from "./sleep-ports.ts";
@@ -22,10 +23,7 @@ export class StuckNotes {
     this.#ports.note({
       level: "warn",
       message: `the key ${formatName(shared.name)} cannot sleep, because it shares ${pathOfShared(this.#ports.state, shared)} with another service`,
-      fields: {
-        remedy:
-          "Give each key its own copy, freeze the object where its module defines it, or declare the kind with { sleep: false }.",
-      },
+      fields: { remedy: sharingRemedy },
     });
   }
 }

@@ -296,6 +296,7 @@ function* whatStays(state: NodeState, staying: ReadonlySet<object>): Iterable<[s
   for (const [, reply] of state.calls)
     if (reply.service === null || staying.has(reply.service))
       yield [`callback ${reply.method || "?"} of ${reply.what}`, reply];
+  for (const object of state.sleep?.shared?.objects.values() ?? []) yield ["an object of sleeping keys", object];
 }
 
 function formatObjects(count: number): string {

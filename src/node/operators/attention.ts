@@ -21,6 +21,7 @@ import { inSlices } from "../process/slices.ts";
 import { formatStuck } from "../../observe/format/sleep-lines.ts";
 import { hasSleepFigures, sleepFigures } from "../../observe/state/sleep-figures.ts";
 import { absentServiceOf } from "../../turn/keys/sleeper-operations.ts";
+import { sharingRemedy } from "../../turn/sorted/shared-objects.ts";
 import type { SortedWork } from "../../turn/sorted/sorted-failures.ts";
 import type { DeadLetter, NodeState } from "../../turn/state/node-state.ts";
 import { canRetryLetter } from "./dead-letters.ts";
@@ -180,7 +181,7 @@ export function sleepTroubles(kernel: KernelView, freeBytes: number): Attention[
       what: isShort ? "Keys cannot sleep, and memory is short" : "Keys cannot sleep",
       why: lasting.map(formatStuck).join("; "),
       remedy: lasting.some(({ reason }) => reason === "shared")
-        ? "Give each key its own copy of the shared object, or freeze the object where its module defines it."
+        ? sharingRemedy
         : "Let the work of these keys finish, or give the node more memory.",
     });
   if (upgradeFailed > 0)

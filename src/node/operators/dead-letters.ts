@@ -85,7 +85,7 @@ export function isLetterOf(state: NodeState, id: number, peer: string): boolean 
 /** With `whole`, the arguments of the message are not shortened unless they are very large. */
 export function deadLetterReport(id: number, kernel: SleeperSource, whole = false): DeadLetterReport {
   const letter = kernel.state.dead.get(id)!;
-  return { ...reportOf(id, letter, whole), canRetry: canRetryLetter(kernel, letter) };
+  return { ...describeLetter(id, letter, whole), canRetry: canRetryLetter(kernel, letter) };
 }
 
 /** Also for a letter whose key sleeps. If that key cannot be read, the retry reports it. */
@@ -182,7 +182,12 @@ interface SomeInput {
   readonly isFinal?: true;
 }
 
-function reportOf(id: number, { at, input, error, attempts }: DeadLetter, whole: boolean): DeadLetterReport {
+/** The report without `canRetry`, for which a sleeping key would have to be read. */
+export function describeLetter(
+  id: number,
+  { at, input, error, attempts }: DeadLetter,
+  whole: boolean,
+): DeadLetterReport {
   const peer = peerOf(input);
   const { kind, service, method, node, payload, what: call } = input as SomeInput;
   const caller = callerOf(input);

@@ -250,6 +250,7 @@ class SystemDescriber {
       [sorted, sorted.deleted, sleep, sleep?.counts, sleep?.pass, sleep?.eras].includes(object as never)
     )
       return true;
+    if (sleep?.shared !== undefined && [sleep.shared.objects, sleep.shared.holders].includes(object as never)) return true;
     if (this.#woken.size > 0 && [state.timers, state.calls, state.keys].includes(object as never)) return true;
     if (this.#keyTables(object, entries, before)) return true;
     // These objects only count dead letters and stored answers, which are described themselves.

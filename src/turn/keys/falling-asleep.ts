@@ -1,6 +1,6 @@
 /**
  * Moves idle keys from the heap into sorted files, with their timers and suspended calls, in slices between turns. It measures the awake
- * keys, finds those that share no object with the rest of the state, and makes batches of their entries. kernel/sleep/sweeper.ts writes each
+ * keys, finds the objects that they share with the rest of the state, and makes batches of their entries. kernel/sleep/sweeper.ts writes each
  * batch as a file. A key that is used before that file is listed stays awake, and its entries are deleted again.
  */
 import { Writer } from "../../codec/writer.ts";
@@ -31,6 +31,7 @@ import {
 } from "../sorted/sleeper-format.ts";
 import { isUnchanged, leaveHeap, type PackedRequest, packUnfinished } from "../sorted/idempotency-entries.ts";
 import { requestEntryKey } from "../sorted/idempotency-format.ts";
+import { SharedNumbers, sharedTag } from "../sorted/shared-objects.ts";
 import { entryOfFirstTimer } from "../sorted/sleeping-timers.ts";
 import { maxBatch, type SortedBatch } from "../sorted/sorted-store.ts";
 import { erasureOf } from "../state/erasures.ts";
@@ -52,7 +53,7 @@ export type AwakeReason = "shared" | "effect" | "deferred" | "exclusive" | "held
 
 export interface StuckKeys {
   count: number;
-  /** One of these keys, and for "shared" an object that it shares. */
+  /** One of these keys, and for "shared" an object that it shares and that cannot stay behind. */
   readonly name: string;
   readonly object: object | undefined;
 }
@@ -77,6 +78,8 @@ interface Candidate {
 interface PackedKey extends Candidate {
   readonly roots: readonly object[];
   readonly objects: readonly object[];
+  /** The objects that stay in the heap, by their numbers. */
+  readonly shared: ReadonlyMap<number, object>;
   readonly header: SleeperHeader;
   readonly timerEntry: string | undefined;
   /** The idempotency keys of the requests that wait in it. */
@@ -106,7 +109,10 @@ export class FallingAsleep {
     this.#indexes = indexes;
     this.#replies = replies;
     this.#plan = plan;
-    this.#images = new GroupImageWriter(this.#image, heap);
+    const numbers = new SharedNumbers(state.sleep);
+    this.#images = new GroupImageWriter(this.#image, heap, (object) =>
+      this.#sharing.isExclusive(object) ? undefined : numbers.getOrCreate(object),
+    );
     const tables = [state.keyed!, state.timers, state.calls, ...(state.suspended ? [state.suspended] : [])];
     this.#sharing = new SharingCheck(heap, tables, isForwardedEvent);
     // A key that refers to a named service then claims none of that service's objects.
@@ -183,11 +189,15 @@ export class FallingAsleep {
     const { name } = candidate;
     if (!this.#isIdle(name)) return undefined;
     const roots = this.#rootsOf(name);
+    // All objects below such a root are shared too, and must not use up the numbers.
+    const sharedRoot = roots.find((root) => !this.#sharing.isExclusive(root));
+    if (sharedRoot !== undefined) return this.#noteStuck("shared", name, sharedRoot);
     this.#image.reset();
     const objects = this.#images.write(this.#image, roots);
     if (objects === undefined) return undefined;
-    const shared = objects.find((object) => !this.#sharing.isExclusive(object));
-    if (shared !== undefined) return this.#noteStuck("shared", name, shared);
+    const tie = objects.find((object) => !this.#canLeave(object));
+    if (tie !== undefined) return this.#noteStuck("shared", name, tie);
+    const shared = this.#images.sharedOfImage;
     const shifts = this.#state.sleep?.shifts ?? [];
     const own = new Map<string, Uint8Array>();
     const timers = roots.filter((root) => root instanceof TimerState);
@@ -202,6 +212,7 @@ export class FallingAsleep {
     if (roots.some((root) => root instanceof SuspendedCall)) tags.push(sleeperTag.suspended);
     if (objects.some((object) => callingServiceOf(object) !== undefined)) tags.push(sleeperTag.callers);
     for (const tag of workTagsOf(roots, objects)) tags.push(tag);
+    for (const number of shared.keys()) tags.push(sharedTag(number));
     const content = { roots, objects, shapes: this.#images.shapesOfImage };
     for (const tag of codeTagsOf(this.#state.sleep?.era ?? 0, spaceOf(name), content)) tags.push(tag);
     const requests = packUnfinished(this.#state, name, objects.map(waitingOriginOf));
@@ -217,7 +228,13 @@ export class FallingAsleep {
     const header: SleeperHeader = { version, shifts: shifts.length, tags, entries: [...own.keys()], rows };
     entries.set(sleeperKey(name), encodeSleeper(header, this.#image.view()));
     for (const [key, value] of own) entries.set(key, value);
-    return { ...candidate, roots, objects, header, timerEntry, requests };
+    return { ...candidate, roots, objects, shared, header, timerEntry, requests };
+  }
+
+  /** The origin of a request must be in the image, because dividing into parts changes it there. */
+  #canLeave(object: object): boolean {
+    const origin = waitingOriginOf(object);
+    return this.#sharing.isExclusive(object) && (origin === undefined || this.#sharing.isExclusive(origin));
   }
 
   /** Whether an outcome will come that names only the number of this reply's call. Only the key itself can settle its events. */
@@ -265,8 +282,8 @@ export class FallingAsleep {
       deletePackedRows(sleepers.store, header.rows);
     }
     let timersFrom = this.#plan.firstTimerEntry();
-    for (const { name, roots, objects, header, requests, timerEntry = afterAllTimers } of left) {
-      sleepers.add(header);
+    for (const { name, roots, objects, shared, header, requests, timerEntry = afterAllTimers } of left) {
+      sleepers.add(header, shared);
       for (const request of requests) leaveHeap(state, request);
       if (timerEntry < timersFrom) timersFrom = timerEntry;
       state.keyed!.delete(name);

@@ -30,6 +30,7 @@ import {
   spaceOf,
 } from "./sleeper-format.ts";
 import { restoreUnfinished } from "./idempotency-entries.ts";
+import { countHolder, keepShared } from "./shared-objects.ts";
 import { followShifts } from "./sleeping-timers.ts";
 import type { SortedStore } from "./sorted-store.ts";
 
@@ -43,7 +44,7 @@ export class Sleepers {
   constructor(heap: Heap, store: SortedStore) {
     this.heap = heap;
     this.store = store;
-    this.groups = new GroupReader(heap);
+    this.groups = new GroupReader(heap, (number) => this.#state!.shared?.objects.get(number));
   }
 
   get #state(): SleepState | undefined {
@@ -147,19 +148,21 @@ export class Sleepers {
     for (const key of entries) this.store.delete(key);
   }
 
-  /** Counts a key whose entries have come with a new file. */
-  add(header: SleeperHeader): void {
+  /** Counts a key whose entries have come with a new file. `shared`: the objects that its image refers to by their numbers. */
+  add(header: SleeperHeader, shared: ReadonlyMap<number, object>): void {
     const state = this.heap.root as NodeState;
     if (state.sleep === undefined) {
       touch(state).sleep = { counts: new Map(), timersFrom: afterAllTimers, shifts: [] };
       this.heap.declareUnordered(state.sleep!.counts);
     }
+    keepShared(this.heap, state.sleep!, shared);
     this.#addToCounts(header, 1);
   }
 
   #addToCounts({ tags }: SleeperHeader, change: number): void {
     const { counts } = this.#state!;
     for (const tag of tags) {
+      if (countHolder(this.#state!, tag, change)) continue;
       const count = (counts.get(tag) ?? 0) + change;
       if (count === 0) counts.delete(tag);
       else counts.set(tag, count);

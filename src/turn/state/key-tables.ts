@@ -99,6 +99,12 @@ export interface Sleeper extends SleeperHeader {
   readonly image: Uint8Array;
 }
 
+export interface SharedObjects {
+  readonly objects: Map<number, object>;
+  /** How many sleeping keys refer to each. */
+  readonly holders: Map<number, number>;
+}
+
 export interface SleepState {
   /** How many sleeping keys have each tag (sorted/sleeper-format.ts). No count is 0. */
   readonly counts: Map<string, number>;
@@ -106,6 +112,8 @@ export interface SleepState {
   timersFrom: string;
   /** Every change of the clock since the first key fell asleep. A key's timers follow them when it wakes. */
   shifts: readonly StoredShift[];
+  /** The objects that images refer to by a number (sorted/shared-objects.ts). Absent until there is one. */
+  shared?: SharedObjects;
   /** The era in which keys fall asleep now. Absent for 0. */
   era?: number;
   /** The eras that have ended, as long as keys of them sleep. */

@@ -465,7 +465,8 @@ export function declareTables(heap: Heap, state: NodeState): void {
     state.dead,
   ])
     heap.declareUnordered(table);
-  for (const table of [state.suspended, state.sorted?.deleted, state.sleep?.counts])
+  const { counts, shared } = state.sleep ?? {};
+  for (const table of [state.suspended, state.sorted?.deleted, counts, shared?.objects, shared?.holders])
     if (table !== undefined) heap.declareUnordered(table);
 }
 
@@ -515,4 +516,5 @@ export function* labelsOfRoot(root: object): Iterable<[label: string, value: unk
   for (const [, reply] of state.calls) yield [`callback ${reply.method || "?"} of ${reply.what}`, reply];
   for (const [id, message] of state.local) yield [`message to itself ${id}`, message];
   for (const [key, effect] of state.effects) yield [`effect ${effect.name} (${key})`, effect];
+  for (const object of state.sleep?.shared?.objects.values() ?? []) yield ["an object of sleeping keys", object];
 }
