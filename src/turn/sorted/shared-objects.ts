@@ -84,7 +84,10 @@ export function countHolder({ shared }: SleepState, tag: string, change: number)
 }
 
 /** The counts and the shared objects of a new part, given how many of its sleepers have each tag. */
-export function divideCounts(whole: SleepState, tags: ReadonlyMap<string, number>): Pick<SleepState, "counts" | "shared"> {
+export function divideCounts(
+  whole: SleepState,
+  tags: ReadonlyMap<string, number>,
+): Pick<SleepState, "counts" | "shared"> {
   const counts = new Map<string, number>();
   const shared: SharedObjects = { objects: new Map(), holders: new Map() };
   for (const [tag, count] of tags) {
