@@ -2,6 +2,9 @@
  * The names of an archive's folders and objects. A folder is one *line*: a sequence of a node's turns without a gap. An
  * object's name has everything that must be known before the object is read. Its numbers have a fixed width, so that
  * names sort by position in the log.
+ *
+ * The log is archived in *pieces* of whole *groups*. A group is the records that one group commit has synced, and
+ * groups are numbered without gaps.
  */
 import type { SortedFileId } from "../base/sorted-files.ts";
 import type { StoredObject } from "./object-store.ts";

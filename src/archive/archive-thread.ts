@@ -12,6 +12,7 @@ import { openStore } from "./archive-location.ts";
 import { ArchiveWriter } from "./archive-writer.ts";
 
 export interface ThreadData {
+  /** The value of `--archive`. The other fields are explained in `ArchiveWriterPorts` and `LinePorts`. */
   readonly location: string;
   readonly keepMs: number | undefined;
   readonly name: string;
@@ -25,7 +26,9 @@ export type FromThread =
   | { readonly say: "progress"; readonly progress: ArchiveProgress }
   /** The main thread replies with `snapshot taken`. */
   | { readonly say: "take snapshot" }
+  /** The store is versioned, so removed objects still take space. */
   | { readonly say: "only hidden" }
+  /** A new line, a folder with a gapless sequence of turns, has begun. */
   | { readonly say: "line"; readonly hasGap: boolean };
 export type ToThread = "snapshot taken" | "finish";
 
@@ -46,12 +49,12 @@ const reportProgress = (change: Partial<ArchiveProgress>): void => {
   send({ say: "progress", progress });
 };
 
-let isLast = false;
+let isLogClosed = false;
 let wake = (): void => {};
 let snapshotTaken = (): void => {};
 port.on("message", (message: ToThread) => {
   if (message === "finish") {
-    isLast = true;
+    isLogClosed = true;
     // The node takes no more snapshots, so stop waiting for one.
     snapshotTaken();
     wake();
@@ -68,7 +71,7 @@ const writer = new ArchiveWriter({
   takeSnapshot: () =>
     new Promise((resolve) => {
       snapshotTaken = resolve;
-      if (isLast) resolve();
+      if (isLogClosed) resolve();
       else send({ say: "take snapshot" });
     }),
   onProgress: reportProgress,
@@ -82,26 +85,26 @@ const writer = new ArchiveWriter({
 function pause(ms: number): Promise<void> {
   return new Promise((resolve) => {
     wake = resolve;
-    if (isLast) resolve();
+    if (isLogClosed) resolve();
     else void delay(ms).then(resolve);
   });
 }
 
 for (let failures = 0; ; ) {
-  const wasLast = isLast;
+  const wasLogClosed = isLogClosed;
   try {
-    const goesOn = await writer.step(wasLast);
+    const hasMoreWork = await writer.step(wasLogClosed);
     failures = 0;
     if (progress.trouble !== null) reportProgress({ trouble: null });
-    if (goesOn) continue;
-    if (wasLast) break;
+    if (hasMoreWork) continue;
+    if (wasLogClosed) break;
     await pause(progress.waitingSinceMs === null ? idleMs : pollMs);
   } catch (error) {
     failures++;
     const isUnavailable = error instanceof MaceKenError && error.code === "MK_ARCHIVE_UNAVAILABLE";
     if (isUnavailable || failures > harmlessFailures)
       reportProgress({ trouble: messageOf(error), waitingSinceMs: progress.waitingSinceMs ?? wallMs() });
-    if (wasLast && failures > harmlessFailures) break;
+    if (wasLogClosed && failures > harmlessFailures) break;
     await pause(Math.min(maxBackoffMs, pollMs * 2 ** (failures - 1)));
   }
 }

@@ -31,7 +31,7 @@ export interface ArchiveOptions {
 /** The shortest retention period. A snapshot is taken eight times per period, so a shorter one would be too costly. */
 const minKeepMs = 3_600_000;
 /** The timeout for the archive to catch up when the node stops. The remainder is archived after the next start. */
-const lastMs = 2_000;
+const stopTimeoutMs = 2_000;
 
 export class Archiving {
   readonly kept = new KeptForArchive();
@@ -44,7 +44,7 @@ export class Archiving {
   #thread: Worker | undefined;
   #ended: Promise<void> = Promise.resolve();
   #isInTrouble = false;
-  #knowsOfVersions = false;
+  #hasNotedVersions = false;
 
   /**
    * `also`: files of other rooms in the data directory that a restored node needs. Errors: MK_USAGE, MK_PACKAGE_MISSING.
@@ -89,7 +89,7 @@ export class Archiving {
     thread.on("message", (message: FromThread) => {
       // Ignore an earlier thread, which may still be finishing after the log was reopened.
       if (thread !== this.#thread) return;
-      if (message.say === "progress") this.#reached(message.progress);
+      if (message.say === "progress") this.#onProgress(message.progress);
       else if (message.say === "take snapshot")
         void this.#takeSnapshot().then(() => thread.postMessage("snapshot taken" satisfies ToThread));
       else if (message.say === "only hidden") this.#noteVersions();
@@ -102,7 +102,7 @@ export class Archiving {
         });
     });
     thread.on("error", (error) =>
-      this.#reached({
+      this.#onProgress({
         ...this.kept.progress,
         waitingSinceMs: this.kept.progress.waitingSinceMs ?? wallMs(),
         trouble: `its thread has ended: ${error.message}`,
@@ -112,15 +112,15 @@ export class Archiving {
   }
 
   #noteVersions(): void {
-    if (this.#knowsOfVersions) return;
-    this.#knowsOfVersions = true;
+    if (this.#hasNotedVersions) return;
+    this.#hasNotedVersions = true;
     this.#onNote({
       level: "info",
       message: `${this.#location} keeps old versions of the objects that the node removes: only a lifecycle rule of the bucket frees their space`,
     });
   }
 
-  #reached(progress: KeptForArchive["progress"]): void {
+  #onProgress(progress: KeptForArchive["progress"]): void {
     if (progress.uncleaned && !this.kept.progress.uncleaned)
       this.#onNote({
         level: "warn",
@@ -148,7 +148,7 @@ export class Archiving {
       return;
     }
     this.#thread?.ref();
-    await Promise.race([this.#ended, delay(lastMs, undefined, { ref: false })]);
+    await Promise.race([this.#ended, delay(stopTimeoutMs, undefined, { ref: false })]);
     await this.#thread?.terminate();
   }
 }

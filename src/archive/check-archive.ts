@@ -1,4 +1,7 @@
-/** Reads every object that a restore may need, and names those that are damaged or missing. */
+/**
+ * Reads every object that a restore may need, and names those that are damaged or missing. A *stretch* is a range of
+ * turns that the archive can restore (stretches.ts). A *label* identifies a sorted file (archive-names.ts).
+ */
 import { MaceKenError } from "../base/error.ts";
 import type { SortedFileId } from "../base/sorted-files.ts";
 import { sortedLabel } from "./archive-names.ts";

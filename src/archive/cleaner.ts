@@ -24,13 +24,13 @@ export interface CleanerPorts {
 
 const removedAtOnce = 16;
 /** How many times per `keepMs` the archive is scanned for expired objects. */
-const cleanedInKeep = 8;
-const afterTroubleMs = 3_600_000;
-const stepMs = 1_000;
+const scansPerRetention = 8;
+const retryAfterFailureMs = 3_600_000;
+const maxWaitMs = 1_000;
 
 export class Cleaner {
   readonly #ports: CleanerPorts;
-  #atMs = 0;
+  #nextCleanupMs = 0;
   #running: Promise<void> | undefined;
   #isOnlyHidden = false;
 
@@ -41,15 +41,16 @@ export class Cleaner {
   /** Starts a cleanup if one is due, and waits for it for at most a second. Returns true if it is still running. */
   async step(): Promise<boolean> {
     const { keepMs, nowMs, onCleaned } = this.#ports;
-    if (keepMs === undefined || (this.#running === undefined && nowMs() < this.#atMs)) return false;
+    if (keepMs === undefined || (this.#running === undefined && nowMs() < this.#nextCleanupMs)) return false;
     this.#running ??= this.#clean(keepMs)
       .catch(messageOf)
       .then((trouble) => {
         this.#running = undefined;
-        this.#atMs = nowMs() + Math.min(keepMs / cleanedInKeep, trouble === null ? Infinity : afterTroubleMs);
+        this.#nextCleanupMs =
+          nowMs() + Math.min(keepMs / scansPerRetention, trouble === null ? Infinity : retryAfterFailureMs);
         onCleaned?.({ trouble, isOnlyHidden: this.#isOnlyHidden });
       });
-    await Promise.race([this.#running, delay(stepMs)]);
+    await Promise.race([this.#running, delay(maxWaitMs)]);
     return this.#running !== undefined;
   }
 

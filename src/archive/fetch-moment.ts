@@ -1,7 +1,8 @@
 /**
  * Makes a backup from an archive: a directory with the state after one turn, as `maceken backup` would have made it at
  * that time. The bytes are those that the node wrote; only the last group is rewritten, if it also contains later
- * turns. Files of answers and sorted files are fetched afterwards, once it is known which of them the state needs.
+ * turns. Sorted files and the files with long answers for idempotency keys are fetched afterwards, once it is known
+ * which of them the state needs.
  */
 import type { SortedFileId } from "../base/sorted-files.ts";
 import { turnsIn } from "../kernel/kernel-loader.ts";
@@ -28,7 +29,10 @@ const fetchedAtOnce = 16;
 /** Chunks of sorted files are large, so fewer are in memory at a time. */
 const sortedAtOnce = 4;
 
-/** Fills the directory, which is empty. Errors: MK_ARCHIVE_UNAVAILABLE, MK_ARCHIVE_DAMAGED, MK_DIRECTORY_FORMAT. */
+/**
+ * Fills the directory, which is empty. `stretch` is the range of turns that contains the wanted one (stretches.ts).
+ * Errors: MK_ARCHIVE_UNAVAILABLE, MK_ARCHIVE_DAMAGED, MK_DIRECTORY_FORMAT.
+ */
 export async function fetchMoment(
   store: ObjectStore,
   stretch: Stretch,
@@ -247,7 +251,7 @@ class FetchedLog {
     return bytes;
   }
 
-  /** Writes a mark, which proves that the last group belongs to the log. */
+  /** Writes a mark, a frame without turns, which proves that the last group belongs to the log. */
   end(lastTurn: number): void {
     if (this.#segment === undefined) return;
     const bytes = new Uint8Array(frameHeaderBytes);

@@ -1,7 +1,8 @@
 /**
  * The open *line* of an archive: the folder, with a gapless sequence of turns, to which a running node's log is being
- * added. Tails the log and stores its durable groups in batches, called pieces. Each piece is stored after the files of
- * answers and the sorted files that it names. From time to time a snapshot is copied too.
+ * added. Tails the log and stores its durable groups in batches, called pieces. Each piece is stored after the files
+ * that it names: sorted files, and *files of answers*, which hold long answers for idempotency keys. From time to time
+ * a snapshot is copied too.
  */
 import { statSync } from "node:fs";
 import { MaceKenError } from "../base/error.ts";
@@ -70,11 +71,12 @@ export function costOf(pieceBytes: number): number {
 }
 
 /** The number of snapshots per retention period. The log between two snapshots can only be removed as a whole. */
-const snapshotsInKeep = 8;
+const snapshotsPerRetention = 8;
 const storedAtOnce = 8;
+/** A modification time that is older than this changes with the next write. */
 const settledMs = 100;
 /** The recorded state of a file that an earlier process has archived. Such a file counts as unchanged. */
-const asItIs = "";
+const assumedUnchanged = "";
 
 export class OpenLine {
   readonly #ports: LinePorts;
@@ -93,6 +95,7 @@ export class OpenLine {
   #unreadSinceMs: number | null = null;
   /** The modification times of the segments at the last read; empty if the next read must not be skipped. */
   #seen = "";
+  /** For each archived file of answers: its inode, size and modification time when it was uploaded. */
   readonly #answers: Map<number, string>;
   readonly #sorted: SortedUploads;
   /** The size of the sorted files that the log has waited for since it was last caught up. */
@@ -137,7 +140,7 @@ export class OpenLine {
     this.#lastSnapshot = end.snapshot;
     this.#lastSnapshotMs = end.snapshot?.ms ?? 0;
     this.#sinceSnapshotBytes = end.sinceSnapshotBytes;
-    this.#answers = new Map(end.answers.map((number) => [number, asItIs]));
+    this.#answers = new Map(end.answers.map((number) => [number, assumedUnchanged]));
     this.#sorted = new SortedUploads(ports, folder, end.sorted);
     this.#reportProgress();
   }
@@ -246,7 +249,7 @@ export class OpenLine {
       const { ino, size, mtimeMs } = statSync(path);
       const state = `${ino} ${size} ${mtimeMs}`;
       const known = this.#answers.get(number);
-      if (known !== state && known !== asItIs)
+      if (known !== state && known !== assumedUnchanged)
         await putChecked(store, this.#folder, answersObjectName(group, number), readWholeFile(disk, path));
       this.#answers.set(number, state);
     };
@@ -312,6 +315,6 @@ export class OpenLine {
   #isSnapshotDue(): boolean {
     if (this.#lastSnapshot === undefined || this.#sinceSnapshotBytes >= this.#betweenSnapshotsBytes) return true;
     const { keepMs = Infinity, nowMs } = this.#ports;
-    return this.#sinceSnapshotBytes > 0 && nowMs() - this.#lastSnapshotMs > keepMs / snapshotsInKeep;
+    return this.#sinceSnapshotBytes > 0 && nowMs() - this.#lastSnapshotMs > keepMs / snapshotsPerRetention;
   }
 }

@@ -24,7 +24,7 @@ export function periodsOf(stretches: readonly Stretch[], node: string): Period[]
     const first = own[at]![0]!;
     const before = own[at - 1];
     const nextMs = own[at + 1]?.[0].beganMs ?? Infinity;
-    // Parts begin their lines at about the same time, in any order.
+    // Parts create their folders in the archive at about the same time, in any order.
     const belongs = ([{ beganMs, from }]: Run): boolean =>
       beganMs < nextMs &&
       (before === undefined || (beganMs > (before[0].beganMs + first.beganMs) / 2 && from.ms >= before.at(-1)!.to.ms));

@@ -1,4 +1,4 @@
-/** Finds the sorted files in a line of the archive, from the names of their chunks alone. */
+/** Finds the sorted files in a folder of the archive, from the names of their chunks alone. */
 import type { MaceKenError } from "../base/error.ts";
 import { type SortedChunk, sortedChunkOf, sortedLabel } from "./archive-names.ts";
 import { archiveDamaged, type ObjectStore } from "./object-store.ts";
@@ -13,7 +13,9 @@ export interface ArchivedSorted {
   hasGap: boolean;
 }
 
-/** Returns the files by their labels. Errors: MK_ARCHIVE_UNAVAILABLE. */
+/**
+ * Returns the files by their labels, which consist of number and salt (`sortedLabel`). Errors: MK_ARCHIVE_UNAVAILABLE.
+ */
 export async function sortedFilesIn(store: ObjectStore, folder: string): Promise<Map<string, ArchivedSorted>> {
   const files = new Map<string, ArchivedSorted>();
   for (const chunk of (await store.list(folder, "sorted-")).map(sortedChunkOf)) {

@@ -1,7 +1,7 @@
 /**
- * Copies a node's sorted files into a line of the archive, each once and in chunks. A file only grows, so the chunks of a
- * long merge are uploaded while it runs, and the log has to wait only for the last ones. An interrupted upload resumes
- * after its last chunk, also in another process.
+ * Copies a node's sorted files into a folder of the archive, each once and in chunks. A file only grows, so the chunks
+ * of a long merge are uploaded while it runs, and the log has to wait only for the last ones. An interrupted upload
+ * resumes after its last chunk, also in another process.
  */
 import { MaceKenError } from "../base/error.ts";
 import type { SortedFileId } from "../base/sorted-files.ts";
@@ -22,6 +22,7 @@ export interface UploadPorts {
 
 /** A file in the node's directory. */
 export interface LocalSorted extends SortedFileId {
+  /** Identifies the file in the archive, by its number and salt. */
   readonly label: string;
   readonly bytes: number;
   /** False while the file is being written. */

@@ -1,6 +1,7 @@
 /**
  * Works out what an archive can restore, from the names of its objects alone. A *stretch* is a range of consecutive
- * turns, any of which can be restored. If one stretch ends before the next begins, the archive has a gap.
+ * turns, any of which can be restored. If one stretch ends before the next begins, the archive has a gap. A *line* is a
+ * folder of the archive, and a *piece* is an object with consecutive groups of the log (archive-names.ts).
  */
 import { MaceKenError } from "../base/error.ts";
 import {

@@ -15,7 +15,10 @@ export interface PageCalls {
   loginChanged(): void;
 }
 
-/** `shown` resolves when live answers have seen the turn. */
+/**
+ * `shown` resolves when the answers of the page's live queries reflect the given turn. With the option `keep`, calls
+ * are *kept* in `localStorage` until they are answered (kept-calls.ts).
+ */
 export function pageCalls(requests: Requests, options: BrowserOptions, shown: (turn: number) => unknown): PageCalls {
   const { keep, onKept, deadlineMs = keep ? maxAgeMs : 30_000 } = options;
   const keptByName = new Map<string, KeptCalls>();
@@ -32,7 +35,8 @@ export function pageCalls(requests: Requests, options: BrowserOptions, shown: (t
 
   const announce = shareLoginChanges(() => {
     requests.login = {};
-    // The name may be that of the user before, so calls are kept again only when the node has said whose they are.
+    // The name of `keep` may still be the previous user's, so calls are stored again only when the node has identified
+    // the user. This request asks it to.
     if (currentKept) requests.send("-/live", ticketHeaders, AbortSignal.timeout(10_000)).catch(() => {});
     void currentKept?.send();
   });

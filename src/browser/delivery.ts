@@ -1,7 +1,7 @@
 /**
- * Sends one call until it is answered, and only as the user who made it (K10). Its first try has the login of the moment.
- * A later try names the user's tag, and the node runs it for nobody else. Without a tag, a later try has the headers of
- * the first, and is not sent after the login has changed.
+ * Sends one call until it is answered, and only as the user who made it (K10). Its first try uses the current login. A
+ * later try names the user's *tag*, an identifier that the node sends with its answers, and the node runs it for nobody
+ * else. Without a tag, a later try has the headers of the first, and is not sent after the login has changed.
  */
 import type { KeptCall } from "./browser-types.ts";
 import { CallError } from "./call-error.ts";
@@ -30,7 +30,7 @@ export interface Delivery {
   readonly cookies: readonly string[];
   /** The first try waits for this promise, which resolves with true if the deadline has passed. */
   readonly after?: Promise<unknown> | undefined;
-  /** Only for a call of another page. */
+  /** Set only for a call that another page has stored in `localStorage`. */
   readonly kept?: {
     /** Whether another window has finished the call, so that it must not be sent again. */
     isGone(): boolean;

@@ -31,6 +31,7 @@ export interface KeptCalls {
   giveUpRefused(): void;
 }
 
+/** `shown` resolves when the answers of the page's live queries reflect the given turn. */
 export function keptCalls(
   name: string,
   requests: Requests,
@@ -45,7 +46,10 @@ export function keptCalls(
   let cookies: string[];
   /** The items of this page's calls, as it has written them. */
   const written = new Map<string, string>();
-  /** Calls of other pages that wait at the node. Later calls do not wait for them. */
+  /**
+   * Calls of other pages that have reached the node, and whose handlers are waiting for something. Later calls do not
+   * wait for them.
+   */
   const waiting = new Set<string>();
   /** Calls of other pages that stay stored until their user logs in. */
   const refused = new Map<string, [Call, CallError]>();

@@ -1,11 +1,12 @@
 /** What a page can know of who is logged in. The node's side is in node/http/page-users.ts. */
 import { page, type WindowChannel } from "./page.ts";
 
-/** The time between two changes of the login. */
+/** One login session. A new object replaces it whenever the login changes, so it is compared by identity. */
 export interface Login {
   /**
-   * The node's tag for the user. Undefined before the node has answered. Empty if its answers have no tag: the app has no
-   * `authenticate`, the node is older, or a proxy hides the header.
+   * The *tag*: the node's identifier for the user, from the header `maceken-user`. Undefined before the node has
+   * answered. Empty if its answers have no tag: the app has no `authenticate`, the node is older, or a proxy hides the
+   * header.
    */
   user?: string | undefined;
   /** Resolves with the tag in the answer to the latest request. */

@@ -8,7 +8,8 @@ export type Message = Pick<KeptCall, "service" | "params" | "method">;
 const unfitForPath = /^\.\.?$|\p{Cs}/u;
 
 export function messagePath({ service, params, method }: Message): string {
-  // Without a kind, `.` and `..` are no keys over HTTP. The empty segment gets a 404.
+  // `params` is only set for a key of a kind. Any other key cannot be `.` or `..` over HTTP, so it becomes an empty
+  // segment, which gets a 404.
   let segments = params ? [service, ...params] : [service.replace(/^\.\.?$/, "")];
   if (params?.some((param) => unfitForPath.test(param))) segments = [segments.map(escapeText).join(".--")];
   return [...segments, method].map(encodeURIComponent).join("/");

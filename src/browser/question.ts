@@ -7,6 +7,10 @@ export interface WatchedQuery extends Live<unknown> {
   readonly asked: readonly [message: Message, args: readonly unknown[]];
   /** The version of the answer that the page has. */
   version?: string | undefined;
+  /**
+   * The node's proof that a request for this query has recently passed the proxies that guard its path
+   * (node/live/tickets.ts).
+   */
   ticket?: string;
   /** When the page got the ticket. */
   ticketMs: number;

@@ -24,6 +24,7 @@ export interface Requests {
   wake(): void;
 }
 
+/** These headers ask for a live query's ticket instead of its answer (node/live/tickets.ts). */
 export const ticketHeaders = { accept: "application/vnd.maceken.ticket+json" };
 
 export function requestsTo(base: string, options: BrowserOptions): Requests {
@@ -54,7 +55,8 @@ export function requestsTo(base: string, options: BrowserOptions): Requests {
       const response = await answered;
       const user = userIn(response);
       if (user) login.user ||= user;
-      // The request that listens to live queries never gets a tag.
+      // A response without a user means that the node identifies none. The request that listens to live queries is an
+      // exception: its response never names one.
       else if (response.ok && !path.startsWith("-/live?")) login.user ??= "";
       if (user && user !== login.user && login === requests.login) requests.login = { user };
       if (response.ok) return response;

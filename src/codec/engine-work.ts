@@ -50,6 +50,7 @@ export function areCrowded(keys: Iterable<unknown>, size: number): boolean {
   return false;
 }
 
+/** Three views of the same eight bytes, to get the bits of a number or bigint. */
 const double = new Float64Array(1);
 const long = new BigUint64Array(double.buffer);
 const halves = new Uint32Array(double.buffer);

@@ -1,7 +1,9 @@
 /**
  * Measures how much a message makes its reader store and visit beyond its own bytes: holes of arrays, and values that
- * are shared by several places. This expansion is measured where a message is written, and again where it is read.
- * Cycles do not count: code that follows them without checking runs out of stack at once.
+ * are shared by several places. This expansion is measured where a message is written, and again where it is read. A
+ * *container* is an object, array or collection in the message. It is *announced* at its first occurrence, which gives
+ * it the next *ordinal*, and its content follows later (message-writer.ts). Cycles do not count: code that follows them
+ * without checking runs out of stack at once.
  */
 import { patternMicroseconds, maxPatternMicroseconds } from "./engine-work.ts";
 

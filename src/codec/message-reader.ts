@@ -1,9 +1,10 @@
 /**
  * Reads message values that message-writer.ts wrote. The bytes come from outside: any other input throws a DecodeError,
  * and no memory is reserved just because the input gives a length. Input that is well-formed but would cost its reader
- * far more than its length throws an ExcessError (message-extent.ts, engine-work.ts). Containers are made when they are
- * announced, and filled in that order. Values that can only be made with their content (RegExp, errors, views of
- * buffers) are made later, and then put into their places.
+ * far more than its length throws an ExcessError (message-extent.ts, engine-work.ts). Containers (objects, arrays,
+ * collections) are made when they are *announced*, that is, at their first occurrence. Their contents follow later, in
+ * the same order. Values that can only be made with their content (RegExp, errors, views of buffers) are made later,
+ * and then put into their places.
  */
 import { giveCode, Rejection } from "../base/rejection.ts";
 import { appended, none } from "../base/short-list.ts";

@@ -1,9 +1,9 @@
 /**
  * A defence against prototype injection. Remembers objects that got another prototype because a property of data was
  * called `__proto__`: `Object.assign(target, data)` and `target[name] = value` change the prototype then. Data may come
- * from a caller, who must not decide what an object inherits, so such an object is neither stored nor sent. A prototype
- * that the program sets itself, with `target.__proto__ = …` or Object.setPrototypeOf, is accepted. The heap notices the
- * writes.
+ * from a caller, who must not decide what an object inherits, so such a *turned* object is neither stored nor sent. A
+ * prototype that the program sets itself, with `target.__proto__ = …` or Object.setPrototypeOf, is accepted. The heap
+ * notices the writes.
  */
 
 /** The prototype that an object had before a write with a computed name that may have been `__proto__`. */

@@ -36,13 +36,13 @@ export const leaseMs = 1_000;
  */
 const firstLeaseMs = 5_000;
 export const pollMs = 50;
-const answerMs = 10_000;
+const queryTimeoutMs = 10_000;
 
 /** Returns the id of a node's log in this database. Creates the log's row and the tables if they are missing. */
 export async function findLogId(session: DatabaseSession, url: LogUrl, node: string): Promise<string> {
   const find = async (): Promise<Row | undefined> => {
     const text = "SELECT format, id FROM maceken_nodes WHERE node = $1";
-    return (await session.query(text, [node], answerMs)).rows[0];
+    return (await session.query(text, [node], queryTimeoutMs)).rows[0];
   };
   let row: Row | undefined;
   try {
@@ -51,12 +51,12 @@ export async function findLogId(session: DatabaseSession, url: LogUrl, node: str
     if (errorStateOf(error) !== "42P01") throw tableError(error, url);
     // Two nodes may start at once, and then one of them fails with a name that the other has just taken.
     for (let tries = 2; tries > 0; tries--)
-      await session.query(logTables, [], answerMs).catch((failure: unknown) => {
+      await session.query(logTables, [], queryTimeoutMs).catch((failure: unknown) => {
         if (tries === 1) throw tableError(failure, url);
       });
   }
   const text = "INSERT INTO maceken_nodes (node, format) VALUES ($1, $2) ON CONFLICT DO NOTHING";
-  if (row === undefined) await session.query(text, [node, tablesFormat], answerMs);
+  if (row === undefined) await session.query(text, [node, tablesFormat], queryTimeoutMs);
   row ??= (await find())!;
   if (row["format"] === tablesFormat) return row["id"] as string;
   throw new MaceKenError(
@@ -105,8 +105,9 @@ export class OwnerWatch {
   /** The owner ID of this process. */
   readonly own = `${process.pid}@${hostName} ${randomBytes(6).toString("hex")}`;
   readonly #pollQuery: string;
-  readonly #take: string;
-  #sign = "";
+  readonly #claimQuery: string;
+  /** The epoch, commit and heartbeat of the last poll, as a text that changes whenever the owner writes. */
+  #lastRowState = "";
   /** The time since which the row has not changed. */
   #sinceMs = 0;
   #polledAt = longAgo;
@@ -125,7 +126,7 @@ export class OwnerWatch {
     this.#acceptsLoss = acceptsLoss;
     const careful = isCareful(url.needsReplica);
     this.#pollQuery = `SELECT epoch, seq, beat, lease_ms, owner, lost, ${careful} AS is_careful FROM maceken_nodes WHERE node = $1`;
-    this.#take = `UPDATE maceken_nodes SET epoch = epoch + 1, beat = 0, owner = $5, lease_ms = $6
+    this.#claimQuery = `UPDATE maceken_nodes SET epoch = epoch + 1, beat = 0, owner = $5, lease_ms = $6
       WHERE node = $1 AND epoch = $2 AND seq = $3 AND beat = $4 AND ${careful} RETURNING epoch, seq`;
   }
 
@@ -134,7 +135,7 @@ export class OwnerWatch {
     const { ports } = this.#url;
     const beginMs = ports.nowMs();
     const beginAt = readBoth(ports);
-    const row = (await session.query(this.#pollQuery, [this.#node], answerMs, "maceken_look")).rows[0]!;
+    const row = (await session.query(this.#pollQuery, [this.#node], queryTimeoutMs, "maceken_look")).rows[0]!;
     const epoch = Number(row["epoch"]);
     const seq = Number(row["seq"]);
     const beat = String(row["beat"]);
@@ -144,12 +145,12 @@ export class OwnerWatch {
     if (row["is_careful"] !== true) return { ...seen, isCareful: false };
     if (Number(row["lost"]) > 0 && !this.#acceptsLoss) throw rolledBack(this.#node, this.#url);
     const sign = `${epoch} ${seq} ${beat}`;
-    const hasStirred = this.#sign !== "" && sign !== this.#sign && owner !== this.own;
+    const hasStirred = this.#lastRowState !== "" && sign !== this.#lastRowState && owner !== this.own;
     if (hasStirred) this.currentAt = this.#polledAt;
     this.#polledAt = beginAt;
     // If the database has kept this process waiting, the owner may have waited for it, too.
-    if (sign !== this.#sign || ports.nowMs() - beginMs > leaseMs / 2) this.#sinceMs = ports.nowMs();
-    this.#sign = sign;
+    if (sign !== this.#lastRowState || ports.nowMs() - beginMs > leaseMs / 2) this.#sinceMs = ports.nowMs();
+    this.#lastRowState = sign;
     const isSilent = ports.nowMs() - this.#sinceMs > Number(row["lease_ms"]);
     const free = owner === this.own ? this.#claimedAs : beat === "-1" ? "stopped" : isSilent ? "silent" : undefined;
     return { ...seen, hasStirred, free, isCareful: true };
@@ -160,7 +161,7 @@ export class OwnerWatch {
    * either.
    */
   resetObservation(): void {
-    this.#sign = "";
+    this.#lastRowState = "";
   }
 
   /**
@@ -171,7 +172,7 @@ export class OwnerWatch {
     this.#claimedAs = free;
     const sentAt = readBoth(this.#url.ports);
     const values = [this.#node, epoch, seq, beat, this.own, firstLeaseMs];
-    const { rows, isCertain } = await session.write(this.#take, values, answerMs);
+    const { rows, isCertain } = await session.write(this.#claimQuery, values, queryTimeoutMs);
     const [taken] = rows;
     if (taken === undefined || !isCertain) return undefined;
     const claimed = { epoch: Number(taken["epoch"]), seq: Number(taken["seq"]) };
@@ -194,20 +195,24 @@ export async function claimLog(
   const { ports } = url;
   const watch = new OwnerWatch(url, node, acceptsLoss);
   // The last writes of a killed owner may still arrive, so only later changes show that an owner is alive.
-  const livesMs = Math.max(untilMs, ports.nowMs() + leaseMs / 2);
+  const aliveAfterMs = Math.max(untilMs, ports.nowMs() + leaseMs / 2);
   for (;;) {
     const seen = await watch.poll(session);
     const claimed = seen.free === undefined ? undefined : await watch.claim(session, seen);
     if (claimed !== undefined) return claimed;
     if (!seen.isCareful && ports.nowMs() > untilMs) throw oneCopy(url);
-    if (seen.hasStirred && ports.nowMs() > livesMs) throw inUse(node, url, seen.owner, stopFirst);
+    if (seen.hasStirred && ports.nowMs() > aliveAfterMs) throw inUse(node, url, seen.owner, stopFirst);
     if (seen.free === undefined) await ports.delay(pollMs);
   }
 }
 
 /** Records a clean stop, so that the next owner need not wait for the lease. */
 export async function releaseLog(session: DatabaseSession, { node, owner }: Claimed): Promise<void> {
-  await session.query("UPDATE maceken_nodes SET beat = -1 WHERE node = $1 AND owner = $2", [node, owner], answerMs);
+  await session.query(
+    "UPDATE maceken_nodes SET beat = -1 WHERE node = $1 AND owner = $2",
+    [node, owner],
+    queryTimeoutMs,
+  );
 }
 
 /**
@@ -218,7 +223,11 @@ export const noteSetBack = "UPDATE maceken_nodes SET lost = seq + 1 WHERE node =
 
 /** Allows the node to continue from the commits that the database still has. */
 export async function acceptLoss(session: DatabaseSession, { node, owner }: Claimed): Promise<void> {
-  await session.query("UPDATE maceken_nodes SET lost = 0 WHERE node = $1 AND owner = $2", [node, owner], answerMs);
+  await session.query(
+    "UPDATE maceken_nodes SET lost = 0 WHERE node = $1 AND owner = $2",
+    [node, owner],
+    queryTimeoutMs,
+  );
 }
 
 export function rolledBack(node: string, { shown }: LogUrl): MaceKenError {

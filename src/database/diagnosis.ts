@@ -5,7 +5,7 @@
 import type { Note } from "../kernel/contract/kernel-effect.ts";
 import type { DatabaseSession } from "./session.ts";
 
-const answerMs = 2_000;
+const queryTimeoutMs = 2_000;
 
 /** Finds locks that block writers and are held by other sessions than those of a node. */
 const locks = `SELECT 'process ' || pid || ' has locked ' || relation::regclass::text FROM pg_locks JOIN pg_stat_activity USING (pid)
@@ -20,7 +20,7 @@ export const noReplicaNamed = "synchronous_standby_names is empty, so a commit w
 
 /** Returns why the statements of a log hang or are not durable. The text is empty if the server shows no reason. */
 export async function whyWaiting(session: DatabaseSession, needsReplica: boolean): Promise<string> {
-  const row = (await session.query(waits, [], answerMs)).rows[0]!;
+  const row = (await session.query(waits, [], queryTimeoutMs)).rows[0]!;
   if (row["lacks_replica"] === true) return "commits wait for a replica, which is missing or slow";
   if (typeof row["locked"] === "string") return row["locked"];
   return needsReplica && row["is_alone"] === true ? noReplicaNamed : "";
@@ -42,7 +42,7 @@ const risks = `SELECT current_setting('log_parameter_max_length') <> '0' AND (cu
 
 /** Returns warnings about settings and sessions that harm a node without causing errors. */
 export async function cautions(session: DatabaseSession): Promise<Note[]> {
-  const row = (await session.query(risks, [], answerMs)).rows[0]!;
+  const row = (await session.query(risks, [], queryTimeoutMs)).rows[0]!;
   const notes: Note[] = [];
   const warn = (message: string, remedy: string): void =>
     void notes.push({ level: "warn", message, fields: { remedy } });

@@ -46,7 +46,7 @@ export class FollowedLog {
     return this.#session?.localAddress;
   }
 
-  /** The files have everything that was durable at this time. */
+  /** The copied files have everything that was durable at the returned time. */
   get currentAt(): BothClocks {
     return this.#watch.currentAt;
   }
@@ -72,7 +72,7 @@ export class FollowedLog {
   }
 
   /**
-   * Asks the living owner for the log. `at` is where the owner can reach this process for a handover. Without it, the
+   * Asks the running owner for the log. `at` is where the owner can reach this process for a handover. Without it, the
    * owner just stops.
    */
   async askFor(seen: OwnerSeen, at?: object): Promise<void> {

@@ -2,6 +2,9 @@
  * The heartbeat of a log's owner. It has its own thread and connection, because a turn may keep the main thread busy
  * for longer than a lease. The thread tells the main thread when each heartbeat was sent that the database has
  * acknowledged like a commit, and when the log has another owner.
+ *
+ * The thread also receives notifications for this process, and writes the *crash note*: a record of what the process is
+ * running, from which the next process can identify a poison message (kernel/contract/crash-note.ts).
  */
 import { type Claimed, noteSetBack } from "./claim.ts";
 import type { BothClocks } from "./both-clocks.ts";
@@ -100,7 +103,7 @@ parentPort.on("message", (message) => {
 })();
 `;
 
-const askMs = 10_000;
+const notifyTimeoutMs = 10_000;
 /**
  * The main thread waits at most this long for a crash note to be written. After a timeout it writes none for `pauseMs`.
  */
@@ -143,7 +146,7 @@ export interface HeartbeatEvents {
  * Asks the owner for its log. The notification may be lost. `at` is the address of the asking process, if it has one.
  */
 export async function askOwner(session: DatabaseSession, owner: string, by: string, at?: object): Promise<void> {
-  await session.query("SELECT pg_notify('maceken', $1)", [JSON.stringify({ to: owner, by, at })], askMs);
+  await session.query("SELECT pg_notify('maceken', $1)", [JSON.stringify({ to: owner, by, at })], notifyTimeoutMs);
 }
 
 type ThreadMessage =
@@ -205,7 +208,10 @@ export class HeartbeatThread {
     while (Atomics.load(isKept, 0) === 0 && ports.nowMs() < untilMs) await ports.delay(5);
   }
 
-  /** Writes what this process is running. With `waits`, the call blocks until the database has it. */
+  /**
+   * Writes the crash note, which says what this process is running. With `waits`, the call blocks until the database
+   * has it.
+   */
   keep(running: string, waits: boolean): void {
     const { ports } = this.#url;
     if (this.isStopped || ports.nowMs() < this.#silentUntilMs) return;

@@ -30,7 +30,8 @@ export class Lease {
 
   /**
    * `startHeartbeats` returns the function that ends the heartbeats. `shutOut` makes the error for a heartbeat that met
-   * another owner. `claimed` is when the claim was sent, which counts as a heartbeat.
+   * another owner: a later one ("taken over"), or an earlier one because the database has lost commits ("set back").
+   * `claimed` is when the claim was sent, which counts as a heartbeat.
    */
   constructor(
     ports: DatabasePorts,

@@ -35,8 +35,8 @@ import { workingDirectory } from "./working-directory.ts";
 
 /** How often the server is checked for things that an operator should know. */
 const cautionsMs = 60_000;
-/** How long a node that stops waits for the database. */
-const lastMs = 2_000;
+/** How long a node that stops, or the listing of nodes, waits for the database. */
+const shortTimeoutMs = 2_000;
 
 export interface FoundDatabase {
   readonly url: LogUrl;
@@ -76,12 +76,12 @@ export async function findDatabase(
 export async function nodesOf(text: string): Promise<string[]> {
   const url = parseLogUrl(text);
   const { rows } = await withSession(url, 0, (session) =>
-    session.query("SELECT DISTINCT node FROM maceken_files ORDER BY node", [], lastMs),
+    session.query("SELECT DISTINCT node FROM maceken_files ORDER BY node", [], shortTimeoutMs),
   );
   return rows.map(({ node }) => node as string);
 }
 
-interface Ownings {
+interface OwnerState {
   readonly claimed: Claimed;
   readonly lease: Lease;
   readonly store: PostgresStore;
@@ -93,7 +93,7 @@ interface Ownings {
 export class OwnedLog implements Ownership {
   readonly found: FoundDatabase;
   readonly #onNote: (note: Note) => void;
-  #own: Ownings | undefined;
+  #own: OwnerState | undefined;
   /** A heartbeat thread that was started before the claim. */
   #heartbeats: HeartbeatThread | undefined;
   /** The watch with which this process would claim the log again after `letGo`. */
@@ -107,7 +107,7 @@ export class OwnedLog implements Ownership {
   #cause: SilenceCause | undefined;
   #notedCause: SilenceCause | undefined;
   readonly #causes = new CauseHistory();
-  /** See `SilenceFacts`. */
+  /** Why statements wait, as a new connection found it (`SilenceFacts` in silence.ts). */
   #diagnosis: string | undefined;
   /** When the next diagnosis and the next check for warnings are due. No diagnosis is due while one is running. */
   #diagnosisDueMs = 0;
@@ -223,12 +223,15 @@ export class OwnedLog implements Ownership {
     return this.#owned.disk;
   }
 
-  get #owned(): Ownings {
+  get #owned(): OwnerState {
     assert(this.#own !== undefined, "the log belongs to this process");
     return this.#own;
   }
 
-  /** The note of the previous process is only known once the log belongs to this process. */
+  /**
+   * The record of what a process was running when it ended. That of the previous process is only known once the log
+   * belongs to this one.
+   */
   readonly crashNote: CrashNote = ((log) => ({
     isSlow: true,
     get found() {
@@ -367,7 +370,7 @@ export class OwnedLog implements Ownership {
   async settle(): Promise<void> {
     const isFlushed = await new Promise<boolean>((resolve) => {
       this.disk.flush(() => resolve(true));
-      this.found.url.ports.after(lastMs, () => resolve(false));
+      this.found.url.ports.after(shortTimeoutMs, () => resolve(false));
     });
     if (isFlushed) return;
     this.#owned.lease.stop();
@@ -406,7 +409,7 @@ export class OwnedLog implements Ownership {
     const files = new FileCopy(node, directory, { known: { ...last, sizes: this.disk.sizes } });
     const watch = this.#watch ?? new OwnerWatch(url, node);
     this.#watch = undefined;
-    // Reserve segments are removed, because they exist only here and the other process may have used their names.
+    // Preallocated segments are removed, because they exist only here and the other process may have used their names.
     for (const name of url.ports.disk.list(directory))
       if (name.startsWith("log-") && !last.ids.has(name)) url.ports.disk.unlink(pathIn(directory, name));
     let { seq } = last;

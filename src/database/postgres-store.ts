@@ -30,14 +30,15 @@ export class PostgresStore implements FileStore {
   readonly #url: LogUrl;
   readonly #own: Claimed;
   readonly #onFailed: (error: unknown) => void;
-  readonly #append: string;
+  readonly #appendPrefix: string;
+  /** The write that settles a commit whose outcome is unknown, and returns the number of the last commit. */
   readonly #ask: string;
   #seq: number;
   #files: FileIds;
   readonly #sweeper: Sweeper;
   #session: DatabaseSession | undefined;
   #hasReconnected = false;
-  #isOver = false;
+  #isStopped = false;
   /** When the current commit began; undefined if there is none. */
   #begunMs: number | undefined;
   /** Why the last attempt failed, for the operator; empty if it did not. */
@@ -62,8 +63,9 @@ export class PostgresStore implements FileStore {
     this.#files = files;
     this.#sweeper = new Sweeper(url, own.node);
     this.#sweeper.sweepAll();
+    // This SQL condition holds while the server acknowledges commits only when they are on all required disks.
     const careful = isCareful(url.needsReplica);
-    this.#append = `WITH own AS (UPDATE maceken_nodes SET seq = $3 WHERE node = $1 AND owner = $2 AND seq = $3::bigint - 1 AND ${careful} RETURNING 1)`;
+    this.#appendPrefix = `WITH own AS (UPDATE maceken_nodes SET seq = $3 WHERE node = $1 AND owner = $2 AND seq = $3::bigint - 1 AND ${careful} RETURNING 1)`;
     this.#ask = `UPDATE maceken_nodes SET epoch = epoch WHERE node = $1 AND owner = $2 RETURNING seq, ${careful} AS is_careful`;
   }
 
@@ -73,7 +75,7 @@ export class PostgresStore implements FileStore {
     this.#commit(planCommit(changes, this.#files, this.#seq + 1)).then((isTakenOver) => {
       this.#begunMs = undefined;
       this.trouble = "";
-      if (!this.#isOver) callback(isTakenOver);
+      if (!this.#isStopped) callback(isTakenOver);
     }, this.#onFailed);
   }
 
@@ -89,7 +91,7 @@ export class PostgresStore implements FileStore {
 
   /** Abandons the current commit without calling its callback. */
   stop(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
     this.#session?.close();
   }
 
@@ -98,7 +100,7 @@ export class PostgresStore implements FileStore {
     const seq = this.#seq + 1;
     let isInDoubt = false;
     let backoffMs = minBackoffMs;
-    for (let timeoutMs = firstMs; !this.#isOver; timeoutMs = Math.min(timeoutMs * 2, maxTimeoutMs)) {
+    for (let timeoutMs = firstMs; !this.#isStopped; timeoutMs = Math.min(timeoutMs * 2, maxTimeoutMs)) {
       try {
         this.#session ??= await this.#connect();
         if (isInDoubt) {
@@ -143,7 +145,7 @@ export class PostgresStore implements FileStore {
     const values: unknown[] = [node, owner, seq];
     const key = plan.named.length === 0 ? undefined : plan.pieces.find(isKey);
     const hidden = key === undefined ? undefined : { key, sent: await padded(session, key.bytes, timeoutMs) };
-    const { text, name } = statementOf(this.#append, plan, values, hidden);
+    const { text, name } = statementOf(this.#appendPrefix, plan, values, hidden);
     const sendingMs = Math.floor(plan.pieces.reduce((sum, { bytes }) => sum + bytes.length, 0) / bytesPerMs);
     const { count, isCertain } = await session.write(text, values, timeoutMs + sendingMs, name);
     return count === 1 && isCertain;

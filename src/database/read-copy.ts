@@ -25,7 +25,7 @@ export interface ReadCopyOptions {
   readonly onFetched?: OnFetched | undefined;
 }
 
-const answerMs = 10_000;
+const queryTimeoutMs = 10_000;
 const beginReading = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
 
 /**
@@ -49,7 +49,7 @@ async function copyUnless(
 ): Promise<ReadCopy> {
   const url = parseLogUrl(text);
   return withSession(url, 0, async (session) => {
-    const row = await session.query("SELECT id, owner FROM maceken_nodes WHERE node = $1", [node], answerMs).then(
+    const row = await session.query("SELECT id, owner FROM maceken_nodes WHERE node = $1", [node], queryTimeoutMs).then(
       ({ rows }) => rows[0],
       (error: unknown) => {
         // There are no tables yet.
@@ -63,7 +63,7 @@ async function copyUnless(
     const directory = mkdtempSync(join(tmpdir(), `maceken-${node}-`));
     const remove = (): void => rmSync(directory, { recursive: true, force: true });
     try {
-      await session.query(beginReading, [], answerMs);
+      await session.query(beginReading, [], queryTimeoutMs);
       await layOut(session, node, directory, options);
       return { directory, remove };
     } catch (error) {
@@ -83,9 +83,9 @@ export function copiesAtOneInstant(
   onFetched: OnFetched,
 ): Promise<{ readonly directories: readonly string[]; remove(): void } | undefined> {
   return withSession(parseLogUrl(text), 0, async (session) => {
-    await session.query(beginReading, [], answerMs);
+    await session.query(beginReading, [], queryTimeoutMs);
     const query = "SELECT FROM maceken_files WHERE node = ANY($1) AND name LIKE 'sorted-%' LIMIT 1";
-    if ((await session.query(query, [nodes], answerMs)).count === 0) return undefined;
+    if ((await session.query(query, [nodes], queryTimeoutMs)).count === 0) return undefined;
     const parent = mkdtempSync(join(tmpdir(), `maceken-${nodes[0]!}-`));
     const remove = (): void => rmSync(parent, { recursive: true, force: true });
     try {
@@ -120,7 +120,7 @@ export interface LogOwner {
 /** Returns the owner of each of these nodes that has a log, without copying any files. Errors: those of a start. */
 export async function ownersOfLogs(text: string, nodes: readonly string[]): Promise<Map<string, LogOwner>> {
   const query = "SELECT node, id, owner, beat, epoch, seq FROM maceken_nodes WHERE node = ANY($1)";
-  const { rows } = await withSession(parseLogUrl(text), 0, (session) => session.query(query, [nodes], answerMs));
+  const { rows } = await withSession(parseLogUrl(text), 0, (session) => session.query(query, [nodes], queryTimeoutMs));
   const owners = new Map<string, LogOwner>();
   for (const { node, id, owner, beat, epoch, seq } of rows)
     owners.set(node as string, {
@@ -136,9 +136,9 @@ export async function ownersOfLogs(text: string, nodes: readonly string[]): Prom
 async function directoryInUse(id: string, owner: string, orStandby: boolean): Promise<string | undefined> {
   const { pid, host } = processOf(owner);
   const isHere = host === hostName;
-  const likeOurs = workingNames(id).map((name) => resolve(tmpdir(), name));
+  const inOwnTmpdir = workingNames(id).map((name) => resolve(tmpdir(), name));
   let standby: string | undefined;
-  for (const path of [...(isHere ? workingDirectoriesOf(pid, id) : []), ...likeOurs]) {
+  for (const path of [...(isHere ? workingDirectoriesOf(pid, id) : []), ...inOwnTmpdir]) {
     const user = await userOf(path);
     if (user === undefined) continue;
     if (isHere && (user.pid === null || user.pid === pid)) return path;

@@ -13,7 +13,7 @@ import { plainly, setUp } from "./settings.ts";
 
 const connectMs = 2_000;
 /** How long to wait for other servers once there is a primary. */
-const othersMs = 100;
+const otherServersMs = 100;
 /**
  * Keep-alive probes are sent because firewalls forget idle connections, which the next commit would notice only after
  * seconds.
@@ -103,7 +103,7 @@ export class DatabaseSession {
     // The other servers get little time once a primary has answered, because a lost machine does not even refuse the
     // connection.
     await Promise.race([all, first]);
-    await Promise.race([all, url.ports.delay(othersMs)]);
+    await Promise.race([all, url.ports.delay(otherServersMs)]);
     isChosen = true;
     let latest: DatabaseSession | undefined = primaries[0];
     if (primaries.length > 1)
@@ -131,8 +131,8 @@ export class DatabaseSession {
       if (isUnverified) needTls.delete(server);
       // PgBouncer refuses with the second code.
       const isRefused = ["28000", "08P01"].includes(errorStateOf(error));
-      const isChoice = Boolean(session.#client.ssl || process.env["PGSSLMODE"]) || /[?&]ssl\w*=/.test(server);
-      if (!isRefused || isChoice) throw error;
+      const isTlsConfigured = Boolean(session.#client.ssl || process.env["PGSSLMODE"]) || /[?&]ssl\w*=/.test(server);
+      if (!isRefused || isTlsConfigured) throw error;
       needTls.add(server);
       return DatabaseSession.#connect(server, url, application).catch((second: unknown) => {
         throw errorStateOf(second) === "" ? error : second;

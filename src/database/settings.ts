@@ -7,7 +7,7 @@
  * migration. No statement returns a date or a fraction, has a backslash, or depends on the language of messages.
  */
 
-const everywhere: Readonly<Record<string, string>> = {
+const requiredSettings: Readonly<Record<string, string>> = {
   // These settings decide when statements and sessions end. The first one also applies to the rest of this list.
   statement_timeout: "0",
   // The lock timeout is longer than the client ever waits. It is needed because the server does not notice a lost
@@ -41,7 +41,9 @@ const everywhere: Readonly<Record<string, string>> = {
   debug_print_plan: "off",
 };
 
-/** Older servers do not know the first two, and the others need a privilege. */
+/**
+ * These settings are set to 0 where possible. Older servers do not know the first two, and the others need a privilege.
+ */
 const wherePossible = [
   "idle_session_timeout",
   "transaction_timeout",
@@ -77,7 +79,7 @@ export const plainly = "SET LOCAL statement_timeout = 0; SET TRANSACTION ISOLATI
  */
 export function setUp(application: string): string {
   return `${plainly};
-${Object.entries(everywhere)
+${Object.entries(requiredSettings)
   .map(([name, value]) => `SET ${name} = '${value}';`)
   .join("\n")}
 SET application_name = '${application.replace(/[^ -~]|['\\]/g, "?")}';

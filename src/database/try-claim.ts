@@ -4,14 +4,15 @@ import { parseLogUrl } from "./log-url.ts";
 import { errorStateOf } from "./failures.ts";
 import { isCareful } from "./tables.ts";
 
-const answerMs = 10_000;
+const queryTimeoutMs = 10_000;
 
 /** Returns the names of the log's files. Errors: MK_DIRECTORY_LOCKED, MK_LOG_ONE_COPY, MK_USAGE, MK_DATABASE_UNAVAILABLE. */
 export async function tryClaim(text: string, node: string): Promise<string[]> {
   const url = parseLogUrl(text);
   return withSession(url, 0, async (session) => {
     const ask = async (statement: string, ...values: string[]) =>
-      (await session.query(statement, values, answerMs)).rows;
+      (await session.query(statement, values, queryTimeoutMs)).rows;
+    // A claim is refused while the database would acknowledge a commit that is not on all required disks.
     const [server] = await ask(`SELECT ${isCareful(url.needsReplica)} AS is_careful`);
     if (server!["is_careful"] !== true) throw oneCopy(url);
     const known = await ask("SELECT 1 FROM maceken_nodes WHERE node = $1", node).catch((error: unknown) => {
@@ -21,11 +22,12 @@ export async function tryClaim(text: string, node: string): Promise<string[]> {
     });
     if (known.length === 0) return [];
     const watch = new OwnerWatch(url, node, true);
-    // The last writes of a killed owner may still arrive.
-    const livesMs = url.ports.nowMs() + leaseMs / 2;
+    // The last writes of a killed owner may still arrive, so only later changes of its row (`hasStirred`) show that it
+    // is alive.
+    const aliveAfterMs = url.ports.nowMs() + leaseMs / 2;
     for (let seen = await watch.poll(session); seen.free === undefined; seen = await watch.poll(session)) {
       if (!seen.isCareful) throw oneCopy(url);
-      if (seen.hasStirred && url.ports.nowMs() > livesMs) throw inUse(node, url, seen.owner, stopFirst);
+      if (seen.hasStirred && url.ports.nowMs() > aliveAfterMs) throw inUse(node, url, seen.owner, stopFirst);
       await url.ports.delay(pollMs);
     }
     return (await ask("SELECT name FROM maceken_files WHERE node = $1", node)).map(({ name }) => name as string);
@@ -38,6 +40,6 @@ export async function tryClaim(text: string, node: string): Promise<string[]> {
  */
 export async function hasLostCommits(text: string, nodes: readonly string[]): Promise<boolean> {
   const query = "SELECT 1 FROM maceken_nodes WHERE node = ANY($1) AND lost > 0";
-  const { rows } = await withSession(parseLogUrl(text), 0, (session) => session.query(query, [nodes], answerMs));
+  const { rows } = await withSession(parseLogUrl(text), 0, (session) => session.query(query, [nodes], queryTimeoutMs));
   return rows.length > 0;
 }

@@ -1,7 +1,8 @@
 /**
  * Writes the files of a log in PostgreSQL into a directory, as they were after a commit, and updates them
- * incrementally. The database is only read. Pieces arrive in the order of their commits, so a sorted file is complete before
- * the record that lists it.
+ * incrementally. The database is only read. A *piece* is a row with a range of a file's bytes, identified by its commit
+ * (`seq`) and its index in that commit (`part`). Pieces arrive in the order of their commits, so a sorted file is
+ * complete before the record that lists it.
  */
 import { createHash } from "node:crypto";
 import { messageOf } from "../base/error.ts";
@@ -10,6 +11,7 @@ import { isSortedFile } from "../log/disk/file-names.ts";
 import type { DatabaseSession, QueryAnswer, Row } from "./session.ts";
 import { unusable } from "./working-directory.ts";
 
+/** The files in the directory, by name: the ids of their content in the database, and their sizes. */
 export interface LaidOut {
   readonly ids: ReadonlyMap<string, string>;
   readonly sizes: ReadonlyMap<string, number>;
@@ -32,7 +34,7 @@ const firstPieces = 32;
 const maxPieces = 4096;
 /** An answer ends with the piece that reaches this size. Pieces have 256 KiB at most. */
 const portionBytes = 4 * 1024 * 1024;
-const answerMs = 10_000;
+const queryTimeoutMs = 10_000;
 /** This bound is higher than the number of pieces in any commit. */
 const maxParts = 2 ** 31 - 1;
 
@@ -131,10 +133,10 @@ export class FileCopy implements LaidOut {
   }
 
   #ask(session: DatabaseSession, reused: Map<string, number>, values: unknown[]): Promise<QueryAnswer> {
-    if (this.#options.skipsSorted === true) return session.query(piecesWithoutSorted, values, answerMs);
+    if (this.#options.skipsSorted === true) return session.query(piecesWithoutSorted, values, queryTimeoutMs);
     for (const [file, seq] of reused) if (seq < Number(this.#last[0])) reused.delete(file);
-    if (reused.size === 0) return session.query(allPieces, values, answerMs, "maceken_pieces");
-    return session.query(piecesNotReused, [...values, JSON.stringify(Object.fromEntries(reused))], answerMs);
+    if (reused.size === 0) return session.query(allPieces, values, queryTimeoutMs, "maceken_pieces");
+    return session.query(piecesNotReused, [...values, JSON.stringify(Object.fromEntries(reused))], queryTimeoutMs);
   }
 
   /** Call this when the state in memory has caught up with the files. Errors: MK_DIRECTORY_UNUSABLE. */
@@ -221,7 +223,7 @@ async function findReusable(session: DatabaseSession, node: string, directory: s
     isSortedFile,
   );
   if (names.length === 0) return [];
-  const { rows } = await session.query(endsOfFiles, [node, names], answerMs);
+  const { rows } = await session.query(endsOfFiles, [node, names], queryTimeoutMs);
   return inDirectory(directory, () =>
     names.flatMap((name): ReusableFile[] => {
       const path = pathIn(directory, name);

@@ -1,6 +1,7 @@
 /**
- * The local working directory of a node whose log is in a database. It is only a copy, which the next start makes
- * again, here or elsewhere, except for the sorted files that it finds. Commands on this machine find the node by the directory's name.
+ * The local working directory of a node whose log is in a database. It is only a copy: the next start, here or
+ * elsewhere, fetches the files again, and reuses only the sorted files that it finds. Commands on this machine find the
+ * node by the directory's name.
  */
 import { lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir, uptime } from "node:os";

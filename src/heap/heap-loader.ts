@@ -3,6 +3,10 @@
  * over to it in `finish`. A standby also calls `prepare`, `show` and `sweep` between patches. The only code of the
  * program that runs here decodes values and makes volatile fields. Damage that the log's checksums did not find leads to
  * a DecodeError, never to a wrong heap.
+ *
+ * An object belongs to the heap once it has its *mark*: hidden fields with its ID and its *shape*, which is its class
+ * and property names (objects/mark.ts, objects/shapes.ts). A *growth* gives the same new fields to all objects of a
+ * shape at once (loading/growth.ts).
  */
 import { assert } from "../base/assert.ts";
 import type { Reader } from "../codec/reader.ts";
@@ -49,7 +53,7 @@ interface FinishOptions {
   readonly type?: Type;
   /** Called from time to time while objects get their marks, which may make the engine copy their properties. */
   readonly onProgress?: () => void;
-  /** Called when all objects are complete, and the loader still holds those that the state has lost. */
+  /** Called when all objects are complete, and the loader still holds the unreachable ones. */
   readonly onComplete?: () => void;
 }
 
@@ -155,7 +159,10 @@ export class HeapLoader {
     return true;
   }
 
-  /** Puts values and released constants where objects refer to what the log has in their place. */
+  /**
+   * Replaces references to encoded contents by the decoded values, and references to constants that a turn has changed
+   * by their ordinary copies.
+   */
   #putValues(values: DecodedValues, which: "all" | "new"): ReadonlyMap<object, CodecFailure> | undefined {
     this.#images.replaceReleased();
     if (!this.#images.hasEncoded) return undefined;
@@ -182,8 +189,8 @@ export class HeapLoader {
   }
 
   /**
-   * Forgets the objects that the state has lost since they were loaded. Call it after `prepare`, when the log can begin with a later snapshot: until then, a
-   * turn may put them back. Read no patch until it resolves.
+   * Forgets the objects that have become unreachable since they were loaded. Call it after `prepare`, when the log can
+   * begin with a later snapshot: until then, a turn may put them back. Read no patch until it resolves.
    */
   async sweep(pause: () => Promise<void>, collect: () => void): Promise<void> {
     this.#images.keepRoot();

@@ -2,6 +2,9 @@
  * The persistent heap of one node: ordinary objects reachable from one root. A turn opens it, changes objects, and either
  * commits, which writes the turn's patch, or undoes, which leaves no trace (K1). One turn at a time.
  * Does not know services or messages, and does no I/O: the patch is bytes for the caller to log.
+ *
+ * An *untracked write* is one that has bypassed the write barrier. The *audit* finds such writes by checksums
+ * (images/heap-audit.ts).
  */
 import { assert } from "../base/assert.ts";
 import { MaceKenError } from "../base/error.ts";
@@ -145,7 +148,9 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     this.#rootIsNew = true;
   }
 
-  /** Sets the state before the end of a recovery, to be read and not changed. */
+  /**
+   * Sets the root while patches are still being loaded, so that a standby can read the state. It must not be changed.
+   */
   show(root: object): void {
     this.#root = root;
   }
@@ -191,7 +196,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     return (this.#audit ??= new HeapAudit(this, () => this.root, childrenOfObject, remembersFields));
   }
 
-  /** From now on, turns tell the result which objects they touch and make. */
+  /** Returns the audit for tests. From now on, turns tell it which objects they touch and make. */
   amortiseAudit(): AmortisedAudit {
     this.#amortised ??= new AmortisedAudit(this.openAudit(true), this.dirty, (object) => this.isUnordered(object));
     return this.#amortised;
@@ -315,7 +320,10 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     }
   }
 
-  /** Returns false if the patch must be written again. Errors get copies only in a patch that is refused without them. */
+  /**
+   * Returns false if the patch must be written again. If a patch with an Error object is refused, the next try stores
+   * copies of such errors (images/error-copies.ts).
+   */
   #writePatch(writer: Writer): boolean {
     const patch = this.#patch;
     const newRoot = this.#rootIsNew ? this.#root : undefined;

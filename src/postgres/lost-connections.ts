@@ -55,7 +55,7 @@ export class LostConnections {
   /** The number of callers that wait for a connection. */
   #waiting = 0;
   #timer: NodeJS.Timeout | undefined;
-  #isAsking = false;
+  #isProbing = false;
 
   constructor(pool: object) {
     this.#pool = pool;
@@ -71,7 +71,7 @@ export class LostConnections {
     try {
       const client = await coming;
       this.#lent.add(client as PgClient);
-      this.#count(client as PgClient);
+      this.#updateSilence(client as PgClient);
       return client;
     } finally {
       this.#waiting--;
@@ -91,20 +91,20 @@ export class LostConnections {
     const clients = new Set([...this.#lent, ...(this.#waiting > 0 ? (this.#pool._clients ?? []) : [])]);
     const suspects: Silence[] = [];
     for (const client of clients) {
-      const silence = this.#count(client);
+      const silence = this.#updateSilence(client);
       if (silence === undefined || silence.seconds < silentSeconds) continue;
       if (client._connecting !== true) suspects.push(silence);
       else if (silence.seconds >= serverSeconds && !this.#pool.options?.connectionTimeoutMillis)
         silence.socket.destroy(new Error(`the database has not accepted a connection within ${serverSeconds} s`));
     }
-    if (suspects.length === 0 || this.#isAsking) return;
-    this.#isAsking = true;
-    void this.#ask(suspects).finally(() => {
-      this.#isAsking = false;
+    if (suspects.length === 0 || this.#isProbing) return;
+    this.#isProbing = true;
+    void this.#probe(suspects).finally(() => {
+      this.#isProbing = false;
     });
   }
 
-  #count(client: PgClient): Silence | undefined {
+  #updateSilence(client: PgClient): Silence | undefined {
     const socket = client.connection?.stream;
     if (typeof socket?.bytesRead !== "number" || socket.destroyed) return undefined;
     let silence = this.#silences.get(client);
@@ -121,7 +121,7 @@ export class LostConnections {
     return silence;
   }
 
-  async #ask(suspects: readonly Silence[]): Promise<void> {
+  async #probe(suspects: readonly Silence[]): Promise<void> {
     const machines = new Map(suspects.map(({ socket }) => [addressOf(socket), socket]));
     await Promise.all(
       Array.from(machines, async ([address, socket]) => {

@@ -42,7 +42,7 @@ const maxRemoved = 100;
  * such a loss counts as a failed try.
  */
 const freeLosses = 10;
-const maxLosers = 10_000;
+const maxKeysWithLosses = 10_000;
 
 /** `never[]` in the constraint, because `unknown[]` would make `count = 1` unknown. */
 type BehindClient<F> = F extends (client: never, ...args: infer A) => unknown ? A : never;
@@ -87,8 +87,8 @@ export function transaction<C extends PostgresClient, F extends (client: C, ...a
   const old: string[] = [];
   /** The number of lost connections, by key. */
   const losses = new Map<string, number>();
-  const losesAlways = (key: string): boolean => {
-    if (losses.size === maxLosers) losses.clear();
+  const countLossAndCheckLimit = (key: string): boolean => {
+    if (losses.size === maxKeysWithLosses) losses.clear();
     losses.set(key, (losses.get(key) ?? 0) + 1);
     return losses.get(key)! > freeLosses;
   };
@@ -124,11 +124,12 @@ export function transaction<C extends PostgresClient, F extends (client: C, ...a
       if (phase === "begin") throw outageOf(error);
       // The ROLLBACK may have been queued behind a COMMIT that exceeded the pool's timeout, so the outcome is unknown.
       if (isUndone && phase === "commit" && sqlStateOf(error) === "") throw outageOf(error);
-      if (isUndone) throw asksToRepeat(error) ? outageOf(error) : error;
+      if (isUndone) throw isTransient(error) ? outageOf(error) : error;
       // Prefer the original error: later statements only report that there is no connection.
       const why = sqlStateOf(loss()) === "" && sqlStateOf(error) !== "" ? error : (loss() ?? error);
       // A commit without an answer may have happened, and only another try can tell.
-      if (isRuinedBeforeCommit(why) || (phase === "work" && (hasTakenTooLong(why) || losesAlways(key)))) throw why;
+      if (wasAbortedByProgram(why) || (phase === "work" && (hasTakenTooLong(why) || countLossAndCheckLimit(key))))
+        throw why;
       throw outageOf(why);
     } finally {
       giveBack(false);
@@ -146,10 +147,10 @@ export function transaction<C extends PostgresClient, F extends (client: C, ...a
  * The transaction was sound, but conflicted with another one (a deadlock, a serialization failure), or the server
  * lacked space or memory. 53400 is a limit for one statement, such as `temp_file_limit`.
  */
-const asksToRepeat = (error: unknown): boolean => /^(?:40|53(?!400))/.test(sqlStateOf(error));
+const isTransient = (error: unknown): boolean => /^(?:40|53(?!400))/.test(sqlStateOf(error));
 
 /** The program has exceeded `idle_in_transaction_session_timeout` or `transaction_timeout`, or has closed its connection. */
-const isRuinedBeforeCommit = (error: unknown): boolean =>
+const wasAbortedByProgram = (error: unknown): boolean =>
   /^25P0[34]/.test(sqlStateOf(error)) || messageOf(error).startsWith("Client was closed");
 
 /**

@@ -35,7 +35,10 @@ export class ArrayChanges {
   whole: unknown[] | undefined = undefined;
   /** Whether the array may have got holes or named properties. */
   mayBeSparse = false;
-  /** Whether an untracked write had changed the length before the turn, so that the log needs the whole array. */
+  /**
+   * Whether a write that bypassed the barrier had changed the length before the turn, so that the log needs the whole
+   * array.
+   */
   hasUnloggedLength = false;
   #positions: Map<number, number> | undefined = undefined;
 
@@ -58,7 +61,8 @@ export class ArrayChanges {
 
   beforeShift(): void {
     if (this.whole !== undefined || this.array.length === 0) return;
-    // The shift moves the elements, so an index that was announced but is not written yet would no longer be right.
+    // The shift moves the elements, so an index that the barrier has reported, but that is not written yet, would no
+    // longer be right.
     if (this.oldIndexes.length > 0 || this.front.length >= this.length) this.keepAll();
     else if (this.front.length === 0) this.front = [this.array[0]];
     else this.front.push(this.array[0]);

@@ -1,9 +1,10 @@
 /**
  * The write barrier at run time. Compiled code calls it with the object before each write, and with the key if that is
  * computed. Objects that are not persistent pass through. The first touch of a persistent object in a turn keeps its
- * old content (before-image.ts) and marks it as dirty. For large objects, each further touch announces the key, element
- * or page that will change. A write to a persistent object is refused while no turn of its heap runs. K1 depends on the
- * barrier: nothing changes unnoticed.
+ * old content (before-image.ts) and marks it as dirty. For large objects, each further touch *announces* the key,
+ * element or page that will change, so that only its old value is kept. The barrier finds an object's heap through its
+ * *shape* (objects/shapes.ts), which is stored in the object's hidden *mark* (objects/mark.ts). A write to a persistent
+ * object is refused while no turn of its heap runs. K1 depends on the barrier: nothing changes unnoticed.
  *
  * Map, Set, Date and RegExp are tracked by methods on each instance instead (tracked-collections.ts), and engine
  * functions that write into their arguments by native-writers.ts and host-functions.ts.
@@ -149,8 +150,9 @@ function firstTouch(object: object, known: Shape): object {
 }
 
 /**
- * Called before a write to a static or single instance. Returns undefined if the write does not concern the running
- * turn's heap. Outside of turns, the program may change its constants freely.
+ * Called before a write to a constant of the program: an instance in a static field or in a variable of a module
+ * (classes/constants.ts). Returns undefined if the write does not concern the running turn's heap. Outside of turns,
+ * the program may change its constants freely.
  */
 function changeConstant(object: object): Shape | undefined {
   const shape = current?.constants.release(object);
@@ -222,8 +224,8 @@ function oddKey(object: unknown, key: unknown): void {
 }
 
 /**
- * Notes a write to a shared prototype or function. The first turn after a start is exempt, because programs set up
- * libraries in it.
+ * Notes a write to a prototype or function, which the whole process shares. The first turn after a start is exempt,
+ * because programs set up libraries in it.
  */
 function announceShared(object: object): void {
   if (runningHeap() !== undefined) noteSharedWrite(object);

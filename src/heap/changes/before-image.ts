@@ -1,8 +1,9 @@
 /**
  * Undo: keeps the content that an object has when a turn first touches it, and restores it, including key order and
- * private fields (K1). At the first touch an object equals its last image, so its shape has the keys; for usual objects
- * only the values are kept. Of objects that can be large, only the keys, elements or pages are kept that the barrier
- * announces: Map, Set and dictionary (keyed-changes.ts), dense arrays (array-changes.ts), buffers (byte-changes.ts).
+ * private fields (K1). At the first touch an object equals what the log has of it, so its *shape* (objects/shapes.ts)
+ * already lists its keys. For *usual* objects, whose properties are all as assignments make them, only the values are
+ * kept. Of objects that can be large, only the keys, elements or pages are kept that the barrier announces: Map, Set
+ * and dictionary (keyed-changes.ts), dense arrays (array-changes.ts), buffers (byte-changes.ts).
  */
 import { assert } from "../../base/assert.ts";
 import { hasLoggedLength } from "../objects/mark.ts";
@@ -91,7 +92,7 @@ function arrayChanges(array: unknown[]): ArrayChanges {
   return changes;
 }
 
-/** For an error that has the fixed shape of older logs. */
+/** For an error from an older log, whose shape does not list its properties. */
 function errorBefore(error: object): OwnBefore {
   const names = Object.getOwnPropertyNames(error);
   return new OwnBefore(error, names, undefined, attributesOf(error, names, 0) ?? "");
@@ -107,7 +108,10 @@ function collectionChanges(object: object, shape: Shape): KeyedChanges {
   return changes;
 }
 
-/** Keeps the object's own properties and private fields, but not the content proper of a built-in. */
+/**
+ * Keeps the object's own properties and private fields, but not what a built-in holds internally, such as the entries
+ * of a Map.
+ */
 export function ownBefore(object: object, shape: Shape): OwnBefore {
   // What the program did to a constant instance outside of turns was not noticed.
   const keys =

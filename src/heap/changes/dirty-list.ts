@@ -1,7 +1,7 @@
 /**
  * The write set: the objects that the open turn has touched, in the order of their first touch. Each comes with the
- * record that undoes its changes, and with its old shape. The arrays are emptied and used again for the next turn.
- * barrier.ts decides which objects are dirty. K1.
+ * record that undoes its changes, and with its old shape (objects/shapes.ts). The arrays are emptied and used again for
+ * the next turn. barrier.ts decides which objects are dirty. K1.
  */
 import { knownIdOf, loggedState, setShape, setState, unloggedLengthState, unmark } from "../objects/mark.ts";
 import type { Shape } from "../objects/shapes.ts";
@@ -64,7 +64,10 @@ export class DirtyList {
 
 const nothing = {};
 
-/** If the turn was undone, an array's untracked length is still not in the log. */
+/**
+ * Returns the state for the object's mark (objects/mark.ts). If an array's length was changed without the barrier and
+ * the turn was undone, that length is still not in the log.
+ */
 function stateAfter(object: object, before: object): number {
   if (!Array.isArray(object)) return 0;
   return before instanceof ArrayChanges && before.hasUnloggedLength ? unloggedLengthState : loggedState(object);

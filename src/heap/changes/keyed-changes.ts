@@ -1,9 +1,9 @@
 /**
- * Records the changes of one Map, Set or dictionary in one turn, key by key: the operations in order, for the log, and
- * the old value of each changed key, for undo. One `set` or `delete` costs the same at any size. Only `clear` and an
- * undone delete cost more for larger collections, the latter because the key must return to its old position
- * (key-order.ts). System tables, whose order nobody sees, are marked `unordered`. There is a subclass for each kind of
- * collection. K1.
+ * Records the changes of one Map, Set or dictionary (a plain object with very many keys) in one turn, key by key: the
+ * operations in order, for the log, and the old value of each changed key, for undo. One `set` or `delete` costs the
+ * same at any size. Only `clear` and an undone delete cost more for larger collections, the latter because the key must
+ * return to its old position (key-order.ts). System tables, whose order nobody sees, are marked `unordered`. There is a
+ * subclass for each kind of collection. K1.
  */
 import { appended, none } from "../../base/short-list.ts";
 import type { OwnBefore } from "../objects/own-before.ts";

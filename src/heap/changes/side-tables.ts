@@ -1,9 +1,9 @@
 /**
- * Makes the entries of WeakMaps and WeakSets part of the heap, where a class keeps state of its objects in them
- * (compile/classes/side-tables.ts finds these classes). For the rest of the heap each entry is a private field of the object.
- * Writes are noticed by methods on the table itself, so it does not matter which code writes. Entries of objects whose
- * class does not use the table in this way are a cache: they are neither stored nor undone. Some compilers use hidden
- * properties instead of tables.
+ * Makes the entries of WeakMaps and WeakSets (*side tables*) part of the heap, where a class keeps state of its objects
+ * in them (compile/classes/side-tables.ts finds these classes). For the rest of the heap each entry is a private field
+ * of the object. Writes are noticed by methods on the table itself, so it does not matter which code writes. Entries of
+ * objects whose class does not use the table in this way are a cache: they are neither stored nor undone. Some
+ * compilers use hidden properties instead of tables.
  */
 import type { ClassMembers, ClassRecord, TableEntry } from "../classes/class-record.ts";
 import { shapeIn } from "../objects/mark.ts";

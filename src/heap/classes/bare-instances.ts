@@ -15,13 +15,13 @@ export function makeBare(record: ClassRecord): object {
       for (const name of Object.getOwnPropertyNames(object)) delete (object as Record<string, unknown>)[name];
     return object;
   };
-  const stampers = record.chain.filter(
+  const withPrivateMembers = record.chain.filter(
     ({ info }) => info?.heedsReviving ?? (info?.privates ?? info?.methods) !== undefined,
   );
   let object: object | undefined;
   reviving.on = true;
   try {
-    for (const { type } of stampers) object = installPrivates(type, record.type, object ?? bare);
+    for (const { type } of withPrivateMembers) object = installPrivates(type, record.type, object ?? bare);
   } finally {
     reviving.on = false;
   }

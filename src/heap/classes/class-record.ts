@@ -45,7 +45,10 @@ export interface ClassMembers {
   readonly fields?: readonly string[] | undefined;
   /** Some fields have computed names, which may be symbols. */
   readonly computed?: true;
-  /** For a class that declares no fields: texts that the log keeps with it, for programs that no longer have it. */
+  /**
+   * For a class that declares no fields, such as that of a suspended call's frame: descriptions that the log keeps with
+   * the class, for programs that no longer have it.
+   */
   readonly notes?: () => readonly string[];
   /** Names that a minifier has chosen (lasting-names.ts). */
   readonly minified?: readonly string[];
@@ -74,7 +77,10 @@ export interface ClassMembers {
   readonly revive?: (object: object) => void;
   /** Names of hidden properties that hold private fields. */
   readonly hidden?: readonly string[];
-  /** Whether the constructor heeds `reviving` (bare-instances.ts). Only given if `privates` does not show it. */
+  /**
+   * Whether the constructor returns early while `reviving` is on (bare-instances.ts). Only given if `privates` does not
+   * show it.
+   */
   readonly heedsReviving?: boolean;
 }
 
@@ -156,7 +162,7 @@ export class ClassRecord {
     return (this.#volatiles ??= new Map(this.chain.flatMap(({ info }) => Object.entries(info?.volatiles ?? {}))));
   }
 
-  /** Names of properties that are not part of an object's image: volatile fields, and hidden ones with private fields. */
+  /** Names of properties that are not stored as properties: volatile fields, and hidden ones with private fields. */
   get omitted(): ReadonlySet<string> {
     return (this.#omitted ??= new Set([
       ...this.volatiles.keys(),

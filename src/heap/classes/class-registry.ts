@@ -1,7 +1,8 @@
 /**
  * Finds the record of a class (class-record.ts): by the class, by an instance, or by its name in the log. Compiled code
- * registers each class from a static block; library classes that persist are registered by hand. A name that the program
- * does not have gets a stand-in.
+ * registers each class from a static block; library classes that persist are registered by hand. A name that the
+ * program does not have gets a *stand-in*, a placeholder class. A *module instance* is one load of a module, which a
+ * process may load several times (module-instances.ts).
  */
 import { compileRemedy } from "../../base/compile-remedy.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -124,7 +125,8 @@ function indexed(): typeof index {
       unused.push(record);
       continue;
     }
-    // Skip the content class of another copy of maceken, which the loader has compiled. This copy has its own.
+    // Skip the class for encoded values (encoded-values.ts) of another copy of maceken, which the loader has compiled.
+    // This copy has its own.
     if (record.info?.codec === undefined && isContentName(record.name)) continue;
     const namesakes = index.byName.get(record.name);
     if (namesakes === undefined) index.byName.set(record.name, [record]);

@@ -48,8 +48,8 @@ function findConstructed({ chain }: ClassRecord): ReadonlyMap<string, Constructe
 }
 
 /**
- * Returns the constructed fields that no class of the chain declares. For declared fields, shapes say whether they are
- * new.
+ * Returns the constructed fields that no class of the chain declares. For declared fields, the log's description of the
+ * class says whether they are new.
  */
 function undeclaredBy(type: ClassRecord): string[] {
   const declared = new Set(type.chain.flatMap(({ info }) => info?.fields ?? []));

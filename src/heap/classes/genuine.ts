@@ -49,7 +49,7 @@ export function isPlainPrototype(prototype: object | null): boolean {
     : record.base.kind === "object" && record.withPrivates.length === 0;
 }
 
-/** Whether a new object was something else before it got the prototype that it has. */
+/** Whether a new object was a built-in, or had private fields, before its prototype was changed. */
 export function isDisguised(object: object): boolean {
   const first = firstPrototypeOf(object);
   return first !== undefined && first !== Object.getPrototypeOf(object) && !isPlainPrototype(first);

@@ -33,7 +33,10 @@ export interface ModuleInstance {
   readonly load: ModuleLoad | undefined;
   /** The number of the instance with which the file's text last changed; 0 if it never has. */
   readonly changedAt: number;
-  /** Stands for a set of modules that import only each other. Undefined if the process has only one. */
+  /**
+   * Identifies a set of modules that import only each other, such as the pages or the routes of Next.js. Undefined if
+   * the process has only one.
+   */
   readonly layer: object | undefined;
   readonly variables: ModuleVariables;
   /** Whether the instance was dropped, so that no node can start with it any more. */
@@ -61,7 +64,7 @@ let appsSinceLast = 0;
 let files = new Map<string, ModuleInstance>();
 const latestByFile = new Map<string, ModuleInstance>();
 let hasRepeated = false;
-/** The moments of the running nodes. The last one decides what names mean. */
+/** The `CodeMoment` of each running node's app. The last one decides what names mean. */
 const moments: CodeMoment[] = [];
 let changes = 0;
 

@@ -2,6 +2,9 @@
  * Finds the classes that a name in the log may mean if no class has exactly that name: a class may have moved to another
  * module, its package may have got a name, or another compiler may spell it differently. Rules are tried in order, and the
  * first one that finds anything counts.
+ *
+ * A name has the form `package/module#Class`. The class that holds an encoded value (encoded-values.ts) is called
+ * `persistent(NAME)`.
  */
 import { splitClassName } from "../../base/frame-class.ts";
 import { isContentName, shortTypeName } from "../../codec/value-codec.ts";

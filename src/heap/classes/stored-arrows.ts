@@ -1,7 +1,7 @@
 /**
- * Arrows that do nothing but call one method, such as `(outcome) => this.onReply(outcome, id)`. The compiler says of
- * each which method that is and what it adds, so that it can be stored as a continuation. Otherwise it behaves like any
- * arrow function.
+ * Remembers arrow functions that do nothing but call one method, such as `(outcome) => this.onReply(outcome, id)`. The
+ * compiler passes the method and the extra arguments of each, so that the arrow can be stored as a continuation. In all
+ * other respects it is an ordinary function.
  */
 export interface StoredArrow {
   readonly method: unknown;

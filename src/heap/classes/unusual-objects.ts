@@ -32,8 +32,8 @@ export function notePretender(object: object, what: string): void {
 }
 
 /**
- * Notes that a persistent object may have got a symbol. If anything was noted, a turn checks the objects that it
- * changed more closely.
+ * Notes that a persistent object may have got a symbol as a key. If anything was noted, a turn checks the objects that
+ * it changed more closely.
  */
 export function noteOddKey(): void {
   notes++;

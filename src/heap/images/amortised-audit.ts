@@ -1,6 +1,7 @@
 /**
- * The audit for tests. A small heap is walked after each turn. A large one is walked when enough turns have paid for the
- * walk, so that the cost of a turn does not grow with the heap.
+ * Schedules the audit in tests. The audit (heap-audit.ts) walks the heap and compares checksums, to find *untracked
+ * writes*, which have bypassed the write barrier. A small heap is walked after each turn. A large one is walked when
+ * enough turns have paid for the walk, so that the cost of a turn does not grow with the heap.
  *
  * A turn that touches an object clears its checksum, and a walk does not reach an object that was removed. So that
  * neither hides an untracked write between two walks, each turn renews the checksums of the objects that it has touched

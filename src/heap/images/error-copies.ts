@@ -91,7 +91,10 @@ class TrialWriter extends ImageWriter {
     super(new Writer(256), heap);
   }
 
-  /** Errors inside the value count as storable, because they get copies of their own. So does the value, unless `asItIs`. */
+  /**
+   * Errors inside the value count as storable, because they get copies of their own. The same holds if the value itself
+   * is an error, unless `asItIs` is true.
+   */
   canStore(value: unknown, asItIs: boolean): boolean {
     const shapeCount = this.shapes.size;
     try {

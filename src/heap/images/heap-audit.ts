@@ -1,10 +1,10 @@
 /**
  * The audit is a background scrubber: it checks that the log still has the true content of every object. An object that
- * no turn has touched since the last check must have the same content. Otherwise something changed it without the
- * barrier: code that was not compiled, or the engine itself. K1 depends on the barrier, and the audit watches the
- * barrier. The audit keeps a checksum of up to 31 bits for each object, and no image. Between turns, it walks the graph
- * from the root in slices of any size, again and again. The next commit logs what it finds; the kernel decides when it
- * runs and how findings are reported.
+ * no turn has touched since the last check must have the same content. Otherwise it had an *untracked write*, one
+ * without the barrier, by code that was not compiled, or the engine itself. K1 depends on the barrier, and the audit
+ * watches the barrier. The audit keeps a checksum of up to 31 bits for each object, and no copy of its content. Between
+ * turns, it walks the graph from the root in slices of any size, again and again. The next commit logs what it finds;
+ * the kernel decides when it runs and how findings are reported.
  *
  * Values for which the program called `persistent` should never change. The audit checks this only in tests, because it
  * has to encode them.
@@ -173,15 +173,15 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
       return;
     }
     let checksum = 0;
-    let isForeign = false;
+    let isUnstorable = false;
     try {
       checksum = this.#checksumOf(object, shape);
     } catch (error) {
       if (!(error instanceof Refused)) throw error;
-      isForeign = true;
+      isUnstorable = true;
     }
     if (shape.kind === "typedArray") this.#see((object as ArrayBufferView).buffer);
-    this.#conclude(object, checksum, isForeign);
+    this.#conclude(object, checksum, isUnstorable);
   }
 
   /** Elements that move while turns run may be left out: the next walk sees them. */
@@ -202,12 +202,12 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
     }
   }
 
-  #conclude(object: object, hash: number, isForeign: boolean): void {
+  #conclude(object: object, hash: number, isUnstorable: boolean): void {
     const before = checksumOf(object);
     setChecksum(object, hash);
     const checksum = checksumOf(object);
-    const differs = isForeign || (before !== 0 && before !== checksum);
-    const isRemembered = before === checksum && !isForeign && this.#fields?.has(object);
+    const differs = isUnstorable || (before !== 0 && before !== checksum);
+    const isRemembered = before === checksum && !isUnstorable && this.#fields?.has(object);
     const field =
       this.#fields === undefined || isRemembered ? undefined : this.#compareFields(object, this.#fields, differs);
     const wasUnstorable = this.#unstorable.delete(object);
@@ -218,14 +218,14 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
     if (differs && (canPersist || !wasUnstorable)) this.#found.push({ object, field, canPersist });
   }
 
-  #parts: { readonly shape: Shape; readonly object: object; hash: number; isForeign: boolean } | undefined;
+  #parts: { readonly shape: Shape; readonly object: object; hash: number; isUnstorable: boolean } | undefined;
 
   /**
    * Like `check`, for a large object whose content comes in parts. The caller passes them to the result, then calls
    * `endParts`.
    */
   checkParts(object: object, shape: Shape): ContentWatch {
-    const parts = { shape, object, hash: offsetBasis, isForeign: !isExpected(object, shape) };
+    const parts = { shape, object, hash: offsetBasis, isUnstorable: !isExpected(object, shape) };
     this.#parts = parts;
     const { writer } = this;
     const absorb = (): void => {
@@ -249,7 +249,7 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
           this.writeSlot(value);
         } catch (error) {
           if (!(error instanceof Refused)) throw error;
-          parts.isForeign = true;
+          parts.isUnstorable = true;
         }
         absorb();
       },
@@ -272,10 +272,10 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
         this.writeOwn(object as Record<string, unknown>, shape);
       } catch (error) {
         if (!(error instanceof Refused)) throw error;
-        parts.isForeign = true;
+        parts.isUnstorable = true;
       }
     }
-    this.#conclude(object, finished(hashOn(parts.hash, this.writer.view())), parts.isForeign);
+    this.#conclude(object, finished(hashOn(parts.hash, this.writer.view())), parts.isUnstorable);
   }
 
   #checksumOf(object: object, shape: Shape): number {

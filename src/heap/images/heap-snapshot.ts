@@ -1,11 +1,11 @@
 /**
- * Takes a snapshot of the heap in slices between turns, while the node goes on working (a fuzzy snapshot). Each image
- * carries the number of the last turn it shows; when patches are replayed over the snapshot, those that are not newer
- * than the image are skipped. An object that moves from a container not yet scanned to one already scanned would be
- * missed, so every object that a patch refers to while the snapshot is open is queued too. Objects made since the
- * snapshot began are not queued, because the patches have their content. So a snapshot ends however busy the node is.
- * Large objects come in parts (large-image.ts). Unreachable objects are not written: this is also the garbage
- * collection of the log.
+ * Takes a snapshot of the heap in slices between turns, while the node goes on working (a fuzzy snapshot). Each
+ * *image*, the serialised content of one object, carries the number of the last turn it shows; when patches are
+ * replayed over the snapshot, those that are not newer than the image are skipped. An object that moves from a
+ * container not yet scanned to one already scanned would be missed, so every object that a patch refers to while the
+ * snapshot is open is queued too. Objects made since the snapshot began are not queued, because the patches have their
+ * content. So a snapshot ends however busy the node is. Large objects come in parts (large-image.ts). Unreachable
+ * objects are not written: this is also the garbage collection of the log.
  *
  * An untracked write may have put an object into the state that has no ID yet. The snapshot then has `undefined` in its
  * place, and is only complete when a later patch has logged the whole container. If no patch can, the snapshot fails.
@@ -45,7 +45,10 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
   readonly #queue = new Queue<object>();
   /** Ids of objects that are or were in the queue. */
   readonly #seen = new IdSet();
-  /** Ids announced in the stream so far: the reader has made these. */
+  /**
+   * The IDs that were announced so far. An *announcement* gives the reader the ID and shape of an object, so that it
+   * can create the object before its content arrives.
+   */
   readonly #announced = new IdSet();
   readonly #shapesDefined = new Set<number>();
   /** The number of shapes known when the snapshot began, and how many of them are written. */

@@ -1,7 +1,7 @@
 /**
- * Measures how many bytes an object's image takes in a snapshot, and lists the objects that it refers to, for
- * `inspect`. It writes into a scratch buffer and does not change the heap. For use between turns, on persistent
- * objects.
+ * Measures how many bytes an object's image (its serialised content) takes in a snapshot, and lists the objects that it
+ * refers to, for `inspect`. It writes into a scratch buffer and does not change the heap. For use between turns, on
+ * persistent objects.
  */
 import { refAddress } from "../../codec/ref-value.ts";
 import { Writer } from "../../codec/writer.ts";

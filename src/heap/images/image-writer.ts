@@ -3,6 +3,9 @@
  * Shared by the patch of a turn (patch-writer.ts) and the snapshot (heap-snapshot.ts), which differ in the objects that
  * a reader already knows. The audit (heap-audit.ts) and image-meter.ts use it for checksums and sizes. Throws Refused
  * for a value that cannot persist; the caller finds the path to it.
+ *
+ * An object is *announced* where it first occurs: the reader gets its ID and its *shape* (class and property names,
+ * objects/shapes.ts) and creates it empty. Its content follows later.
  */
 import { errorNumber, typedArrayNumber, viewLength } from "../../codec/built-in.ts";
 import { noteAddress } from "../../codec/long-names.ts";
@@ -223,7 +226,9 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
     else for (const { info } of shape.record!.withPrivates) info!.privates!.get(object).forEach(writeField);
   }
 
-  /** Writes the content proper of a built-in or dictionary, such as the entries of a Map. */
+  /**
+   * Writes what a built-in or dictionary holds apart from the properties in its shape, such as the entries of a Map.
+   */
   #writeProper(object: object, shape: Shape): void {
     const { writer } = this;
     switch (shape.kind) {
@@ -343,7 +348,10 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
   }
 }
 
-/** A stand-in has the private fields of all shapes of its class. An image has only those of its own shape. */
+/**
+ * A stand-in, the placeholder for a class that the program lacks, has the private fields of all shapes of its class. An
+ * image has only those of its own shape.
+ */
 function privatesOfStandIn(object: object, { record, classes }: Shape): unknown[] {
   return classes.flatMap(({ className, privates }) =>
     (record as StandInRecord).privateValues(object, className, privates),

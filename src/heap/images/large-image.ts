@@ -1,7 +1,7 @@
 /**
- * Writes the image of one large object in parts, one or more for each slice of a snapshot, while turns go on. Every
- * part carries the turn at which the first part was written, T. The reader joins the parts and then replays the patches
- * after T. That gives the right content, although later parts show the changes of later turns:
+ * Writes the image (the serialised content) of one large object in parts, one or more for each slice of a snapshot,
+ * while turns go on. Every part carries the turn at which the first part was written, T. The reader joins the parts and
+ * then replays the patches after T. That gives the right content, although later parts show the changes of later turns:
  * - Bytes and values: the last write counts, and writes after T are replayed.
  * - Keys of a Map or Set: the parts hold the keys that existed at T and were not deleted before they were written, in
  *   their order. The engine's iterator misses none of them, and undo, which may insert them again, keeps their order.
@@ -65,7 +65,7 @@ export class LargeImage {
   /** Keys that turns after T have inserted, which come after all others. */
   readonly #inserted = new Set<unknown>();
   /** The changes that turns made since the last part, without those of undone turns. */
-  readonly #untaken = new Set<KeyedChanges>();
+  readonly #pendingChanges = new Set<KeyedChanges>();
 
   constructor(object: object, shape: Shape, turn: number, watch: ContentWatch | undefined) {
     this.object = object;
@@ -79,7 +79,7 @@ export class LargeImage {
   /** Call it while the patch of a turn that changed the object is written. `before` would undo the change. */
   beforeChange(before: object): void {
     this.hasChanged = true;
-    if (before instanceof KeyedChanges) return void this.#untaken.add(before);
+    if (before instanceof KeyedChanges) return void this.#pendingChanges.add(before);
     if (this.#elements !== this.object || !(before instanceof ArrayChanges)) return;
     before.keepAll();
     this.#elements = before.whole!;
@@ -93,7 +93,7 @@ export class LargeImage {
   afterUndo(before: object): void {
     this.hasChanged = true;
     if (!(before instanceof KeyedChanges)) return;
-    this.#untaken.delete(before);
+    this.#pendingChanges.delete(before);
     if (!before.movesOthers) return;
     this.#entries = this.#allEntries();
     if (this.#last === undefined || !before.has(this.#last.key)) return;
@@ -115,10 +115,10 @@ export class LargeImage {
   }
 
   #takeChanges(): void {
-    for (const { operations, keys } of this.#untaken) {
+    for (const { operations, keys } of this.#pendingChanges) {
       for (let i = 0; i < operations.length; i++) if (operations[i] === operation.insert) this.#inserted.add(keys[i]);
     }
-    this.#untaken.clear();
+    this.#pendingChanges.clear();
   }
 
   /** Writes the next part, until the writer holds `maxBytes`; true when it was the last. */

@@ -1,7 +1,8 @@
 /**
  * Which objects of a heap a reader of the log knows, so that a patch can refer to them by their IDs. The log may begin
- * with a snapshot, which omits the objects that were unreachable then. The log also omits the collections that a growth
- * has given to objects (unwritten-collections.ts). Also connects the patches with the snapshot that is being taken.
+ * with a snapshot, which omits the objects that were unreachable then. The log also omits the empty collections that a
+ * bulk migration has put into new fields (unwritten-collections.ts). Also connects the patches with the snapshot that
+ * is being taken.
  */
 import { assert } from "../../base/assert.ts";
 import type { KnownIds, UnwrittenCollections } from "./unwritten-collections.ts";
@@ -26,13 +27,13 @@ export class LoggedObjects {
   sharingCheck: PatchWatcher | undefined;
   /** Objects that the log has only when they are first changed. Undefined if there are none. */
   parts: UnwrittenCollections | undefined;
-  /** Objects that an untracked write has changed: the next patch must have their whole images. */
+  /** Objects that a write has changed without the barrier: the next patch must have their whole content. */
   readonly stale = new Set<object>();
   /** The IDs in the last complete snapshot, and the first ID given out after it began. */
   #idsInSnapshot: KnownIds | undefined;
   #firstIdSince = 0;
 
-  /** Stands for the walks that are under way. */
+  /** Forwards to the snapshot and the sharing check, as far as they are under way. */
   get watcher(): PatchWatcher | undefined {
     const { snapshot, sharingCheck } = this;
     return snapshot === undefined || sharingCheck === undefined ? (snapshot ?? sharingCheck) : this.#both;

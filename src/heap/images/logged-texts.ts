@@ -1,7 +1,7 @@
 /**
  * Remembers which long strings the log has in the fields, keys and elements that turns have changed, so that a patch
  * only needs what was appended to them. This table mirrors what was written, and not what the objects held before a
- * turn: an untracked write would make the two differ.
+ * turn: a write that bypassed the barrier would make the two differ. A *slot* is one such field, key or element.
  */
 import { tag } from "../../codec/tags.ts";
 import type { Writer } from "../../codec/writer.ts";

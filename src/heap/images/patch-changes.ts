@@ -1,5 +1,5 @@
 /**
- * Writes the changes that a turn made in one object, where they are smaller than its whole image: operations on keys,
+ * Writes the changes that a turn made in one object, where they are smaller than its whole content: operations on keys,
  * runs of elements, pieces of bytes. Only for objects that the reader already knows; change-reader.ts reads the
  * changes. Values are those at the end of the turn.
  */

@@ -4,6 +4,10 @@
  * For large objects, patch-changes.ts writes only the changes.
  *
  * Layout: root flag [root slot]; (id, shape, content) for each dirty object; 0; content of each announced object in order.
+ *
+ * An *image* is the serialised content of an object, and its *shape* is its class and property names. A new object is
+ * *announced* where it first occurs, with its ID and shape, so that the reader can create it before its content follows
+ * (image-writer.ts).
  */
 import { refAddress } from "../../codec/ref-value.ts";
 import { CodecFailure, correctCodec } from "../../codec/value-codec.ts";
@@ -161,7 +165,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
 
   #writeWhole(object: object, id: number, before: Shape): void {
     const shape = shapeOf(this.heap, object, false);
-    if (shape.kind !== before.kind) this.#refuseTurned(object, before, shape);
+    if (shape.kind !== before.kind) this.#refuseChangedKind(object, before, shape);
     if (shape !== before || !hasOnlyFields(shape)) {
       this.texts.leave();
       this.texts.forget(object);
@@ -183,7 +187,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
         if (changes.isIncomplete) return false;
         let now = shape;
         if (changes.own !== undefined || !isFixed(shape)) now = shapeOf(this.heap, object, false);
-        if (now.kind !== shape.kind) this.#refuseTurned(object, shape, now);
+        if (now.kind !== shape.kind) this.#refuseChangedKind(object, shape, now);
         this.writer.uint(id);
         this.writeShape(now);
         writeKeyedChanges(this, changes);
@@ -228,7 +232,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
   }
 
   /** An object may get the prototype of another class, but may not become another kind of built-in. */
-  #refuseTurned(object: object, before: Shape, now: Shape): void {
+  #refuseChangedKind(object: object, before: Shape, now: Shape): void {
     const free = (shape: Shape): boolean =>
       shape.kind === "dictionary" ||
       shape.kind === "nullDictionary" ||
@@ -276,7 +280,10 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
     this.writeNew(object);
   }
 
-  /** Whether the object is an unwritten collection (unwritten-collections.ts). If so, its owner is written too. */
+  /**
+   * Whether the object is a collection from a bulk migration that the log does not have yet (unwritten-collections.ts).
+   * If so, its owner is written too.
+   */
   #writesOwner(id: number): boolean {
     const owner = this.heap.logged.parts?.ownerOf(id);
     if (owner !== undefined) touch(owner);

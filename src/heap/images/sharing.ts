@@ -1,7 +1,8 @@
 /**
- * Finds out which groups of objects nothing else refers to, in slices between turns. First each group *claims* the objects that it
- * reaches. Then a walk from the root *keeps* all that it meets, without following the tables' entries for the groups. An object is also
- * kept if two groups claim it, or if a patch changes it or refers to it meanwhile. A group without a kept object can leave the heap.
+ * Finds out which groups of objects nothing else refers to, in slices between turns. A *group* is the objects of one
+ * key that may go to sleep. First each group *claims* the objects that it reaches. Then a walk from the root *keeps*
+ * all that it meets, without following the tables' entries for the groups. An object is also kept if two groups claim
+ * it, or if a patch changes it or refers to it meanwhile. A group without a kept object can leave the heap.
  */
 import { Writer } from "../../codec/writer.ts";
 import type { SnapshottedHeap } from "./heap-snapshot.ts";
@@ -67,7 +68,8 @@ export class SharingCheck extends ImageWriter<SnapshottedHeap> implements PatchW
   }
 
   see(object: object, id: number): void {
-    // A patch has shown all that a newer object refers to.
+    // An object that was made since the check began is not walked: the patch that made it has reported all that it
+    // refers to.
     if (id !== 0 && id < this.#firstNewId && this.#kept.add(id)) this.#pending.push(object);
   }
 
@@ -143,7 +145,10 @@ export class SharingCheck extends ImageWriter<SnapshottedHeap> implements PatchW
   protected override writeShape(): void {}
 }
 
-/** Turns may change the collection meanwhile. What they add, their patches show. An array is copied, because its elements can move. */
+/**
+ * Turns may change the collection meanwhile. Their patches report what they add. An array is copied, because its
+ * elements can move.
+ */
 function elementsOf(collection: object, { kind }: Shape): Iterator<unknown> | undefined {
   if (kind === "denseArray") return Array.prototype.values.call([...Array.prototype.values.call(collection)]);
   if (kind === "set") return Set.prototype.values.call(collection);

@@ -1,5 +1,7 @@
 /**
- * Decides whether an object can be stored, and with which shape. Throws Refused, with the reason, for one that recovery
+ * Decides whether an object can be stored, and with which shape (objects/shapes.ts). An object is *unusual* if it is a
+ * proxy, or may have properties that no assignment makes (classes/unusual-objects.ts). `integrity` is 0 for an
+ * extensible object, 2 for a sealed one and 3 for a frozen one. Throws Refused, with the reason, for one that recovery
  * could not make again as it is, or that undo could not restore.
  */
 import { MaceKenError } from "../../base/error.ts";

@@ -1,8 +1,8 @@
 /**
- * Collections that objects have got from a growth (growth.ts): as long as nobody changes them, the log does not have
- * them, because a reader makes them again, empty, for the same objects. The first patch that changes or refers to one
- * announces it like a new object, and has the image of its owner too, or the owner would get another one after a
- * restart. The collections have IDs from the start, which no other object gets.
+ * Collections that objects have got in new fields from a *growth*, a bulk migration (loading/growth.ts). As long as
+ * nobody changes them, the log does not have them, because a reader makes them again, empty, for the same objects. The
+ * first patch that changes or refers to one announces it like a new object, and has the image of its owner too, or the
+ * owner would get another one after a restart. The collections have IDs from the start, which no other object gets.
  */
 import { LongList } from "../objects/long-list.ts";
 

@@ -1,7 +1,10 @@
 /**
  * Finds the program's classes for the class names in the log, during one recovery. A class that the program does not
- * have gets a stand-in and is remembered. Whether that is an error is decided later, when it is known what still refers
- * to its objects.
+ * have gets a *stand-in*, a placeholder class, and is remembered. Whether that is an error is decided later, when it is
+ * known what still refers to its objects.
+ *
+ * A *shape* describes a class as it was when objects were stored (objects/shapes.ts), and an *image* is the stored
+ * content of one such object.
  */
 import { ClassRecord } from "../classes/class-record.ts";
 import { resolveClass, StandInRecord } from "../classes/class-registry.ts";
@@ -23,7 +26,8 @@ export class StoredClasses {
   /** Errors: MK_CLASS_AMBIGUOUS. */
   readonly resolve: ClassResolver = (name, classes, kind, keys) => {
     const resolved = resolveClass(name);
-    const found = resolved instanceof ClassRecord && isOther(resolved, name, classes, keys) ? none : resolved;
+    const found =
+      resolved instanceof ClassRecord && isUnrelatedNamesake(resolved, name, classes, keys) ? none : resolved;
     if (found instanceof ClassRecord) return found;
     let standIn = this.#standIns.get(name);
     if (standIn === undefined) {
@@ -33,7 +37,7 @@ export class StoredClasses {
     }
     for (const { className, privates, fields } of classes) {
       standIn.addPrivates(className, privates);
-      // Releases may have described the same text in less detail.
+      // Keep the longest notes about the class, because earlier releases may have stored less detail.
       if (className === name && fields.length > standIn.notes.length) standIn.notes = fields;
     }
     return standIn;
@@ -55,7 +59,7 @@ const none = { candidates: [] };
  * Whether the class only has the former name of the stored one. Names that a compiler or minifier had chosen belong to
  * other classes as soon as the program changes. Fields may have come or gone since, but not both.
  */
-function isOther(
+function isUnrelatedNamesake(
   { name: today, info, chain }: ClassRecord,
   name: string,
   classes: readonly StoredClass[],

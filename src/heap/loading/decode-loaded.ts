@@ -1,6 +1,7 @@
 /**
- * Brings back the values of a heap that was loaded, from the contents that the log has in their place
- * (encoded-values.ts). Runs `decode` functions of the program.
+ * Decodes the values for which the program has called `persistent`, in a heap that was loaded. In place of each, the
+ * log has a *content*: an object that holds the result of `encode` (classes/encoded-values.ts). Runs `decode` functions
+ * of the program.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { decodeReachable, type ReplaceIn } from "../../codec/decoded-values.ts";

@@ -1,9 +1,9 @@
 /**
  * Makes the objects whose content is read later. For a constant, the program already has the object. Instances of plain
- * classes get room for the properties and marks that they will have. An object from `Object.create` has room for only
- * four; the others go into separate memory, which is allocated twice before all fit. At 10^6 objects, that is 64 MB
- * used for nothing. Therefore the instances are made by a function: the engine gives them as much room as its first few
- * instances used.
+ * classes get room for their properties and for the heap's hidden fields (objects/mark.ts). An object from
+ * `Object.create` has room for only four; the others go into separate memory, which is allocated twice before all fit.
+ * At 10^6 objects, that is 64 MB used for nothing. Therefore the instances are made by a function: the engine gives
+ * them as much room as its first few instances used.
  */
 import { makeBare } from "../classes/bare-instances.ts";
 import { mark } from "../objects/mark.ts";

@@ -1,6 +1,7 @@
 /**
- * Applies `static renamedFields` to stored objects: works out for a shape which values move to another field and which
- * are deleted. outdated-objects.ts does this in the first turn, so the log has the new names from then on.
+ * Applies `static renamedFields` to stored objects: works out for a *shape*, the class and fields with which objects
+ * were stored, which values move to another field and which are deleted. outdated-objects.ts does this in the first
+ * turn, so the log has the new names from then on.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { type ClassRecord, shortName } from "../classes/class-record.ts";
@@ -98,7 +99,9 @@ function lastName(type: ClassRecord, first: string | null): string | null {
   return name;
 }
 
-/** Builds that keep private fields in variables store their names with marks (private-names.ts). */
+/**
+ * Builds that keep private fields in variables store their names with extra characters such as `~` (private-names.ts).
+ */
 function isSameField(stored: string, written: string): boolean {
   const name = stored.replace(/[?*]+$/, "");
   return name.replace("~", "") === written || name.replace(/~.*/, "") === written;

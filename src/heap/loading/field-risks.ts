@@ -1,7 +1,8 @@
 /**
  * Finds stored fields that new code may misread: one that hides a method or accessor, one that seems to be renamed, and
- * one that holds another kind of collection than its initialiser makes. Shapes say which objects to examine, so objects
- * of unchanged classes cost nothing. The caller asks again at the end of the first turn, which may have repaired them.
+ * one that holds another kind of collection than its initialiser makes. The *shapes*, which describe the classes as
+ * they were stored, say which objects to examine, so objects of unchanged classes cost nothing. The caller asks again
+ * at the end of the first turn, which may have repaired them.
  */
 import type { ClassRecord, ValueKind } from "../classes/class-record.ts";
 import { StandInRecord } from "../classes/class-registry.ts";
@@ -25,7 +26,7 @@ export type FieldRisk = { readonly className: string } & (
   | { readonly kind: "retyped"; readonly field: string; readonly stored: string; readonly declared: ValueKind }
 );
 
-/** A risk, and the objects that have it. The state may have lost some of them. */
+/** A risk, and the objects that have it. Some of them may be unreachable by now. */
 export interface FoundRisk {
   readonly risk: FieldRisk;
   readonly objects: readonly object[];

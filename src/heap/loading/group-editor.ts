@@ -1,6 +1,7 @@
 /**
- * Changes primitive fields in the image of a group (images/group-image.ts), for a tool that has no program. The objects never enter the
- * heap. They keep their shapes, so the new image needs no shape that the log lacks.
+ * Changes primitive fields in the *image of a group*, the serialised objects of a sleeping key (images/group-image.ts),
+ * for a tool that has no program. The objects never enter the heap. They keep their shapes, so the new image needs no
+ * shape that the log lacks.
  */
 import { Reader } from "../../codec/reader.ts";
 import { tag } from "../../codec/tags.ts";

@@ -1,6 +1,6 @@
 /**
- * Makes new objects from the image of a group (images/group-image.ts). They have no marks, so the turn that stores them writes them
- * as new, and a recovery needs no image.
+ * Makes new objects from the *image of a group*, the serialised objects of a sleeping key (images/group-image.ts). They
+ * have no IDs in the heap yet, so the turn that stores them writes them as new, and a recovery needs no image.
  */
 import type { Reader } from "../../codec/reader.ts";
 import { isTracked, track } from "../changes/tracked-collections.ts";
@@ -29,9 +29,14 @@ const maxKeptObjects = 1_000;
 export class GroupReader {
   readonly #heap: ImagedHeap;
   readonly #findShared: ImageReader["findShared"];
-  /** All images give the same IDs, which the reader takes for IDs that are used again. */
+  /**
+   * One reader serves all images. Their IDs all count from 1, so it treats them as reused IDs and makes new objects.
+   */
   #images: ImageReader;
-  /** What is known about the shapes of each past. `current`: those whose objects need no change. */
+  /**
+   * A cache for each earlier version of the code under which keys went to sleep. `model` knows the fields that each
+   * shape misses, and `current` has the shapes whose objects need no change.
+   */
   readonly #pasts = new WeakMap<PastCode, { readonly model: OutdatedObjects; readonly current: Set<Shape> }>();
 
   /** `findShared` returns an object that images refer to by its number. */

@@ -1,9 +1,9 @@
 /**
  * A growth is a bulk migration: it adds new fields to many objects at once. If every stored object of a class gets the
  * same value, or (in a public field) an empty collection of its own, the first turn of the new code does not write
- * these objects. Its patch has one example for each shape, and a reader of the log gives the fields to all objects that
- * had this shape then (K1). So the turn is as short as with unchanged classes. The result is the same as if each object
- * had been written.
+ * these objects. Its patch has one example for each shape (class and field names, objects/shapes.ts), and a reader of
+ * the log gives the fields to all objects that had this shape then (K1). So the turn is as short as with unchanged
+ * classes. The result is the same as if each object had been written.
  *
  * Which objects are meant is decided by loaded-growths.ts; unwritten-collections.ts holds the collections, which the
  * log does not have.

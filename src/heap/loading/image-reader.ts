@@ -2,6 +2,10 @@
  * Reads what images/ writes: the chunks of a snapshot and the patches of later turns. Makes the objects and applies each
  * image in place. If an object's snapshot image is at least as new as the patch, the patch's image is read and dropped
  * (heap-snapshot.ts). No code of the program runs here, and the objects get no marks: heap-loader.ts does both.
+ *
+ * An *image* is the serialised content of an object, and its *shape* is its class and property names. An *announcement*
+ * has an object's ID and shape, and comes before its content. A *mark* is the hidden data that makes an object part of
+ * a heap (objects/mark.ts).
  */
 import { errors, makeView, setSparseLength, typedArrays } from "../../codec/built-in.ts";
 import { notPrimitive, readPrimitive } from "../../codec/primitive.ts";
@@ -45,7 +49,7 @@ export class ImageReader {
   loaded = new LoadedObjects();
   /** The program's classes for the class names in the log. */
   readonly classes = new StoredClasses();
-  /** The values that are in the state already, because it was shown. */
+  /** The values that are decoded already, because a standby has made the state readable (`HeapLoader.show`). */
   shown: DecodedValues | undefined;
   /** For the image of a group: finds an object that has stayed in the heap. */
   findShared: ((number: number) => object | undefined) | undefined;
@@ -143,8 +147,8 @@ export class ImageReader {
   }
 
   /**
-   * Gives an object its class after a growth, if its former class name means another class today. The object keeps its
-   * properties.
+   * Gives an object its class after a bulk migration (growth.ts), if its former class name means another class today.
+   * The object keeps its properties.
    */
   setClass(index: number, { from, to }: Growth): void {
     const { objects, imageTurns } = this.loaded;
@@ -332,7 +336,7 @@ export class ImageReader {
     return () => this.#readSlot(reader);
   }
 
-  /** Reads the content proper of a built-in or dictionary, such as the entries of a Map. */
+  /** Reads what a built-in or dictionary holds apart from the properties in its shape, such as the entries of a Map. */
   #readProper(reader: Reader, object: object, shape: Shape, applies: boolean): void {
     switch (shape.kind) {
       case "denseArray": {

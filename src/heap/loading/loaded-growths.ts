@@ -1,6 +1,8 @@
 /**
- * Applies growths (growth.ts) to the objects of a heap that is being loaded: those that turns of the log have recorded,
- * and those for the first turn of this start. heap-loader.ts says when.
+ * Applies *growths*, bulk migrations that give the same new fields to all objects of a shape (growth.ts), to the
+ * objects of a heap that is being loaded: those that turns of the log have recorded, and those for the first turn of
+ * this start. heap-loader.ts says when. An object is *prepared* if a standby has already made it ready for the heap,
+ * between two patches.
  */
 import { UnwrittenCollections } from "../images/unwritten-collections.ts";
 import { idOf, setId, unnumbered } from "../objects/mark.ts";
@@ -9,7 +11,7 @@ import { Growth, growthOf, type StoredGrowth } from "./growth.ts";
 import { empty, type LoadedObjects } from "./loaded-objects.ts";
 
 /** With fewer objects of a shape, the first turn writes them. */
-const growsFrom = 1_000;
+const minObjectsForGrowth = 1_000;
 
 export class LoadedGrowths {
   readonly #shapes: ShapeTable;
@@ -49,7 +51,7 @@ export class LoadedGrowths {
       growth.objects++;
     });
     for (const [shape, growth] of growths) {
-      if (growth.objects < growsFrom && !this.#planned.has(shape)) growths.delete(shape);
+      if (growth.objects < minObjectsForGrowth && !this.#planned.has(shape)) growths.delete(shape);
       else this.#planned.add(shape);
       growth.objects = 0;
     }

@@ -4,6 +4,8 @@
  * happen once (K1). A new field gets the value of its initialiser, which sees the object as it was stored and runs as
  * part of the turn. No constructor runs. Whether a change was intended is not decided here, but by the app's version
  * and checks.
+ *
+ * A *shape* is the class and the field names with which an object was stored (objects/shapes.ts).
  */
 import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
 import { giveCode, lacksCode, Rejection } from "../../base/rejection.ts";
@@ -53,7 +55,10 @@ interface MissingFields {
 export interface PastCode {
   /** What its constructors made, if the state says it. */
   readonly constructed: ConstructedFields | undefined;
-  /** For objects that have missed starts: how many shapes the log had before the first of these. */
+  /**
+   * For the objects of a sleeping key, which later starts have not updated: how many shapes the log had before the
+   * first of these.
+   */
   readonly shapeCount?: number;
   /** By the number of a shape: the new fields that these starts have given to all other objects of the shape, with their values. */
   readonly missed?: ReadonlyMap<number, { readonly given: GivenFields }>;
@@ -87,7 +92,9 @@ export class OutdatedObjects {
     this.#past = past;
   }
 
-  /** An empty collection for other objects of the same past. It shares what is known about their shapes. */
+  /**
+   * Returns an empty collection for other objects with the same `PastCode`. It shares what is known about their shapes.
+   */
   forOthers(): OutdatedObjects {
     const others = new OutdatedObjects(this.#table, this.#past);
     others.#missing = this.#missing;
@@ -166,7 +173,7 @@ export class OutdatedObjects {
     );
   }
 
-  /** Whether the collected objects only get fields whose values the past says. */
+  /** Whether the collected objects only get fields whose values are in `PastCode.missed`. */
   get areUniform(): boolean {
     return [...new Set(this.#shapes)].every((shape) => this.isUniform(shape, this.#givenTo(shape)));
   }

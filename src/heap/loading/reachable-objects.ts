@@ -19,7 +19,9 @@ export class ReachableObjects {
   readonly #found = new IdSet();
   readonly #stack: object[] = [];
 
-  /** All loaded objects must have their marks. `encoded` is undefined if the log has no encoded values. */
+  /**
+   * All loaded objects must have their IDs (objects/mark.ts). `encoded` is undefined if the log has no encoded values.
+   */
   constructor(heap: ShapeOwner, encoded: EncodedValues | undefined, wanted: Iterable<object>) {
     this.#heap = heap;
     this.#encoded = encoded;
@@ -44,7 +46,8 @@ export class ReachableObjects {
     if (typeof value !== "object" || value === null) return value;
     const content = this.#encoded?.contentOf(value);
     if (content !== undefined) this.#visit(content);
-    // Refs and constants of the program hold no loaded objects, and neither do the empty collections of a growth.
+    // Refs and constants of the program hold no loaded objects, and neither do the empty collections that a bulk
+    // migration has added (growth.ts).
     if (shapeIn(value)?.heap !== this.#heap) return value;
     const id = knownIdOf(value);
     if (id <= 0 || !this.#found.add(id)) return value;

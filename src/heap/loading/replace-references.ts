@@ -1,6 +1,6 @@
 /**
- * Replaces objects by others wherever loaded objects refer to them: contents by the values that were decoded from them
- * (decode-loaded.ts), and a constant of the program by an ordinary object if a turn has changed it.
+ * Replaces objects by others wherever loaded objects refer to them: the stored form of encoded values by the decoded
+ * values (decode-loaded.ts), and a constant of the program by an ordinary object if a turn has changed it.
  */
 import { replaceBy, type ReplacedBy, replaceInside } from "../../codec/decoded-values.ts";
 import { refAddress } from "../../codec/ref-value.ts";

@@ -1,7 +1,8 @@
 /**
- * Replaces the classes of an earlier version of a module. That version is loaded beside the current one because some of
- * its functions are still suspended (compile/classes/retired-module.ts). Each of its classes is replaced by the current class
- * of the same name, and the old functions reach the private members of that class through accessors.
+ * Replaces the classes of a *retired* module, an earlier version of a module. That version is loaded beside the current
+ * one because some of its functions are still suspended (compile/classes/retired-module.ts). Each of its classes is
+ * replaced by the current class of the same name, and the old functions reach the private members of that class through
+ * accessors.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { isFrameClass, splitClassName, retiredKey } from "../../base/frame-class.ts";
@@ -75,6 +76,7 @@ function followTables(old: ClassRecord, current: ClassRecord): void {
         write(object, value);
       },
     });
+    // `how` is 1 if the table holds its values in cells, and a function if that makes an entry which is no state.
     const methods: Record<string, (object: object, value: unknown) => unknown> = {
       has: (object) =>
         classOfInstance(object)?.chain.includes(current) === true &&

@@ -1,7 +1,7 @@
 /**
  * How the log names a constant of the program (constants.ts). The object is stored with its content, like any other,
- * and the definition of its shape has the name in a slot that nothing else reads. So versions of MaceKen that do not
- * know constants load an ordinary object.
+ * and the definition of its shape (shapes.ts) has the name in a slot that nothing else reads. So versions of MaceKen
+ * that do not know constants load an ordinary object.
  * - An instance has an extra entry in the list of its classes.
  * - Frozen data are stored as an array or dictionary, whose keys are part of the content. The keys in the shape have no
  *   effect, and their values are undefined.

@@ -1,6 +1,6 @@
 /**
- * About how many keys the large dictionaries have. The engine can only tell by listing them, which takes a second for a
- * million, so they are counted wherever a dictionary is written or read.
+ * About how many keys the large dictionaries (plain objects with very many keys) have. The engine can only tell by
+ * listing them, which takes a second for a million, so they are counted wherever a dictionary is written or read.
  */
 const counts = new WeakMap<object, number>();
 

@@ -1,11 +1,11 @@
 /**
- * The heap's own data about each persistent object: its ID, its last shape, and its state. If the open turn has touched
- * the object, the state is its index in the turn's list of dirty objects, otherwise a checksum for the audit and, for
- * an array, a digest of the length that the log has. The data is in three private fields, which are installed by
- * returning the object from a base constructor, and which no program can see. The fields take 40 bytes, because the
- * engine makes room for three at once. A WeakMap took 3 to 5 times the memory and time at 10^6 objects, and a separate
- * object in one field took 128 bytes (docs/internals/heap.md). barrier.ts decides when an object is touched;
- * image-writer.ts writes it.
+ * The *mark* is the heap's own data about each persistent object: its ID, the shape with which it was last logged
+ * (shapes.ts), and its state. If the open turn has touched the object, the state is its index in the turn's list of
+ * dirty objects, otherwise a checksum for the audit and, for an array, a digest of the length that the log has. The
+ * data is in three private fields, which are installed by returning the object from a base constructor, and which no
+ * program can see. The fields take 40 bytes, because the engine makes room for three at once. A WeakMap took 3 to 5
+ * times the memory and time at 10^6 objects, and a separate object in one field took 128 bytes
+ * (docs/internals/heap.md). barrier.ts decides when an object is touched; image-writer.ts writes it.
  */
 import type { Shape } from "./shapes.ts";
 

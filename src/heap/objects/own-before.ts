@@ -44,8 +44,8 @@ export class OwnBefore {
 }
 
 /**
- * The values of an object of a usual shape without private fields, for `restoreUsual`; undefined if it does not fit the
- * shape.
+ * The values of an object without private fields whose properties are all as assignments make them (`Shape.isUsual`),
+ * for `restoreUsual`; undefined if it does not fit the shape.
  */
 export function usualBefore(object: object, { keys }: Shape): unknown[] | undefined {
   const values = nativeValues(object);

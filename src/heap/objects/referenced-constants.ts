@@ -32,8 +32,8 @@ interface Reference {
 const maxConstants = 2_000;
 
 /**
- * Marks static and single instances, so that the barrier notices when a turn changes one. This shape belongs to no
- * heap.
+ * Marks the instances that static fields and variables of modules hold, so that the barrier notices when a turn changes
+ * one. This shape belongs to no heap.
  */
 export const constantShape = new Shape(undefined as never, 0, { kind: "object" });
 
@@ -148,7 +148,7 @@ export class ReferencedConstants {
   }
 }
 
-/** Whether the object is a static or single instance that no turn has changed. */
+/** Whether the object is an instance that the program holds as a constant, and that no turn has changed. */
 export function isConstantInstance(object: object): boolean {
   return shapeIn(object) === constantShape;
 }

@@ -1,4 +1,7 @@
-/** The definition of a shape as bytes. The log has it where it first uses the shape (docs/internals/state-format.md). */
+/**
+ * The definition of a shape, the class and property names that stored objects share (shapes.ts), as bytes. The log has
+ * it where it first uses the shape (docs/internals/state-format.md).
+ */
 import type { Reader } from "../../codec/reader.ts";
 import type { Writer } from "../../codec/writer.ts";
 import type { ClassRecord } from "../classes/class-record.ts";

@@ -1,7 +1,12 @@
 /**
- * A shape holds everything that images do not repeat for each object: kind, class, property names in order, private
- * names, and whether it is frozen, sealed or not extensible. Shapes are numbered as they are first written to the log.
- * Numbers below `firstPropertyShape` are fixed kinds that need no definition; they are part of the log's format.
+ * A shape is the log's counterpart of a hidden class. An *image*, the serialised content of an object, has only values,
+ * and its shape holds everything else: kind, class, property names in order, private names, and whether it is frozen,
+ * sealed or not extensible. Shapes are numbered as they are first written to the log. Numbers below
+ * `firstPropertyShape` are fixed kinds that need no definition; they are part of the log's format.
+ *
+ * A *dictionary* is a plain object whose keys are in its image instead of its shape. A *planned* shape is one that
+ * objects already have, but that the log does not define yet. The *notes* of a class are descriptions that the log
+ * keeps in place of its fields (classes/class-record.ts).
  */
 import { assert } from "../../base/assert.ts";
 import { isEncoded } from "../../codec/value-codec.ts";
@@ -82,7 +87,10 @@ export interface ShapeOwner {
 export interface StoredClass {
   readonly className: string;
   readonly privates: readonly string[];
-  /** The public fields it declared; an object may have lost some and have others. For classes that have notes: these. */
+  /**
+   * The public fields it declared; an object may have lost some and have others. For a class that has notes, this list
+   * holds the notes instead.
+   */
   readonly fields: readonly string[];
 }
 
@@ -226,8 +234,8 @@ const maxKeys = 40;
 const maxShapes = 20_000;
 
 /**
- * Whether the shape is one of the fixed kinds, which need no definition: its images hold the content proper and nothing
- * else.
+ * Whether the shape is one of the fixed kinds, which need no definition: its images hold only elements, entries or
+ * bytes, and no named properties of the shape.
  */
 export function isFixed(shape: Shape): boolean {
   return shape.number < firstPropertyShape;
@@ -305,7 +313,7 @@ export class ShapeTable {
       if (record !== undefined && !this.#hasMinifiedNames) requireLastingNames(record);
       const twin = record === undefined || record.isStored ? undefined : noteOfTwin(record);
       if (twin !== undefined) this.#heap.note({ message: twin });
-      const made = this.#next({ kind, keys: keys.slice(), integrity, attributes, ...classSegmentOf(record) });
+      const made = this.#next({ kind, keys: keys.slice(), integrity, attributes, ...classDescriptionOf(record) });
       shape = asPlanned(made, slot.planned?.get(text));
       this.#shapes.push(shape);
       slot.byKeys.set(text, shape);
@@ -324,7 +332,7 @@ export class ShapeTable {
     const text = slotText(kind, keys, 0, "");
     const known = slot.byKeys.get(text) ?? slot.planned?.get(text);
     if (known !== undefined) return known;
-    const shape = new Shape(this.#heap, Infinity, { kind, keys, ...classSegmentOf(record) });
+    const shape = new Shape(this.#heap, Infinity, { kind, keys, ...classDescriptionOf(record) });
     markPlanned(shape);
     slot.planned ??= new Map();
     slot.planned.set(text, shape);
@@ -454,7 +462,7 @@ function asPlanned(made: Shape, planned: Shape | undefined): Shape {
 }
 
 /** What a new shape says about the class of its objects. */
-function classSegmentOf(record: ClassRecord | undefined): Pick<Shape, "record" | "classes" | "storedName"> {
+function classDescriptionOf(record: ClassRecord | undefined): Pick<Shape, "record" | "classes" | "storedName"> {
   return { record, classes: classesOf(record), storedName: record?.name };
 }
 

@@ -1,4 +1,7 @@
-/** The mark of objects that have left the heap with a sleeping key (images/group-image.ts). */
+/**
+ * The shape of objects that have left the heap with a sleeping key (images/group-image.ts). The write barrier
+ * recognises it, and refuses writes to them.
+ */
 import { MaceKenError } from "../../base/error.ts";
 import { Shape } from "./shapes.ts";
 

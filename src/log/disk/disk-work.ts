@@ -68,7 +68,10 @@ export class DiskWork {
     else this.#archive.add({ kind: "file", group: this.#lastGroup(), bytes: this.#sizeOf(path), release });
   }
 
-  /** The same for a sorted file. Its size does not count, because one merge may replace more than is kept for an archive. */
+  /**
+   * The same for a sorted file. Its size does not count towards the limit of kept-for-archive.ts, because one merge may
+   * replace more than that limit.
+   */
   retireSorted(path: string, release = (): void => this.remove(path)): void {
     if (this.#archive === undefined) release();
     else this.#archive.add({ kind: "sorted", group: this.#lastGroup(), bytes: 0, release });

@@ -9,7 +9,7 @@ export interface NumberedFile {
 }
 
 export interface LogFiles {
-  /** log-0000000001 …: by use number, rising. */
+  /** log-0000000001 …: by their sequence number, called `use`, in rising order. */
   readonly segments: NumberedFile[];
   /** free-0000000001 …: segments whose content a durable snapshot has replaced, kept to be used again. */
   readonly free: NumberedFile[];
@@ -54,7 +54,10 @@ function digits(value: number): string {
   return String(value).padStart(10, "0");
 }
 
-/** In a backup, and in a directory restored from one: has the turn for which the sorted files were filtered. */
+/**
+ * In a backup, and in a directory restored from one: has the turn as of which dead entries were left out of the sorted
+ * files (reading/live-entries.ts).
+ */
 export const filteredName = "maceken.filtered";
 
 export function isLogFile(name: string): boolean {

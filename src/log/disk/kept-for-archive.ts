@@ -14,7 +14,10 @@ export interface ArchiveProgress {
   readonly turn: number;
   /** The time since which turns have waited to be archived, in ms since 1970; null if none waits. */
   readonly waitingSinceMs: number | null;
-  /** The size of the sorted files whose upload has made the log fall behind. So much more of the log may wait. */
+  /**
+   * The size of the sorted files whose upload has made the log fall behind. The limit of the retained size is raised by
+   * this amount.
+   */
   readonly backlogBytes?: number;
   /** Why archiving is failing at the moment; null if it works. */
   readonly trouble: string | null;
@@ -66,7 +69,8 @@ export class KeptForArchive {
     const { group, files } = this.progress;
     const kept = this.#kept;
     this.#kept = [];
-    // The archive notices missing segments, but not missing sorted files. So those are only given up with much of the log.
+    // The archive notices missing segments, but not missing sorted files. So sorted files are only released early
+    // together with many segments, which makes the gap visible.
     const losesLog = isOverLimit && segmentBytesOf(kept) > this.#maxBytes / 2;
     const isKept = (each: KeptFile): boolean => {
       if (each.kind === "sorted") return each.group > group && !losesLog;

@@ -13,9 +13,9 @@ export function damaged(file: string, offset: number, what: string): MaceKenErro
 }
 
 /**
- * Throws MK_DIRECTORY_FORMAT if the file begins with our three letters and the digit of another layout version. So a
- * directory of another version is distinguished from a damaged one. `flipped` returns true if the file would be whole
- * with this version's digit: then the digit itself is damaged, and this function throws nothing.
+ * Throws MK_DIRECTORY_FORMAT if the file begins with the three letters of `magic`, followed by the digit of another
+ * layout version. So a directory of another version is distinguished from a damaged one. `flipped` returns true if the
+ * file would be whole with this version's digit: then the digit itself is damaged, and this function throws nothing.
  */
 export function requireKnownLayout(file: string, begins: Uint8Array, magic: number, flipped: () => boolean): void {
   const zero = 0x30;

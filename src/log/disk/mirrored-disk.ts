@@ -56,7 +56,7 @@ export class MirroredDisk implements Disk {
   /** Callbacks that wait until `upTo` changes are durable. */
   readonly #waiting: { readonly upTo: number; readonly callback: () => void }[] = [];
   #isCommitting = false;
-  #isOver = false;
+  #isStopped = false;
 
   /** `sizes`: the files that the store has, with their sizes. They must be on `disk` too. */
   constructor(disk: Disk, store: FileStore, sizes: Iterable<readonly [string, number]> = []) {
@@ -87,7 +87,7 @@ export class MirroredDisk implements Disk {
    * Gives up the changes that are not durable yet. All waiting callbacks get an error, and nothing more is committed.
    */
   abandon(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
     for (const { callback } of this.#waiting.splice(0)) callback();
   }
 
@@ -166,7 +166,7 @@ export class MirroredDisk implements Disk {
   syncDirectoryNow(): void {}
 
   #whenDurable(path: string, operation: "sync" | "sync-directory", callback: DiskCallback): void {
-    const report = (): void => callback(this.#isOver ? new DiskError(notOwned, operation, path) : null);
+    const report = (): void => callback(this.#isStopped ? new DiskError(notOwned, operation, path) : null);
     this.#waiting.push({ upTo: this.#made, callback: report });
     // Commit in a microtask, so that further writes of this tick join the batch.
     if (!this.#isCommitting) void Promise.resolve().then(() => this.#commit());
@@ -174,14 +174,14 @@ export class MirroredDisk implements Disk {
 
   #commit(): void {
     if (this.#isCommitting) return;
-    while (this.#waiting.length > 0 && (this.#isOver || this.#waiting[0]!.upTo <= this.#durable))
+    while (this.#waiting.length > 0 && (this.#isStopped || this.#waiting[0]!.upTo <= this.#durable))
       this.#waiting.shift()!.callback();
     if (this.#waiting.length === 0) return;
     const changes = this.#nextChanges();
     this.#isCommitting = true;
     this.#store.commit(changes, (isTakenOver) => {
       this.#isCommitting = false;
-      this.#isOver ||= isTakenOver;
+      this.#isStopped ||= isTakenOver;
       this.#durable += changes.length;
       this.#commit();
     });

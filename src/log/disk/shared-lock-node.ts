@@ -48,7 +48,7 @@ export async function takeSharedLock(directory: string): Promise<SharedLock | Lo
     for (let attempt = 1; attempt <= attempts; attempt++) {
       const begun = performance.now();
       const own = await publish(short);
-      const living = await answering(short).catch((error: unknown) => {
+      const living = await liveLockFiles(short).catch((error: unknown) => {
         withdraw(own, directory);
         throw error;
       });
@@ -143,7 +143,7 @@ function remove(path: string): void {
  * The lock files of all live processes. Removes those of dead ones, which is safe because their names are never used
  * again.
  */
-async function answering(short: string): Promise<string[]> {
+async function liveLockFiles(short: string): Promise<string[]> {
   const living: string[] = [];
   for (const name of lockFiles(short)) {
     const path = join(short, name);

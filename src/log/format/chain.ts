@@ -2,6 +2,7 @@
  * Puts the groups of all segments into one sequence, and decides whether the sequence ends with a torn write or whether
  * durable turns are damaged. Does no I/O.
  *
+ * A *group* is the records of one group commit. On disk it is a *frame*, and a frame without records is a *mark*.
  * Groups are chained by number, not by position: bytes between two consecutive groups have no effect. Groups are
  * written one at a time, so every frame can name a group up to which everything was durable (`durableGroup`). If the
  * sequence ends before the highest group named in this way, a durable group is missing, and the node must not start
@@ -26,6 +27,7 @@ export class Chain {
   /** The highest recovery epoch seen. */
   epoch = 0;
   readonly #anchorGroup: number;
+  /** Where the highest `durableGroup` was found, for the error message. */
   #claimant = "the snapshot";
   #lastPayloadCrc = 0;
   /**

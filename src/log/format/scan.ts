@@ -97,7 +97,7 @@ function* framesOf(walk: SegmentWalk): Generator<FoundFrame, void> {
 
 /**
  * Reads the file up to its last byte that is not zero, into `buffer` if that is large enough, otherwise into a new one.
- * A segment in reserve is megabytes of zeros, and a start would spend most of its time allocating memory for them.
+ * A preallocated segment is megabytes of zeros, and a start would spend most of its time allocating memory for them.
  */
 export function readSegment(disk: Disk, path: string, buffer: Uint8Array | null): SegmentText {
   return withFile(disk, path, "read", (file) => {

@@ -76,8 +76,8 @@ export class SegmentWalk {
   }
 
   /**
-   * The next offset from `at` on where a frame could begin. Uses the native `indexOf`, because a segment in reserve is
-   * megabytes of zeros.
+   * The next offset from `at` on where a frame could begin. Uses the native `indexOf`, because a preallocated segment
+   * is megabytes of zeros.
    */
   #candidate(at: number): number {
     const { bytes, length } = this;

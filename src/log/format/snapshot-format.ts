@@ -1,8 +1,8 @@
 /**
  * The bytes of a snapshot file: a beginning, chunks, the list of blocks it needs, and an end. Each of these pieces has
- * its own header and checksum. The file of a block is one such piece. The layout is specified in docs/internals/log.md.
- * The checksum covers snapshot number, piece number and kind, so a piece in the wrong position is noticed like a
- * flipped bit.
+ * its own header and checksum. A *block* is a separate file with messages that wait for a peer, and consists of one
+ * such piece. The layout is specified in docs/internals/log.md. The checksum covers snapshot number, piece number and
+ * kind, so a piece in the wrong position is noticed like a flipped bit.
  */
 import type { Disk } from "../disk/disk.ts";
 import { getU32, getU48, putU32, putU48 } from "./group-format.ts";

@@ -130,8 +130,8 @@ export function clearUnfinished(disk: Disk, directory: string, also: readonly st
 
 /**
  * Copies the frames of a segment without the unused space behind them. Includes the header of a torn frame, because it
- * says what was durable before it. One mark takes the place of the groups up to `lastOmitted`, so that the segment keeps
- * its epoch and still begins with a frame.
+ * says what was durable before it. One mark, a frame without records, takes the place of the groups up to
+ * `lastOmitted`, so that the segment keeps its epoch and still begins with a frame.
  */
 function copySegment(
   disk: Disk,
@@ -149,7 +149,7 @@ function copySegment(
   }
   // This is the next segment, which was just created and is still empty.
   if (walk.length === 0) return 0;
-  // No frames: a segment in reserve, with zeros or what was deleted long ago, or an unknown layout. Keep the first
+  // No frames: a preallocated segment, with zeros or what was deleted long ago, or an unknown layout. Keep the first
   // header, so that the check of the copy can name an unknown layout as the reason.
   if (length === 0) length = Math.min(walk.length, frameHeaderBytes);
   const bytes = new Uint8Array(length);

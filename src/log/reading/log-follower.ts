@@ -112,7 +112,8 @@ export class LogFollower {
       for (const [walk, frame] of this.#frames(this.#segment)) {
         wasEmpty = false;
         this.durableGroup = Math.max(this.durableGroup, frame.durableGroup);
-        // Skip marks, copies, and groups that the snapshot has replaced.
+        // Skip marks (frames without records), the copies that a recovery makes, and groups that the snapshot has
+        // replaced.
         if (frame.payloadBytes === 0 || frame.group !== this.#group + 1) continue;
         this.#group++;
         const skip = frame.group === this.#firstGroup ? (this.#snapshot?.position.skip ?? 0) : 0;

@@ -32,7 +32,8 @@ export interface OpenLogOptions extends TurnLogOptions {
    */
   readonly born?: boolean;
   /**
-   * Blocks to keep beside those that the snapshot names: a process that keeps its state in memory still refers to them.
+   * Blocks of outbox messages to keep beside those that the snapshot names: a process that keeps its state in memory
+   * still refers to them.
    */
   readonly blocks?: Iterable<number>;
   /** A cache, for a log that is examined repeatedly. */

@@ -43,7 +43,7 @@ export interface LogReport {
   readonly problem: MaceKenError | null;
 }
 
-/** One group or mark on disk. */
+/** One frame on disk: a group of records, or a *mark*, which has none and only says what was durable. */
 export interface GroupReport extends Frame {
   readonly file: string;
   readonly mark: boolean;

@@ -1,7 +1,7 @@
 /**
  * Collects appends into a group, and writes groups and marks into the current segment: chooses the position, completes
- * the frame's header, and writes the frame with a single write. Syncing and reporting are done in turn-log.ts. Throws
- * the disk's DiskErrors unchanged.
+ * the frame's header, and writes the frame with a single write. A *mark* is a frame without entries. Syncing and
+ * reporting are done in turn-log.ts. Throws the disk's DiskErrors unchanged.
  */
 import { assert } from "../../base/assert.ts";
 import type { Disk, DiskFile } from "../disk/disk.ts";

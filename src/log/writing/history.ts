@@ -105,8 +105,8 @@ export class History {
   }
 
   /**
-   * The quota "unused" is derived from the bound on all files (docs/internals/log.md, "How much space"), less its six
-   * segments.
+   * The quota "unused" is what the files that a recovery needs leave of the bound on all files (docs/internals/log.md,
+   * "How much space"). The six segments in that bound are not counted.
    */
   #roomBytes(): number {
     const { quota, needed } = this.#ports;

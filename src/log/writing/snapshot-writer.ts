@@ -56,7 +56,10 @@ export type SnapshotCallback = (error: MaceKenError | null) => void;
 const syncEveryBytes = 1024 * 1024;
 /** With more than this written and not synced, the log's own syncs would have to wait. */
 const unsyncedMaxBytes = 4 * 1024 * 1024;
-/** The lower limit for a disk with `isInOrder`, where each group has to wait for the snapshot's earlier writes. */
+/**
+ * A smaller limit for a disk that replicates its writes in order (`isInOrder`), where each group has to wait for the
+ * snapshot's earlier writes.
+ */
 const inOrderMaxBytes = 256 * 1024;
 
 export class SnapshotWriter {

@@ -24,7 +24,10 @@ const maxUnsyncedBytes = 8 * mebibyte;
  * slice: a busy process has longer slices, and its requests wait longer in any case.
  */
 const inOrderBytesPerMs = 128 * 1024;
-/** With this many merges, they take turns with new files instead of waiting for them. That slows the source of the backlog. */
+/**
+ * From this many merges on, merges alternate with new files instead of waiting for them. That slows the writing of new
+ * files, which cause the backlog.
+ */
 const backlogMerges = 3;
 /** Each merge has a descriptor and a buffer for each of its sources. Further merges wait. */
 const maxRunningMerges = 4;
@@ -186,7 +189,10 @@ export class SortedJobs {
     raiseFormatForSorted(this.#disk, this.#options.directory);
   }
 
-  /** A merge leaves twice as much, so that new files can be written for longer. */
+  /**
+   * Throws ENOSPC if less than the reserved space is free. A merge must leave twice as much, so that new files can be
+   * written for longer.
+   */
   #requireSpace({ isMerge, path }: Job): void {
     const freeBytes = this.#freeBytes();
     if (freeBytes < (isMerge ? 2 : 1) * this.#options.reservedBytes()) throw new DiskError("ENOSPC", "write", path);

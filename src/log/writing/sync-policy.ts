@@ -49,7 +49,7 @@ export class AdaptiveSyncPolicy implements SyncPolicy {
   readonly #maxBytes: number;
   readonly #maxMs: number;
   estimateMs = Infinity;
-  #wouldWait = false;
+  #wasIdleDuringSync = false;
   #blocked = 0;
 
   constructor(options: AdaptiveSyncOptions = {}) {
@@ -59,7 +59,7 @@ export class AdaptiveSyncPolicy implements SyncPolicy {
 
   chooseBlocking(groupBytes: number): boolean {
     return (
-      this.#wouldWait &&
+      this.#wasIdleDuringSync &&
       this.#blocked < maxBlockingSyncs &&
       groupBytes <= this.#maxBytes &&
       this.estimateMs < this.#maxMs
@@ -70,7 +70,7 @@ export class AdaptiveSyncPolicy implements SyncPolicy {
     if (idleMs === undefined) this.#blocked++;
     else {
       this.#blocked = 0;
-      this.#wouldWait = idleMs > tookMs / 2;
+      this.#wasIdleDuringSync = idleMs > tookMs / 2;
     }
     const took = Math.min(tookMs, estimateCeilingMs);
     if (this.estimateMs === Infinity || tookMs > stallMs) this.estimateMs = took;

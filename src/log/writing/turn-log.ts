@@ -82,9 +82,11 @@ export class TurnLog {
   #durableGroup: number;
   #durableTurn: number;
   #markedGroup = 0;
+  /** The group that is written and is being synced. */
   #flight: Flight | null = null;
   /** True during onDurable: a flush is then only noted, and done afterwards. */
   #reporting = false;
+  /** The flush that was asked for during `onDurable`: with any kind of sync, or only with one in the background. */
   #wanted: "any" | "background" | null = null;
   #failure: MaceKenError | null = null;
   #closed = false;
