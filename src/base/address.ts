@@ -63,8 +63,8 @@ let lastName = ".";
 
 /**
  * Returns `bank.transfer`, as the same string object while the same handler runs, so V8 does not hash it again.
- * Together with the cached label in turn-input.ts, this saves 7 % of a request's instructions and 1.6 % of a hop's
- * (bench/README.md, "Counting instructions").
+ * Together with the cached label in turn-input.ts, this saves 7 % of the instructions of a request from outside, and
+ * 1.6 % of those of a message between nodes (bench/README.md, "Counting instructions").
  */
 export function handlerName(service: string, method: string): string {
   if (service !== lastService || method !== lastMethod) {

@@ -13,8 +13,8 @@ let empty: AsyncContext = { run: (action) => action() };
 let copyPresent = (): AsyncContext | undefined => undefined;
 
 /** Installs the platform's contexts. `copy` captures the present context, and returns undefined if that is empty. */
-export function installContexts(ofNobody: AsyncContext, copy: () => AsyncContext | undefined): void {
-  empty = ofNobody;
+export function installContexts(emptyContext: AsyncContext, copy: () => AsyncContext | undefined): void {
+  empty = emptyContext;
   copyPresent = copy;
 }
 

@@ -84,21 +84,22 @@ const maxJoinedErrors = 5;
 function formatThrown(thrown: unknown, seen: unknown[], said: string[] = []): string {
   if (typeof thrown === "bigint") return bigintText(thrown);
   if ((typeof thrown !== "object" && typeof thrown !== "function") || thrown === null)
-    return news(cut(String(thrown), maxMessageLength), said);
+    return unlessSaid(cut(String(thrown), maxMessageLength), said);
   if (seen.includes(thrown) || seen.length >= maxReasons) return "";
   seen.push(thrown);
   const own = textOf(thrown, "message") ?? "";
-  const pieces = [news(own, said)];
+  const pieces = [unlessSaid(own, said)];
   const joined = joinedBy(thrown).map((each) => formatThrown(each, seen, said));
   pieces.push(joined.filter((each) => each !== "").join("; "));
   const cause = propertyOf(thrown, "cause");
   if (cause !== undefined && cause !== null) pieces.push(formatThrown(cause, seen, said));
   const text = pieces.filter((piece) => piece !== "").join(": ");
   if (text !== "" || own !== "") return text;
-  return news(textOf(thrown, "code") ?? dataOf(thrown) ?? "something that has no words", said);
+  return unlessSaid(textOf(thrown, "code") ?? dataOf(thrown) ?? "something that has no words", said);
 }
 
-function news(text: string, said: string[]): string {
+/** Returns the text and adds it to `said`, or returns "" if an earlier text already contains it. */
+function unlessSaid(text: string, said: string[]): string {
   if (text === "" || said.some((each) => each.includes(text))) return "";
   said.push(text);
   return text;
@@ -145,7 +146,7 @@ export function withoutFalseCalls(message: string): string {
   return message.replace(/\n(?=[^\S\n]*(?:at|caused by) )/g, " ");
 }
 
-/** The error's `stack`, in which only the calls look like calls. */
+/** The error's `stack`. Lines of its message that look like stack frames are joined to the line before. */
 export function ownStackOf(error: object): string | undefined {
   const stack = textOf(error, "stack");
   const message = textOf(error, "message") ?? "";

@@ -1,8 +1,9 @@
 /**
  * How the log names the classes of call frames (async/call-frame.ts), and what it keeps of the awaits of their
- * functions, so that suspended calls can go on in later texts of them. The compiler writes these descriptions
- * (compile/awaits/await-sites.ts), and async/moved-frames.ts reads them. Retired modules, in which such calls may go on,
- * also need a name on which the compiler and the heap agree.
+ * functions, so that suspended calls can continue after the source of these functions has changed. The compiler writes
+ * these descriptions (compile/awaits/await-sites.ts), and async/moved-frames.ts reads them. Retired modules (earlier
+ * versions of a module, which an app keeps so that such calls can finish) also need a name on which the compiler and
+ * the heap agree.
  */
 
 /**
@@ -20,9 +21,9 @@
 export type AwaitSite = readonly [at: number, key: string, text: string, ...fields: string[]];
 
 /**
- * What versions from 0.4.0 on also keep of an await. `number` counts the awaits of its function as a reader does.
- * `call` is a hash of the call without its arguments, and `blocks` one of the loops, functions and `try` blocks around
- * it. The await is the `rank`th of `count` awaits that are equal in both.
+ * What versions from 0.4.0 on also keep of an await. `number` is its position among the awaits of its function, as a
+ * person would count them in the source. `call` is a hash of the call without its arguments, and `blocks` one of the
+ * loops, functions and `try` blocks around it. The await is the `rank`th of `count` awaits that are equal in both.
  */
 export type AwaitCall = readonly [
   at: number,

@@ -9,7 +9,7 @@
 const copies = Symbol.for("maceken.copies");
 type Noted = { [copies]?: string[] };
 
-const checkAt = 100;
+const maxPrototypeDepth = 100;
 
 /** The folder of the copy that a file belongs to, if it is one of maceken's build. */
 function folderOf(file: string): string | undefined {
@@ -30,7 +30,7 @@ function note(folder: string): void {
 /** Whether `object` is an instance of another class with the same name as `ours`. */
 export function isOfAnotherCopy(object: unknown, ours: { readonly name: string }): boolean {
   let at: unknown = object;
-  for (let i = 0; i < checkAt && typeof at === "object" && at !== null; i++) {
+  for (let i = 0; i < maxPrototypeDepth && typeof at === "object" && at !== null; i++) {
     const type = Object.getOwnPropertyDescriptor(at, "constructor")?.value as unknown;
     if (typeof type === "function" && type !== ours && type.name === ours.name) return true;
     at = Object.getPrototypeOf(at);
@@ -80,7 +80,7 @@ export function sharedState<T extends object>(name: string, make: () => T): T {
   return globals[key]!;
 }
 
-const ordinary = Function.prototype[Symbol.hasInstance];
+const ordinaryHasInstance = Function.prototype[Symbol.hasInstance];
 /** A property of errors that names their class. */
 const brand = Symbol.for("maceken.class");
 
@@ -92,7 +92,7 @@ export function recogniseCopies(type: { readonly prototype: object }, name: stri
   Object.defineProperty(type.prototype, brand, { value: name });
   Object.defineProperty(type, Symbol.hasInstance, {
     value(this: unknown, value: unknown): boolean {
-      if (ordinary.call(this as never, value)) return true;
+      if (ordinaryHasInstance.call(this as never, value)) return true;
       if (this !== type || typeof value !== "object" || value === null) return false;
       const branded = (value as { [brand]?: unknown })[brand];
       return branded === undefined ? isUnbranded(value, name, property) : branded === name;
@@ -103,7 +103,7 @@ export function recogniseCopies(type: { readonly prototype: object }, name: stri
 function isUnbranded(value: object, name: string, property: string): boolean {
   if (!(value instanceof Error) || !Object.hasOwn(value, property)) return false;
   let at = Object.getPrototypeOf(value) as object | null;
-  for (let i = 0; i < checkAt && at !== null; i++) {
+  for (let i = 0; i < maxPrototypeDepth && at !== null; i++) {
     const getter = Object.getOwnPropertyDescriptor(at, "name")?.get;
     if (getter !== undefined) return value.name === name;
     at = Object.getPrototypeOf(at) as object | null;

@@ -15,7 +15,7 @@ import { MaceKenError } from "./error.ts";
 export const maxKeyLength = 512;
 
 export const pathSeparator = ".--";
-const front = `0${pathSeparator}`;
+const escapedKeyPrefix = `0${pathSeparator}`;
 /** What a name cannot hold, and what could be taken for an escape. */
 const toEscape = /\.(?=-)|[^A-Za-z0-9._-]/g;
 const escapes = /\.-(?:u([0-9a-f]{4})|([0-9a-f]{2}))/g;
@@ -40,12 +40,12 @@ export function nameOfKey(key: string): string | undefined {
   if (isName(key) && !key.includes(".-")) return key;
   if (key.length > maxKeyLength) return undefined;
   const escaped = escapeText(key);
-  return isName(escaped) ? escaped : front + escaped;
+  return isName(escaped) ? escaped : escapedKeyPrefix + escaped;
 }
 
 /** Undefined for a name that `nameOfKey` would write otherwise: each key has one address. */
 export function keyOfName(name: string): string | undefined {
-  const key = unescapeText(name.startsWith(front) ? name.slice(front.length) : name);
+  const key = unescapeText(name.startsWith(escapedKeyPrefix) ? name.slice(escapedKeyPrefix.length) : name);
   return nameOfKey(key) === name ? key : undefined;
 }
 
@@ -74,7 +74,7 @@ function invalidParameter(kind: unknown, value: unknown): MaceKenError {
 
 /** Whether the name has the form of a path. It may still be invalid. */
 export function isPathName(name: string): boolean {
-  return name.includes(pathSeparator) && !name.startsWith(front);
+  return name.includes(pathSeparator) && !name.startsWith(escapedKeyPrefix);
 }
 
 /** The segments of a path. Undefined for a name that `nameOfPath` would write otherwise. */
@@ -93,7 +93,7 @@ export function pathOfName(name: string): string[] | undefined {
 export function shardName(name: string): string {
   if (!isPathName(name)) return name;
   const escaped = name.split(pathSeparator, 2)[1]!;
-  return isName(escaped) ? escaped : front + escaped;
+  return isName(escaped) ? escaped : escapedKeyPrefix + escaped;
 }
 
 /** A service's name for people: `ann@example.org`, `orgs/acme/tickets/17`. A text that could mislead is quoted. */

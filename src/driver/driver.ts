@@ -32,9 +32,10 @@ import { unreachable } from "../base/assert.ts";
 
 type Answered = (outcome: Outcome<unknown>) => void;
 
+/** When the log has been idle for about this long, a frame is written to it that says which turns are durable. */
 const markAfterIdleMs = 10;
-const usualAlarmMs = 10_000;
-const readAgainMs = 1_000;
+const defaultMaxAlarmMs = 10_000;
+const blockReadRetryMs = 1_000;
 /** A shorter read means that the socket is drained, so do not wait for more before flushing. */
 const shortReadFrames = 32;
 const shortReadBytes = 12 * 1024;
@@ -72,7 +73,7 @@ export class Driver {
   /** Undefined before `begin`, and in a node in one piece. */
   #forwarded: ForwardedRequests | undefined;
   #alarm: Scheduled | undefined;
-  #again = false;
+  #isTickQueued = false;
   #roundQueued = false;
   #markTimer: Scheduled | undefined;
   readonly #snapshots: SnapshotSchedule;
@@ -441,7 +442,7 @@ export class Driver {
       this.step({ kind: "blockRead", block, bytes: blocks.read(block) });
     } catch (error) {
       if (!isExhaustion(error)) throw error;
-      this.#ports.scheduler.after(readAgainMs, () => {
+      this.#ports.scheduler.after(blockReadRetryMs, () => {
         if (blocks.isKept(block)) this.#orFail(() => this.#readBlock(block));
       });
     }
@@ -463,7 +464,7 @@ export class Driver {
   }
 
   #setAlarm(afterMs: number): void {
-    const { scheduler, longestAlarmMs: maxAlarmMs = usualAlarmMs } = this.#ports;
+    const { scheduler, longestAlarmMs: maxAlarmMs = defaultMaxAlarmMs } = this.#ports;
     scheduler.cancel(this.#alarm);
     // An early tick only sets the next alarm. It also notices that the machine was suspended, which Node's timers do
     // not count.
@@ -471,10 +472,10 @@ export class Driver {
   }
 
   #queueTick(): void {
-    if (this.#again) return;
-    this.#again = true;
+    if (this.#isTickQueued) return;
+    this.#isTickQueued = true;
     this.#ports.scheduler.nextRound(() => {
-      this.#again = false;
+      this.#isTickQueued = false;
       this.step({ kind: "tick" });
     });
   }
@@ -607,6 +608,7 @@ export class Driver {
     this.#forwarded?.stay();
   }
 
+  /** Tells the other parts that this process is drained, if all requests have had their turns and these are durable. */
   #left(): void {
     if (this.#forwarded === undefined || this.#failed) return;
     const { durable, executed, waitingRequests } = this.#node.kernel.view;

@@ -1,7 +1,7 @@
 /**
- * Judges the heap of a standby, which holds every object of the log until it sweeps (kernel-follower.ts). The node's
- * owner ensures that the newest snapshot and the log after it fit into memory, but a standby may also hold many older
- * objects.
+ * Judges the heap of a standby, which holds every object of the log until it sweeps, that is, drops the unreachable
+ * ones (kernel-follower.ts). The process that writes the log ensures that the newest snapshot and the log after it fit
+ * into memory, but a standby may also hold many older objects.
  */
 import { criticalShare, distanceShare, type EngineHeap, type HeapLimits, inMargin } from "./heap-pressure.ts";
 
@@ -19,12 +19,12 @@ export class FollowerMemory {
     this.#limits = limits;
   }
 
-  /** Garbage counts too. */
+  /** Whether half of the heap is in use, garbage included. */
   get isHalfFull(): boolean {
     return this.#engine.usedBytes() > this.#limits.heapBytes / 2;
   }
 
-  /** Whether half of the room that the last sweep has left is used again. Garbage counts too. */
+  /** Whether half of the memory that was free after the last sweep is used again, garbage included. */
   get isCrowded(): boolean {
     return 2 * this.#engine.usedBytes() > this.#sweptBytes + inMargin(this.#limits, criticalShare);
   }
@@ -34,7 +34,7 @@ export class FollowerMemory {
     this.#sweptBytes = this.#engine.usedBytes();
   }
 
-  /** Garbage counts too. */
+  /** Whether the heap has reached its critical limit, garbage included. */
   get mayBeFull(): boolean {
     return this.#engine.usedBytes() >= inMargin(this.#limits, criticalShare);
   }

@@ -21,19 +21,25 @@ export type OutsideRequest = Omit<ExternalRequest, "kind" | "request">;
  * The kinds of frames. Each kind is followed by a number, which is that of a request unless its comment says otherwise.
  */
 export const forwardedKinds = {
-  /** The sender takes requests, and its process began after this turn. Its secret for tickets and its process follow. */
+  /**
+   * The sender takes requests, and its process began after this turn. The secret with which it signs the tickets of
+   * live queries follows, and then its `PartProcess`.
+   */
   ready: 1,
   request: 2,
   /** An operator's command, as JSON. */
   command: 3,
   answer: 4,
-  /** The sender has changed since it answered a live query. */
+  /** The sender's state has changed since it answered a live query. */
   changed: 5,
   /** The sender has taken this many requests and commands on this connection, and takes no more. */
   leaving: 6,
   /** Each request that the sender has taken is answered, or waits in its stored state, whose last turn is this. */
   left: 7,
-  /** The sender has heard nothing for this many checks. The parts that it suspects follow. Version 0.3.0 ignores it. */
+  /**
+   * The sender has received nothing from this part for this many checks of its failure detector (part-contact.ts). The
+   * indexes of the parts that it suspects follow. Version 0.3.0 ignores it.
+   */
   heartbeat: 8,
 } as const;
 

@@ -1,8 +1,8 @@
 /**
  * Request forwarding between the parts (shards) of a node. A request from outside may arrive at any part. This file
  * forwards it to the part that has its service, over the connection that the two have anyway, and brings the answer
- * back. Only that part runs a turn and judges the request's key, so K10 holds as in one process, and nothing here is
- * stored.
+ * back. Only that part runs a turn and checks the request's idempotency key, so a request runs at most once (K10) as in
+ * one process, and nothing here is stored.
  *
  * When a connection ends, requests with a key and reads are sent again. Other requests must not run twice: they fail,
  * unless the other part has stopped cleanly and has said which ones it took. For that reason nothing is sent to a part
@@ -83,7 +83,10 @@ interface Link {
   readonly waiting: Map<number, Waiting>;
   /** Answers for which there was no connection. */
   answers: Answer[];
-  /** The last turn of the process that has left, and has stored requests. */
+  /**
+   * The last turn of the other part's process that stopped cleanly. Requests that it had not answered wait in its
+   * stored state.
+   */
   leftAtTurn: number;
   line: Line | undefined;
   awaySinceMs: number;
@@ -93,7 +96,9 @@ interface Link {
    * durable.
    */
   shownTurn: number;
-  /** The other part's secret for tickets. It is empty until the part has connected. */
+  /**
+   * The secret with which the other part signs the tickets of live queries. It is empty until the part has connected.
+   */
   ticketSecret: string;
 }
 
@@ -104,6 +109,7 @@ interface Line {
   readonly output: Writer;
   /** The phase that the other part has announced. */
   phase: "greeting" | "ready" | "leaving" | "left";
+  /** How many requests and commands this part has sent on the connection, and how many it has accepted from it. */
   sent: number;
   taken: number;
   /** The answers of the last write, and all since the other part began to leave: its process may end before it reads them. */
@@ -121,6 +127,7 @@ export class ForwardedRequests {
   readonly #recoveredTurn: number;
   #waiting = 0;
   #isLeaving = false;
+  /** Whether any link has a finite `shownTurn`. */
   #isWatched = false;
 
   constructor(part: NodePart, ports: ForwardingPorts) {
@@ -183,6 +190,7 @@ export class ForwardedRequests {
     return index === this.#part.index ? undefined : index;
   }
 
+  /** Forwards a request or a command to the part `index`, or keeps it until that part is ready. */
   pass(index: number, number: number, asked: Asked): void {
     const link = this.#links[index]!;
     const waiting: Waiting = { asked, sequence: unsent };
@@ -229,6 +237,7 @@ export class ForwardedRequests {
     return `${nameOfPart(this.#part.node, index)} (part ${index} of ${this.#part.node})`;
   }
 
+  /** Fails a request that was sent and may have run, because its answer will not come. */
   #lose(link: Link, number: number): void {
     const cause = this.#ports.causeOfAbsence?.(link.index);
     const what = cause === undefined ? "went away before it answered" : `${cause}, and has not answered`;
@@ -360,6 +369,7 @@ export class ForwardedRequests {
     return frames.filter((frame) => !isForwarded(frame));
   }
 
+  /** Handles one frame that belongs to forwarding. */
   hear(connection: number, frame: Uint8Array): void {
     const line = this.#lines.get(connection);
     if (line === undefined) return;

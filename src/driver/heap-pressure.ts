@@ -36,8 +36,8 @@ export function inMargin({ heapBytes, fullBytes }: HeapLimits, share: number): n
 }
 
 /**
- * These limits are shares of the margin. The memory above the critical limit and its distance is reserved for one turn
- * and for V8.
+ * Shares of the margin: where the critical level begins, and how far garbage may exceed a limit before a collection is
+ * forced. The memory above their sum is reserved for one turn and for V8.
  */
 export const criticalShare = 0.4;
 export const distanceShare = 0.15;

@@ -3,8 +3,9 @@
  * the last turns have to be read. This log tailing serves a handover on the same machine, and the failover to a hot
  * standby on another one.
  *
- * The loader holds every object that it has read until a sweep. Keys that wake and fall asleep leave such objects without end, so in a
- * node with sorted files the follower sweeps whenever its memory asks for that, and not only after a snapshot of the owner.
+ * The loader holds every object that it has read until a *sweep*, which drops the unreachable ones. Keys that move
+ * between the heap and sorted files on disk keep producing such objects, so in a node with sorted files the follower
+ * sweeps whenever its memory asks for that, and not only after a snapshot of the process that owns the log.
  */
 import { assert } from "../base/assert.ts";
 import { MaceKenError } from "../base/error.ts";
@@ -18,7 +19,10 @@ import type { FollowerMemory } from "./follower-memory.ts";
 import type { FoundLog } from "./node-log.ts";
 
 const checkEveryBytes = 64 * 1024;
-/** A sweep for want of memory needs this many times the objects of the last one, because other garbage may have filled the heap. */
+/**
+ * A shortage of memory causes a sweep only if the number of objects has grown by this factor since the last one,
+ * because other garbage may have filled the heap.
+ */
 const minGrowth = 1.1;
 
 export class KernelFollower {

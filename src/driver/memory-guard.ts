@@ -123,7 +123,7 @@ export class MemoryGuard implements MemoryGauge {
     this.#poll = scheduler.after(pollMs, () => this.#pollNow());
     const beganMs = scheduler.nowMs();
     const sleptCount = this.#ports.kernel().sleep?.sweeper.sleptCount ?? 0;
-    // A sweep has made room, which only a collection shows.
+    // Keys have moved from the heap to disk, and only a garbage collection shows how much that has freed.
     if (sleptCount > this.#sleptCount) this.#nextCollectionMs = 0;
     this.#sleptCount = sleptCount;
     if (this.#pressure.level === "none") this.#nextCollectionMs = beganMs + repeatMs;

@@ -23,7 +23,10 @@ export interface FoundLog {
   /** Checks that these sorted files exist. Errors: MK_LOG_DAMAGED when one is missing. */
   requireSorted(files: readonly SortedFileId[] | undefined): void;
   load(loader: KernelLoader): void;
-  /** Checks that the files of answers exist to which the state refers. Errors: MK_LOG_DAMAGED when one is missing. */
+  /**
+   * Checks that the files exist in which the state keeps long answers for idempotency keys. Errors: MK_LOG_DAMAGED when
+   * one is missing.
+   */
   demandAnswers(numbers: Iterable<number>): void;
   /** Runs the half of recovery that writes to the disk. Call it once. */
   readonly begin: ExaminedLog["begin"];

@@ -71,7 +71,10 @@ export interface PartPorts {
   readonly ticketSecret?: (() => string) | undefined;
   /** How this process introduces itself to the other parts. */
   readonly process?: PartProcess | undefined;
-  /** Why a part does not answer, in words that follow its name, such as "hangs". Undefined if that is not known. */
+  /**
+   * Why a part does not answer, as a phrase that follows its name in a message, such as "hangs". Undefined if that is
+   * not known.
+   */
   readonly causeOfAbsence?: ((index: number) => string | undefined) | undefined;
   /** Runs an operator's command. Default: it is refused. */
   readonly command?: ((text: string, answer: (outcome: Outcome<unknown>) => void) => void) | undefined;

@@ -5,16 +5,14 @@
 import type { Kernel } from "../kernel/kernel.ts";
 import type { Scheduled, Scheduler } from "./ports.ts";
 
-/**
- * The length of a slice, the number of objects between two readings of the clock, the shortest pause, and how many
- * times longer than its slice a pause is at least.
- */
+/** The length of a slice, the number of objects between two readings of the clock, and the minimum pause. */
 const sliceMs = 1;
 const sliceObjects = 50;
 const minDelayMs = 100;
 /** The first slice is delayed, so that the clients that have waited for the start are served first. */
 const firstDelayMs = 1_000;
-const share = 50;
+/** A pause is at least this many times as long as the slice before it. */
+const pausePerSlice = 50;
 
 export class RollingAudit {
   readonly #kernel: Kernel;
@@ -32,24 +30,24 @@ export class RollingAudit {
     this.#scheduler = scheduler;
     this.#orFail = orFail;
     this.#found = found;
-    this.#later(firstDelayMs);
+    this.#scheduleSlice(firstDelayMs);
   }
 
   stop(): void {
     this.#scheduler.cancel(this.#next);
   }
 
-  #later(pauseMs: number): void {
-    this.#next = this.#scheduler.after(pauseMs, () => this.#orFail(() => this.#some()));
+  #scheduleSlice(pauseMs: number): void {
+    this.#next = this.#scheduler.after(pauseMs, () => this.#orFail(() => this.#runSlice()));
   }
 
-  #some(): void {
+  #runSlice(): void {
     const {
       executed,
       counters: { untrackedWrites },
     } = this.#kernel.view;
     if (!this.#isWalking) {
-      if (this.#beganAt === executed) return this.#later(minDelayMs);
+      if (this.#beganAt === executed) return this.#scheduleSlice(minDelayMs);
       this.#beganAt = executed;
     }
     const begun = this.#scheduler.nowMs();
@@ -58,6 +56,6 @@ export class RollingAudit {
       this.#isWalking = this.#kernel.audit(sliceObjects);
     const took = this.#scheduler.nowMs() - begun;
     if (this.#kernel.view.counters.untrackedWrites > untrackedWrites) this.#found();
-    this.#later(Math.max(minDelayMs, took * share));
+    this.#scheduleSlice(Math.max(minDelayMs, took * pausePerSlice));
   }
 }

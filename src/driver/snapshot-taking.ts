@@ -1,7 +1,7 @@
 /**
- * Takes one fuzzy snapshot in slices between steps: first, messages that wait for peers move out into blocks; then the
- * kernel's state is written piece by piece while turns run; then the log waits until the turns that it shows are
- * durable (K1). This file decides how fast; snapshot-schedule.ts decides when.
+ * Takes one fuzzy snapshot in slices between steps: first, messages that wait for peers are spilled to blocks on disk;
+ * then the kernel's state is written piece by piece while turns run; then the log waits until the turns that it shows
+ * are durable (K1). This file decides how fast; snapshot-schedule.ts decides when.
  */
 import { MaceKenError } from "../base/error.ts";
 import type { Kernel, KernelSnapshot } from "../kernel/kernel.ts";
@@ -17,7 +17,10 @@ const pauseMs = 1;
  * At most this many blocks are written before the snapshot: an application may send messages as fast as they move out.
  */
 const maxSpilledBlocks = 128;
-/** How long to wait for the turn that logs untracked writes. No turn runs while the disk is full, for example. */
+/**
+ * How long to wait for the turn that logs untracked writes, which are changes that the write barrier has missed. No
+ * turn runs while the disk is full, for example.
+ */
 const patchTimeoutMs = 10_000;
 
 export interface SnapshotTakingPorts {

@@ -1,7 +1,8 @@
 /**
- * Performs the kernel's effects on sorted files. It gives the log's writes and merges their slices of time, passes prefetches
- * to the reader, and removes files once nothing reads them. Every answer reaches the kernel in a later round of the event loop,
- * never from within an effect or a call into the log.
+ * Performs the kernel's effects on sorted files, the runs of its LSM tree (base/sorted-files.ts). It gives the log's
+ * writes and merges their slices of time, passes prefetches to the reader, and removes files once nothing reads them.
+ * Every answer reaches the kernel in a later round of the event loop, never from within an effect or a call into the
+ * log.
  */
 import type { SortedEntry, SortedFileId, SortedMerge, SortedRead } from "../base/sorted-files.ts";
 import type { KernelInput } from "../kernel/contract/kernel-input.ts";
@@ -21,7 +22,7 @@ const pauseMs = 1;
 export interface SortedEffectsPorts {
   readonly scheduler: Scheduler;
   readonly reader: SortedFiles;
-  /** Those of the present log, which is opened again after a hand-over that has failed. */
+  /** The writes and merges of the present log, which is opened again after a hand-over that has failed. */
   jobs(): SortedJobs;
   /** Whether another process is reading the directory. */
   keepsFiles(): boolean;

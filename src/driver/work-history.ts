@@ -1,4 +1,7 @@
-/** Tracks how much memory a kernel's turns add, so that the memory guard can leave room for more of the same. */
+/**
+ * Tracks how much memory a kernel's turns add, so that the memory guard can leave room for more of the same. *Gaps* are
+ * the bytes that new objects leave unused in V8's pages (fragmentation).
+ */
 import type { KernelView } from "../kernel/kernel-view.ts";
 import type { RecentWork } from "./heap-pressure.ts";
 

@@ -20,7 +20,10 @@ export function auditSlice(heap: Heap, maxObjects: number, report: (note: Note) 
   return !audit.isDone;
 }
 
-/** The audits "full" and "amortised", which end the node if they find a missed write. */
+/**
+ * The audits that end the node if they find a missed write. "full" checks the whole heap after each turn, and
+ * "amortised" checks a large heap only after every few turns.
+ */
 export class StrictAudit {
   readonly #heap: Heap;
   readonly #report: (note: Note) => void;

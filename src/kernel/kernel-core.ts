@@ -460,11 +460,11 @@ export class KernelCore implements KernelView {
 
   #runTurns(): void {
     if (this.#unsynced.isFull) return;
-    this.#runSome();
+    this.#runReadyTurns();
     this.filter?.pauses();
   }
 
-  #runSome(): void {
+  #runReadyTurns(): void {
     for (let count = 0; count < this.limits.turnsPerStep; count++) {
       const next = this.filter === undefined ? this.queue.next() : this.filter.next();
       if (next === undefined) return;
@@ -488,7 +488,7 @@ export class KernelCore implements KernelView {
       input.kind !== "request" ||
       channel !== undefined ||
       (input.request.origin.kind === "external" && input.request.origin.key !== null);
-    const parked = input.kind === "effect" && input.isDeadly === true ? this.#givesUp(input.key) : undefined;
+    const parked = input.kind === "effect" && input.isDeadly === true ? this.#parkedEventOf(input.key) : undefined;
     let tried: TurnResult | undefined = this.#try(input, mustRecord);
     if (tried.kind === "failed" && tried.error instanceof Unready) tried = this.#makeReady(next, tried.error.need);
     if (tried === undefined) return;
@@ -510,7 +510,7 @@ export class KernelCore implements KernelView {
     return this.executor.run(input, this.recorder.writer, this.#turnClock(), { mustRecord });
   }
 
-  /** Gives the number of a turn back that has left no record. */
+  /** Discards the record of the current turn, so that the next turn gets its number. */
   #abandonTurn(): void {
     this.recorder.abandon();
     this.executed--;
@@ -573,7 +573,7 @@ export class KernelCore implements KernelView {
     return result;
   }
 
-  #givesUp(effectKey: string): RunEvent {
+  #parkedEventOf(effectKey: string): RunEvent {
     return { kind: "parked", attempt: runOf(this.state.effects.get(effectKey)!) };
   }
 
@@ -607,7 +607,7 @@ export class KernelCore implements KernelView {
     if (event !== undefined) this.ledger.note(event, this.clock.now, before);
   }
 
-  /** Completes the turn. A committed turn gets its record; one that only read gives its number back. */
+  /** Completes the turn. A committed turn gets its record; after one that only read, its number is used again. */
   #record(result: TurnResult, consumed: Channel | undefined, event?: RunEvent): void {
     assert(result.kind !== "failed", "a failed turn was undone");
     const { outputs } = result;
@@ -619,10 +619,10 @@ export class KernelCore implements KernelView {
       for (const { node } of outputs.messages) this.peers.warnUnknown(node);
       if (outputs.hasOthers) this.queue.addOutputs(outputs);
     } else this.#abandonTurn();
-    if (outputs.answers.length > 0 || outputs.hasOthers) this.#giveOut(outputs);
+    if (outputs.answers.length > 0 || outputs.hasOthers) this.#emitOutputs(outputs);
   }
 
-  #giveOut(outputs: TurnOutputs): void {
+  #emitOutputs(outputs: TurnOutputs): void {
     for (const answer of outputs.answers) {
       if (answer.isLong) this.#answers.kept(answer.key!);
       for (const request of this.#requests.recipients(answer))

@@ -164,7 +164,7 @@ export class KernelLoader {
 
   /** Loads the next chunk of a snapshot. Chunks must come in order. */
   snapshotChunk(bytes: Uint8Array): void {
-    this.#reads(bytes);
+    this.#countRead(bytes);
     const reader = new Reader(bytes);
     if (this.#next === "beginning") this.#readBeginning(reader);
     else if (this.#next === "channels") this.#readChannels(reader);
@@ -173,7 +173,7 @@ export class KernelLoader {
     reader.expectEnd();
   }
 
-  #reads({ length }: Uint8Array): void {
+  #countRead({ length }: Uint8Array): void {
     this.#unreportedBytes += length;
     if (this.#unreportedBytes < reportEveryBytes) return;
     this.#unreportedBytes = 0;
@@ -226,7 +226,7 @@ export class KernelLoader {
   records(bytes: Uint8Array, upTo = Infinity): void {
     const kernel = this.#kernel;
     this.#grown = (this.#heap.root as NodeState | undefined)?.grown;
-    this.#reads(bytes);
+    this.#countRead(bytes);
     const reader = new Reader(bytes);
     while (!reader.done) {
       const { head, patch } = readRecord(reader, this.#names);
@@ -291,7 +291,7 @@ export class KernelLoader {
     const { app } = kernel.options;
     const outline = new LastOutline(this.state);
     const last: LastCode = {
-      // On the way back, the older program's constructors say nothing about what the newer one has stored.
+      // In a rollback, the older program's constructors say nothing about what the newer one has stored.
       constructed: this.state.version > app.version ? undefined : this.state.constructed,
       kindOf: (className, field) => outline.kind(className, field),
     };
@@ -413,8 +413,9 @@ export class KernelLoader {
   }
 
   /**
-   * The log also has the replies that a key had before it fell asleep. Such a copy must not get the outcome. The table of calls says
-   * which of the claimed replies count, and the others count if the state reaches them.
+   * The log also has the replies that a key had before it fell asleep. Such a copy must not get the outcome. A
+   * *claimed* reply, for which a callback or an `await` waits, counts if it is in the table of calls. Any other counts
+   * if it is reachable from the state.
    */
   #noteReplies(loaded: readonly ReplyState[]): void {
     const isInDoubt = (reply: ReplyState): boolean => this.state.sleep !== undefined && reply.isOpen && !reply.claimed;

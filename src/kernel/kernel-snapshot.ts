@@ -28,9 +28,12 @@ export class KernelSnapshot {
   readonly #heap: HeapSnapshot;
   readonly atTurn: number;
   readonly #addedBytes: number;
-  /** The blocks of messages to which the snapshot refers. They are part of the snapshot. */
+  /** The blocks of spilled outbox messages to which the snapshot refers. They are part of the snapshot. */
   readonly blocks = new Set<number>();
-  /** The files of answers that were needed at the snapshot's last turn, out of all files up to number `last`. */
+  /**
+   * The files of long answers (requests/answer-storage.ts) that were needed at the snapshot's last turn, out of all
+   * files up to number `last`.
+   */
   answers: { readonly last: number; readonly needed: ReadonlySet<number> } = { last: 0, needed: new Set() };
   #next: "beginning" | "channels" | "heap" = "beginning";
   readonly #channels: Iterator<Channel>;
@@ -51,7 +54,10 @@ export class KernelSnapshot {
     return this.#next === "heap" && this.#heap.done;
   }
 
-  /** Whether a turn must log untracked writes before the snapshot may be installed. The input "tick" queues one. */
+  /**
+   * Whether a turn must log writes that the barrier has missed before the snapshot may be installed. The input "tick"
+   * queues one.
+   */
   get needsPatch(): boolean {
     return this.#heap.needsPatch;
   }

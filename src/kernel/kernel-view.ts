@@ -41,7 +41,10 @@ export interface KernelView {
   readonly waitingRequests: number;
   /** Why requests from outside are refused at the moment; undefined when they are accepted. */
   readonly heldBack: string | undefined;
-  /** The node is writing answers to files that an earlier version has kept in memory, and is not ready until it has finished. */
+  /**
+   * The node is moving long answers for idempotency keys, which an earlier version has kept in memory, into files. It
+   * is not ready until it has finished.
+   */
   readonly isMakingRoom: boolean;
   readonly queue: { readonly timerCount: number };
 

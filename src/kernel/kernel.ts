@@ -39,7 +39,10 @@ export interface Kernel {
   catchUpAudit(report: (note: Note) => void): void;
   /** Begins a snapshot, which the caller takes in slices between steps. */
   beginSnapshot(options?: SnapshotOptions): KernelSnapshot;
-  /** Called when a snapshot has replaced the log's older files, and with them the former names of classes. */
+  /**
+   * Called when a snapshot has replaced the log's older files, and with them the minified names under which they had
+   * stored classes.
+   */
   forgetFormerNames(): void;
 
   /** Refuses new requests from outside from now on. Turns that are under way finish. */
@@ -49,7 +52,7 @@ export interface Kernel {
    * suspect any input. No turn runs any more.
    */
   end(time: TimeOfStep): KernelEffect[];
-  /** Continues after `end`, because no other process has begun. */
+  /** Continues after `end`, when a hand-over has failed and no other process has taken the node. */
   continueAfterEnd(time: TimeOfStep): KernelEffect[];
 
   /** Hands the state over to a tool that runs turns itself. The kernel must take no step afterwards. */

@@ -85,6 +85,7 @@ function rebuildList(turn: ActiveTurn, indexes: KeyIndexes | undefined, id: stri
   else if (list !== undefined) touch(list).rebuild = { reason, after: "", ahead: new Map() };
 }
 
+/** Retries a dead letter. If its key may be asleep on disk, a later turn wakes the key and does the retry. */
 function retry(turn: ActiveTurn, { executor }: OperationPorts, id: number): void {
   const letter = turn.state.dead.get(id);
   const name = letter && absentServiceOf(turn.state, letter);

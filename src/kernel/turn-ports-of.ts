@@ -25,7 +25,9 @@ export function turnPortsOf(kernel: KernelCore): TurnPorts {
       return isFromOutside && outboxes.crowded.has(outbox) ? 0 : outboxQuotaBytes - outbox.weightBytes;
     },
     sorted: options.sorted,
-    // While inputs are watched after a crash, a try that is undone would clear the count of a poison message. A standby has no lanes.
+    // A turn may be undone to wait for the disk, with two exceptions. After a crash, while `filter` looks for a poison
+    // message, an undone try would clear that message's count of crashes. A standby has no queue in which an input
+    // could wait.
     mayDeferReads: () => kernel.sleep !== undefined && kernel.filter === undefined && kernel.queue.mayDeferReads,
     isCrowded: () => kernel.sleep?.sweeper.isBehind === true && kernel.queue.mayWaitForRoom,
   };

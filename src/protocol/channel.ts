@@ -3,7 +3,8 @@
  * Outgoing: numbered messages kept until the peer's acknowledgement (K6), released only when the turn that sent them is
  * durable (K2). Incoming: exactly the next number is accepted (K3, K4), and acknowledged only when the turn that
  * consumed it is durable (K5). The watermarks only rise (K7), until `reset` begins the channel again at 1. Payloads are
- * opaque. Sessions come and go (session.ts); a channel lasts as long as the incarnations at both ends.
+ * opaque. Sessions come and go (session.ts); a channel lasts as long as the incarnations at both ends, that is, until
+ * either node starts with new or restored data.
  */
 import { assert } from "../base/assert.ts";
 import { Queue } from "../base/queue.ts";

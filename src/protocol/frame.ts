@@ -15,7 +15,7 @@ export const minMessageLimitBytes = 300;
 export const frameType = { hello: 1, message: 2, acknowledgement: 3, ping: 4, pong: 5, goodbye: 6, rest: 7 } as const;
 
 /**
- * Frames of this type and above are additions: a node skips those that it does not know. Nodes of commit 1d47747 close
+ * Frames of this type and above are additions: a node skips those that it does not know. Nodes of version 0.1.0 close
  * the connection instead, so additions are sent only to a peer that has said that it skips them (`Session.peerSkips`).
  */
 export const firstOptionalFrame = 64;
@@ -55,8 +55,8 @@ export const fullPayloadFrame = 69;
 
 /**
  * Whether this frame says that the peer skips unknown frames. The signal is an acknowledgement of message 0, before
- * everything else on an open connection. Nodes of commit 1d47747 never send one, and ignore it. The greeting has no
- * room for this: they refuse a greeting that is longer or of another version.
+ * everything else on an open connection. Nodes of version 0.1.0 never send one, and ignore it. The greeting has no room
+ * for this: they refuse a greeting that is longer or of another version.
  */
 export function announcesSkip(type: number, reader: Reader): boolean {
   return type === frameType.acknowledgement && reader.remaining === 1 && reader.bytes[reader.at] === 0;

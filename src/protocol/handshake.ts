@@ -2,6 +2,9 @@
  * The rules of the handshake. Judges a greeting: whether the two nodes may talk, whether one of them runs on older
  * data, and which of two connections between the same nodes stays. This file only decides; the kernel acts. The table
  * of all cases is in docs/internals/protocol.md, "Who knows whom".
+ *
+ * A *greeting* is the first frame on a connection. An *incarnation* identifies a node's data since its birth or last
+ * restore.
  */
 import { isName } from "../base/address.ts";
 import { MaceKenError } from "../base/error.ts";
@@ -46,7 +49,7 @@ export function checkGreeting(
   }
 }
 
-/** What this node knows of the peer, beside the channel's marks. */
+/** What this node knows of the peer, beside the channel's sequence numbers. */
 export interface Acquaintance {
   /** This node's own incarnation towards the peer. */
   readonly self: string;
@@ -65,7 +68,7 @@ export interface Acquaintance {
  *
  * This relies on one rule: a node opens a session only when the other's incarnation is durable in its own log. So a
  * node that has ever sent or received a message in an incarnation knows the other for as long as that incarnation
- * lasts. If it no longer does, it runs on older data (F12).
+ * lasts. If it no longer does, it runs on older data, such as a backup that was copied back by hand.
  */
 export type Judgement = "open" | "meet" | "begin anew" | "tell";
 

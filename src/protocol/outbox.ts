@@ -98,7 +98,7 @@ export class Outbox {
     const reading = this.#reading;
     if (reading !== undefined && number >= reading.stored.first && number <= reading.stored.last)
       return reading.payloadOf(number);
-    return this.#turnTo(number)?.payloadOf(number);
+    return this.#seekBlockOf(number)?.payloadOf(number);
   }
 
   /** Like `payloadOf`, but never requests a block from disk, so that observers cause no I/O. */
@@ -109,7 +109,7 @@ export class Outbox {
   }
 
   /** Moves on to the block of a message. Also asks for the next block, and frees all others. */
-  #turnTo(number: number): LoadedBlock | undefined {
+  #seekBlockOf(number: number): LoadedBlock | undefined {
     const at = this.#blocks.findIndex(({ last }) => number <= last);
     const stored = this.#blocks[at];
     assert(stored !== undefined && number >= stored.first, "an unacknowledged message is kept (K6)");

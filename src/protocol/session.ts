@@ -26,15 +26,18 @@ export const frameOverheadBytes = 4096;
  * Acknowledgements are delayed and piggybacked: one waits until there is something else to send, or for the next tick.
  * It is sent at once if it is due for this many messages or bytes, because the other side has to keep them until then.
  */
-const unsaidMessages = 32;
-const unsaidBytes = 16 * 1024;
+const maxUnacknowledgedMessages = 32;
+const maxUnacknowledgedBytes = 16 * 1024;
 
 /** The limit for the frames of one write, so that the backlog of one peer does not take the memory of all. */
 const batchBytes = 256 * 1024;
 
 /** What a session must know about payloads to send them to older peers (turn/state/payload.ts). */
 export interface OlderForms {
-  /** Returns the offset of a byte that older peers must not see, or 0 if there is none. */
+  /**
+   * Returns the offset of the *fate*, a byte that says whether a failed call has run, or 0 if there is none. Older
+   * peers must not see it, so it travels in a frame of its own.
+   */
   fateAt(payload: Uint8Array): number;
   /** Returns the payload that older peers get instead, or undefined if they can read this one. */
   fallbackFor(payload: Uint8Array): Uint8Array | undefined;
@@ -57,7 +60,7 @@ export class Session {
   #acknowledgementSent = 0;
   #isAcknowledgementDue = false;
   /** Bytes received since the last acknowledgement. */
-  #unsaidBytes = 0;
+  #unacknowledgedBytes = 0;
   /** The time of the last frame received, and the deadline for the next one after a ping, in monotonic ms. */
   lastReceivedAt: number;
   answerDueAt = Infinity;
@@ -71,7 +74,7 @@ export class Session {
    * that.
    */
   peerSkips: "unknown" | "yes" | "no" = "unknown";
-  #isAsked = false;
+  #hasProbedPeer = false;
   /** The peer is a part of the same node, and is not known to run this version of the app yet: messages wait. */
   isBlockedByVersion = false;
   /** The contents of the last `fateFrame`, which apply to a message that is still to come. */
@@ -134,7 +137,7 @@ export class Session {
     if (this.#mustAcknowledge(channel)) {
       this.#acknowledgementSent = channel.consumed;
       this.#isAcknowledgementDue = false;
-      this.#unsaidBytes = 0;
+      this.#unacknowledgedBytes = 0;
       this.#acknowledge(channel.consumed);
     }
     if (this.isBlockedByVersion) return false;
@@ -168,18 +171,19 @@ export class Session {
     const { output, peerSkips } = this;
     if (peerSkips === "yes" && trace !== undefined) {
       const [parent, state] = splitTrace(trace);
-      this.#about(traceFrame, () => output.string(parent));
-      if (state !== "") this.#about(traceStateFrame, () => output.string(state));
+      this.#frameAboutNextMessage(traceFrame, () => output.string(parent));
+      if (state !== "") this.#frameAboutNextMessage(traceStateFrame, () => output.string(state));
     }
-    if (peerSkips === "yes" && fate !== undefined) this.#about(fateFrame, () => output.u8(fate));
-    if (peerSkips === "yes" && fullPayload !== undefined) this.#about(fullPayloadFrame, () => output.raw(fullPayload));
+    if (peerSkips === "yes" && fate !== undefined) this.#frameAboutNextMessage(fateFrame, () => output.u8(fate));
+    if (peerSkips === "yes" && fullPayload !== undefined)
+      this.#frameAboutNextMessage(fullPayloadFrame, () => output.raw(fullPayload));
     // A peer of the first release sends no frame unasked, so ping it to learn which kind it is.
-    if (peerSkips === "unknown" && !this.#isAsked) this.#frame(() => output.u8(frameType.ping));
-    this.#isAsked = true;
+    if (peerSkips === "unknown" && !this.#hasProbedPeer) this.#frame(() => output.u8(frameType.ping));
+    this.#hasProbedPeer = true;
     return peerSkips !== "unknown";
   }
 
-  #about(type: number, write: () => void): void {
+  #frameAboutNextMessage(type: number, write: () => void): void {
     const at = this.#beginFrame(type);
     this.output.uint(this.#cursor);
     write();
@@ -190,19 +194,19 @@ export class Session {
    * Whether the acknowledgement is sent now. In a write of its own, it would cost both sides as much as a message does.
    */
   #mustAcknowledge({ consumed, released }: Channel): boolean {
-    const unsaid = consumed - this.#acknowledgementSent;
+    const unacknowledged = consumed - this.#acknowledgementSent;
     return (
-      unsaid > 0 &&
+      unacknowledged > 0 &&
       (this.#isAcknowledgementDue ||
         this.output.length > 0 ||
         this.#cursor <= released ||
-        unsaid >= unsaidMessages ||
-        this.#unsaidBytes >= unsaidBytes)
+        unacknowledged >= maxUnacknowledgedMessages ||
+        this.#unacknowledgedBytes >= maxUnacknowledgedBytes)
     );
   }
 
   received(bytes: number): void {
-    this.#unsaidBytes += bytes;
+    this.#unacknowledgedBytes += bytes;
   }
 
   /** Whether messages were consumed that the peer has no acknowledgement for. */

@@ -172,7 +172,10 @@ export class AppDefinition {
   readonly failure: FailureRule;
   /** The file in which `app` was called; empty when no module is retired. */
   readonly file: string;
-  /** Which instances of the program's modules there were when the app was made, and when it got its last service. */
+  /**
+   * Which instances of the program's modules were loaded when the app was made, and when it got its last service. A
+   * module may be loaded more than once.
+   */
   readonly madeAt: CodeMoment;
   readonly servicesAt: CodeMoment;
   readonly factories: ReadonlyMap<string, (made: object) => unknown>;

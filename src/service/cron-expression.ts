@@ -87,7 +87,10 @@ function fieldsIn(text: string): string[] {
   return text.trim().split(/\s+/);
 }
 
-/** `?` stands for one of the two days, which AWS has one place further to the left. */
+/**
+ * `?` may only stand for the day of the month or of the week. AWS has no field for seconds, so it has both one place
+ * further to the left.
+ */
 function isForAws(fields: readonly string[]): boolean {
   return fields.length === 6 && (fields[2] === "?" || fields[4] === "?");
 }

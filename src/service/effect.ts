@@ -70,7 +70,7 @@ export interface EffectHooks {
 
 const defaultBackoffMs = [100, 500, 2_000];
 
-const usual: EffectPolicy = {
+const defaultPolicy: EffectPolicy = {
   tries: 5,
   concurrency: 16,
   isLimited: false,
@@ -88,12 +88,15 @@ const policies = sharedState("effects", () => new WeakMap<object, EffectPolicy>(
 /** The program's own functions, by the effects that call them. */
 const functions = sharedState("effect functions", () => new WeakMap<object, object>());
 
-/** The function that gets the arguments of an effect, behind one other parameter. Undefined for a plain effect. */
+/**
+ * The program's function that the effect wraps. It takes one other parameter first, such as the context, and then the
+ * effect's arguments. Undefined for a plain effect.
+ */
 export function wrappedFunctionOf(effect: object): object | undefined {
   return functions.get(effect);
 }
 
-/** Says that `made` passes its arguments on to `run`, behind one other parameter. Returns `made`. */
+/** Says that `made` passes its arguments on to `run`, after one other parameter. Returns `made`. */
 export function withFunction<F extends object>(made: F, run: object): F {
   functions.set(made, run);
   return made;
@@ -101,7 +104,7 @@ export function withFunction<F extends object>(made: F, run: object): F {
 
 /** The policy of one of the app's effects. */
 export function policyOf(effect: object | undefined): EffectPolicy {
-  return (effect && policies.get(effect)) ?? usual;
+  return (effect && policies.get(effect)) ?? defaultPolicy;
 }
 
 /** Whether an effect was made by `effect`. Only such effects end when nobody waits for them any more. */
@@ -158,25 +161,25 @@ export function hookEffect<F extends object>(made: F, hooks: EffectHooks): F {
 
 function validatePolicy(options: EffectOptions): EffectPolicy {
   const { tries, concurrency, timeoutMs, spacingMs, retryDelayMs, maxRetryDelayMs } = options;
-  const firstMs = length("retryDelayMs", retryDelayMs);
-  const maxMs = Math.min(length("maxRetryDelayMs", maxRetryDelayMs) ?? 10_000, maxTimerMs);
+  const firstMs = validateDuration("retryDelayMs", retryDelayMs);
+  const maxMs = Math.min(validateDuration("maxRetryDelayMs", maxRetryDelayMs) ?? 10_000, maxTimerMs);
   return {
-    tries: count("tries", tries) ?? usual.tries,
-    concurrency: count("concurrency", concurrency) ?? usual.concurrency,
+    tries: validateCount("tries", tries) ?? defaultPolicy.tries,
+    concurrency: validateCount("concurrency", concurrency) ?? defaultPolicy.concurrency,
     isLimited: concurrency !== undefined,
-    timeoutMs: length("timeoutMs", timeoutMs) ?? usual.timeoutMs,
-    spacingMs: length("spacingMs", spacingMs) ?? usual.spacingMs,
+    timeoutMs: validateDuration("timeoutMs", timeoutMs) ?? defaultPolicy.timeoutMs,
+    spacingMs: validateDuration("spacingMs", spacingMs) ?? defaultPolicy.spacingMs,
     backoffAfter: (failed) =>
-      Math.min(firstMs === undefined ? usual.backoffAfter(failed) : firstMs * 2 ** (failed - 1), maxMs),
+      Math.min(firstMs === undefined ? defaultPolicy.backoffAfter(failed) : firstMs * 2 ** (failed - 1), maxMs),
   };
 }
 
-function count(name: string, given: number | undefined): number | undefined {
+function validateCount(name: string, given: number | undefined): number | undefined {
   if (given === undefined || (Number.isInteger(given) && given >= 1) || given === Infinity) return given;
   throw new MaceKenError("MK_USAGE", `\`${name}\` of an effect must be a positive whole number, not ${String(given)}`);
 }
 
-function length(name: string, given: Duration | undefined): number | undefined {
+function validateDuration(name: string, given: Duration | undefined): number | undefined {
   const ms = given === undefined ? undefined : millisecondsOf(given);
   if (ms === undefined || ms >= 0) return ms;
   throw new MaceKenError(

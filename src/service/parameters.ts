@@ -24,8 +24,8 @@ export function maxArguments(parameters: ParameterList): number {
 }
 
 /** What the compiler puts before the parameters of an async method (compile/awaits/async-functions.ts). */
-const durableHead = /^[^{]*\{\s*(?:if\s*\(|return\s)[\w$.]+\.on\b.*?\(\s*async\b/s;
-const durableTail = /\.apply\(this,\s*arguments\);?\s*\}$/;
+const compiledAsyncHead = /^[^{]*\{\s*(?:if\s*\(|return\s)[\w$.]+\.on\b.*?\(\s*async\b/s;
+const compiledAsyncTail = /\.apply\(this,\s*arguments\);?\s*\}$/;
 
 const known = new WeakMap<object, ParameterList>();
 
@@ -47,7 +47,7 @@ export function parametersOfEffect(effect: object): ParameterList {
 
 function parameterTexts(callable: object): string[] | undefined {
   let text = Function.prototype.toString.call(callable);
-  if (durableTail.test(text)) text = text.replace(durableHead, "").replace(durableTail, "");
+  if (compiledAsyncTail.test(text)) text = text.replace(compiledAsyncHead, "").replace(compiledAsyncTail, "");
   if (/\barguments\b(?=\s*[.[),;])|\[native code\]/.test(text)) return undefined;
   const single = /^\s*(?:async\s+)?([\w$]+)\s*=>/.exec(text);
   return single === null ? splitList(text, text.indexOf("(")) : [single[1]!];

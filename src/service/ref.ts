@@ -1,6 +1,6 @@
 /**
  * Refs: what `ref` and `peer` return, and what calling a method of a ref does. A ref is a proxy over a frozen object.
- * `address` is its only real property; the names in `silent` and symbols are undefined, and every other name is a
+ * `address` is its only real property; the names in `nonMessageNames` and symbols are undefined, and every other name is a
  * function that sends a message in the running turn. Equal addresses give the same object (codec/ref-value.ts).
  */
 import { type Address, MethodAddress, nodeOfAddress, serviceOfAddress } from "../base/address.ts";
@@ -22,7 +22,7 @@ class RefTarget {
   }
 }
 
-const silent: ReadonlySet<PropertyKey> = new Set(["then", "toJSON", "constructor"]);
+const nonMessageNames: ReadonlySet<PropertyKey> = new Set(["then", "toJSON", "constructor"]);
 
 installRefs((address) => {
   const sends = new Map<string, (...args: unknown[]) => unknown>();
@@ -32,7 +32,7 @@ installRefs((address) => {
       const known = sends.get(name);
       if (known !== undefined) return known;
       if (name === "address") return target.address;
-      if (silent.has(name)) return undefined;
+      if (nonMessageNames.has(name)) return undefined;
       const to = new MethodAddress(address, name);
       const what = `a ref to ${address}`;
       const send = (...args: unknown[]): unknown => runningTurn(what).send(to, args);

@@ -5,7 +5,7 @@
 import type { ServiceClass } from "./messages.ts";
 
 export function classOfService(service: object): ServiceClass {
-  // Data are never functions.
+  // Data from callers are never functions, so a function here is the real constructor.
   const { constructor: found } = service as { readonly constructor: unknown };
   return (typeof found === "function" ? found : Object.getPrototypeOf(service).constructor) as ServiceClass;
 }

@@ -39,7 +39,7 @@ export async function listenAtAll(
   for (const address of addresses) {
     const at = { host: address, port: bound ?? port };
     try {
-      bound = await onceFree(() => bind(at));
+      bound = await retryWhileInUse(() => bind(at));
     } catch (error) {
       const failure = listenError(error as Error, at);
       if (notHere.has((error as NodeJS.ErrnoException).code ?? "")) absent = failure;
@@ -51,7 +51,7 @@ export async function listenAtAll(
   return { port: bound, refused };
 }
 
-async function onceFree<T>(bind: () => Promise<T>): Promise<T> {
+async function retryWhileInUse<T>(bind: () => Promise<T>): Promise<T> {
   for (let tries = 1; ; tries++) {
     try {
       return await bind();

@@ -1,6 +1,7 @@
 /**
  * Frames over TCP. Each dial is tried only once: the kernel decides when to dial again. Unknown nodes may only send
- * small frames, and the number of connections is limited. The wire (wire.ts) decides whether connections are encrypted.
+ * small frames, and the number of connections is limited. The `Wire` (wire.ts), which makes the sockets, decides
+ * whether connections are encrypted.
  */
 import type { AddressInfo, Server, Socket } from "node:net";
 import { setTimeout } from "../base/timers-node.ts";

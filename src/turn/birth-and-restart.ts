@@ -36,9 +36,9 @@ export function runBirth(turn: ActiveTurn, app: AppDefinition, keys: KeyedServic
     beginKeys(turn, keys, true);
   }
   for (const name of namedServices(turn.state, app))
-    asPartOf("MK_START_FAILED", `the constructor of ${name}`, () => construct(turn, app, name));
+    runStartStep("MK_START_FAILED", `the constructor of ${name}`, () => construct(turn, app, name));
   for (const [name, service] of turn.state.services)
-    asPartOf("MK_START_FAILED", `born() of ${name}`, () => callHook(service, "born"));
+    runStartStep("MK_START_FAILED", `born() of ${name}`, () => callHook(service, "born"));
   noteConstructed(turn.state, new Map(), new Map());
   if (turn.state.outline !== undefined) noteOutline(turn.state, app);
 }
@@ -102,32 +102,32 @@ export function runRestart(
   if (state.returned !== undefined) delete touch(state).returned;
   let stayed = [...state.services];
   if (from !== app.version) {
-    const isWayBack = from > app.version;
-    const removed = isWayBack ? [...state.services.keys()].filter((name) => !app.factories.has(name)) : app.removed;
+    const isRollback = from > app.version;
+    const removed = isRollback ? [...state.services.keys()].filter((name) => !app.factories.has(name)) : app.removed;
     for (const name of removed) state.services.delete(name);
     if (keys === undefined && state.keyed !== undefined) dropKeyTables(state);
     else if (keys !== undefined && state.keyed === undefined) touch(state).keyed = new Map();
     stayed = [...state.services];
     // Existing services are upgraded before the constructors of new services get them. A rollback calls no hook, because the older code does not know the newer version.
-    if (!isWayBack) callUpgraded(turn, keys, from);
+    if (!isRollback) callUpgraded(turn, keys, from);
     const added = namedServices(state, app).filter((name) => !state.services.has(name));
     for (const name of added)
-      asPartOf("MK_UPGRADE_FAILED", `the constructor of the new service ${name}`, () => construct(turn, app, name));
+      runStartStep("MK_UPGRADE_FAILED", `the constructor of the new service ${name}`, () => construct(turn, app, name));
     for (const name of added)
-      asPartOf("MK_UPGRADE_FAILED", `born() of the new service ${name}`, () =>
+      runStartStep("MK_UPGRADE_FAILED", `born() of the new service ${name}`, () =>
         callHook(state.services.get(name)!, "born"),
       );
     touch(state).version = app.version;
-    if (isWayBack) touch(state).takenBack = Math.max(from, state.takenBack ?? 0);
+    if (isRollback) touch(state).takenBack = Math.max(from, state.takenBack ?? 0);
     else if (state.takenBack !== undefined && state.takenBack <= app.version) delete touch(state).takenBack;
   }
   for (const { frame, method } of work.resumed.filter(({ frame }) => !isErased(ownerOfFrame(state, frame))))
-    asPartOf("MK_UPGRADE_FAILED", `${method}, which goes on for a suspended call,`, () =>
+    runStartStep("MK_UPGRADE_FAILED", `${method}, which goes on for a suspended call,`, () =>
       resumeElsewhere(frame, method),
     );
   // Services that were created in this turn have not been restarted. A key's `restarted()` runs when the key is next used.
   for (const [name, service] of stayed)
-    asPartOf("MK_START_FAILED", `restarted() of ${name}`, () => callHook(service, "restarted"));
+    runStartStep("MK_START_FAILED", `restarted() of ${name}`, () => callHook(service, "restarted"));
   work.checkHarm?.();
 }
 
@@ -142,7 +142,7 @@ function dropKeyTables(state: NodeState): void {
 
 function callUpgraded(turn: ActiveTurn, keys: KeyedServices | undefined, from: number): void {
   const upgrade = (name: string, service: object): void =>
-    asPartOf("MK_UPGRADE_FAILED", `upgraded(${from}) of ${formatName(name)}`, () =>
+    runStartStep("MK_UPGRADE_FAILED", `upgraded(${from}) of ${formatName(name)}`, () =>
       callHook(service, "upgraded", from),
     );
   if (keys !== undefined) rebuildAfterChanges(turn, keys, "upgraded");
@@ -152,7 +152,10 @@ function callUpgraded(turn: ActiveTurn, keys: KeyedServices | undefined, from: n
       runAsKey(turn, keys!, service, () => upgrade(name, service));
 }
 
-/** In the first turn of a restored part: only now can the values in these messages be decoded. */
+/**
+ * In the first turn of a restored part: queues the messages that were under way between parts at the time of the
+ * backup. The restore could not do that, because only the program can decode their values.
+ */
 function takeArrivals(turn: ActiveTurn, restored: RestoredWith): void {
   for (const { payload, origin } of restored.arrivals) {
     // All parts look alike to a service, so the part's own name can stand for the sender's.
@@ -163,8 +166,8 @@ function takeArrivals(turn: ActiveTurn, restored: RestoredWith): void {
   touch(turn.state).restoredWith = { ...restored, arrivals: [], lastId: turn.nextId() };
 }
 
-/** Adds to an error which part of the start failed. MaceKen's own errors keep their code. */
-function asPartOf(code: "MK_UPGRADE_FAILED" | "MK_START_FAILED", what: string, action: () => void): void {
+/** Runs one step of the start, and says in its error which step failed. MaceKen's own errors keep their code. */
+function runStartStep(code: "MK_UPGRADE_FAILED" | "MK_START_FAILED", what: string, action: () => void): void {
   try {
     action();
   } catch (error) {

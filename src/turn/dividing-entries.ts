@@ -1,7 +1,8 @@
 /**
- * Divides the sorted files of an old part, for dividing.ts. Their live entries are read once, in order, and each goes into the one file
- * of a new part, so the memory needed does not depend on their number. A part is only ever split, so its heirs keep its shapes, and
- * an image is copied as bytes unless the key has open calls.
+ * Divides the sorted files of an old part, for dividing.ts. Their live entries are read once, in order, and each goes
+ * into the one file of a new part, so the memory needed does not depend on their number. The *heirs* of an old part are
+ * the new parts into which it is split. Parts are never joined, so the heirs keep its table of object shapes, and the
+ * *image* of a sleeping key (its encoded objects) is copied as bytes unless the key has open calls.
  */
 import { assert } from "../base/assert.ts";
 import { maxParts, partOfName } from "../base/part.ts";
@@ -234,7 +235,7 @@ export class EntryDivider {
     return share;
   }
 
-  /** The rows of copies and of removed lists are left out. */
+  /** Leaves out the rows of removed lists, and part 0's copies of other parts' rows. */
   #divideRow(key: string, value: Uint8Array): void {
     const table = tableInKey(key);
     const isGlobal = this.#isGlobal.get(table);
@@ -264,7 +265,7 @@ export class EntryDivider {
       touch(list).rowsOnDisk = this.#rowsByTable.of(part).get(list.table) ?? 0;
     this.#shareOf(part).applyTo(state);
     if (sleep === undefined) return;
-    // The next start plans the pass of an upgrade again.
+    // The next start works out again which sleeping keys an upgrade has to wake.
     const { pass: _, ...kept } = sleep;
     touch(state).sleep = { ...kept, ...divideCounts(sleep, this.#tags.of(part)) };
   }

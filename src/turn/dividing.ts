@@ -5,6 +5,9 @@
  * that has their service (K3), so the new parts begin without channels to each other. Part 0 keeps the channels to other nodes. If these
  * go on, it also relays each open call between another node and a key that leaves part 0. Runs no code of the program.
  * dividing-entries.ts applies the same rules to sleeping keys.
+ *
+ * A *part* is a shard of a node, and the *heirs* of an old part are the new parts into which it is split. An *origin*
+ * says where the answer to a request goes, and the *server* of a call is the part that will answer it.
  */
 import { type Address, nodeOfAddress } from "../base/address.ts";
 import { MaceKenError } from "../base/error.ts";

@@ -256,6 +256,7 @@ export class WorkOwners {
   }
 }
 
+/** Stands in place of a part for an object that services of several parts use. */
 const several = -1;
 
 function* servicesWithEnded(state: NodeState): Iterable<[name: string, service: object]> {

@@ -1,7 +1,7 @@
 /**
- * The effects that a kernel asks its driver to perform, in list order. No effect has to wait for durability any more
- * (K2). If another process can take the log, `answer` and `dial` still wait for the lease. The bytes of `append` are a
- * view that is valid until the next step.
+ * The effects that a kernel asks its driver to perform, in list order. The kernel emits an effect only when the turns
+ * that it depends on are durable (K2). If another process can take the log, `answer` and `dial` still wait for the
+ * lease. The bytes of `append` are a view that is valid until the next step.
  */
 import type { AsyncContext } from "../../base/async-context.ts";
 import type { Outcome } from "../../base/rejection.ts";
@@ -26,8 +26,9 @@ export type KernelEffect =
   /** A frame of another part that is meant for the driver (driver/forwarded-requests.ts). */
   | { readonly kind: "passed"; readonly connection: number; readonly frame: Uint8Array }
   /**
-   * Store the bytes as the block with this number, which is new, and send `blockWritten`. The block has to be durable
-   * only when a snapshot that names it is installed. The driver may keep the bytes.
+   * Store the bytes, which are messages spilled from an outbox, as the block with this number, which is new, and send
+   * `blockWritten`. The block has to be durable only when a snapshot that names it is installed. The driver may keep
+   * the bytes.
    */
   | { readonly kind: "writeBlock"; readonly block: number; readonly bytes: Uint8Array }
   /** Read the block and send `blockRead`. */
@@ -35,8 +36,8 @@ export type KernelEffect =
   /** The kernel does not need the block any more. A recovery may need it until no snapshot names it. */
   | { readonly kind: "dropBlock"; readonly block: number }
   /**
-   * Store the bytes as the file of answers with this number. Send `answersWritten` when the file is durable, or when
-   * there was no room for it.
+   * Store the bytes, which are long answers kept for idempotency keys, as the file of answers with this number. Send
+   * `answersWritten` when the file is durable, or when there was no room for it.
    */
   | { readonly kind: "writeAnswers"; readonly file: number; readonly bytes: Uint8Array }
   /** Read the file and send `answersRead`. */
@@ -61,8 +62,8 @@ export type KernelEffect =
   /** The outcome of an external request or an operation. */
   | { readonly kind: "answer"; readonly request: number; readonly outcome: Outcome<unknown> }
   /**
-   * Run an effect: at least once, with the same key at each try, and in this context. `givenKey`: the program's
-   * own key.
+   * Run an outside effect, a function of the program: at least once, with the same key at each try, and in this
+   * context. `givenKey`: the program's own key.
    */
   | {
       readonly kind: "outside";

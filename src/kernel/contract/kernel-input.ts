@@ -24,7 +24,7 @@ export type KernelInput =
   | { readonly kind: "dialFailed"; readonly peer: string; readonly reason: string }
   /** The peer has published another address, so a connection to the old one may be dead. */
   | { readonly kind: "moved"; readonly peer: string }
-  /** The block is written. `isKept` is false if there was no room for it. */
+  /** A block of messages that were spilled from an outbox is written. `isKept` is false if there was no room for it. */
   | { readonly kind: "blockWritten"; readonly block: number; readonly isKept: boolean }
   /** The bytes of a block, as they were written. The kernel may keep them. */
   | { readonly kind: "blockRead"; readonly block: number; readonly bytes: Uint8Array }
@@ -61,7 +61,7 @@ export interface ExternalRequest {
   readonly method: string;
   readonly args: readonly unknown[];
   readonly via: "http" | "client";
-  /** With a key, the request runs exactly once. */
+  /** The idempotency key. With it, the request runs exactly once. */
   readonly key?: string | undefined;
   readonly repetition?: Repetition | undefined;
   /** The session of a client. `number` serves as the idempotency key; answers up to `acknowledged` may be forgotten. */

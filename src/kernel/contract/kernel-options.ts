@@ -36,8 +36,8 @@ export interface KernelOptions {
   /** In development, this makes the kernel report code that is needlessly slow. */
   readonly givesHints?: boolean;
   /**
-   * Simulations set this to false. The outline (turn/state/code-outline.ts) depends on which classes the process has
-   * loaded, and a seed must take the same course in every process.
+   * Simulations set this to false. The outline, a stored summary of the program's methods (turn/state/code-outline.ts),
+   * depends on which classes the process has loaded, and a seed must take the same course in every process.
    */
   readonly keepsOutline?: boolean;
   /**
@@ -159,7 +159,7 @@ export interface KernelLimits {
   readonly maxMessageBytes: number;
   /** How many times an input (a poison message) may crash the process before it is parked. */
   readonly deathsBeforeParked: number;
-  /** How many inputs are written down after an unclean stop, before they run (poison-inputs.ts). */
+  /** After an unclean stop, this many inputs are written to the crash note before they run (poison-inputs.ts). */
   readonly watchedInputs: number;
   /**
    * Limit for the messages that wait for one peer. Above half of it, requests from outside cannot send to the peer;

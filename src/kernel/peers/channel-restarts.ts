@@ -5,6 +5,9 @@
  * numbers. Messages that the peer never acknowledged become dead letters, in several turns if there are many. Until
  * this is done, the channel is marked as ending, and a recovery continues the work (K6). introductions.ts decides when
  * a channel restarts, by the rules of protocol/handshake.ts.
+ *
+ * An *incarnation* identifies a node's data since its birth or last restore. A *greeting* is the handshake frame in
+ * which a peer names its incarnation.
  */
 import { type NodePart, otherParts } from "../../base/part.ts";
 import { touch } from "../../heap/changes/barrier.ts";
@@ -28,7 +31,7 @@ export interface RestartPorts {
 }
 
 /** How many earlier incarnations of a peer are remembered. A peer that comes back in one of them is recognised. */
-const endedKept = 16;
+const maxEndedIncarnations = 16;
 /** How many messages, and how many bytes of them, become dead letters in one turn. */
 const lettersPerTurn = 1000;
 const letterBytesPerTurn = 1024 * 1024;
@@ -73,7 +76,7 @@ export class ChannelRestarts {
     }
     const lost = this.#lost([channel]);
     const written = touch(getOrCreateHistory(state, peer));
-    written.ended = [...written.ended, before].slice(-endedKept);
+    written.ended = [...written.ended, before].slice(-maxEndedIncarnations);
     this.#begin(channel, incarnation);
     this.#kernel.note({
       level: "warn",
@@ -150,7 +153,7 @@ export class ChannelRestarts {
     const isNew = !this.#underWay.has(channel);
     this.#underWay.set(channel, incarnation);
     if (!isNew) return;
-    this.#goOn(channel);
+    this.#restartStep(channel);
     if (!this.#underWay.has(channel)) return;
     channel.incarnation = endingIncarnation;
     this.#kernel.channels.noteMeeting(channel, false, this.#kernel.executed);
@@ -166,7 +169,8 @@ export class ChannelRestarts {
     }
   }
 
-  #goOn(channel: Channel): void {
+  /** Makes dead letters of one batch of unacknowledged messages, and resets the channel when none are left. */
+  #restartStep(channel: Channel): void {
     // Each block that is loaded queues a turn, so an earlier turn may have finished the restart.
     const incarnation = this.#underWay.get(channel);
     if (incarnation === undefined) return;
@@ -193,7 +197,7 @@ export class ChannelRestarts {
     this.#kernel.queue.addSystem({
       kind: "system",
       what: `put aside what ${channel.peer} never acknowledged`,
-      run: () => this.#goOn(channel),
+      run: () => this.#restartStep(channel),
     });
   }
 

@@ -25,10 +25,11 @@ const refusedDelayMs = 1000;
 const notedFailures = 40;
 
 export class Dialling {
+  /** The peers that this node dials. Those in `sought` have no configured address, and have to publish one. */
   readonly #dials: Names;
   readonly #peering: Pick<Peering, "sought" | "publishedKey">;
   /** Peers that are to be dialled as soon as they have an address. */
-  readonly #unplaced = new Set<string>();
+  readonly #awaitingAddress = new Set<string>();
   readonly #restsFirst: boolean;
   readonly #redialDelayMs: number;
   readonly #emit: (effect: KernelEffect) => void;
@@ -38,7 +39,7 @@ export class Dialling {
    * The resting peers. With `restsFirst`, the set instead holds the peers that no longer rest, because most never
    * connect.
    */
-  readonly #changed = new Set<string>();
+  readonly #restExceptions = new Set<string>();
 
   /** `restsFirst`: all peers rest at first, as if they had connected before and had nothing to say. */
   constructor(
@@ -62,13 +63,13 @@ export class Dialling {
 
   dial(peer: string, delayMs: number): void {
     const { sought, publishedKey } = this.#peering;
-    if (sought?.has(peer) === true && publishedKey?.(peer) === undefined) this.#unplaced.add(peer);
+    if (sought?.has(peer) === true && publishedKey?.(peer) === undefined) this.#awaitingAddress.add(peer);
     else this.#emit({ kind: "dial", peer, delayMs });
   }
 
   /** Called when the peer has published an address. */
   placed(peer: string, isConnected: boolean): void {
-    if (this.#unplaced.delete(peer) && !isConnected) this.dial(peer, 0);
+    if (this.#awaitingAddress.delete(peer) && !isConnected) this.dial(peer, 0);
   }
 
   /** Called when a connection is gone or could not be made. `hasBusiness`: something waits for the peer. */
@@ -98,12 +99,12 @@ export class Dialling {
   }
 
   isResting(peer: string): boolean {
-    return this.#changed.has(peer) !== (this.#restsFirst && this.#dials.has(peer));
+    return this.#restExceptions.has(peer) !== (this.#restsFirst && this.#dials.has(peer));
   }
 
   #setResting(peer: string, rests: boolean): void {
-    if (rests === (this.#restsFirst && this.#dials.has(peer))) this.#changed.delete(peer);
-    else this.#changed.add(peer);
+    if (rests === (this.#restsFirst && this.#dials.has(peer))) this.#restExceptions.delete(peer);
+    else this.#restExceptions.add(peer);
   }
 
   /** Called when a session with the peer is open. */

@@ -22,7 +22,7 @@ export interface InboxLimits {
  * How often a peer whose connection is not read gets a pong as a heartbeat, so that it does not consider this node
  * dead.
  */
-const signEveryMs = 5_000;
+const heartbeatIntervalMs = 5_000;
 
 export class InboxPressure {
   readonly #limits: InboxLimits;
@@ -74,8 +74,8 @@ export class InboxPressure {
    * write.
    */
   *tick(now: number): Iterable<Session> {
-    for (const [session, signedAt] of this.#paused) {
-      if (now - signedAt < signEveryMs) continue;
+    for (const [session, lastPongAt] of this.#paused) {
+      if (now - lastPongAt < heartbeatIntervalMs) continue;
       this.#paused.set(session, now);
       session.pong();
       yield session;

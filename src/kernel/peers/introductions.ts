@@ -52,7 +52,7 @@ export class Introductions {
   readonly #doubted = new Set<string>();
 
   /** How often each peer has connected while its key was not known. */
-  readonly #unplaced = new Map<string, number>();
+  readonly #undiscoveredDials = new Map<string, number>();
 
   constructor(kernel: IntroductionPorts, closePeer: (peer: string) => void) {
     this.#kernel = kernel;
@@ -85,6 +85,10 @@ export class Introductions {
     return channel.metTurn <= durable;
   }
 
+  /**
+   * "pin" means that the key has to be stored first, and "wait" that this node's own dial decides
+   * (protocol/pinning.ts).
+   */
   #checkKey({ key, dialled }: Session, { peer, key: pinned }: Channel): KeyVerdict {
     const {
       options: { peering },
@@ -102,14 +106,14 @@ export class Introductions {
       });
     const configured = peering.keys.get(peer) ?? (pinned === "" ? peering.publishedKey?.(peer) : undefined);
     if (pinned === "" && configured === undefined && peering.sought?.has(peer) === true)
-      this.#unplaced.set(peer, (this.#unplaced.get(peer) ?? 0) + 1);
+      this.#undiscoveredDials.set(peer, (this.#undiscoveredDials.get(peer) ?? 0) + 1);
     return checkKey({
       peer,
       key,
       pinned,
       configured,
       dialled: dialled !== undefined,
-      dials: peering.dials.has(peer) && (this.#unplaced.get(peer) ?? 0) <= maxUndiscoveredDials,
+      dials: peering.dials.has(peer) && (this.#undiscoveredDials.get(peer) ?? 0) <= maxUndiscoveredDials,
       acceptsAny: peering.acceptsAny && !this.isPart(peer),
     });
   }

@@ -11,7 +11,7 @@ import type { KernelEffect, Note } from "../contract/kernel-effect.ts";
 /** The backoff after a block could not be written, after which the disk may have space again. */
 const retryMs = 1000;
 /** An outbox that holds less than this in memory is written into a snapshot as it is. */
-const lightBytes = 1024 * 1024;
+const maxSnapshotOutboxBytes = 1024 * 1024;
 
 export class OutboxStorage {
   /**
@@ -37,7 +37,7 @@ export class OutboxStorage {
   /** Called at the end of a step, while the outboxes have work. */
   flush(): void {
     const { overfull, wanting } = this.#watch;
-    if (overfull.size > 0 && this.#now() >= this.#notBefore) for (const outbox of overfull) this.#relieve(outbox);
+    if (overfull.size > 0 && this.#now() >= this.#notBefore) for (const outbox of overfull) this.#spill(outbox);
     for (const outbox of wanting) this.#read(outbox);
     wanting.clear();
     for (const block of this.#watch.takeDropped()) this.#emit({ kind: "dropBlock", block });
@@ -80,7 +80,7 @@ export class OutboxStorage {
   /**
    * Writes blocks until the outbox is down to half of what it may hold, so that not every new message makes a block.
    */
-  #relieve(outbox: Outbox): void {
+  #spill(outbox: Outbox): void {
     if (outbox.memoryBytes <= this.#watch.memoryLimitBytes / 2) this.#watch.overfull.delete(outbox);
     else this.#write(outbox);
   }
@@ -101,7 +101,7 @@ export class OutboxStorage {
    */
   spillMessages(outboxes: Iterable<Outbox>): boolean {
     if (this.#watch.limits.memoryBytes === Infinity || this.#now() < this.#notBefore) return false;
-    for (const outbox of outboxes) if (outbox.memoryBytes > lightBytes && this.#write(outbox)) return true;
+    for (const outbox of outboxes) if (outbox.memoryBytes > maxSnapshotOutboxBytes && this.#write(outbox)) return true;
     return false;
   }
 

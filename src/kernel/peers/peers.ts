@@ -3,6 +3,9 @@
  * dead connections. introductions.ts decides which node is at the other end, and the channels (protocol/) decide what
  * is sent when. Nothing here can make a message leave early (K2), be consumed twice (K3) or get lost (K6). Anything
  * malformed closes its connection and changes nothing.
+ *
+ * A *greeting* is the handshake frame. A peer *rests* when its idle connection was closed, until either side has
+ * something to send.
  */
 import { assert } from "../../base/assert.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -43,9 +46,9 @@ export interface PeerPorts extends IntroductionPorts {
 
 const watchEveryMs = 1_000;
 const pingAfterMs = 5_000;
-const answerWithinMs = 10_000;
+const pongTimeoutMs = 10_000;
 /** The shorter timeout for a connection that the peer wants to replace, because that connection may be half-open. */
-const doubtedAnswerWithinMs = 2_000;
+const probeTimeoutMs = 2_000;
 const greetingTimeoutMs = 10_000;
 /**
  * A failover happens after a second of silence, so a connection that was silent this long belongs to the old process.
@@ -79,7 +82,9 @@ export class Peers {
    * greeting is judged again.
    */
   readonly #postponed = new Set<Session>();
+  /** By peer, the error code with which either side has last refused the connection. */
   readonly #refused = new Map<string, string>();
+  /** The unknown nodes that `warnUnknown` has reported. */
   readonly #warned = new Set<string>();
   readonly #dialling: Dialling;
   readonly #introductions: Introductions;
@@ -144,14 +149,14 @@ export class Peers {
     const session = this.#open.get(peer);
     this.#dialling.placed(peer, session !== undefined);
     if (session === undefined) return;
-    if (this.#now() - session.lastReceivedAt < movedAfterMs) return this.#doubt(session);
+    if (this.#now() - session.lastReceivedAt < movedAfterMs) return this.#probe(session);
     this.#close(session);
     if (session.dialled === undefined) this.#redial(peer);
   }
 
   /** Pings the peer with a short timeout, because the connection may be half-open. */
-  #doubt(session: Session): void {
-    session.ping(this.#now() + doubtedAnswerWithinMs);
+  #probe(session: Session): void {
+    session.ping(this.#now() + probeTimeoutMs);
     this.#watched.add(session);
     this.#touchSession(session);
   }
@@ -253,7 +258,7 @@ export class Peers {
       // A second greeting means that what the two nodes know of each other has changed since the first.
       if (session.isOpen) return this.#close(session);
       session.peerGreeting = hello;
-      this.#welcome(session, hello, false);
+      this.#handleGreeting(session, hello, false);
       return;
     }
     if (type === frameType.goodbye) {
@@ -397,10 +402,10 @@ export class Peers {
   #judgeAgain(session: Session): void {
     if (!this.#introductions.isSettled(session.peer!)) return;
     this.#postponed.delete(session);
-    this.#orRefuse(session, () => this.#welcome(session, session.peerGreeting!, true));
+    this.#orRefuse(session, () => this.#handleGreeting(session, session.peerGreeting!, true));
   }
 
-  #welcome(session: Session, hello: Hello, wasPostponed: boolean): void {
+  #handleGreeting(session: Session, hello: Hello, wasPostponed: boolean): void {
     const answer = this.#introductions.answer(session, hello, wasPostponed);
     if (answer === "close") return this.#close(session);
     if (answer === "postpone") {
@@ -418,7 +423,7 @@ export class Peers {
         this.#open.set(channel.peer, session);
         this.#close(existing);
       } else {
-        this.#doubt(existing);
+        this.#probe(existing);
         return this.#close(session);
       }
     }
@@ -435,7 +440,7 @@ export class Peers {
     return [...this.#watched].some(
       (other) =>
         other.dialled === session.peer &&
-        this.#now() - other.lastReceivedAt < doubtedAnswerWithinMs &&
+        this.#now() - other.lastReceivedAt < probeTimeoutMs &&
         this.#introductions.isKept(other, hello, session),
     );
   }
@@ -597,7 +602,7 @@ export class Peers {
         // side had dialled it, `#close` has already dialled again.
         if (session.dialled === undefined) this.#redial(session.peer!);
       } else if (silentMs > pingAfterMs && session.answerDueAt === Infinity) {
-        session.ping(this.#now() + answerWithinMs);
+        session.ping(this.#now() + pongTimeoutMs);
         this.#touchSession(session);
       }
     }

@@ -12,7 +12,10 @@ export class ChannelTable {
   readonly #byIndex: Channel[] = [];
   readonly #watch: OutboxWatch;
   readonly inboxes: InboxShare = { usedBytes: 0 };
-  /** Introductions that the next record must carry. */
+  /**
+   * The *introductions* that the next record must carry. Each gives the index of a channel, and its peer's name,
+   * incarnation and key.
+   */
   #introductions: RecordHead["peers"][number][] = [];
   /** Channels whose acknowledgements go into the next record. peers.ts says why this is not a Set. */
   #acknowledged: readonly Channel[] = none;

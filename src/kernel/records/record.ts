@@ -23,8 +23,8 @@ export const recordFormat = 2;
  */
 export const partRecordFormat = 3;
 /**
- * The format of a record whose patch has only the end of a string (heap/images/logged-texts.ts). Each such record says
- * so, and no other does, so older versions can read a log without any.
+ * The format of a record whose patch stores only what was appended to a string (heap/images/logged-texts.ts). Each such
+ * record says so, and no other does, so older versions can read a log without any.
  */
 export const appendingRecordFormat = 4;
 /**
@@ -72,7 +72,9 @@ export interface RecordHead {
   readonly turn: number;
   /** Milliseconds since the previous record. */
   readonly elapsedMs: number;
+  /** The last number given to a call, timer or message of the node to itself. Undefined if it is unchanged. */
   readonly lastId: number | undefined;
+  /** How far the wall clock is ahead of node time, in ms. Undefined if it is unchanged. */
   readonly skew: number | undefined;
   /**
    * Channels that are introduced, or whose peer's key or incarnation is new, by their index. `reset`: their numbers
@@ -93,6 +95,7 @@ export interface RecordHead {
    * dead letters.
    */
   readonly acknowledged: readonly { readonly index: number; readonly upTo: number }[];
+  /** An event of the process, such as its start or a clean stop (run-ledger.ts). */
   readonly run: RunEvent | undefined;
   /** The name of the handler that ran, for display, if nothing else in the record shows it. */
   readonly label: string | undefined;

@@ -23,7 +23,9 @@ import {
 } from "./record.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 
-/** A smaller change of the wall clock's lead is noise, which is not recorded. */
+/**
+ * The *skew* is how far the wall clock is ahead of node time. A smaller change of it is noise, which is not recorded.
+ */
 const skewToleranceMs = 2;
 
 export class TurnCommit {

@@ -1,8 +1,8 @@
 /**
- * Stores the long answers of requests with keys: in memory while they take little, otherwise in files beside the log. A
- * file is durable before the turn that records which answers are in it, so a recovery finds every answer that the state
- * refers to (K1, K8, K10). Files are never removed by name: after each snapshot, all files that nothing needs any more
- * are removed. This file also decides when there is no room for one more answer.
+ * Stores the long answers of requests with idempotency keys: in memory while they take little, otherwise in files
+ * beside the log. A file is durable before the turn that records which answers are in it, so a recovery finds every
+ * answer that the state refers to (K1, K8, K10). Files are never removed by name: after each snapshot, all files that
+ * nothing needs any more are removed. This file also decides when there is no room for one more answer.
  */
 import { Queue } from "../../base/queue.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -71,8 +71,8 @@ export class AnswerStorage {
   #notBefore = -Infinity;
   readonly #reading = new Map<number, { readonly request: number; readonly at: number }[]>();
   /** Iterates over the keys of a directory in which an earlier version has stored long answers as values. */
-  #unsorted: Iterator<[string, KeyState]> | undefined;
-  #sorting = false;
+  #unconverted: Iterator<[string, KeyState]> | undefined;
+  #isConversionQueued = false;
 
   constructor(limits: AnswerLimits, ports: AnswerPorts) {
     this.#limits = limits;
@@ -85,7 +85,7 @@ export class AnswerStorage {
     this.#lastFile = answers?.lastFile ?? 0;
     for (const [key, { outcome, answer }] of keys) {
       if (typeof answer === "object") this.#inMemory.push(key);
-      else if (answer === undefined && outcome !== null && isLong(outcome)) this.#unsorted ??= keys.entries();
+      else if (answer === undefined && outcome !== null && isLong(outcome)) this.#unconverted ??= keys.entries();
     }
   }
 
@@ -94,7 +94,7 @@ export class AnswerStorage {
    * node accepts no requests until they are gone.
    */
   get isSorting(): boolean {
-    return this.#unsorted !== undefined;
+    return this.#unconverted !== undefined;
   }
 
   /** Why no new key can be accepted; undefined when one can. */
@@ -130,10 +130,11 @@ export class AnswerStorage {
     const isFull = this.#isFull();
     const mayWrite = this.#ports.now() >= this.#notBefore;
     if (isFull && this.#writing === undefined && mayWrite) this.#write();
-    // If the disk has no room, sorting goes on all the same, because a full disk must not keep the node from starting.
-    // As bytes, the answers take less memory, and none of the engine's heap.
-    if (this.#unsorted !== undefined && !this.#sorting && !(isFull && mayWrite)) this.#sort(this.#unsorted);
-    this.hasWork = isFull || this.#unsorted !== undefined;
+    // If the disk has no room, the conversion of an earlier version's answers goes on all the same, because a full disk
+    // must not keep the node from starting. As bytes, the answers take less memory, and none of the engine's heap.
+    if (this.#unconverted !== undefined && !this.#isConversionQueued && !(isFull && mayWrite))
+      this.#queueConversion(this.#unconverted);
+    this.hasWork = isFull || this.#unconverted !== undefined;
     return isFull && this.#writing === undefined ? this.#notBefore : Infinity;
   }
 
@@ -219,25 +220,25 @@ export class AnswerStorage {
 
   // ---- directories of a version that kept every answer as a value
 
-  #sort(unsorted: Iterator<[string, KeyState]>): void {
-    this.#sorting = true;
+  #queueConversion(unconverted: Iterator<[string, KeyState]>): void {
+    this.#isConversionQueued = true;
     this.#ports.addSystem({
       kind: "system",
       what: "long answers are sorted out",
       run: () => {
-        this.#sorting = false;
-        if (this.#sortSome(unsorted)) this.#unsorted = undefined;
+        this.#isConversionQueued = false;
+        if (this.#convertBatch(unconverted)) this.#unconverted = undefined;
       },
     });
   }
 
   /** Converts the next batch of answers to bytes. Returns true when no answers are left. */
-  #sortSome(unsorted: Iterator<[string, KeyState]>): boolean {
+  #convertBatch(unconverted: Iterator<[string, KeyState]>): boolean {
     const state = this.#ports.state();
     const answers = getOrCreateAnswers(state);
     const until = answers.memoryBytes + fileBytes;
     for (let visited = 0; visited < visitedPerTurn && answers.memoryBytes < until; visited++) {
-      const next = unsorted.next();
+      const next = unconverted.next();
       if (next.done === true) return true;
       const [key, entry] = next.value;
       const { outcome } = entry;

@@ -162,8 +162,8 @@ export class ClientRequests {
   }
 
   /**
-   * Whether a request whose key is unknown for its caller may be the repeated call of another user. `stored` is the
-   * request's `keyOf`.
+   * Whether a request whose key is unknown for its caller may be the repeated call of another user, because the login
+   * in a browser has changed between two tries (page-keys.ts). `stored` is the request's `keyOf`.
    */
   #isOfOtherUser({ key, caller, repetition }: ExternalRequest, stored: string, state: NodeState): boolean {
     if (repetition?.mustBeKnown === true) return true;

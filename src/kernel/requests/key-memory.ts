@@ -1,6 +1,7 @@
 /**
- * Bounds the memory of idempotency keys and sessions. Where the node may have sorted files, a sweep moves the keys there before that memory
- * is full (kernel/sleep/sweeper.ts), and new keys wait if the sweep is behind. Otherwise, and if no key can move, new keys are refused.
+ * Bounds the memory of idempotency keys and sessions. Where the node may have sorted files (its LSM tree on disk), a
+ * background *sweep* moves the keys there before that memory is full (kernel/sleep/sweeper.ts), and new keys wait if
+ * the sweep is behind. Otherwise, and if no key can move, new keys are refused.
  */
 import { countIdempotencyKeys } from "../../turn/sorted/idempotency-counts.ts";
 import { IdempotencyBatch } from "../../turn/sorted/idempotency-entries.ts";

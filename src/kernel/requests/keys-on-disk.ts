@@ -1,4 +1,7 @@
-/** Looks for idempotency keys in the sorted files, when a request is admitted (K10). A Bloom filter answers for nearly every new key. */
+/**
+ * Looks for idempotency keys in the sorted files (the node's LSM tree), when a request is admitted (K10). A Bloom
+ * filter answers for nearly every new key.
+ */
 import { MaceKenError } from "../../base/error.ts";
 import type { ErrorCode } from "../../base/error-codes.ts";
 import { hasKeysOnDisk } from "../../turn/sorted/idempotency-counts.ts";
@@ -40,7 +43,10 @@ export class KeysOnDisk {
     return entry && { fingerprint: entry.text, outcome: null, answer: entry.position ?? entry.answer };
   }
 
-  /** The stored key of the user whose page has drawn the key `given`. */
+  /**
+   * For a random key `given` that a browser has made (page-keys.ts): its stored form, which names the user who sent it
+   * first.
+   */
   holderOf(given: string): string | undefined {
     return hasKeysOnDisk(this.#ports.state) ? this.#read(pageEntryKey(given))?.text : undefined;
   }

@@ -2,6 +2,9 @@
  * Checks an app against recovered data before any turn runs: versions, services, classes, and the methods that timers,
  * continuations, deferred messages and messages of the node to itself refer to. If something does not fit, the check
  * throws an error that lists it, and the data stay as they were.
+ *
+ * A *sleeping* key is stored on disk and not in the heap. A *frame* is the stored state of a suspended async function.
+ * A *held* call has failed, and waits as a dead letter for an operator.
  */
 import { isSuspended } from "../../async/suspended-calls.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -69,10 +72,10 @@ export interface StoredData {
 export function checkApp(data: StoredData, app: AppDefinition, takesBack: boolean): AppFit {
   const { state, missing, changes, sleepers } = data;
   requireCompatibleVersion(state, app, takesBack);
-  const isWayBack = app.version < state.version;
+  const isRollback = app.version < state.version;
   checkKeyed(state, app, sleepers.code);
-  checkServices(state, app, isWayBack);
-  if (isWayBack) checkFields(state, app, changes, sleepers.changes);
+  checkServices(state, app, isRollback);
+  if (isRollback) checkFields(state, app, changes, sleepers.changes);
   indexServiceNames(state);
   const staying = new Set(state.keyed?.values());
   for (const [name, service] of state.services) if (app.factories.has(name)) staying.add(service);
@@ -107,7 +110,7 @@ export function checkApp(data: StoredData, app: AppDefinition, takesBack: boolea
   const found = findLostWork(state, staying, (name, method) => sleepers.code.lacksMethod(name, method));
   const lost = [...found.map((work) => lostAgain(state, work) ?? work), ...again.lost.values(), ...lostFrames];
   const list = found.flatMap((work) =>
-    (isWayBack && work.isOfRemoved) || lostAgain(state, work) !== undefined ? [] : [work.what],
+    (isRollback && work.isOfRemoved) || lostAgain(state, work) !== undefined ? [] : [work.what],
   );
   const sleeping = formatSleepingWork(asleep.lostCalls);
   if (list.length + sleeping.length === 0 || isParked) return { lost, resumed, fates, stuck, asleep };
@@ -197,9 +200,9 @@ function checkFields(
     );
 }
 
-function checkServices(state: NodeState, app: AppDefinition, isWayBack: boolean): void {
+function checkServices(state: NodeState, app: AppDefinition, isRollback: boolean): void {
   const gone = [...state.services.keys()].filter((name) => !app.factories.has(name));
-  const unlisted = isWayBack ? [] : gone.filter((name) => !app.removed.includes(name));
+  const unlisted = isRollback ? [] : gone.filter((name) => !app.removed.includes(name));
   if (unlisted.length > 0)
     throw new MaceKenError(
       "MK_SERVICE_REMOVED",
@@ -309,8 +312,10 @@ function countEqual(list: readonly string[]): string[] {
   return [...counts].map(([each, count]) => (count === 1 ? each : `${each} (${count} times)`));
 }
 
-const max = 20;
+const maxListed = 20;
 
 function shortList(list: readonly string[]): string {
-  return list.length <= max ? list.join("; ") : `${list.slice(0, max).join("; ")}; and ${list.length - max} more`;
+  return list.length <= maxListed
+    ? list.join("; ")
+    : `${list.slice(0, maxListed).join("; ")}; and ${list.length - maxListed} more`;
 }

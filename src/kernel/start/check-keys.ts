@@ -43,7 +43,10 @@ export function checkKeyed(state: NodeState, app: AppDefinition, asleep: Sleepin
       if (!app.has(name) || app.kinds.storedName(name) !== name) throw unreachableKey(name, kinds, app);
 }
 
-/** The names of a space have one form, so its first name stands for all. None is read for a kind that is declared as before. */
+/**
+ * Yields the names of sleeping keys to check. A *space* holds the sleeping keys of one kind, or those without a kind.
+ * Its names all have the same form, so the first stands for all. No name is read for a kind that is declared as before.
+ */
 function* sleepersToCheck({ kinds, services }: NodeState, app: AppDefinition, asleep: SleepingCode): Iterable<string> {
   for (const space of asleep.services.keys()) {
     const before = kinds?.get(space);

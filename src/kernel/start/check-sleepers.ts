@@ -1,4 +1,8 @@
-/** What check-app.ts needs to know about the sleeping keys: the classes that they lack, and what becomes of their work. */
+/**
+ * What check-app.ts needs to know about the sleeping keys, which are on disk: which of their classes the program lacks,
+ * and what becomes of their timers, callbacks and suspended calls. The checks run on *specimens*, empty objects that
+ * stand for the stored ones (sleeping-code.ts).
+ */
 import { MaceKenError } from "../../base/error.ts";
 import { formatName } from "../../base/service-key.ts";
 import type { StandInRecord } from "../../heap/classes/class-registry.ts";
@@ -55,7 +59,10 @@ export function findMissingClasses({ missing, code }: SleeperPlan): Map<StandInR
   return found;
 }
 
-/** Errors: MK_UPGRADE_FAILED if an entry of `renamedFields` cannot be applied, or if the keys need one that is gone, or `upgraded`. */
+/**
+ * Errors: MK_UPGRADE_FAILED if an entry of `renamedFields` cannot be applied, or if sleeping keys still need such an
+ * entry or an `upgraded` hook that the program no longer has.
+ */
 export function requireUpgradable({ shapes, unfinished }: SleeperPlan): void {
   for (const { shape } of shapes) {
     const { error } = movesOf(shape);

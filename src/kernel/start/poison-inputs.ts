@@ -7,10 +7,11 @@
  * How many inputs are written down grows with each unclean stop in a row: a random kill slows the node down only for a
  * moment, and a poison message that comes late after each start is still found.
  *
- * A node that erases keys or rebuilds a list does little else, so nearly every kill would count against that work, and parking
- * it would stop it. Therefore its messages are not written down. The only code of the program that they run is the function of a
- * list, which is written down and counted for each key: kills hit different keys, and a poison function the same one.
- * A message that wakes one key, which may run its upgrade, is written down like any other.
+ * A node that erases keys or rebuilds a list does little else, so nearly every kill would count against that work, and
+ * parking it would stop it. Therefore the messages that drive this *upkeep* are not written down. The only code of the
+ * program that they run is the function of a list, which is written down and counted for each key: kills hit different
+ * keys, and a poison function the same one. A message that wakes one key, which may run its upgrade, is written down
+ * like any other.
  */
 import { formatName } from "../../base/service-key.ts";
 import { isUpkeep } from "../../turn/keys/upkeep.ts";
@@ -56,9 +57,9 @@ export interface PoisonInputPorts {
 }
 
 /** Each further unclean stop in a row multiplies the number of inputs that are written down by this factor. */
-const growth = 4;
+const watchGrowthFactor = 4;
 /** With a slow crash note, the number of inputs that are written down is divided by this factor. */
-const slower = 10;
+const slowNoteDivisor = 10;
 
 /** The filter of a node that is stopped, which lets no input run. */
 export const nothingRuns: InputFilter = { next: () => undefined, ran: () => {}, pauses: () => {}, isWaiting: true };
@@ -89,7 +90,9 @@ export class PoisonInputs implements InputFilter {
     this.#note = note !== undefined && isWorthwhile(note, uncleanStops) ? note : undefined;
     this.#waitsFor = ports.executed;
     this.#nextDurableId = ports.lastId;
-    this.#left = (ports.limits.watchedInputs / (note?.isSlow === true ? slower : 1)) * growth ** (uncleanStops - 1);
+    this.#left =
+      (ports.limits.watchedInputs / (note?.isSlow === true ? slowNoteDivisor : 1)) *
+      watchGrowthFactor ** (uncleanStops - 1);
   }
 
   get isWaiting(): boolean {

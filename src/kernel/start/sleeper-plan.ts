@@ -1,9 +1,13 @@
 /**
- * Works out at a start what the new code means for the sleeping keys, which it cannot change, and notes that in their eras. A key that
- * wakes catches up with it (turn/keys/woken-upgrade.ts).
+ * Works out at a start what the new code means for the sleeping keys, which are on disk and cannot be changed now. The
+ * state records what they have missed for each *era*, the period between two such changes in which keys fell asleep. A
+ * key catches up when it wakes (turn/keys/woken-upgrade.ts).
  *
  * New fields that all objects get alike are noted with their values, and can wait for ever. Every other change needs code that a later
  * version may not have, such as `upgraded` or an entry of `renamedFields`. Those keys are *due*: a background pass wakes them.
+ *
+ * A *shape* is the class and the property names of stored objects. A *tag* is a fact about a sleeping key that the
+ * state counts, such as a shape that the key uses (turn/sorted/code-tags.ts).
  */
 import { touch } from "../../heap/changes/barrier.ts";
 import { shortName } from "../../heap/classes/class-record.ts";
@@ -117,8 +121,9 @@ export class SleeperPlan {
   }
 
   /**
-   * A key has the version of the data as long as its class has no `upgraded`, like a key that is awake. `owed`: the argument of a call that
-   * the key has already missed.
+   * Returns the version with which `upgraded` has to be called when such a key wakes; undefined if no call is due.
+   * Versions in which the class has no `upgraded` need no call. `owed`: the argument of a call that the key has already
+   * missed.
    */
   #upgradeFrom({ shape: { record }, keys }: SleepingShape, owed: number | undefined): number | undefined {
     const hasHook = methodOf(record!.type.prototype, "upgraded") !== undefined;
@@ -174,7 +179,7 @@ export class SleeperPlan {
   }
 }
 
-/** A shape that is in no table. */
+/** Returns a copy of the shape with more fields. The copy is not registered in the heap's table of shapes. */
 function withFields(shape: Shape, fields: readonly string[]): Shape {
   const { heap, number, keys, classes, attributes, record } = shape;
   return new Shape(heap, number, {

@@ -1,6 +1,9 @@
 /**
  * Tries the upgrade of single sleeping keys: wakes each in a turn that is undone. A dry run does that for all keys. A start does it for a
  * few examples, and only where its warnings depend on values: `upgraded` may repair a field, or cancel a timer.
+ *
+ * A *tag* names a shape (a class with its property names), a timer or a callback that a sleeping key has
+ * (turn/sorted/code-tags.ts). An *era* is the period between two upgrades in which a key fell asleep (sleeper-plan.ts).
  */
 import type { MaceKenError } from "../../base/error.ts";
 import { moveFields, movesOf } from "../../heap/loading/field-moves.ts";
@@ -95,7 +98,8 @@ export class SleeperTrials {
     const found = checks.find();
     const reached = found.length === 0 ? undefined : reachableFrom(this.#ports.executor.state, roots, roots[0]);
     for (const { risk, objects } of found)
-      if (objects.some((object) => reached!.has(object))) for (const each of newsIn(risk, entries)) this.#add(each);
+      if (objects.some((object) => reached!.has(object)))
+        for (const each of unreportedPartOf(risk, entries)) this.#add(each);
   }
 
   #add(risk: FieldRisk): void {
@@ -154,7 +158,7 @@ export class SleeperTrials {
       if (!doesHide && entry.tags.some((tag) => this.#tried.has(tag))) continue;
       const mayBeRepaired = !doesHide && this.plan.owesUpgraded(entry.era);
       for (const risk of this.#risksOfShape(entry))
-        if (risk.kind !== "hiding" || !risk.isNew || !mayBeRepaired) risks.push(...newsIn(risk, [entry]));
+        if (risk.kind !== "hiding" || !risk.isNew || !mayBeRepaired) risks.push(...unreportedPartOf(risk, [entry]));
     }
     return risks.flatMap((risk) => this.#unlessSet(risk));
   }
@@ -178,8 +182,11 @@ export class SleeperTrials {
   }
 }
 
-/** Leaves out what an earlier start has judged. It would have changed the objects, had they been awake. */
-function newsIn(risk: FieldRisk, entries: readonly PlannedShape[]): FieldRisk[] {
+/**
+ * Returns the part of the risk that no earlier start has reported. The stored objects still show old risks, because
+ * those starts could not change them.
+ */
+function unreportedPartOf(risk: FieldRisk, entries: readonly PlannedShape[]): FieldRisk[] {
   const before = entries.flatMap((entry) => (entry.news.name === risk.className ? (entry.before ?? []) : []));
   if (risk.kind === "hiding")
     return risk.isNew && before.some(({ hiding }) => hiding.includes(risk.field)) ? [] : [risk];

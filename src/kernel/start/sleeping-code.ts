@@ -1,6 +1,10 @@
 /**
  * The code that the sleeping keys depend on, as the counts of their tags show it (turn/sorted/code-tags.ts). *Specimens* stand for their
  * objects: empty objects with the same shape, on which the checks for awake keys can run. So a start reads no key to check them all.
+ *
+ * A *tag* is a fact in the header of a key on disk, such as a *shape* (a class with its property names) that the key
+ * uses. A *space* holds the keys of one kind. An *era* is the period between two upgrades in which a key fell asleep
+ * (sleeper-plan.ts).
  */
 import { MaceKenError } from "../../base/error.ts";
 import { makeBare } from "../../heap/classes/bare-instances.ts";

@@ -27,9 +27,9 @@ export interface UpgradeFacts {
   readonly lost: readonly string[];
   /** Suspended functions that other methods take over. */
   readonly resumed: readonly string[];
-  /** Suspended functions that go on in the new text of their code. */
+  /** Suspended functions that continue in the changed source of their function. */
   readonly moved: readonly string[];
-  /** Functions of held calls that cannot go on. */
+  /** Suspended functions that cannot continue, of failed calls that are held for an operator. */
   readonly stuck: readonly string[];
   /** The warnings are only known at the end of the first turn, because `upgraded` may remove their causes. */
   readonly warnings: readonly UpgradeWarning[];

@@ -26,12 +26,12 @@ const toleratedMs = 2_000;
 /** Node time follows a wall clock that was set once nobody has set it again for this long. */
 const settledMs = 10_000;
 /** If node time is further ahead than this, it stays ahead, because slewing would take too long. */
-const maxLostMs = 24 * 3_600_000;
+const maxSlewMs = 24 * 3_600_000;
 /**
  * A machine without a good hardware clock gets the correct time within this period after its start. If the clock is set
  * forward in that period, it was behind from the start on.
  */
-const youngMs = 10 * 60_000;
+const clockSyncWindowMs = 10 * 60_000;
 /**
  * Such a machine usually gets the correct time within this period. Until then, a timer waits if only the wall clock
  * says that it is due.
@@ -65,6 +65,7 @@ export class KernelClock {
   #wasSet = false;
   /** In the machine's previous run its clock was wrong at first, so it may be wrong now. */
   #isDoubted = false;
+  /** The forward jumps of node time during which perhaps no real time has passed. */
   #jumps: readonly Jump[] = [];
   #machine: MachineRun | undefined;
   #startedAt = 0;
@@ -147,7 +148,7 @@ export class KernelClock {
     this.now = this.#base = this.now + ms;
     this.skew -= ms;
     this.#since = this.#monotonicMs;
-    this.#aheadMs = behindMs < 0 && -behindMs <= maxLostMs ? -behindMs : 0;
+    this.#aheadMs = behindMs < 0 && -behindMs <= maxSlewMs ? -behindMs : 0;
     this.#agreedLead = this.#lead;
     this.#isDoubted = false;
     this.#jumps = withJump(this.#jumps, this.now, ms);
@@ -163,7 +164,7 @@ export class KernelClock {
     const missedMs = ms - away.ms;
     // Time is only added if the clock was right at the end of the machine's previous run, and was corrected soon after
     // the machine's start. If the assumed time was too long, the difference is always taken back.
-    if (missedMs > 0 && (memory.stored?.wasSet !== true || this.#uptimeMs > youngMs)) return 0;
+    if (missedMs > 0 && (memory.stored?.wasSet !== true || this.#uptimeMs > clockSyncWindowMs)) return 0;
     away.ms = ms;
     return missedMs;
   }

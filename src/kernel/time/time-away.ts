@@ -21,7 +21,7 @@ const slowedBy = 20;
  */
 const apartMs = 10_000;
 /** Uptime may be too high by this much. */
-const grainMs = 20;
+const uptimeGrainMs = 20;
 const maxJumps = 16;
 
 /** How much of its lead node time has lost, this long after the lead began. */
@@ -58,10 +58,10 @@ export function awayFor(
   if (isSameRun) {
     const byUptimeMs = machine.uptimeMs - stored.uptimeMs - ranMs;
     // If this does not hold, the uptime is that of a container that was restarted.
-    if (byUptimeMs > -grainMs) {
+    if (byUptimeMs > -uptimeGrainMs) {
       // The wall clock is more precise, and counts the time of a suspended machine to the millisecond.
-      const isWallRight = byWallMs < byUptimeMs + grainMs && byWallMs > byUptimeMs - apartMs;
-      const ms = Math.max(0, isWallRight ? byWallMs : byUptimeMs - grainMs);
+      const isWallRight = byWallMs < byUptimeMs + uptimeGrainMs && byWallMs > byUptimeMs - apartMs;
+      const ms = Math.max(0, isWallRight ? byWallMs : byUptimeMs - uptimeGrainMs);
       return { ms, certainMs: Infinity, wasSet: !isWallRight, aheadMs };
     }
   }
@@ -72,7 +72,10 @@ export function awayFor(
   return { ms: possible.length === 0 ? certainMs : Math.min(...possible), certainMs, wasSet: false, aheadMs };
 }
 
-/** Returns the jumps with one more. `certainlyBefore` ignores those that are too old to matter. */
+/**
+ * Adds a *jump*: at `now`, node time went forward by `ms`, although perhaps no real time had passed. `certainlyBefore`
+ * ignores those that are too old to matter.
+ */
 export function withJump(jumps: readonly Jump[], now: number, ms: number): readonly Jump[] {
   if (ms <= 0) return jumps;
   const more: Jump[] = [...jumps, [now, ms]];

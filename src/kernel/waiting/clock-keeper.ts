@@ -25,7 +25,7 @@ export class ClockKeeper {
   readonly #ports: KeeperPorts;
   /** Timers up to this number existed when the process started. */
   #olderId = 0;
-  #isAsked = false;
+  #isTurnQueued = false;
 
   constructor(ports: KeeperPorts) {
     this.#ports = ports;
@@ -37,29 +37,29 @@ export class ClockKeeper {
     const shift = clock.begin(time, { ...recorded, stored: state.clock });
     this.#olderId = lastId;
     if (clock.offMs !== 0 && time.machine !== undefined) this.#note(offText(clock.offMs));
-    return () => this.#keep(shift);
+    return () => this.#storeAndShiftTimers(shift);
   }
 
   /** Queues a turn in which node time follows the wall clock, which was set and has been steady since. */
   follow(): void {
     const { clock, queue } = this.#ports;
-    if (this.#isAsked) return;
-    this.#isAsked = true;
+    if (this.#isTurnQueued) return;
+    this.#isTurnQueued = true;
     queue.addSystem({
       kind: "system",
       what: "node time follows the machine's clock",
       run: () => {
-        this.#isAsked = false;
+        this.#isTurnQueued = false;
         if (!clock.isToBeSet) return;
         const { offMs } = clock;
         const shift = clock.set();
-        this.#keep(shift);
+        this.#storeAndShiftTimers(shift);
         if (offMs !== 0) this.#note(shift.ms > 0 ? forwardText(shift.ms) : backText(clock, offMs));
       },
     });
   }
 
-  #keep({ ms, olderMs }: TimerShift): void {
+  #storeAndShiftTimers({ ms, olderMs }: TimerShift): void {
     const { clock, state, queue } = this.#ports;
     if (clock.stored !== undefined) touch(state).clock = clock.stored;
     if (ms === 0 && olderMs === 0) return;

@@ -56,7 +56,9 @@ export class Lanes {
   readonly #ready = new Queue<Lane>();
   #first: Lane | undefined;
   readonly #paused = new Set<Lane>();
+  /** The paused lanes whose last try did not count as a failure. */
   readonly #uncounted = new Set<Lane>();
+  /** The lanes that wait for the disk, or for room in the heap. */
   readonly #unready = new Set<Lane>();
 
   /** Puts the lane into the ready queue, because it may have an input now. */

@@ -22,6 +22,7 @@ export class OutcomeQueue {
     return this.#waiting.length;
   }
 
+  /** `isDeadly`: the effect has crashed the process too often, and becomes a dead letter. */
   add(key: string, outcome: Outcome<unknown>, isDeadly: boolean): void {
     this.#waiting.push({ key, input: { kind: "effect", key, outcome, isDeadly } });
   }

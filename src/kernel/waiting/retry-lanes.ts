@@ -171,7 +171,8 @@ function groupOf(input: TurnInput, state: NodeState, peer: string | undefined): 
 
 function groupOfMessage(input: TurnInput, state: NodeState, sender = ""): string {
   const request = requestOf(input, state);
-  // A key that cannot wake must not hold up other background work. The keys of an upgrade are not tried again, and keep their order.
+  // A message that wakes a sleeping key gets a group of its own, so that a key that cannot wake holds up no other
+  // background work. The messages of an upgrade are not tried again, and keep their order.
   const sleeper = request === undefined || request.method === "upgradeKey" ? undefined : keyToWake(request);
   if (sleeper !== undefined) return `waking ${sleeper}`;
   if (request !== undefined) return `${sender} to ${request.service}`;

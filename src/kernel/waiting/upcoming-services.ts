@@ -1,4 +1,7 @@
-/** Looks ahead in the lanes, so that the keys of several requests can be read from disk at the same time. */
+/**
+ * Lists the services that the next queued inputs are for, so that several sleeping keys can be prefetched from disk at
+ * the same time.
+ */
 import { DecodeError } from "../../codec/reader.ts";
 import type { Channel } from "../../protocol/channel.ts";
 import type { LocalMessage } from "../../turn/state/node-state.ts";
@@ -20,7 +23,7 @@ export const upcomingServices = {
       const payloads = firstOf(inbox, max).map(({ bytes, start }) => readPayload(bytes, start));
       return payloads.flatMap((payload) => (payload.kind === "request" ? payload.service : []));
     } catch (error) {
-      // The turn of that message reports it.
+      // A malformed message is reported when its own turn runs.
       if (!(error instanceof DecodeError)) throw error;
       return [];
     }

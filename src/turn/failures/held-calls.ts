@@ -30,7 +30,7 @@ import { callsAbove, SuspendedCall } from "../state/suspended-call.ts";
 import { outcomeOf, type DeadInput, type LostCall, type TurnInput, requestOf } from "../running/turn-input.ts";
 import { waitingFunction, whoWaitsFor } from "../running/who-waits.ts";
 
-/** The class of a key by its name, because a key whose first message fails does not exist. */
+/** Finds the class of a key by its name, because a key whose first message fails does not exist. */
 type TypeOfKey = (name: string) => ServiceClass | undefined;
 
 /** `awaited`: the promise that the input settles, if suspended functions wait for it. */
@@ -145,18 +145,18 @@ export function releaseHeld(turn: ActiveTurn, input: DeadInput): void {
 export function dropHeld(turn: ActiveTurn, input: DeadInput): void {
   if (input.kind !== "request" && input.kind !== "call") return;
   const what = input.kind === "request" ? `${input.service}.${input.method}` : input.what;
-  const told = `${what} failed, and an operator has given it up`;
+  const message = `${what} failed, and an operator has given it up`;
   if (input.kind === "request") {
     // Each of its tries was undone.
-    const undone = new MaceKenError("MK_PARKED", told, { certainlyDidNotRun: true });
+    const undone = new MaceKenError("MK_PARKED", message, { certainlyDidNotRun: true });
     return turn.answer(input.origin!, { ok: false, error: undone }, what);
   }
   if (turn.keys?.enterCall(turn, input.promise!) === false) return;
-  const error = new MaceKenError("MK_PARKED", told);
+  const error = new MaceKenError("MK_PARKED", message);
   const hasCode = !waitsInLostCode(input);
   // Where nobody waits for the answer, the call ends without another letter.
-  const isTold = callsAbove(input.promise!).some(({ origin }) => turn.isAnswered(origin));
-  const reason = isTold ? error : new MaceKenError("MK_CANCELLED", error.message);
+  const hasCaller = callsAbove(input.promise!).some(({ origin }) => turn.isAnswered(origin));
+  const reason = hasCaller ? error : new MaceKenError("MK_CANCELLED", error.message);
   watchCallsAbove(turn, input.promise!);
   for (const call of outermost(input.promise!)) {
     if (hasCode) cancelCall(call, reason);

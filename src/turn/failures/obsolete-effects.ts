@@ -19,6 +19,10 @@ export function endObsoleteEffects(turn: ActiveTurn, effects: Outside): void {
   for (const promise of leftPromises()) drop(turn, effects, promise, dropped);
 }
 
+/**
+ * If nobody waits for the promise, aborts the effect that would settle it, or does the same for the promises that it
+ * combines.
+ */
 function drop(turn: ActiveTurn, effects: Outside, promise: DurablePromise, dropped: Set<DurablePromise>): void {
   if (promise.state !== pending || dropped.has(promise)) return;
   // An expired `within`, and a Promise.all that nobody awaits, do not count as waiters.
@@ -35,8 +39,8 @@ function drop(turn: ActiveTurn, effects: Outside, promise: DurablePromise, dropp
 }
 
 function end({ state, outputs }: ActiveTurn, effects: Outside, promise: DurablePromise, call: number): void {
-  for (const { key, name, call: its } of state.effects.values()) {
-    if (its !== call) continue;
+  for (const { key, name, call: effectCall } of state.effects.values()) {
+    if (effectCall !== call) continue;
     if (!hasPolicy(effects[name])) return;
     state.effects.delete(key);
     state.calls.delete(call);

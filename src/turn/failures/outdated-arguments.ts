@@ -56,7 +56,7 @@ interface StoredCall {
   readonly how?: "callback" | "message";
 }
 
-/** A timer or callback that is in no table. */
+/** A timer or callback of a sleeping key, which is not in the state's tables. */
 export interface StoredMethodCall {
   readonly kind: "timer" | "callback";
   readonly service: object;
@@ -73,8 +73,8 @@ export function problemOfCall(
 }
 
 /**
- * Call it before the first turn, whose own work has the arguments of the new code. `asleep`: for each space, objects of the classes that
- * its sleeping keys have.
+ * Call it before the first turn, whose own work has the arguments of the new code. `asleep`: for each kind of keys (""
+ * for those without a kind), objects of the classes that its sleeping keys have.
  */
 export function findOutdatedArguments(
   state: NodeState,

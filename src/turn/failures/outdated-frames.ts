@@ -1,8 +1,8 @@
 /**
  * Handles suspended functions whose code has changed or is no longer in the program. Their frames are loaded with
  * stand-ins for their classes (heap/), so their variables and the await are known, but they cannot run. A method that
- * the class names in `static resume` continues the function, or else the new text does (async/moved-frames.ts), or else
- * the call is lost.
+ * the class names in `static resume` continues the function, or else the frame is *moved* to the matching await in the
+ * function's new source (async/moved-frames.ts), or else the call is lost.
  */
 import { type DurablePromise, resolveWith, settle, unsubscribe } from "../../async/durable-promise.ts";
 import { findMove, type FrameMove, moveFrame } from "../../async/moved-frames.ts";
@@ -56,7 +56,10 @@ export function isOutdated(frame: object): boolean {
   return classOfInstance(frame) instanceof StandInRecord && !isOfUnloadedClass(frame);
 }
 
-/** `Bank.transfer, waiting at its await 1`, as a reader counts. */
+/**
+ * Formats a frame as `Bank.transfer, waiting at its await 1`. The awaits are counted as a person would count them in
+ * the source.
+ */
 export function formatCallFrame(frame: object): string {
   return `${describeFrame(frame).title}, waiting at its await ${awaitNumberOf(frame) ?? (frame as StoredFrame).$at}`;
 }

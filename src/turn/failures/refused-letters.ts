@@ -1,7 +1,7 @@
 /**
- * One-way messages that this node refuses, because it has no such service or method, or because of their arguments. Their
- * sender has forgotten them, so they become dead letters: a deployment in the wrong order loses nothing. What one peer
- * can fill with them is limited, and beyond that only its node learns of the refusal.
+ * One-way messages that this node refuses, because it has no such service or method, or because of their arguments.
+ * Their sender has forgotten them, so they become dead letters: a deployment in the wrong order loses nothing. Each
+ * peer has a quota of such letters. Beyond it no letter is kept, and the sending node is only notified of the failure.
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Rejection } from "../../base/rejection.ts";

@@ -1,6 +1,7 @@
 /**
- * Reads `static resume = { "transfer#2": "afterHold" }`: which method continues a suspended function whose code has changed,
- * and which entries match no call. `#2` is the second `await` as a reader counts. `@2` is the compiler's number for a place.
+ * Reads `static resume = { "transfer#2": "afterHold" }`: which method continues a suspended function whose code has
+ * changed, and which entries match no call. `#2` is the second `await` in the source of the function. `@2` is the
+ * number that the compiler has given to an await.
  */
 import { awaitNumberOf } from "../../async/same-awaits.ts";
 import { describeFrame } from "../../async/suspended-calls.ts";
@@ -36,7 +37,10 @@ export function resumeMethodOf(frame: object): string | undefined {
   return methods.find((method) => method !== undefined && findMethod($this, method) !== undefined);
 }
 
-/** For a frame that no entry continues: says so if its class has entries. `forItsFunction` leaves out the other ones. */
+/**
+ * For a frame that no entry continues: explains why the entries of its class do not match; undefined if there are none.
+ * With `forItsFunction`, entries for other functions are ignored.
+ */
 export function whyNotResumed(frame: object, forItsFunction: boolean): string | undefined {
   const entries = resumeEntriesOf((frame as { readonly $this: unknown }).$this);
   const matching = entriesFor(frame);

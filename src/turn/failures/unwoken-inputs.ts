@@ -1,4 +1,7 @@
-/** What the dead letter keeps of an input whose key could not wake, so that a retry or an erasure finds the key. */
+/**
+ * What the dead letter keeps of an input whose sleeping key could not be loaded from disk, so that a retry or an
+ * erasure finds the key.
+ */
 import { MaceKenError } from "../../base/error.ts";
 import { formatName } from "../../base/service-key.ts";
 import { type DeadInput, describeInput, taskOf, type TurnInput } from "../running/turn-input.ts";
@@ -11,7 +14,10 @@ export interface UnwokenLetter {
   readonly key: string | undefined;
 }
 
-/** Call it before an input is consumed for which no reply in the heap waits. Undefined if the input needs no such letter. */
+/**
+ * Describes a message that wakes a key, or an outcome that a sleeping key waits for; undefined for any other input.
+ * Call it before the input is consumed, and only if no reply in the heap waits for it.
+ */
 export function describeUnwoken(input: TurnInput, state: NodeState, sleepers: Sleepers): UnwokenLetter | undefined {
   const task = taskOf(input, state);
   if (task.kind === "request") {
@@ -26,7 +32,9 @@ export function describeUnwoken(input: TurnInput, state: NodeState, sleepers: Sl
   return { input: { kind: "outcome", sleeper, what, call, outcome }, key: sleeper ?? undefined };
 }
 
-/** Null if the files cannot be read. */
+/**
+ * The name of the sleeping key that waits for the call. Undefined if none does, and null if the files cannot be read.
+ */
 function waiterOf(sleepers: Sleepers, call: number): string | null | undefined {
   try {
     return sleepers.waiterOf(call);

@@ -1,6 +1,8 @@
 /**
- * In part 0: moves its copies of other parts' rows into the sorted files, because all parts together may have more rows than one heap holds.
- * Their keys are elsewhere, so a sweep moves these rows alone, and the next message about a key takes its rows back.
+ * Part 0 has *copies* of the rows that the other parts have in global lists (global-rows.ts). This file moves them into
+ * the sorted files on disk, because all parts together may have more rows than one heap holds. Their keys are
+ * elsewhere, so a *sweep* (the background pass that frees memory) moves these rows alone, and the next message about a
+ * key takes its rows back.
  */
 import type { Kinds } from "../../service/kinds.ts";
 import type { PostponedTurn } from "../running/postponing.ts";

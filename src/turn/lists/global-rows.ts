@@ -2,8 +2,8 @@
  * Global lists in a node in parts. Each part stores the rows of its own keys, and replicates them to part 0, where the named
  * services read them. Rows travel as messages of the turn that changed them, so they arrive once and in order (K3, K4).
  *
- * A part that rebuilds a list sends `begin`, all its rows, and `end`. Part 0 asks for that whenever it starts without a copy that fits
- * its own function. So no order of deployments, ways back and restores leaves a copy wrong for good.
+ * A part that rebuilds a list sends `begin`, all its rows, and `end`. Part 0 asks for that whenever it starts without a
+ * copy that fits its own function. So no order of deployments, rollbacks and restores leaves a copy wrong for good.
  */
 import { MethodAddress } from "../../base/address.ts";
 import { isDamage } from "../../base/sorted-files.ts";

@@ -17,7 +17,7 @@ export class ListGroup implements Group<unknown, unknown> {
   readonly list: string;
   /** The first parameter of the keys; null for a global list. */
   readonly owner: string | null;
-  /** As rows begin with it (row-format.ts). */
+  /** The encoded group, which is the prefix of all its rows (row-format.ts). */
   readonly group: string;
 
   constructor(list: string, owner: string | undefined, group: string) {

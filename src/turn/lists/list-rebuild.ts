@@ -1,7 +1,8 @@
 /**
- * Backfills lists that are new or may have changed. The first turn of a process decides which, and later turns compute the rows of a
- * batch of keys each, in the order of their names. The progress is stored, so a crash is only a delay. An owner whose list
- * somebody wants to read goes first.
+ * Backfills lists that are new or may have changed. The first turn of a process decides which, and later turns compute
+ * the rows of a batch of keys each, in the order of their names. The progress is stored, so a crash is only a delay. An
+ * *owner* (the key above the listed keys, such as an organisation above its tickets) goes first if somebody wants to
+ * read its list.
  */
 import { hash53 } from "../../base/hash.ts";
 import { Writer } from "../../codec/writer.ts";
@@ -43,7 +44,7 @@ export class ListRebuild {
     if (state.lists === undefined) touch(state).lists = new Map();
     const lists = state.lists!;
     for (const id of [...lists.keys()]) if (!declared.has(id)) lists.delete(id);
-    // The first data of format 5 have no numbers.
+    // The earliest data of record format 5 have tables of rows without a number.
     for (const rows of tablesOf(state)) if (rows.table === undefined) touch(rows).table = newTable(state).table;
     for (const list of declared.values()) {
       const source = hashOfFunction(list.definition);

@@ -12,9 +12,9 @@ import type { Rebuild, StoredList, StoredRows } from "../state/key-tables.ts";
 import { areSameRows, computeRows, type ListedKey } from "./row-format.ts";
 import { storedList, type StoredLists } from "./stored-lists.ts";
 
-/** The number of keys of each kind. Sleepers fill what the awake keys leave of it. */
+/** The number of keys of each kind. Sleepers (keys on disk) fill what the awake keys leave of it. */
 const sampleSize = 1_000;
-/** The limit for the images of the sleepers in one range of the sample. */
+/** The limit for the encoded size of the sleepers that are read from each end of the files. */
 const maxImageBytes = 2 * 1024 * 1024;
 
 interface SampledKey {
@@ -48,7 +48,10 @@ export function findChangedLists(
   return kind.lists.filter((list) => changed.has(list));
 }
 
-/** A reader may have moved the key's owner to the front. */
+/**
+ * Whether the rebuild has passed this key: in the order of names, or earlier, because a reader has asked for its
+ * owner's list.
+ */
 function isDone({ kind, isGlobal }: DeclaredList, { after, ahead }: Rebuild, { name, params }: ListedKey): boolean {
   return name <= after || (!isGlobal && name <= (ahead.get(prefixBelow(kind, params[0]!)) ?? ""));
 }

@@ -156,7 +156,7 @@ export class Lists implements TurnLists<ActiveTurn> {
       const own = isDone ? this.stored.sourcesOf(turn, [stored]) : this.#sourcesAtStart(turn, list, prefix);
       return [...own, ...this.stored.sourcesOf(turn, copies)];
     }
-    // Nor can the upgrade of a waking key, because the rebuild may be waiting for it.
+    // The upgrade of a waking key cannot wait either, because the rebuild may be waiting for it.
     const waking = wakingKeyOf(turn);
     if (waking !== undefined) return this.#sourcesWhileWaking(turn, list, prefix, waking, isDone);
     if (!isDone) throw postponeTurn(turn, `the list ${id} is being rebuilt, because ${stored.rebuild!.reason}`);
@@ -174,7 +174,10 @@ export class Lists implements TurnLists<ActiveTurn> {
     return [awake, ...this.stored.sourcesOnDisk(turn, [stored])];
   }
 
-  /** The waking key has left the files, and is in no index yet. */
+  /**
+   * The sources for the upgrade of a waking key. That key has left the files and is in no index yet, so its rows are
+   * added.
+   */
   #sourcesWhileWaking(
     turn: ActiveTurn,
     list: DeclaredList,

@@ -1,6 +1,7 @@
 /**
- * One turn's share of a rebuild: writes the rows of the next keys of a list. The function runs on a copy of a sleeper, which wakes only if
- * its rows change. A key for which anything fails gets no rows, so that one key does not keep the whole list from its readers.
+ * One turn's share of a rebuild: writes the rows of the next keys of a list. For a *sleeper* (a key on disk), the
+ * list's function runs on a copy, and the key wakes only if its rows change. A key for which anything fails gets no
+ * rows, so that one key does not keep the whole list from its readers.
  */
 import { MaceKenError, stackOf } from "../../base/error.ts";
 import { isDamage } from "../../base/sorted-files.ts";
@@ -18,7 +19,7 @@ import { areSameRows, computeRows, type ListedKey, rowsIn } from "./row-format.t
 import { rowsOfSleeper, withdrawRows } from "./sleeper-rows.ts";
 import { storedList, type StoredLists } from "./stored-lists.ts";
 
-/** A batch also ends when the images of its sleepers have this size. */
+/** A batch also ends when the encoded objects of its sleepers have this size. */
 const maxImageBytes = 1024 * 1024;
 
 export class RebuildBatch {
@@ -65,7 +66,7 @@ export class RebuildBatch {
       if (isDue && turn.keys!.upgradeLater(turn, name)) awaitsUpgrades = true;
       let rows: StoredRows | undefined;
       if (!awaitsUpgrades) {
-        // Instead of waking, a key that is being erased goes at once, also if it is awake.
+        // For a key that is being erased, `wake` completes the erasure at once, also if the key is awake.
         if (isErased) turn.keys!.wake(turn, name);
         else if (sleeper === undefined) rows = this.#rebuildAwake(name);
         else if (isDue) this.#withdraw(sleeper, cannotUpgrade(name));
@@ -79,7 +80,10 @@ export class RebuildBatch {
     return awaitsUpgrades ? done : undefined;
   }
 
-  /** A lookup reads other blocks than a scan. A key that it cannot read is in neither table, so nothing is written for it. */
+  /**
+   * Returns undefined if a block is damaged, which a lookup may find although the scan of names did not. Such a key
+   * counts as neither awake nor asleep, so nothing is written for it.
+   */
   #find(name: string): Sleeper | undefined {
     try {
       const sleeper = this.#lists.sleepers.find(name);

@@ -1,7 +1,8 @@
 /**
- * The sizes of the groups on disk. The files have a count for each group, which includes the rows that are in `deleted` and have no
- * tombstone yet. A reader subtracts those. So a turn never changes a count: each new file brings the counts of the groups that it changes,
- * and the name of a group leaves the files together with its last row.
+ * Counts the rows that each group of a list has in the sorted files. The files have a count for each group, which
+ * includes the rows that are in `state.sorted.deleted` and have no tombstone yet. A reader subtracts those. So a turn
+ * never changes a count: each new file brings the counts of the groups that it changes, and the name of a group leaves
+ * the files together with its last row.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { Reader } from "../../codec/reader.ts";
@@ -12,10 +13,15 @@ import type { NodeState } from "../state/node-state.ts";
 import type { TableIndex } from "../state/table-watcher.ts";
 import { countKeyOf, findsDroppedRows, isRowKey } from "./row-entries.ts";
 
-/** A slice of a sweep reads this many counts, or passes this many entries. */
+/**
+ * A *sweep* writes a new file in slices between turns. One slice reads this many counts, or passes this many entries.
+ */
 const perSlice = { counts: 100, entries: 2_000 } as const;
 
-/** Stands for a count whose earlier value could not be read. The rows are then counted, until a sweep succeeds in that. */
+/**
+ * Stands for a count whose earlier value could not be read. Readers then scan the rows to count them, until a later
+ * sweep stores a count again.
+ */
 const unknownCount = new Uint8Array(0);
 
 const scratch = new Writer(16);

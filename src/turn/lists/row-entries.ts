@@ -1,12 +1,13 @@
 /**
- * The entries that rows have in the sorted files. Stored data depend on this format.
+ * The entries that the rows of lists have in the sorted files (the node's LSM tree). Stored data depend on this format.
  *
  *   r TABLE " " GROUP POSITION   the value of a row (row-format.ts)
  *   r TABLE " " GROUP U+FFFF     the number of the group's rows in the files (row-counts.ts). It follows the last of them.
  *   o TABLE " " NAME             in part 0: all rows that a key of another part has in a copy
  *
- * TABLE is the number of a list's own rows, or of one of its copies. No number is used twice, so the entries of a table that has left the
- * state are invisible at once, and a merge drops them.
+ * TABLE is the number of a list's own rows, or of one of the *copies* that part 0 has of other parts' rows
+ * (global-rows.ts). No number is used twice, so the entries of a table that has left the state are invisible at once,
+ * and a merge drops them.
  */
 import type { KeyRange } from "../../base/sorted-files.ts";
 import { touch } from "../../heap/changes/barrier.ts";

@@ -1,4 +1,7 @@
-/** Reads the rows that one table has in the sorted files. No key wakes for that. All reads may throw MK_LOG_DAMAGED. */
+/**
+ * Reads the rows that one table (a list, or part 0's copy of another part's list) has in the sorted files. No key wakes
+ * for that. All reads may throw MK_LOG_DAMAGED.
+ */
 import type { KeyRange } from "../../base/sorted-files.ts";
 import type { PostponedTurn } from "../running/postponing.ts";
 import type { RowSource } from "../running/turn-keys.ts";
@@ -7,7 +10,7 @@ import type { NumberedRows } from "../state/key-tables.ts";
 import type { RowCounts } from "./row-counts.ts";
 import { countKey, isRowKey, rowInEntry, rowPrefix } from "./row-entries.ts";
 
-/** For a turn, which reads within one group. It is undone and runs again if it would have to wait for the disk. */
+/** Reads rows of one group for a turn. If a read would have to wait for the disk, the turn is undone and runs again. */
 export class RowsOnDisk implements RowSource {
   readonly #turn: PostponedTurn;
   readonly #store: SortedStore;

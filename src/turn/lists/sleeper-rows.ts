@@ -1,6 +1,7 @@
 /**
- * Moves rows with their key: into the sorted files when it falls asleep, and back when it wakes or is erased. The sleeper's header has a
- * second copy of them, so waking reads one entry however many rows the key has, and writing a row never reads the disk.
+ * Moves the rows of lists with their key: into the sorted files when it falls asleep, and back when it wakes or is
+ * erased. The header of the sleeping key's own entry has a second copy of them, so waking reads one entry however many
+ * rows the key has, and writing a row never reads the disk.
  */
 import { touch } from "../../heap/changes/barrier.ts";
 import type { SleeperHeader } from "../sorted/sleeper-format.ts";
@@ -36,7 +37,9 @@ export function packRowsOfKey(state: NodeState, name: string, entries: Map<strin
   return packed;
 }
 
-/** A rebuild changes rows without using their key. */
+/**
+ * Whether the key's rows are still those that were packed. A rebuild may have changed them without a turn of the key.
+ */
 export function stillHasRows({ lists }: NodeState, name: string, packed: KeyRows): boolean {
   for (const { table, rows } of lists?.values() ?? [])
     if (!areSameRows(rows.get(name), packed.get(table))) return false;

@@ -79,7 +79,10 @@ export class StoredLists {
     return { name, params: this.kinds.keyOf(name)!.params, service };
   }
 
-  /** A copy of a sleeper, with the new fields of its classes, on which the functions of lists can run. Returns the error if that fails. */
+  /**
+   * A copy of a key that sleeps on disk, with the new fields of its classes, on which the functions of lists can run.
+   * Returns the error if that fails.
+   */
   copyOf(turn: ActiveTurn, sleeper: Sleeper): ListedKey | MaceKenError {
     try {
       return this.listedKey(sleeper.name, turn.keys!.copyOf(sleeper));

@@ -95,7 +95,7 @@ interface PendingSend extends OutgoingMessage {
  */
 const sentBytes = new Writer(4096);
 const unfinished = new Uint8Array(0);
-/** A timer that is due later than any Date can say is due at the last one, in 275,760. */
+/** A timer that is due later than any Date can say is due at the last one, in the year 275760. */
 const latestDate = 8.64e15;
 
 /**
@@ -205,7 +205,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     return (this.#work ??= new TurnWork(this, this.#lost));
   }
 
-  /** Made on first use: only final calls that are suspended need it. */
+  /** Made on first use: only suspended calls that were made with `finalCall` need it (clean-calls.ts). */
   get cleanCalls(): CleanCalls {
     return (this.#cleanCalls ??= new CleanCalls(this, this.#host.heap));
   }
@@ -478,11 +478,11 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   }
 
   /**
-   * Sends an outcome to the origin of a request. Throws MK_VALUE_NOT_SENDABLE before anything is sent. `hasTraces`:
+   * Sends an outcome to the origin of a request. Throws MK_VALUE_NOT_SENDABLE before anything is sent. `hasCommitted`:
    * earlier turns of the request have been committed, so it must not run again under its key, whatever the outcome.
    */
-  answer(origin: Origin, given: Outcome<unknown>, what: string, hasTraces = false): void {
-    const outcome = hasTraces ? mayHaveRun(given) : given;
+  answer(origin: Origin, given: Outcome<unknown>, what: string, hasCommitted = false): void {
+    const outcome = hasCommitted ? mayHaveRun(given) : given;
     if (origin === this.origin) this.givenOutcome = outcome;
     switch (origin.kind) {
       case "node":
@@ -514,7 +514,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
       case "external": {
         const copy = copyOutcome(outcome, what);
         if (copy.ok && origin === this.origin) this.unacceptable ??= this.accepts?.(copy.value, this.sawSender);
-        const isLong = origin.key !== null && this.#bind(origin.key, copy, hasTraces);
+        const isLong = origin.key !== null && this.#keepAnswerForKey(origin.key, copy, hasCommitted);
         this.outputs.answers = appended(this.outputs.answers, {
           request: origin.request,
           key: origin.key,
@@ -562,11 +562,11 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     this.state.keys.set(key, new KeyState(fingerprint, this.now));
   }
 
-  /** To be called right after the outcome was copied. Returns whether the answer is a long one. */
-  #bind(key: string, outcome: Outcome<unknown>, hasTraces: boolean): boolean {
+  /** Call it right after the outcome was copied. Returns whether the answer is long, and so is kept as bytes. */
+  #keepAnswerForKey(key: string, outcome: Outcome<unknown>, hasCommitted: boolean): boolean {
     const entry = this.state.keys.get(key);
     if (entry === undefined || isErasedOutcome(entry.outcome)) return false;
-    if (!hasTraces && !bindsKey(outcome)) this.state.keys.delete(key);
+    if (!hasCommitted && !bindsKey(outcome)) this.state.keys.delete(key);
     else if (!needsNoCopy(outcome) && copiedLength() > longAnswerBytes) {
       keepLongAnswer(this.state, entry, encodeAnswer(outcome, copiedBytes()));
       return true;

@@ -23,7 +23,7 @@ export class AspectWatcher {
   #watched: Watched[] = [];
   #changed = false;
   /** How many entries of `#watched` belong to named services. The rest belong to a key, and last for one turn. */
-  #lasting = 0;
+  #namedCount = 0;
   /** A service that this turn has made: the heap does not notice its changes. */
   #newborn: object | undefined;
 
@@ -34,7 +34,7 @@ export class AspectWatcher {
   reset(services: Iterable<object>): void {
     this.#watched = [];
     for (const service of services) this.#watch(service);
-    this.#lasting = this.#watched.length;
+    this.#namedCount = this.#watched.length;
   }
 
   #watch(service: object): void {
@@ -78,7 +78,7 @@ export class AspectWatcher {
   }
 
   #forget(): void {
-    if (this.#watched.length > this.#lasting) this.#watched.length = this.#lasting;
+    if (this.#watched.length > this.#namedCount) this.#watched.length = this.#namedCount;
     this.#newborn = undefined;
   }
 

@@ -120,7 +120,7 @@ export class TurnWork {
       abandonCall(promise);
       settle(promise, false, error);
       noteHandled(promise);
-      if (isCall && !isAnswered) this.#lose(promise, error);
+      if (isCall && !isAnswered) this.#reportUnawaited(promise, error);
     }
   }
 
@@ -133,7 +133,7 @@ export class TurnWork {
     releaseGroup(state, call, this.#turn.outputs);
     if (!ok && !(value instanceof Rejection)) {
       this.#note(what, withTrueCause(value));
-      if (!this.#turn.isAnswered(origin)) this.#keep(promise, value, what, call.caller, call.args);
+      if (!this.#turn.isAnswered(origin)) this.#addDeadLetter(promise, value, what, call.caller, call.args);
     }
     if (origin === null) return;
     try {
@@ -199,7 +199,7 @@ export class TurnWork {
   demandCaught(): void {
     for (const promise of unhandledRejections()) {
       if (this.#undoes(promise, promise.value)) this.#fail(promise, promise.value);
-      else this.#lose(promise, promise.value);
+      else this.#reportUnawaited(promise, promise.value);
     }
     if (this.#uncaught !== undefined) throw new Uncaught(this.#uncaught);
   }
@@ -231,13 +231,20 @@ export class TurnWork {
   }
 
   /** A call that no code awaits has failed. */
-  #lose(promise: DurablePromise, error: unknown): void {
+  #reportUnawaited(promise: DurablePromise, error: unknown): void {
     this.#note("a call that nobody waits for", error);
-    if (!(error instanceof Rejection)) this.#keep(promise, error, "a call that nobody waits for", { kind: "self" });
+    if (!(error instanceof Rejection))
+      this.#addDeadLetter(promise, error, "a call that nobody waits for", { kind: "self" });
   }
 
   /** Nobody else learns of the failure: a dead letter says what the call has left half done. */
-  #keep(promise: DurablePromise, error: unknown, what: string, sender: Sender, args?: readonly unknown[]): void {
+  #addDeadLetter(
+    promise: DurablePromise,
+    error: unknown,
+    what: string,
+    sender: Sender,
+    args?: readonly unknown[],
+  ): void {
     if (this.#lost?.hasLetter === true || isCancellation(error)) return;
     if (this.#turn.comesAgain) requireRoomForLetter(this.#turn.state, this.#turn.ports, error);
     const letter: LostCall = {

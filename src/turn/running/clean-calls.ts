@@ -1,7 +1,8 @@
 /**
- * Finds out whether a final call (state/final-calls.ts) that fails after an `await` has left anything. A suspended call is
- * *clean* while its turns have changed only its own variables and promises, have sent nothing, and have started nothing that
- * runs without it. When a clean call fails, its caller learns that it certainly did not run. In any doubt a call is not clean.
+ * Finds out whether a call that was made with `finalCall` (state/final-calls.ts) and fails after an `await` has had any
+ * effect. A suspended call is *clean* while its turns have changed only its own variables and promises, have sent
+ * nothing, and have started nothing that runs without it. When a clean call fails, its caller learns that it certainly
+ * did not run. In any doubt a call is not clean.
  */
 import { CallFrame } from "../../async/call-frame.ts";
 import { type DurablePromise, pending, waitersOf } from "../../async/durable-promise.ts";

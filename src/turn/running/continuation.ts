@@ -8,8 +8,9 @@ import { storedArrow } from "../../heap/classes/stored-arrows.ts";
 import { classOfService, methodOf, type Handler } from "../../service/service-class.ts";
 
 /**
- * What is stored of a continuation: a method's name, and the arguments `given` with it, behind which an arrow around the
- * method adds others. Errors: MK_CONTINUATION_ANONYMOUS, MK_CONTINUATION_FOREIGN.
+ * What is stored of a continuation: a method's name, and the arguments `given` with it. If the continuation is an arrow
+ * function that calls the method, the arguments that the arrow adds follow these. Errors: MK_CONTINUATION_ANONYMOUS,
+ * MK_CONTINUATION_FOREIGN.
  */
 export function storedContinuation(
   service: object,

@@ -26,6 +26,7 @@ export class DeferredRequests {
   /** The queues that are not asked until `unlock`, by service and by method. They are not in `#byMethod`. */
   readonly #lockedOut = new Map<string, Map<string, Queue<number>>>();
   readonly #watch: TurnWatch | undefined;
+  /** Whether requests for a method are kept back because the node runs with --drain-calls. */
   readonly #isPutOff: (method: string) => boolean;
 
   constructor({ watch, isPutOff }: { readonly watch: TurnWatch | undefined; isPutOff(method: string): boolean }) {
@@ -49,7 +50,8 @@ export class DeferredRequests {
       ids = new Queue();
       this.#byMethod.set(method, ids);
     }
-    // A request that has met a new key, whose guard does not hold either, is the oldest and stays in front.
+    // A request may be deferred again under its old number, when its key was made anew and the guard still does not
+    // hold. It is then the oldest, and stays in front.
     const later = id < (ids.peek() ?? 0) ? [...ids] : [];
     if (later.length > 0) ids.clear();
     for (const each of [id, ...later]) ids.push(each);

@@ -1,7 +1,7 @@
 /**
- * Inputs that cannot run yet, because their key is being erased or a list that they read is being rebuilt. The turn is undone, even if the
- * program catches the error, and the kernel tries the input again later. This is no failure of the handler. An input that is only
- * *unready*, because its data are on disk, keeps its place in its lane.
+ * Inputs that cannot run yet, because their key is being erased or a list that they read is being rebuilt. The turn is
+ * undone, even if the program catches the error, and the kernel tries the input again later. This is no failure of the
+ * handler. An input that is only *unready*, because its data are on disk, keeps its place at the head of its queue.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { isFull } from "../state/dead-letters.ts";

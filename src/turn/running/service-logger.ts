@@ -1,4 +1,7 @@
-/** `this.turn.log`: writes notes that appear when the turn has committed. It can be kept and stored like `this.turn`. */
+/**
+ * `this.turn.log`: writes notes (log messages), which appear when the turn is over, also if it has failed. It can be
+ * kept and stored like `this.turn`.
+ */
 import { describeAs } from "../../codec/value-path.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
@@ -47,13 +50,13 @@ function writerOf(logger: ServiceLogger, level: Level): TurnLogger[Level] {
       level,
       ...(service === undefined ? {} : { service }),
       message,
-      fields: fields && asTheyAre(fields),
+      fields: fields && copyOfFields(fields),
     });
   };
 }
 
 /** Copies the fields, because the note is written after the turn, when the program may have changed them. */
-function asTheyAre(fields: object): object {
+function copyOfFields(fields: object): object {
   try {
     return ownCopy(fields, maxNotedValues);
   } catch {

@@ -49,13 +49,16 @@ function validateDelay(delay: Duration): number {
 }
 
 /** Errors: MK_NO_TURN. */
-function live(): ActiveTurn {
+function requireTurn(): ActiveTurn {
   return runningTurn("this.turn") as ActiveTurn;
 }
 
-/** The running turn, for a value that differs from turn to turn. A list that depended on it would drift. */
-function varying(member: string): ActiveTurn {
-  const turn = live();
+/**
+ * The running turn, for a value that differs from turn to turn. The function of a list must not use one, because its
+ * rows may depend only on the key's state.
+ */
+function requireTurnOutsideList(member: string): ActiveTurn {
+  const turn = requireTurn();
   if (turn.pureCode !== listFunction) return turn;
   throw new MaceKenError("MK_USAGE", `${listFunction} cannot use this.turn.${member}; store the value in a field`);
 }
@@ -63,7 +66,7 @@ function varying(member: string): ActiveTurn {
 /** A method that was taken from `this.turn`, as in `const { outside } = this.turn`, is called without it. */
 function serviceOf(facade: unknown): object {
   if (facade instanceof TurnFacade) return facade.service;
-  const { lastFacadeService } = live();
+  const { lastFacadeService } = requireTurn();
   if (lastFacadeService !== undefined) return lastFacadeService;
   throw new MaceKenError("MK_USAGE", "a method of this.turn was taken from it in an earlier turn", {
     remedy: "Keep this.turn itself, and call the method on it.",
@@ -79,15 +82,15 @@ export class TurnFacade {
   }
 
   now(): number {
-    return varying("now()").now;
+    return requireTurnOutsideList("now()").now;
   }
 
   random(): number {
-    return varying("random()").ports.random();
+    return requireTurnOutsideList("random()").ports.random();
   }
 
   choose(values: readonly unknown[]): unknown {
-    const { ports } = varying("choose()");
+    const { ports } = requireTurnOutsideList("choose()");
     if (!Array.isArray(values) || values.length === 0)
       throw new MaceKenError("MK_USAGE", "this.turn.choose was given no values to choose from", {
         remedy: "Pass an array with at least one value.",
@@ -97,7 +100,7 @@ export class TurnFacade {
 
   /** The sender of the call that runs now: several calls may continue in one turn. */
   get sender(): Sender {
-    const turn = varying("sender");
+    const turn = requireTurnOutsideList("sender");
     turn.sawSender = true;
     const frame = runningFrame();
     const call = frame === undefined ? undefined : waiterAbove(frame, isCall);
@@ -109,7 +112,7 @@ export class TurnFacade {
   }
 
   when(reply: unknown, continuation: unknown, ...given: unknown[]): void {
-    const turn = live();
+    const turn = requireTurn();
     if (!(reply instanceof ReplyState)) {
       throw new MaceKenError("MK_REPLY_USED", "this.turn.when was given something that is not a reply", {
         remedy: "Pass what a call of a ref, this.turn.send or this.turn.outside returned.",
@@ -130,24 +133,24 @@ export class TurnFacade {
   }
 
   get restoredAt(): number {
-    return varying("restoredAt").state.restoredAt ?? 0;
+    return requireTurnOutsideList("restoredAt").state.restoredAt ?? 0;
   }
 
   get self(): Turn<Outside>["self"] {
-    const turn = live();
+    const turn = requireTurn();
     const service = turn.serviceName(this.service);
     const self = { node: turn.ownNode, service, address: turn.addressOf(this.service) };
     return turn.keys?.isKeyed(service) === true ? { ...self, ...describeKey(turn.keys.kinds, service) } : self;
   }
 
   schedule(continuation: unknown, delay: Duration, ...given: unknown[]): Timer {
-    const turn = live();
+    const turn = requireTurn();
     const [name, args] = storedContinuation(serviceOf(this), continuation, given, "this.turn.schedule");
     return turn.startTimer(serviceOf(this), name, args, turn.now + validateDelay(delay), 0);
   }
 
   every(continuation: unknown, period: Duration | Schedule, ...given: unknown[]): Timer {
-    const turn = live();
+    const turn = requireTurn();
     const service = serviceOf(this);
     const [name, args] = storedContinuation(service, continuation, given, "this.turn.every");
     const schedule = typeof period === "object" && period !== null ? period : { periodMs: period };
@@ -184,7 +187,7 @@ export class TurnFacade {
   }
 
   send(continuation: unknown, ...given: unknown[]): Reply<unknown> {
-    const turn = live();
+    const turn = requireTurn();
     const [name, args] = storedContinuation(serviceOf(this), continuation, given, "this.turn.send");
     return turn.sendToSelf(serviceOf(this), name, args);
   }
@@ -198,21 +201,21 @@ export class TurnFacade {
     const service = serviceOf(this);
     const keys = keysOf(service, "erase");
     requireWritingTurn("erased its key");
-    const turn = live();
+    const turn = requireTurn();
     if (turn.pureCode !== undefined) throw new MaceKenError("MK_GUARD_WROTE", `${turn.pureCode} erased its key`);
     keys.erase(turn.serviceName(service));
   }
 
   deferReply(): Deferred<unknown> {
-    return live().deferReply() as unknown as Deferred<unknown>;
+    return requireTurn().deferReply() as unknown as Deferred<unknown>;
   }
 
   event(): EventState {
-    return live().event();
+    return requireTurn().event();
   }
 
   cancel(call: unknown, why = "the program has cancelled the call"): void {
-    live();
+    requireTurn();
     if (!(call instanceof DurablePromise))
       throw new MaceKenError("MK_USAGE", "this.turn.cancel was given something that is not the promise of a call", {
         remedy: "Pass what an async method returned. A message to another service cannot be taken back.",
@@ -224,11 +227,11 @@ export class TurnFacade {
     effect: string | { readonly effect: string; readonly idempotencyKey?: string | undefined },
     ...args: unknown[]
   ): Reply<unknown> {
-    if (typeof effect === "string") return live().outside(serviceOf(this), effect, args);
+    if (typeof effect === "string") return requireTurn().outside(serviceOf(this), effect, args);
     const { effect: name, idempotencyKey } = effect;
     if (idempotencyKey !== undefined && (typeof idempotencyKey !== "string" || idempotencyKey === ""))
       throw new MaceKenError("MK_USAGE", "the `idempotencyKey` of an effect must be a text");
-    return live().outside(serviceOf(this), name, args, idempotencyKey);
+    return requireTurn().outside(serviceOf(this), name, args, idempotencyKey);
   }
 }
 
@@ -237,7 +240,7 @@ describeAs(TurnFacade, "this.turn");
 
 /** Errors: MK_SERVICE_INVALID for a service that has no key. */
 function keysOf(service: object, member: "end" | "erase"): TurnKeys<ActiveTurn> {
-  const turn = varying(`${member}()`);
+  const turn = requireTurnOutsideList(`${member}()`);
   const { keys, state } = turn;
   if (keys !== undefined && !isNamed(state, service) && keys.isKeyed(turn.knownName(service) ?? "")) return keys;
   throw new MaceKenError("MK_SERVICE_INVALID", `this.turn.${member}() was called by a service that has no key`, {
@@ -258,7 +261,7 @@ export function startSleep(delayMs: number): Sleep {
 }
 
 function setTimer(promise: TimedPromise, delayMs: number): TimerState {
-  const turn = live();
+  const turn = requireTurn();
   return turn.startTimer(promise, "due", [], turn.now + delayMs, 0);
 }
 
@@ -269,7 +272,7 @@ for (const key of Object.getOwnPropertyNames(TurnFacade.prototype)) {
   if (key === "constructor") continue;
   Object.defineProperty(WatchedFacade.prototype, key, {
     get(this: WatchedFacade): unknown {
-      return live().ports.watchMember!(new TurnFacade(this.service), key);
+      return requireTurn().ports.watchMember!(new TurnFacade(this.service), key);
     },
   });
 }

@@ -392,6 +392,6 @@ function describeRequest(
       told: true,
       isFinal: true,
     };
-  const isTold = origin.kind === "external" || (origin.kind === "node" ? origin.call !== 0 : calls.has(origin.call));
-  return isTold ? { ...described, told: true } : described;
+  const hasCaller = origin.kind === "external" || (origin.kind === "node" ? origin.call !== 0 : calls.has(origin.call));
+  return hasCaller ? { ...described, told: true } : described;
 }

@@ -60,7 +60,7 @@ export interface TurnPorts extends LetterLimits {
   choose?(options: number): number;
   /** Given by the model checker: reads a member of `this.turn` for a handler, so that each use is seen. */
   watchMember?(turn: object, key: string): unknown;
-  /** The keyed services that have noticed the last restart. Default: none at first. */
+  /** The keyed services whose `restarted()` need not run any more in this process. Default: none at first. */
   readonly awake?: AwakeServices;
   /** The number of deferred messages at which a guard's "defer" becomes a rejection. */
   readonly maxDeferred: number;
@@ -83,8 +83,8 @@ export interface TurnPorts extends LetterLimits {
   /** Overrides call numbering. The model checker needs it so that equal states get equal numbers. */
   nextCall?(node: string): number;
   /**
-   * False in the model checker: what suspended functions keep for later texts of them (async/unused-values.ts) would make
-   * states differ that are equal.
+   * False in the model checker: suspended functions keep unused variables in case a later version of their code needs
+   * them (async/unused-values.ts), which would make equivalent states differ.
    */
   readonly keepsSpares?: boolean;
   /** Notified when each handler begins and ends. */

@@ -56,7 +56,10 @@ export function waitingFunction(promise: DurablePromise): SuspendedFunction | un
 /** The longest chain of calls of the node to itself that is followed between two effects. */
 const maxSteps = 100;
 
-/** The keys of the effects that wait for this one, the latest first, as the request from outside has listed them. */
+/**
+ * An outside effect may call its own node, and that call may start another effect. Returns the keys of the effects that
+ * wait for the effect `key` in this way, the latest first, as the request from outside has listed them.
+ */
 export function effectsAbove({ calls, effects }: NodeState, key: string): readonly string[] {
   let call = effects.get(key)?.call;
   for (let steps = 0; call !== undefined && steps < maxSteps; steps++) {

@@ -20,7 +20,9 @@ interface LetterTable<L extends Letter = Letter> {
   refused?: Map<string, RefusedTotal>;
 }
 
-/** The share of the dead letters that a refused message belongs to, and its size. */
+/**
+ * The quota that a refused one-way message counts against (failures/refused-letters.ts), and the size of the message.
+ */
 export interface RefusedShare {
   /** The peer's name; empty for this node itself, and "?" for all peers that are not configured. */
   readonly share: string;

@@ -1,8 +1,8 @@
 /**
- * Which answers are kept for idempotency keys, so that a repetition gets the same answer (K10), and how long answers are
- * stored. A long answer is stored as bytes from the first turn on, so that its size is known. Later it moves into a file beside the
- * log, and the key keeps only its position. The counts are part of the node's state: they are undone and recovered with it. This file does no I/O:
- * kernel/requests/answer-storage.ts does.
+ * Decides which answers are kept for idempotency keys, so that a repetition gets the same answer (K10), and stores the
+ * large ones. A long answer is stored as bytes from the first turn on, so that its size is known. Later it moves into a
+ * file beside the log, and the key keeps only its position. The counts are part of the node's state: they are undone
+ * and recovered with it. This file does no I/O: kernel/requests/answer-storage.ts does.
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
@@ -100,7 +100,10 @@ export function forgetKey(state: NodeState, key: string): void {
   if (entry !== undefined) releaseAnswer(state, entry);
 }
 
-/** Whether this is the outcome of a tombstone (keys/erased-answers.ts), or of a call that an erasure has ended. */
+/**
+ * Whether this is the outcome of a tombstone, which replaces the answer of an erased service (keys/erased-answers.ts),
+ * or of a call that an erasure has ended.
+ */
 export function isErasedOutcome(outcome: Outcome<unknown> | null): boolean {
   return outcome?.error instanceof MaceKenError && outcome.error.code === "MK_ERASED";
 }

@@ -35,7 +35,7 @@ export interface NumberedRows {
   rowsOnDisk?: number;
 }
 
-/** Its rows are those of the keys that this part has. */
+/** A list, with the rows of the keys that this part has. */
 export interface StoredList extends NumberedRows {
   /** A hash of the text of the list's function. */
   source: string;
@@ -76,13 +76,18 @@ export interface SortedState {
   files: readonly SortedFileInfo[];
   /** The highest number that a listed file has had. */
   lastFile: number;
-  /** The keys of entries that no longer count, although the files have them. The next sweep writes their tombstones. */
+  /**
+   * The keys of entries that no longer count, although the files have them. The next sweep (kernel/sleep/sweeper.ts),
+   * which writes a new file, adds their tombstones.
+   */
   readonly deleted: Set<string>;
   /** The erased keys of which only data in damaged blocks are left. Their erasures go on at the next start. */
   stalledErasures?: Set<string>;
 }
 
-/** What the entry of a sleeping key has before its image (sorted/sleeper-format.ts). */
+/**
+ * What the entry of a sleeping key has before its *image*, the encoded objects of the key (sorted/sleeper-format.ts).
+ */
 export interface SleeperHeader {
   /** The version of the app under which the key fell asleep. */
   readonly version: number;

@@ -29,7 +29,7 @@ export class NodeState {
   incarnation: string;
   /** Node time of the first turn after the latest restore. Absent if there was none. */
   declare restoredAt?: number;
-  /** The highest version that was taken back, until it or a higher one runs again. */
+  /** The highest version that was rolled back, until it or a higher one runs again. */
   declare takenBack?: number;
   /** The histories of peers whose channel was reset. Absent while there are none. */
   declare histories?: Map<string, PeerHistory>;
@@ -100,7 +100,10 @@ export class NodeState {
   declare constructed?: ConstructedFields;
   /** What the next start compares its code with (code-outline.ts). Absent in data of older releases, in simulations and in the model checker. */
   declare outline?: Map<string, string>;
-  /** The data come from a release that kept no replaced turns, so the node keeps none unless it is given a quota. Absent otherwise. */
+  /**
+   * The data come from a release that kept no history (the turns that a snapshot has replaced), so the node keeps none
+   * unless it is given a quota. Absent otherwise.
+   */
   declare keepsNoHistory?: true;
   /** The node was born in 0.4.0 or later, so nobody needs to go back to 0.3.0, and it may use the formats of 0.4.0. */
   declare usesFormatsOf?: "0.4.0";
@@ -191,7 +194,10 @@ export class ReplyState {
   method = "";
   context: readonly unknown[] = [];
   forward: Origin | null = null;
-  /** The handler that returned this reply has done more than make the call. Absent if not. */
+  /**
+   * The handler that returned this reply has also changed or sent something else, so its caller must not be told that
+   * nothing ran. Absent if not.
+   */
   declare isPart?: true;
   /** The node that was called; empty for this node itself and for effects. */
   readonly node: string;
@@ -358,7 +364,7 @@ export class EffectState {
   readonly key: string;
   readonly name: string;
   readonly args: readonly unknown[];
-  /** The number of the call that asked for it, and for people the effect's own. */
+  /** The number of the call that asked for the effect. Operators see it as the effect's number. */
   readonly call: number;
   /** The service that asked for it, and when. Absent in effects of earlier versions. */
   declare service?: string;

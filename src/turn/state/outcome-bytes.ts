@@ -1,7 +1,8 @@
 /**
- * The outcome of a call as bytes: one byte, then the value or the error as a message value. The byte also says what became
- * of a failed call where the error's code says something else (`MaceKenError.certainlyDidNotRun`). Answers to peers, to
- * HTTP clients and for idempotency keys have this form. Earlier versions read every byte but 1 as an error.
+ * The outcome of a call as bytes: one byte, then the value or the error as a message value. For a failed call, the byte
+ * also says whether it may have run, if that differs from what the error's code implies
+ * (`MaceKenError.certainlyDidNotRun`). Answers to peers, to HTTP clients and for idempotency keys have this form.
+ * Earlier versions read every byte but 1 as an error.
  */
 import { errorCodes, type ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError, messageOf } from "../../base/error.ts";
@@ -19,8 +20,8 @@ export function byteOf({ ok, error }: Outcome<unknown>): number {
 }
 
 /**
- * Whether a call that ended with this code left nothing, for an outcome that does not say. Earlier versions never say, and they also
- * use MK_HANDLER_FAILED for handlers that failed after an `await`.
+ * Whether a call that ended with this code certainly did not run, for an outcome that does not say. Earlier versions
+ * never say, and they also use MK_HANDLER_FAILED for handlers that failed after an `await`.
  */
 function isCertain(error: MaceKenError): boolean {
   const { code, certainlyDidNotRun } = error;

@@ -126,8 +126,8 @@ export function outcomePayload(call: number, outcome: Outcome<unknown>, what: st
 }
 
 /**
- * Where an outcome says what became of the call, for peers that know this (Session.fill); 0 if the payload is not such an
- * outcome.
+ * Returns the offset of an outcome's *fate*, the byte that says whether a failed call may have run (outcome-bytes.ts);
+ * 0 if the payload has none. `Session.fill` sends that byte in a frame of its own, because older peers do not know it.
  */
 export function fateAt(payload: Uint8Array): number {
   if (payload[0] !== kinds.outcome) return 0;
@@ -136,7 +136,7 @@ export function fateAt(payload: Uint8Array): number {
   return payload[++at]! > outcomeByte.value ? at : 0;
 }
 
-/** A copy of a peer's outcome that says what became of the call, as the peer has told beside it. */
+/** Returns a copy of a peer's outcome with the fate that came in a frame of its own. */
 export function withFate(payload: Uint8Array, fate: number): Uint8Array {
   if (payload[0] !== kinds.outcome || (fate !== outcomeByte.mayHaveRun && fate !== outcomeByte.didNotRun))
     return payload;
@@ -311,7 +311,7 @@ function isSendable(value: unknown): boolean {
 export function shortError(error: Rejection | MaceKenError): MaceKenError {
   const isCoded = error instanceof MaceKenError && Object.hasOwn(errorCodes, error.code);
   const code = isCoded ? (error.code as ErrorCode) : "MK_TOO_LARGE";
-  // A Rejection does not say what the call has left.
+  // A Rejection does not say whether the call has had an effect.
   const certainlyDidNotRun = isCoded && error.certainlyDidNotRun;
   return new MaceKenError(code, error.message.slice(0, 80), { certainlyDidNotRun });
 }

@@ -24,7 +24,10 @@ const fourNumbers = /^\d{1,10}-\d{1,10}-\d{1,10}-\d{1,10}$/;
 /** Four random numbers of 32 bits are almost never shorter. A key that a program has chosen, such as a date, is. */
 const minPageKeyLength = 35;
 
-/** Whether the key has the form that pages draw at random. Two users cannot have such a key by chance. */
+/**
+ * Whether the key has the form of the random keys that web pages make with `maceken/browser`. Two users cannot have
+ * such a key by chance.
+ */
 export function isPageKey(key: string): boolean {
   return key.length >= minPageKeyLength && fourNumbers.test(key);
 }
@@ -45,7 +48,7 @@ export function quotedKeys(state: NodeState): ((given: string) => boolean) | und
   return undefined;
 }
 
-/** The key that a user's page has drawn, in a stored key; undefined for any other. */
+/** The random key of a user's web page within a stored key; undefined for any other. */
 export function pageKeyIn(stored: string): string | undefined {
   if (!stored.startsWith("u ")) return undefined;
   const given = stored.slice(stored.lastIndexOf(" ") + 1);
@@ -82,7 +85,10 @@ export function fingerprintOf(request: RequestContents): string {
   return `${request.service}.${request.method} ${inDigits(hashOf(request))}`;
 }
 
-/** `SERVICE.METHOD`, with the service as `usualSpelling` writes it. Undefined in a tombstone. */
+/**
+ * `SERVICE.METHOD`, with the service as `AppDefinition.usualSpelling` writes it. Undefined in a *tombstone*, the entry
+ * that is left of a request to an erased key.
+ */
 export function handlerInFingerprint(fingerprint: string): string | undefined {
   return partInTombstone(fingerprint) === undefined ? fingerprint.slice(0, fingerprint.lastIndexOf(" ")) : undefined;
 }

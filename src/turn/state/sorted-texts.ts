@@ -1,7 +1,10 @@
 /** An ordered set of strings, compared by their code units, in a B+ tree of sorted-btree. It is an index in memory, and is never stored. */
 import btree from "sorted-btree";
 
-/** Sorts after every string that goes on with a character of a name or with a tag of lists/sortable.ts. */
+/**
+ * An upper bound for prefix searches: it sorts after every character of a name, and after every type tag of
+ * lists/sortable.ts.
+ */
 export const afterAll = "\uffff";
 
 function compare(a: string, b: string): number {

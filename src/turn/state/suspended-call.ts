@@ -26,18 +26,18 @@ export class SuspendedCall implements Waiter {
   /** The arguments, for a dead letter. Absent if there are none, or if a failure would leave no letter. */
   declare args?: readonly unknown[];
   /**
-   * Given while a final call has left nothing (running/clean-calls.ts): the promises that it waits for, and the objects that
-   * only it can reach.
+   * Given while a call that was made with `finalCall` has had no effect (running/clean-calls.ts): the promises that it
+   * waits for, and the objects that only it can reach.
    */
   declare clean?: { readonly promises: readonly DurablePromise[]; readonly locals: readonly object[] } | undefined;
 
   constructor(origin: Origin | null, sender: Sender, what: string, since: number, promise: DurablePromise) {
     this.origin = origin;
-    const isTold =
+    const isImpliedByOrigin =
       sender.key === undefined &&
       sender.user === undefined &&
       sender.name === (sender.kind === "node" && origin?.kind === "node" ? origin.node : undefined);
-    this.sender = isTold ? sender.kind : sender;
+    this.sender = isImpliedByOrigin ? sender.kind : sender;
     this.what = what;
     this.since = since;
     this.promise = promise;
@@ -85,14 +85,14 @@ export function findWaitingCall(state: NodeState, id: number): WaitingCall | und
 /** The same as `waitingCalls` for a caller that searches in slices: undefined after each step that has found none. */
 export function* waitingCallsByStep(state: CallTables): Iterable<WaitingCall | undefined> {
   for (const call of state.suspended ?? []) yield { promise: call.promise, call };
-  const told = new Set<DurablePromise>();
+  const seen = new Set<DurablePromise>();
   for (const awaited of awaitedPromises(state)) {
     yield undefined;
     for (const promise of outermost(awaited)) {
       // Without a suspended function below it, a promise is not a call: a cancelled call may have left such a join
       // behind.
-      if (promise.waiters !== null || told.has(promise) || framesBelow(promise).next().done === true) continue;
-      told.add(promise);
+      if (promise.waiters !== null || seen.has(promise) || framesBelow(promise).next().done === true) continue;
+      seen.add(promise);
       yield { promise, call: undefined };
     }
   }
