@@ -97,15 +97,16 @@ export function run(frame: CallFrame, value: unknown, failed: boolean): void {
   let answer: unknown;
   const caller = running;
   running = frame;
-  const ending = unwindingOf(frame);
+  const unwindState = unwindingOf(frame);
   try {
     answer = frame.$facts.step.call(frame.$this, frame, value, failed);
     running = caller;
   } catch (error) {
     running = caller;
     if (error !== value) withoutCompilerNames(error, frame.$facts.details);
-    // While functions are unwound, their errors do not undo the turn, and the path of the error has been noted before.
-    if (ending === undefined) {
+    // While functions are unwound (unwinding.ts), their errors do not undo the turn, and the path of the error has been
+    // noted before.
+    if (unwindState === undefined) {
       if (failed && error === value) notePassage(error, frame);
       else noteThrown(error);
     }
@@ -113,8 +114,8 @@ export function run(frame: CallFrame, value: unknown, failed: boolean): void {
     return;
   }
   if (answer === waiting) return;
-  if (ending === undefined) resolveWith(frame.$result, answer);
-  else settle(frame.$result, false, ending.error);
+  if (unwindState === undefined) resolveWith(frame.$result, answer);
+  else settle(frame.$result, false, unwindState.error);
 }
 
 /** Called by compiled code at `await value`. Errors: MK_AWAIT_FOREIGN. */

@@ -1,7 +1,7 @@
 /**
- * The functions that compiled async functions call: the member `d` of the barrier, as described in
- * compile/awaits/async-contract.ts. Defines a class of frames for each function, and starts calls; the rest is in the imported
- * files.
+ * The functions that compiled async functions call: the member `d` of the global `__macekenBarrier`, as described in
+ * compile/awaits/async-contract.ts. Defines a class of frames (the stored state of one call, call-frame.ts) for each
+ * function, and starts calls; the rest is in the imported files.
  */
 import { type AwaitDetails, type AwaitSite, notesOfAwaits } from "../base/frame-class.ts";
 import { MaceKenError } from "../base/error.ts";

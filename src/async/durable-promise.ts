@@ -1,7 +1,8 @@
 /**
  * Promises that persist: a durable async function returns one, and one stands for a reply, a timer or anything else
- * that is settled from outside. They are ordinary objects of the heap. They settle and call their waiters as native
- * promises do, job for job, but take no callbacks, because those could not be stored.
+ * that is settled from outside. They are ordinary objects of the heap. They settle and call their waiters in the same
+ * order of jobs (microtasks, ready-jobs.ts) as native promises do, but take no callbacks, because those could not be
+ * stored.
  */
 import { abandon } from "../base/abandon.ts";
 import { MaceKenError } from "../base/error.ts";

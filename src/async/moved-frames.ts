@@ -1,8 +1,9 @@
 /**
- * Migrates a suspended function to a later version of its source. Its frame was loaded with a stand-in for its class,
- * together with the stored description of the old version's awaits (base/frame-class.ts). If the new version has the
- * same await (same-awaits.ts), and the frame holds every value that is needed after it, a frame of the new version
- * replaces the old one. Any uncertain case is refused with a reason. The caller decides which frames to move.
+ * Migrates a suspended function to a later version of its source. Its frame was loaded with a stand-in (a placeholder
+ * for a class that the program no longer has), together with the stored description of the old version's awaits
+ * (base/frame-class.ts). If the new version has the same await (same-awaits.ts), and the frame holds every value that
+ * is needed after it, a frame of the new version replaces the old one. Any uncertain case is refused with a reason. The
+ * caller decides which frames to move.
  */
 import { type AwaitSite, unusedValuesField } from "../base/frame-class.ts";
 import { touch } from "../heap/changes/barrier.ts";
@@ -55,7 +56,7 @@ export function findMove(stored: object): FrameMove | string {
   if (typeof same === "string") return same;
   const { before, now, hasOtherArguments } = same;
   const [at, , , ...fields] = now;
-  const taken = takeOver(keptBy(frame, before), fields);
+  const taken = matchFields(keptBy(frame, before), fields);
   if (typeof taken === "string") return taken;
   const type = same.type as FrameClass;
   const { $facts } = type.prototype as CallFrame;
@@ -96,6 +97,7 @@ function keptBy(frame: Fields, [, , , ...fields]: AwaitSite): Map<string, Kept> 
   const hasUnusedValues = frame[unusedValuesField] !== undefined;
   for (const { name, content, isUnused } of fields.map(parseField)) {
     const shared = sharedIn(content);
+    // A field that holds the frame itself marks a value that was not kept (unused-values.ts).
     if (isUnused && (!hasUnusedValues || frame[name] === frame)) continue;
     // Earlier releases have given a finished block with `using` the name of the block around it.
     if (isUnused && kept.has(content)) continue;
@@ -108,8 +110,8 @@ function keptBy(frame: Fields, [, , , ...fields]: AwaitSite): Map<string, Kept> 
   return kept;
 }
 
-/** Finds a value for each field of the new frame. */
-function takeOver(
+/** Finds a value for each field of the new frame, or returns a message that says what is missing. */
+function matchFields(
   kept: ReadonlyMap<string, Kept>,
   fields: readonly string[],
 ): Map<string, (frame: object) => unknown> | string {

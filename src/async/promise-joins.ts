@@ -1,7 +1,7 @@
 /**
  * `Promise` in durable code: `all`, `allSettled`, `race`, `any`, `resolve` and `reject` over durable promises and plain
- * values. A join that waits is an object of the heap, and so is each of its operands; they settle job for job as native
- * ones do.
+ * values. A join that waits is an object of the heap, and so is each of its operands; they settle in the same order of
+ * microtasks as native ones do.
  */
 import { touch, touchKey } from "../heap/changes/barrier.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";

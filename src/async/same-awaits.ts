@@ -1,6 +1,11 @@
 /**
  * Finds the await in a function's new code that corresponds to an await of a stored frame, or says why there is none.
  * An await is the same if its expression and the blocks around it are, or if only the arguments of its call differ.
+ *
+ * The compiler describes each await by two tuples (base/frame-class.ts). A *site* is `[at, key, text, ...fields]`,
+ * where `at` is the resume point and `key` a hash of the expression and its blocks. A *call* is `[at, number, callHash,
+ * blocksHash, rank, count]`, where `callHash` leaves out the arguments. A `StandInRecord` represents a stored class
+ * that the program no longer has, and its `notes` hold these tuples.
  */
 import { type AwaitCall, type AwaitSite, awaitsInNotes, frameClassEnding } from "../base/frame-class.ts";
 import { classesWithoutEnding, classOfInstance, StandInRecord } from "../heap/classes/class-registry.ts";
@@ -46,7 +51,7 @@ export function findSameSite(record: StandInRecord, at: number): SameSite | stri
   const equal = candidates.filter(({ site }) => site[1] === before.site[1]);
   const matches = equal.length > 0 ? equal : withOtherArguments(before, stored, current);
   const [same] = matches;
-  if (same === undefined) return whyNone(before, stored, current);
+  if (same === undefined) return explainNoMatch(before, stored, current);
   if (matches.some(({ type }) => type !== same.type))
     return `several functions of this name have \`await ${before.site[2]}\``;
   const hasOtherArguments = expressionOf(same) !== expressionOf(before);
@@ -78,7 +83,7 @@ function withOtherArguments(before: Await, stored: readonly Await[], current: re
   );
 }
 
-function whyNone(before: Await, stored: readonly Await[], current: readonly Await[]): string {
+function explainNoMatch(before: Await, stored: readonly Await[], current: readonly Await[]): string {
   const text = before.site[2];
   const subject = `\`await ${text}\``;
   const times = (count: number): string => (count === 1 ? "once" : `${count} times`);

@@ -1,6 +1,7 @@
 /**
  * Suspended calls, seen from outside: which functions a promise waits for, where they wait and with what variables, and
- * how they are cancelled. Reads frames and nothing else of the node.
+ * how they are cancelled. Reads frames (the stored state of one call of a function, call-frame.ts) and nothing else of
+ * the node.
  */
 import { splitClassName } from "../base/frame-class.ts";
 import { touch } from "../heap/changes/barrier.ts";
@@ -99,21 +100,21 @@ export function abandonCall(promise: DurablePromise): void {
     const { $awaits } = source;
     if ($awaits === null) return;
     touch(source).$awaits = null;
-    letGo($awaits, (waiter) => waiter === source);
+    detachWaiters($awaits, (waiter) => waiter === source);
   } else
-    for (const child of childrenOf(source)) if (child !== null) letGo(child, (waiter) => waiter.passesTo === promise);
+    for (const child of childrenOf(source))
+      if (child !== null) detachWaiters(child, (waiter) => waiter.passesTo === promise);
 }
 
-function letGo(promise: DurablePromise, isMeant: (waiter: Waiter) => boolean): void {
+/** Unsubscribes the matching waiters, and abandons the promise too if nothing else waits for it. */
+function detachWaiters(promise: DurablePromise, isMeant: (waiter: Waiter) => boolean): void {
   const waiters = waitersOf(promise);
   for (const waiter of waiters) if (isMeant(waiter)) unsubscribe(promise, waiter);
   leave(promise);
   if (promise.waiters === null && waiters.length > 0) abandonCall(promise);
 }
 
-/**
- * The promises at the outer ends of all chains that lead from this one: nothing but the end of a call waits for them.
- */
+/** The promises at the outer ends of all chains that lead from this one: no further promise depends on them. */
 export function outermost(promise: DurablePromise): ReadonlySet<DurablePromise> {
   const ends = new Set<DurablePromise>();
   const seen = new Set([promise]);

@@ -12,14 +12,14 @@ const maxTextLength = 100;
 const maxValues = 20;
 
 /** The arguments of the message that is being handled. Only its handler refers to them. */
-let arrived: readonly unknown[] | undefined = [];
+let messageArgs: readonly unknown[] | undefined = [];
 
 /**
  * `args` are the arguments of the message that is being handled, if there is one. With undefined, functions keep no
  * unused values.
  */
 export function keepUnusedValues(args: readonly unknown[] | undefined): void {
-  arrived = args;
+  messageArgs = args;
 }
 
 /**
@@ -27,10 +27,10 @@ export function keepUnusedValues(args: readonly unknown[] | undefined): void {
  * gets hold of it.
  */
 export function unusedValue(frame: object, value: unknown): unknown {
-  if (arrived === undefined || value === frame) return frame;
+  if (messageArgs === undefined || value === frame) return frame;
   if (typeof value === "object" && value !== null && refAddress(value) === undefined) {
     const heap = shapeIn(value)?.heap;
-    const persists = heap === undefined ? arrived.includes(value) : heap === runningHeap();
+    const persists = heap === undefined ? messageArgs.includes(value) : heap === runningHeap();
     if (!persists) return frame;
   }
   return roomAfter(value, maxValues) >= 0 ? value : frame;

@@ -50,10 +50,10 @@ export function unwindingOf(frame: CallFrame): Unwinding | undefined {
  * again if the block must not run.
  */
 export function enterCatch(frame: CallFrame, block: number, error: unknown): unknown {
-  const ending = unwindingOf(frame);
-  if (ending !== undefined) {
-    if (ending.caught?.has(block) !== true) throw error;
-    return ending.caught.get(block);
+  const state = unwindingOf(frame);
+  if (state !== undefined) {
+    if (state.caught?.has(block) !== true) throw error;
+    return state.caught.get(block);
   }
   withoutCompilerNames(error, frame.$facts.details);
   // A function that began in this turn is undone as a whole.
@@ -66,10 +66,10 @@ export function enterCatch(frame: CallFrame, block: number, error: unknown): unk
 }
 
 /**
- * Called by compiled code at the end of a `catch` or `finally` block. Throws the error again if the function is only
- * being ended.
+ * Called by compiled code at the end of a `catch` or `finally` block. Throws the error again if the function is being
+ * unwound.
  */
 export function leaveBlock(frame: CallFrame): void {
-  const ending = unwindingOf(frame);
-  if (ending !== undefined) throw ending.error;
+  const state = unwindingOf(frame);
+  if (state !== undefined) throw state.error;
 }

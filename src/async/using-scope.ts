@@ -1,7 +1,8 @@
 /**
  * The resources that `using` and `await using` declare in a block that waits, and whether to await the disposal of
  * each, as an object of the heap. Has the same interface and order as `usingCtx` in compile/text/helper-text.ts, which
- * is for blocks that do not wait.
+ * is for blocks that do not wait. Generated code dictates the short names: `u` adds a `using` resource, `a` adds an
+ * `await using` resource, `e` takes the error of the block, and `d` disposes of everything.
  */
 import { touch } from "../heap/changes/barrier.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";
@@ -109,8 +110,8 @@ function suppressedErrorClass(): (new (error: unknown, suppressed: unknown) => E
 /** Looked up only when it is needed, because a function could not be stored. */
 function methodOf(value: unknown, waits: boolean): ((this: unknown) => unknown) | undefined {
   const resource = value as Record<symbol, ((this: unknown) => unknown) | undefined | null>;
-  const ownWay = waits ? resource[asyncDisposeName] : undefined;
-  if (ownWay !== undefined && ownWay !== null) return ownWay;
+  const disposeAsync = waits ? resource[asyncDisposeName] : undefined;
+  if (disposeAsync !== undefined && disposeAsync !== null) return disposeAsync;
   const dispose = resource[disposeName];
   // What a synchronous dispose returns is not awaited.
   return waits && typeof dispose === "function"

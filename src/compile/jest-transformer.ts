@@ -90,7 +90,7 @@ export function createTransformer({ after }: JestOptions): Required<Omit<Transfo
     getCacheKey(source, path, options) {
       const key = load(options.config.rootDir).getCacheKey?.(source, path, inner(options)) ?? source;
       return createHash("sha1")
-        .update(JSON.stringify([ownText(), after, key, path, options.supportsStaticESM]))
+        .update(JSON.stringify([ownHash(), after, key, path, options.supportsStaticESM]))
         .digest("hex");
     },
   };
@@ -129,7 +129,7 @@ const commonJs = "maceken/commonjs";
 let text: string | undefined;
 
 /** A hash of this file for the cache key, so that a new version compiles everything again. */
-function ownText(): string {
+function ownHash(): string {
   text ??= createHash("sha1")
     .update(readFileSync(new URL(import.meta.url)))
     .digest("hex");

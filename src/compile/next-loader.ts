@@ -19,24 +19,28 @@ interface LoaderContext {
   callback(error: unknown, code?: string, map?: unknown): void;
 }
 
-/** Written by scripts/build.mjs. Imported by its path, it is bundled, although the rest of maceken is not. */
+/**
+ * The *layer* module loads the runtime and exports an empty object, which identifies one of the sets of module
+ * instances that Next.js makes. scripts/build.mjs writes it. Because it is imported by its path, it is bundled,
+ * although the rest of maceken is not.
+ */
 const layerFile = fileURLToPath(new URL("bundle/next-layer.cjs", buildUrl));
 
 const importsMaceken = /\b(?:from|import)\s*["']maceken(?!\/browser)["'/]/;
 const declaresState =
   /\bimport\s*\{[^}]*\b(?:Service|app|durable|persistent|volatile)\b[^}]*\}\s*from\s*["']maceken["']/;
 
-const isLinked =
+const linkedMessage =
   "maceken is linked from a folder outside of node_modules, so Next.js would bundle several copies of it. Install the tarball that `npm pack` makes there, or use `npm install --install-links`.";
 
 /** An error without a stack. The bundlers print the stack, which would show only MaceKen's own lines. */
-function shown(message: string): Error {
+function errorWithoutStack(message: string): Error {
   return Object.assign(new Error(message), { stack: "" });
 }
 
 /** Called for each module of the server. */
 export default function load(this: LoaderContext, source: string, map?: unknown): void {
-  if (!isDependency(layerFile)) return this.callback(shown(isLinked));
+  if (!isDependency(layerFile)) return this.callback(errorWithoutStack(linkedMessage));
   const filename = this.resourcePath;
   const layerModule = `./${relative(dirname(filename), layerFile).replaceAll("\\", "/")}`;
   const isForMaceken = declaresState.test(source);
@@ -55,7 +59,7 @@ export default function load(this: LoaderContext, source: string, map?: unknown)
     if (!(error instanceof MaceKenError)) return this.callback(error);
     // Next.js accepts more, such as JSX in a .js file, and reports what it does not accept.
     if (isForMaceken || error.code !== "MK_COMPILE_FAILED")
-      return this.callback(shown(`${error.code}: ${error.message}\n${error.remedy}`));
+      return this.callback(errorWithoutStack(`${error.code}: ${error.message}\n${error.remedy}`));
   }
   const code = importsMaceken.test(source) ? withFirstImport(filename, source, layerModule) : source;
   this.callback(null, withAnsweredErrors(filename, code), map);

@@ -154,7 +154,11 @@ function Result({ result, isOwn, again }: { readonly result: NodeResult; readonl
         <p class="trouble">
           Not searched: {shown(problem)}. <span class="soft">{shown(remedy!)}</span>
         </p>
-        {isOwn ? <Button onClick={again}>Ask again</Button> : <Access node={node} address={address} again={again} />}
+        {isOwn ? (
+          <Button onClick={again}>Ask again</Button>
+        ) : (
+          <AddressForm node={node} address={address} again={again} />
+        )}
       </>
     );
   const linkOf = ({ kind, what, part }: Hit): string =>
@@ -193,7 +197,15 @@ function Result({ result, isOwn, again }: { readonly result: NodeResult; readonl
   );
 }
 
-function Access({ node, address, again }: { readonly node: string; readonly address: string | null; again(): void }) {
+function AddressForm({
+  node,
+  address,
+  again,
+}: {
+  readonly node: string;
+  readonly address: string | null;
+  again(): void;
+}) {
   const [mistake, setMistake] = useState("");
   const keep = (event: SubmitEvent): void => {
     event.preventDefault();

@@ -1,4 +1,9 @@
-/** The tables of kinds and lists on the overview, the erasures that are under way, and the figures of sleeping keys. */
+/**
+ * The tables of kinds and lists on the overview, the erasures that are under way, and the figures of sleeping keys.
+ *
+ * A *kind* is a class of keyed services, and a *list* is a secondary index over its keys. *Sleeping* keys have been
+ * moved from memory to disk.
+ */
 import { formatName } from "../base/service-key.ts";
 import { formatListState } from "../observe/format/list-state.ts";
 import type { KeyFigures } from "../observe/state/key-figures.ts";

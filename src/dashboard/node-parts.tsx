@@ -1,9 +1,15 @@
-/** What the page shows of a node in parts: the tables of its parts and machines, and the choice of the part that a view is about. */
+/**
+ * What the page shows of a node in parts (shards): the tables of its parts and machines, and the choice of the part
+ * that a view is about.
+ *
+ * In the summary of a part, `runs` has the figures of its process, and is undefined if the part has not answered.
+ */
 import type { MachineSummary, Overview, PartSummary } from "../node/operators/dashboard-data.ts";
 import { linkToView } from "./ask.ts";
 import { Table } from "./components.tsx";
 import { bytesText, shown } from "./format.ts";
 
+/** Returns how many entries a view has, such as the number of dead letters. */
 export type CountOf = (of: Pick<Overview, "waiting">) => number;
 
 function countIn({ runs }: PartSummary, countOf: CountOf | undefined): number {

@@ -71,7 +71,7 @@ function Page() {
   const samples = useRef<readonly Overview[]>([]);
   if (answer !== undefined) samples.current = withSample(samples.current, answer);
   const silence = useSilence(answer, error, pending);
-  useNews(answer, silence);
+  useAnnouncements(answer, silence);
   useKeptFocus();
   const title = titles.find(([name]) => name === view)?.[1];
   useEffect(() => {
@@ -152,7 +152,7 @@ function Page() {
 }
 
 /** Announces the node's condition to screen readers when the page opens, and each later change once. */
-function useNews(answer: Overview | undefined, silence: string | undefined): void {
+function useAnnouncements(answer: Overview | undefined, silence: string | undefined): void {
   const last = useRef<Overview>(undefined);
   useEffect(() => {
     const before = last.current;
@@ -178,7 +178,7 @@ function useNews(answer: Overview | undefined, silence: string | undefined): voi
   }, [isSilent]);
 }
 
-/** Why the figures are old; undefined if they are not. */
+/** Returns a message that says why the figures are stale, or undefined while the node answers. */
 function useSilence(
   answer: Overview | undefined,
   error: Error | undefined,

@@ -1,11 +1,11 @@
-/** A small plot of some lines over the last minutes. Its figures are also there as text. */
+/** A small plot of some lines over the last minutes. Its figures are also given as text, for screen readers. */
 import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
 import { spanText } from "./format.ts";
 
 export interface Line {
   readonly name: string;
-  /** A colour of page.css. */
+  /** The name of a CSS variable in page.css. */
   readonly colour: string;
   readonly values: readonly (number | null)[];
 }

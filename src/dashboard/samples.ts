@@ -31,12 +31,13 @@ export function countOf({ counts }: Pick<TimesOf, "counts">): number {
   return counts.reduce((sum, count) => sum + count, 0);
 }
 
-/** The difference between two samples of a histogram. */
+/** The difference between two samples of a histogram (`TimesOf`: a count for each bucket, and the sum in seconds). */
 export function added(from: TimesOf | undefined, to: TimesOf): TimesOf {
   if (from === undefined) return to;
   return { name: to.name, counts: to.counts.map((count, i) => count - (from.counts[i] ?? 0)), sum: to.sum - from.sum };
 }
 
+/** The sum of several histograms. */
 export function together(all: readonly TimesOf[]): TimesOf {
   const counts = histogramBounds.map(() => 0).concat(0);
   for (const each of all) for (const [i, count] of each.counts.entries()) counts[i]! += count;

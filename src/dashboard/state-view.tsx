@@ -11,7 +11,7 @@ import { isContainer, kindText, entriesIn, previewText, Value, type ValueEntry }
 import { useAnswer } from "./use-answer.ts";
 import { bytesText, counted, shown, shownWithPaths } from "./format.ts";
 
-const atOnce = 100;
+const pageSize = 100;
 
 export interface StateLocation {
   readonly path: string;
@@ -98,7 +98,7 @@ function questionFor({ path, turn }: StateLocation, skip: number) {
     command: "inspect",
     path,
     depth: 2,
-    items: atOnce,
+    items: pageSize,
     pending: false,
     skip,
     ...(turn === undefined ? {} : { turn }),
@@ -132,7 +132,7 @@ function Children({
 }) {
   const [later, setLater] = useState<readonly ContainerView[]>([]);
   const [error, setError] = useState<Error>();
-  const parts = [first, ...later].flatMap((view, i) => entriesIn(view, i * atOnce));
+  const parts = [first, ...later].flatMap((view, i) => entriesIn(view, i * pageSize));
   const last = later.at(-1) ?? first;
   const readMore = (): Promise<void> =>
     askNode<Inspection>(questionFor(location, parts.length)).then(
@@ -148,7 +148,7 @@ function Children({
       {last.more !== undefined && last.more > 0 && (
         <li>
           <Button onClick={() => void readMore()}>
-            Show {Math.min(atOnce, last.more)} of {last.more.toLocaleString("en")} more
+            Show {Math.min(pageSize, last.more)} of {last.more.toLocaleString("en")} more
           </Button>
         </li>
       )}

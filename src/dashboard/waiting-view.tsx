@@ -57,7 +57,7 @@ function PauseButtons({
   );
 }
 
-const retried = {
+const dropTexts = {
   effects: { noun: "Effect", warning: "The call that waits for it gets an error. It may have happened all the same." },
   dead: {
     noun: "Letter",
@@ -73,12 +73,12 @@ function RetryOrDrop({
   again,
 }: {
   readonly canRetry?: boolean | undefined;
-  readonly list: keyof typeof retried;
+  readonly list: keyof typeof dropTexts;
   readonly id: number;
   readonly what: string;
   again(): Promise<void>;
 }) {
-  const { noun, warning } = retried[list];
+  const { noun, warning } = dropTexts[list];
   const about = `${noun.toLowerCase()} ${id}, ${shownWithKeys(what)}`;
   const retry = { command: `${list} retry`, ids: [id] } as const;
   const drop = { command: `${list} drop`, ids: [id] } as const;

@@ -1,4 +1,7 @@
-/** Brings failures back to the test that caused them: to its line, and also when it never awaits the answer. */
+/**
+ * Reports the failure of a call to the test that made it: with the line of the test in the stack, and even if the test
+ * never awaits the answer.
+ */
 import { programFrames } from "../observe/format/program-frames.ts";
 
 class Answer<T> extends Promise<T> {
@@ -20,8 +23,8 @@ class Answer<T> extends Promise<T> {
 }
 
 /**
- * What a client in a test returns. A test may await an answer long after it has come, so an early failure must not be an
- * unhandled rejection. If the test never awaits a failed call, `stop` reports it.
+ * Tracks the promises that clients return to a test. A test may await an answer long after it has come, so an early
+ * failure must not be an unhandled rejection. If the test never awaits a failed call, `system.stop()` reports it.
  */
 export class AskedCalls {
   readonly #failed: { readonly answer: Answer<unknown>; readonly error: unknown }[] = [];

@@ -1,6 +1,7 @@
 /**
  * The effects of one node of a system under test: the test's fakes, with the retries, backoff and limits of the real
- * effects, and with the system's time. The real ones never run.
+ * effects, and with the system's time. The real ones never run. An effect is a function through which the program acts
+ * on the outside world, such as sending a mail.
  */
 import { MaceKenError } from "../base/error.ts";
 import { clearTimeout } from "../base/timers-node.ts";
@@ -24,9 +25,13 @@ export interface FakePorts {
   nowMs(): number;
   /** Call it when something has happened outside of the timeline, such as a promise settling. */
   wake(): void;
+  /** Lets settled promises run their callbacks before the next simulated event (progress.ts). */
   yield(): void;
   fail(error: unknown): void;
-  /** The outcomes that a world gives to an effect without a fake, one of which is chosen. Undefined without a world. */
+  /**
+   * The outcomes that a world (a declared model, sim/world/) gives to an effect without a fake, one of which is chosen.
+   * Undefined without a world.
+   */
   readonly outcomesOf: ((effect: string, args: readonly unknown[]) => readonly Outcome<unknown>[]) | undefined;
 }
 
@@ -39,7 +44,9 @@ export class FakedEffects {
   /** The effects whose fakes have not answered for long. */
   readonly hanging = new Map<object, string>();
   #effects: Outside = {};
-  /** By key: an effect has the same outcome after a crash. */
+  /**
+   * The chosen outcomes by idempotency key, so that an effect has the same outcome when it runs again after a crash.
+   */
   readonly #chosen = new Map<string, Outcome<unknown>>();
 
   constructor(fakes: NodeFakes, ports: FakePorts) {

@@ -19,17 +19,17 @@ const minTurns = 500;
 export class LivelockWatch {
   readonly #limit: TurnLimit;
   readonly #handlers = new BusyHandlers();
-  #maySpeak: boolean;
+  #mayWarn: boolean;
   /** The turns and the time since the test last continued. */
   #wait: { turns: number; readonly sinceNs: bigint; readonly sinceMs: number } | undefined;
-  /** Turns at the time `#atMs`, since the last call from outside. */
+  /** The number of turns at the simulated time `#atMs`, since the last call from outside. */
   #inARow = 0;
   #atMs = 0;
 
   /** A test that gives a limit expects long work, and gets no notice. `states`: returns the states of all running nodes. Errors: MK_USAGE. */
   constructor(maxTurnsInARow: number | undefined, states: () => readonly NodeState[]) {
     this.#limit = new TurnLimit(maxTurnsInARow, states);
-    this.#maySpeak = maxTurnsInARow === undefined;
+    this.#mayWarn = maxTurnsInARow === undefined;
   }
 
   /** The test has got what it waited for. */
@@ -38,7 +38,10 @@ export class LivelockWatch {
     this.#inARow = 0;
   }
 
-  /** A call of the test begins. Many calls at once take long, but they do not go round. */
+  /**
+   * A call of the test begins. This restarts the wait for the warning, because many concurrent calls take long without
+   * being a livelock.
+   */
   testHasCalled(): void {
     this.#wait = undefined;
   }
@@ -48,7 +51,7 @@ export class LivelockWatch {
     this.#handlers.add(node, handlerOf(input, state));
     if (isCall || nowMs !== this.#atMs) this.#inARow = 0;
     this.#atMs = nowMs;
-    if (this.#maySpeak) this.#noticeLongWait(nowMs);
+    if (this.#mayWarn) this.#noticeLongWait(nowMs);
     if (!this.#limit.isLivelock(++this.#inARow, input, state)) return undefined;
     return new MaceKenError(
       "MK_TIMED_OUT",
@@ -67,7 +70,7 @@ export class LivelockWatch {
     const wait = this.#wait;
     wait.turns++;
     if (wait.turns < minTurns || sharedClockNs() - wait.sinceNs < noticeAfterNs) return;
-    this.#maySpeak = false;
+    this.#mayWarn = false;
     const time = nowMs === wait.sinceMs ? "no time has" : `${span(nowMs - wait.sinceMs)} of its time have`;
     // Test runners keep what `console` prints until the test has ended.
     process.stderr.write(

@@ -1,7 +1,7 @@
 /**
  * Finds upgrades that would change nothing. In production the new version of a module takes the place of the old one. A
- * test that imports both, as `hall.v1.ts` and `hall.ts`, has two classes `Hall`: the data name the old one, so they would
- * stay with it, without `upgraded()` and without new methods.
+ * test that imports both, as `hall.v1.ts` and `hall.ts`, has two classes `Hall`: the stored objects refer to the old
+ * class, so they would keep it, without `upgraded()` and without new methods.
  */
 import { posix } from "node:path";
 import { splitClassName } from "../base/frame-class.ts";

@@ -17,7 +17,7 @@ import type { FailedWork } from "./system-types.ts";
 
 export class NodeUnderTest {
   readonly name: string;
-  /** A node in one piece has a single part. */
+  /** The shards of the node. A node without `parts` has a single one. */
   readonly parts: readonly PartUnderTest[];
   readonly #system: SystemPorts;
   /** Resolves when the last move or upgrade is over. */
@@ -113,7 +113,7 @@ export class NodeUnderTest {
   move(part: PartUnderTest): Promise<void> {
     const { progress } = this.#system;
     const { calls, machine } = part;
-    return this.#inTurn(async () => {
+    return this.#enqueueChange(async () => {
       const hasNoRequests = (): boolean => {
         calls.isPaused = true;
         return (machine.process?.kernel.view.waitingRequests ?? 0) === 0;
@@ -132,7 +132,7 @@ export class NodeUnderTest {
   upgrade(app: AppDefinition): Promise<void> {
     const { name, parts } = this;
     const { progress } = this.#system;
-    return this.#inTurn(async () => {
+    return this.#enqueueChange(async () => {
       await progress.reach({ kind: "idle" });
       for (const { kernel } of parts.map(({ machine }) => machine))
         if (kernel !== undefined) withTraps(() => requireNewClasses(kernel.view.state, app, name));
@@ -152,7 +152,7 @@ export class NodeUnderTest {
   }
 
   /** Queues moves and upgrades, so that a test need not wait for one before it begins the next. */
-  #inTurn(change: () => Promise<void>): Promise<void> {
+  #enqueueChange(change: () => Promise<void>): Promise<void> {
     const changed = this.#changed.then(change);
     this.#changed = changed.catch(() => {});
     return changed;

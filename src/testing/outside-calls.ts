@@ -14,11 +14,11 @@ import type { Timeline } from "../sim/time/timeline.ts";
 
 interface OutsideCall {
   readonly request: SubmittedRequest;
-  /** The arguments and the user: each process gets objects of its own. */
+  /** The encoded arguments and user. They are decoded for each attempt, so that no two processes share objects. */
   readonly values: Uint8Array;
   /** The call's number in the session; undefined if the caller has given a key, or does not retry. */
   readonly number: number | undefined;
-  /** Whether a fake effect may have made the call. Such a fake stays busy until it has the answer. */
+  /** Whether the test's fake of an effect may have made the call. Such a fake stays busy until it has the answer. */
   readonly isOfFake: boolean;
   /** The process that has the call. */
   process: SimulatedProcess | undefined;

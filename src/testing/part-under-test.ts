@@ -1,6 +1,6 @@
 /**
- * One node of a system under test, or one of its parts: a simulated machine with the real kernel, heap and log, the test's
- * fakes of effects, and the HTTP interface. node-under-test.ts joins the parts.
+ * One node of a system under test, or one of its parts (shards): a simulated machine with the real kernel, heap and
+ * log, the test's fakes of effects, and the HTTP interface. node-under-test.ts joins the parts.
  */
 import { messageOf } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
@@ -35,6 +35,7 @@ import { withTraps } from "../sim/time/turn-traps.ts";
 import { formatTarget } from "../sim/world/format-values.ts";
 
 export interface PartSettings {
+  /** The name and the app of this node or part. */
   readonly member: Member;
   readonly fakes: NodeFakes;
   readonly peering: Peering;
@@ -51,15 +52,16 @@ export interface SystemPorts {
   isFakeBusy(): boolean;
   readonly thrown: ThrownErrors;
   readonly livelocks: LivelockWatch;
-  /** The world, if the test runs one. */
+  /** The declared model (sim/world/), if the test was started with one instead of with apps. */
   readonly world: WorldDefinition | undefined;
   /** Called after each turn. */
   settled(): void;
 }
 
 /**
- * How long work takes, in ms. The times are so short that a system can do a great deal within one millisecond, and they still
- * give an order: a disk is faster than the network.
+ * Simulated durations in ms: `sync` of a disk, `round` of the event loop, and `way` through the network. The times are
+ * so short that a system can do a great deal within one millisecond, and they still give an order: a disk is faster
+ * than the network.
  */
 export const moment = { sync: 2e-7, round: 1e-7, way: 2e-6 } as const;
 const log = { segmentBytes: 64 * 1024, firstSegmentBytes: 16 * 1024, sliceBytes: 64 * 1024 };
@@ -154,7 +156,7 @@ export class PartUnderTest {
         ran: (turn) => {
           const { clock, consumed, outputs } = turn;
           system.livelocks.ran(turn);
-          if (!this.#passesOn(consumed)) sent.ran(member, clock.turnNumber, outputs, machine.kernel!.view.state);
+          if (!this.#isForwarded(consumed)) sent.ran(member, clock.turnNumber, outputs, machine.kernel!.view.state);
         },
         acknowledged() {},
         postponed: ({ consumed }) => {
@@ -196,7 +198,8 @@ export class PartUnderTest {
     if (machine.process?.isDead === false) machine.kernel?.catchUpAudit((note) => this.#noted(note));
   }
 
-  #passesOn(consumed: Consumed): boolean {
+  /** Whether the turn has only forwarded a request to the part or node that has its service. */
+  #isForwarded(consumed: Consumed): boolean {
     const { part } = this.#settings.member;
     if (part === undefined || consumed.kind !== "message") return false;
     const payload = readPayload(consumed.payload);
@@ -251,17 +254,17 @@ export class PartUnderTest {
   replaceApp(app: AppDefinition): void {
     const before = this.#given;
     this.machine.kill();
-    this.#take(app);
+    this.#setApp(app);
     try {
       this.start();
     } catch (error) {
-      this.#take(before);
+      this.#setApp(before);
       this.start();
       throw error;
     }
   }
 
-  #take(app: AppDefinition): void {
+  #setApp(app: AppDefinition): void {
     this.#given = app;
     this.#app = this.effects.appWithFakes(app);
   }

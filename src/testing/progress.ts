@@ -23,7 +23,10 @@ export interface Surroundings {
   answer(onlyAwaited: boolean): boolean;
   /** Whether a call has no answer yet. */
   isAwaited(): boolean;
-  /** Calls have waited for a second, and nothing more happens at this time; or the system has failed with this error. */
+  /**
+   * Fails the open calls. Either the system has failed with `failure`, or they have waited for a second of real time
+   * while the system was idle.
+   */
   giveUp(failure: Error | undefined): void;
   /** The test has got what it waited for. */
   testGoesOn(): void;
@@ -50,13 +53,14 @@ const eventsPerRound = 5_000;
 
 export class Progress {
   readonly #timeline: Timeline;
-  readonly #around: Surroundings;
+  readonly #surroundings: Surroundings;
   #atMs = 0;
   readonly #tasks: Task[] = [];
-  #isAwake = false;
+  #isRoundScheduled = false;
   #isYielding = false;
   #isOver = false;
   #stallTimer: NodeJS.Timeout | undefined;
+  /** The traps replace globals such as `Date.now` during turns (sim/time/turn-traps.ts). */
   readonly #removeTraps = installTraps();
   /** Why the system cannot go on. */
   failure: Error | undefined;
@@ -65,7 +69,7 @@ export class Progress {
 
   constructor(timeline: Timeline, around: Surroundings) {
     this.#timeline = timeline;
-    this.#around = around;
+    this.#surroundings = around;
   }
 
   /** In ms since the start. */
@@ -84,10 +88,10 @@ export class Progress {
   /** Schedules a round of events. The round begins when the test next awaits something. */
   wake(): void {
     clearTimeout(this.#stallTimer);
-    if (this.#isAwake || this.#isOver) return;
-    this.#isAwake = true;
+    if (this.#isRoundScheduled || this.#isOver) return;
+    this.#isRoundScheduled = true;
     setImmediate(() => {
-      this.#isAwake = false;
+      this.#isRoundScheduled = false;
       if (this.#isOver) return;
       try {
         withTraps(() => this.#round());
@@ -114,7 +118,7 @@ export class Progress {
   }
 
   #round(): void {
-    const around = this.#around;
+    const around = this.#surroundings;
     for (let events = 0; events < eventsPerRound; events++) {
       if (this.failure !== undefined) return this.#report(this.failure);
       const task = this.#tasks[0];
@@ -134,7 +138,7 @@ export class Progress {
         if (around.answer(true)) this.wake();
         return;
       }
-      // The test goes on with its answers before time does.
+      // The test gets its answers before simulated time advances.
       if (around.answer(false)) {
         around.testGoesOn();
         return this.wake();
@@ -166,7 +170,7 @@ export class Progress {
   }
 
   #neverHeld(): MaceKenError {
-    const { words, remedy = "Let time pass with `advance`, or correct the condition." } = this.#around.next();
+    const { words, remedy = "Let time pass with `advance`, or correct the condition." } = this.#surroundings.next();
     const what = `the system is at rest, and what the test waits for does not hold${words}`;
     return new MaceKenError("MK_TIMED_OUT", what, { remedy });
   }
@@ -174,16 +178,16 @@ export class Progress {
   /** Settles the first task. */
   #done(failed?: { readonly error: unknown }): void {
     const task = this.#tasks.shift()!;
-    this.#around.testGoesOn();
+    this.#surroundings.testGoesOn();
     if (failed === undefined) task.resolve();
     else task.reject(failed.error);
-    if (this.#tasks.length > 0 || this.#around.isAwaited()) this.wake();
+    if (this.#tasks.length > 0 || this.#surroundings.isAwaited()) this.wake();
   }
 
   #waitForTest(): void {
-    if (!this.#around.isAwaited()) return;
+    if (!this.#surroundings.isAwaited()) return;
     clearTimeout(this.#stallTimer);
-    this.#stallTimer = startStallTimer(() => this.#around.giveUp(undefined));
+    this.#stallTimer = startStallTimer(() => this.#surroundings.giveUp(undefined));
   }
 
   #report(error: Error): void {
@@ -191,6 +195,6 @@ export class Progress {
       this.isFailureReported = true;
       task.reject(error);
     }
-    this.#around.giveUp(error);
+    this.#surroundings.giveUp(error);
   }
 }

@@ -68,7 +68,7 @@ ${lines.map((line) => `  ${line}\n`).join("")}  await system.advance(${JSON.stri
 `;
 }
 
-/** Whether a system in a test would notice it (watched-world.ts). */
+/** Whether `startSystem` checks the violated property too (watched-world.ts). */
 function isWatched({ properties }: WorldDefinition, { property }: SimulationViolation): boolean {
   return property === noHandlerThrows || properties.some(({ name, kind }) => name === property && kind === "always");
 }
@@ -108,7 +108,7 @@ function stepsOf({ nodes }: WorldDefinition, { made, schedule }: SimulationViola
   return steps.sort((a, b) => a.atMs - b.atMs);
 }
 
-/** Empty for faults that no service can notice. */
+/** Returns no steps for a fault that no service can notice, and undefined for one that a test cannot repeat. */
 function stepsOfFault(fault: PlannedFault, member: Member, number: number): Step[] | undefined {
   const { atMs } = fault;
   const { node, app, part } = member;

@@ -75,7 +75,7 @@ export class SentMessages {
       this.#messages.push({ node, turn, from, to, method, args: bytesOf(args, method) });
   }
 
-  /** The node has recovered up to this turn. */
+  /** Forgets the messages of turns that a crash has undone: the node has recovered only up to `lastTurn`. */
   cut(node: string, lastTurn: number): void {
     this.#begun.delete(node);
     this.#messages = this.#messages.filter((message) => message.node !== node || message.turn <= lastTurn);
@@ -86,7 +86,10 @@ export class SentMessages {
     for (const message of this.#messages) if (message.node === node) message.turn = 0;
   }
 
-  /** `service`: a stored name. Peers write the keys of kinds in another way. */
+  /**
+   * The messages to one service. `service` is the name under which the node stores it. Addresses spell a key
+   * differently, so `kinds` converts them.
+   */
   to(
     node: string,
     service: string,

@@ -46,6 +46,7 @@ export type KeyedNodes<A> = {
       : N;
 }[keyof A & string];
 
+/** Turns a union into an intersection. */
 type Together<U> = (U extends unknown ? (each: U) => void : never) extends (all: infer I) => void ? I : never;
 type EffectsOfEach<S> = { [K in keyof S]: OutsideOf<S[K]> }[keyof S];
 type EffectsOf<S> = Together<EffectsOfEach<S> | EffectsOfEach<NamedOf<S>> | EffectsOfEach<Pick<S, KindsOf<S>>>>;

@@ -48,7 +48,9 @@ export interface SystemSettings {
 
 interface GivenNodes {
   readonly nodes: WorldDefinition["nodes"];
-  /** The world, if the test runs one: its properties are checked in the test as well. */
+  /**
+   * The declared model (sim/world/), if the test was started with one: its properties are checked in the test as well.
+   */
   readonly definition?: WorldDefinition;
 }
 
@@ -59,8 +61,8 @@ interface NodeBackup {
   readonly disks: readonly MemoryDisk[];
 }
 
-const usualStart = Date.UTC(2030, 0, 1);
-const inspected = { ...defaultBounds, depth: 20, items: 1_000 };
+const defaultStartMs = Date.UTC(2030, 0, 1);
+const inspectBounds = { ...defaultBounds, depth: 20, items: 1_000 };
 
 export class SystemUnderTest {
   readonly #nodes = new Map<string, NodeUnderTest>();
@@ -73,7 +75,7 @@ export class SystemUnderTest {
   readonly #startedAt: number;
   readonly #startLine: TestLine;
   /** Whether the test has restored a node, so that messages may be lost. */
-  #hasLost = false;
+  #hasRestored = false;
   /** Whether the condition of `waitUntil` is running. */
   #isInCondition = false;
   #stopped: Promise<void> | undefined;
@@ -88,7 +90,7 @@ export class SystemUnderTest {
     const livelocks = new LivelockWatch(maxTurnsInARow, () =>
       [...this.#parts.values()].flatMap(({ machine }) => machine.kernel?.view.state ?? []),
     );
-    this.#startedAt = now === undefined ? usualStart : now.getTime();
+    this.#startedAt = now === undefined ? defaultStartMs : now.getTime();
     const timeline = new Timeline(new SeededChoices(seed));
     const members = membersOf(apps);
     const parts = this.#parts;
@@ -223,7 +225,10 @@ export class SystemUnderTest {
     return this.#useOrAskForKey(address, (node, service) => this.#clientOf(node, service, options));
   }
 
-  /** Returns the result of `use` for the service at an address. For a kind, returns a function of the key that does so. */
+  /**
+   * Returns the result of `use` for the service at an address. For a kind (a class of keyed services), returns a
+   * function of the key that does so.
+   */
   #useOrAskForKey<T>(
     address: Address,
     use: (node: NodeUnderTest, service: string, isOfKind: boolean) => T,
@@ -263,7 +268,7 @@ export class SystemUnderTest {
 
   inspect(address: Address): string | object {
     return this.#useOrAskForKey(address, (node, service) =>
-      printView(viewOf(this.#audited(node).service(service), inspected, node.name)),
+      printView(viewOf(this.#audited(node).service(service), inspectBounds, node.name)),
     );
   }
 
@@ -357,7 +362,7 @@ export class SystemUnderTest {
           remedy: "Give both systems the same `parts`.",
         },
       );
-    this.#hasLost = true;
+    this.#hasRestored = true;
     for (const [index, part] of node.parts.entries()) {
       this.#sent.keep(part.name);
       part.machine.restore(backup.disks[index]!, 0);
@@ -380,7 +385,7 @@ export class SystemUnderTest {
     }
     const { unseen } = this.#asked;
     if (unseen !== undefined) throw unseen.error;
-    const letters = Array.from(this.#parts.values(), (part) => part.forgotten(this.#hasLost)).flat();
+    const letters = Array.from(this.#parts.values(), (part) => part.forgotten(this.#hasRestored)).flat();
     if (letters.length === 0) return;
     const what = letters.length === 1 ? "a dead letter" : `${letters.length} dead letters`;
     const error = new MaceKenError(

@@ -1,9 +1,12 @@
-/** The rules of a declared world, while a test runs its nodes: its `always` properties, and that no handler throws. */
+/**
+ * Checks the rules of a world (a model with nodes and properties, sim/world/) while a test runs its nodes: its `always`
+ * properties must hold, and no handler may throw.
+ */
 import { LiveView } from "../sim/judges/live-view.ts";
 import type { SimulatedMachine } from "../sim/machines/simulated-machine.ts";
 import type { WorldDefinition } from "../sim/world/world-definition.ts";
 
-/** What a property or another rule of a world says about a run of it. */
+/** Thrown when a run violates a property or another rule of its world. */
 export class RuleBroken extends Error {
   override readonly name = "RuleBroken";
   readonly property: string;

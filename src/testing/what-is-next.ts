@@ -5,7 +5,7 @@ import type { PartUnderTest } from "./part-under-test.ts";
 import { formatTarget } from "../sim/world/format-values.ts";
 
 export interface Next {
-  /** `; next is a timer of orders, orders.expire, in 30 min`. */
+  /** A suffix for the error message, such as `; next is a timer of orders, orders.expire, in 30 min`. */
   readonly words: string;
   /** Given if advancing the time cannot help. */
   readonly remedy?: string;
@@ -16,7 +16,7 @@ interface Event {
   readonly words: string;
 }
 
-/** `nodes`: by name, with each part as one. `nowMs`: the system's time. */
+/** `nodes` has an entry for each node or part, by its name. `nowMs`: the system's time. */
 export function whatIsNext(nodes: ReadonlyMap<string, PartUnderTest>, nowMs: number): Next {
   const tries: Event[] = [];
   let timer: Event | undefined;

@@ -1,4 +1,7 @@
-/** `maceken check` for apps without a world: generates a model, searches it, and reports what it was and what was found. */
+/**
+ * `maceken check` for apps that come without a world, the model with clients and properties that a user would write.
+ * Generates such a model, searches it, and reports the model and the findings.
+ */
 import { basename } from "node:path";
 import type { CheckOptions } from "../../check/check.ts";
 import { findRaces } from "../../check/generate/find-races.ts";
@@ -13,7 +16,7 @@ import { worldAsModule } from "./generated-module.ts";
 import { exportOptions, writeExports, writeTraceFile } from "./trace-output.ts";
 
 const defaultSeconds = 20;
-const understood = new Set([
+const supportedOptions = new Set([
   "max-states",
   "max-seconds",
   "cores",
@@ -35,7 +38,7 @@ export async function checkApps(
   const { flags, values, lists } = input;
   const isGiven = (name: string): boolean =>
     flags[name] === true || values[name] !== undefined || (lists[name]?.length ?? 0) > 0;
-  const other = Object.keys(command.options).find((name) => isGiven(name) && !understood.has(name));
+  const other = Object.keys(command.options).find((name) => isGiven(name) && !supportedOptions.has(name));
   if (other !== undefined) throw usage(command, `--${other} needs a world; --print-world writes one for these apps`);
   const json = flags["json"] === true;
   if (json && flags["print-world"] === true) throw usage(command, "--print-world cannot be combined with --json");

@@ -1,4 +1,6 @@
-/** Describes the progress and the result of a search in words and a table. Prints nothing itself. */
+/**
+ * Describes the progress and the result of a search of the model checker in words and a table. Prints nothing itself.
+ */
 import { styleText } from "node:util";
 import { visibleText } from "../../base/visible-text.ts";
 import type { CheckOptions, CheckResult, CheckProgress, Verdict } from "../../check/check.ts";
@@ -98,7 +100,9 @@ function formatEnding(result: CheckResult, { definition, options }: ReportFacts)
   }
 }
 
-/** What the verdict does not cover. */
+/**
+ * Lists what the verdict does not cover. `closer` is a second search, which distinguishes more states (`--closely`).
+ */
 function formatGaps({ gaps, closer }: CheckResult): string {
   if (gaps.length === 0) return "";
   const lines = gaps.map(({ what, places, remedy }) => {

@@ -1,6 +1,7 @@
 /**
- * `maceken check`: visits every state that a declared world can reach, or takes random walks through them. If a
- * property is violated, writes the trace to a file, and also in any other format that was requested.
+ * `maceken check`: visits every state that a world (a model with nodes, clients and properties) can reach, or takes
+ * random walks through them. If a property is violated, writes the trace to a file, and also in any other format that
+ * was requested.
  */
 import { randomInt } from "node:crypto";
 import { basename } from "node:path";
@@ -132,7 +133,7 @@ async function run(input: CommandInput): Promise<number> {
   const { explore } = await import("../../check/explore.ts");
   const { checkApps } = await import("./check-apps.ts");
   const apps = await loadApps(command, files);
-  if (apps !== undefined) return checkApps(command, input, apps, { ...options, signal: interrupted() });
+  if (apps !== undefined) return checkApps(command, input, apps, { ...options, signal: interruptSignal() });
   if (input.flags["print-world"] === true) throw usage(command, `--print-world is for apps, and ${file} exports none`);
   const definition = await loadWorld(file);
   const directories = new Map<string, string>();
@@ -153,7 +154,7 @@ async function run(input: CommandInput): Promise<number> {
   const progress = progressLine(process.stderr);
   const found = await explore(definition, {
     ...exploring,
-    signal: interrupted(),
+    signal: interruptSignal(),
     heedsInterrupt: true,
     onProgress: (figures) => progress.show(figures.seconds, inOneLine(figures, process.memoryUsage.rss())),
   });
@@ -246,7 +247,7 @@ function optionsOf(input: CommandInput): CheckOptions {
   if (seed !== undefined && steps === undefined) throw usage(command, "--seed needs --walk STEPS");
   if (steps !== undefined && (maxStates ?? maxDepth) !== undefined)
     throw usage(command, "--walk cannot be combined with --max-states or --max-depth");
-  const withoutKen = input.flags["without-durability"] === true;
+  const withoutDurability = input.flags["without-durability"] === true;
   const faults = input.lists["faults"]!;
   const unknown = faults.find((kind) => !isLoss(kind));
   if (unknown !== undefined)
@@ -260,7 +261,7 @@ function optionsOf(input: CommandInput): CheckOptions {
     ...(maxDepth === undefined ? {} : { maxDepth }),
     ...(input.flags["closely"] === true ? { closely: true } : {}),
     ...(steps === undefined ? {} : { walk: { steps, seed: seed ?? randomInt(2 ** 31) } }),
-    ...(withoutKen ? { persistence: "none" } : {}),
+    ...(withoutDurability ? { persistence: "none" } : {}),
     ...(faults.length === 0 ? {} : { faults: faults.filter(isLoss) }),
     ...(crashes === undefined ? {} : { crashes }),
     ...(firings === undefined ? {} : { firings }),
@@ -268,7 +269,7 @@ function optionsOf(input: CommandInput): CheckOptions {
 }
 
 /** The first Ctrl-C stops the search and prints the results so far. The second one ends the process. */
-function interrupted(): AbortSignal {
+function interruptSignal(): AbortSignal {
   const controller = new AbortController();
   for (const [signal, code] of [
     ["SIGINT", 130],

@@ -1,6 +1,7 @@
 /**
- * Writes a generated model as a module for the user to keep: the calls of the violation, or else a typical pair of calls. Its
- * imports are relative to the current folder. Prints nothing itself.
+ * For `maceken check --print-world`: writes the model that was generated for apps (check/generate/) as a module for the
+ * user to keep, with the calls of the violation, or else a typical pair of calls. Its imports are relative to the
+ * current folder. Prints nothing itself.
  */
 import { relative, resolve } from "node:path";
 import type { RaceSearch } from "../../check/generate/find-races.ts";

@@ -1,4 +1,9 @@
-/** Describes a model that `check` has generated, and what was found in it, in words or as JSON. Prints nothing itself. */
+/**
+ * Describes a model that `check` has generated, and what was found in it, in words or as JSON. Prints nothing itself.
+ *
+ * The model is searched in *scenarios*. Each begins in a *seed state*, which a few calls have prepared, and lets the
+ * calls of two clients overlap (check/generate/scenario.ts).
+ */
 import { formatName } from "../../base/service-key.ts";
 import { visibleText } from "../../base/visible-text.ts";
 import type { RaceSearch } from "../../check/generate/find-races.ts";

@@ -26,6 +26,7 @@ const help =
 const listShare = 0.4;
 
 export class ReplayScreen {
+  /** The index of the step that is shown. */
   at = 0;
   #trace: ShownSteps;
   /** The whole state of a node after a step, as text. */
@@ -34,7 +35,7 @@ export class ReplayScreen {
   readonly #explorer: Pick<Explorer, "next" | "take"> | undefined;
   /** Digits after `g` or `t`. */
   #typed: string | undefined;
-  #types: "step" | "turn" = "step";
+  #typedFor: "step" | "turn" = "step";
   #showsState = false;
   #showsNext: boolean;
   /** The node whose state is shown. Undefined stands for the node that the current step belongs to. */
@@ -85,10 +86,10 @@ export class ReplayScreen {
         this.#go(last);
         break;
       case "g":
-        [this.#typed, this.#types] = ["", "step"];
+        [this.#typed, this.#typedFor] = ["", "step"];
         break;
       case "t":
-        [this.#typed, this.#types] = ["", "turn"];
+        [this.#typed, this.#typedFor] = ["", "turn"];
         this.#showsNext = true;
         break;
       case "x":
@@ -112,7 +113,7 @@ export class ReplayScreen {
     else if (name === "backspace") this.#typed = this.#typed!.slice(0, -1);
     else {
       if (name === "return" && this.#typed !== "")
-        if (this.#types === "step") this.#go(Number(this.#typed));
+        if (this.#typedFor === "step") this.#go(Number(this.#typed));
         else this.#take(Number(this.#typed));
       this.#typed = undefined;
     }
@@ -183,7 +184,7 @@ export class ReplayScreen {
     return [
       ...shown,
       "",
-      this.#typed === undefined ? help : `${this.#types === "step" ? "go to step" : "take turn"} ${this.#typed}_`,
+      this.#typed === undefined ? help : `${this.#typedFor === "step" ? "go to step" : "take turn"} ${this.#typed}_`,
     ].map((line) => line.slice(0, columns));
   }
 

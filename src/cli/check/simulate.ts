@@ -1,6 +1,6 @@
 /**
- * `maceken simulate`: runs a declared world with injected faults, seed after seed, until a property or a guarantee is
- * violated or all seeds are done. The simulation itself is in sim/.
+ * `maceken simulate`: runs a world (a model with nodes, clients and properties) with injected faults, seed after seed,
+ * until a property or a guarantee is violated or all seeds are done. The simulation itself is in sim/.
  */
 import { visibleLine } from "../../base/visible-text.ts";
 import { maskedFaults, unmaskedFaults, type FaultKind, type TraceLine } from "../../sim/sim.ts";
@@ -109,19 +109,19 @@ async function run(input: CommandInput): Promise<number> {
   return result.unreached.length === 0 ? exitCode.ok : exitCode.incomplete;
 }
 
-/** Says which seed is running. */
+/** Returns the callbacks that show on the progress line which seed is running. */
 function seedsShown(line: ProgressLine, first: number, seeds: number): Pick<InternalOptions, "atWork" | "onProgress"> {
   const begunMs = performance.now();
   let done = 0;
-  let so = "";
+  let totals = "";
   return {
     onProgress({ runs, turns, crashes }) {
       done = runs;
-      so = `, ${whole(turns)} turns, ${whole(crashes)} crashes`;
+      totals = `, ${whole(turns)} turns, ${whole(crashes)} crashes`;
     },
     atWork(seed) {
       const what = seed < first + done ? "has failed and runs again" : "is running";
-      line.show((performance.now() - begunMs) / 1000, `seed ${seed} ${what}; ${done} of ${seeds} done${so}`);
+      line.show((performance.now() - begunMs) / 1000, `seed ${seed} ${what}; ${done} of ${seeds} done${totals}`);
     },
   };
 }

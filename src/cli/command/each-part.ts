@@ -1,6 +1,7 @@
 /**
- * Tells whether a command's DIR, or its NAME with --log, is a node in parts, and what names each part. `DIR/part-3` and
- * `carts.3` are ordinary nodes. Changes nothing.
+ * Tells whether a command's DIR, or its NAME with --log, is a node in parts (shards, each with its own log), and finds
+ * the directory or log of each part. `DIR/part-3` and `carts.3` name single parts, which commands treat like nodes
+ * without parts. Changes nothing.
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { ErrorCode } from "../../base/error-codes.ts";
@@ -20,7 +21,7 @@ export interface NodeLogs {
   readonly parts: readonly PartLog[];
   /** The URL of the database with the logs; undefined if each `place` is a directory. */
   readonly log: string | undefined;
-  /** Undefined for a node in one piece, and for a part that was named by itself. */
+  /** Undefined for a node that has no parts, and for a part that was named by itself. */
   readonly whole: NodeInParts | undefined;
 }
 

@@ -1,4 +1,7 @@
-/** Loads the file of a declared world in the same way as an app, or the apps from which a model is generated. */
+/**
+ * Loads the file of a world (a model for the simulator and the checker) in the same way as an app, or the apps from
+ * which a model is generated.
+ */
 import { existsSync } from "node:fs";
 import { MaceKenError } from "../../base/error.ts";
 import { WorldDefinition } from "../../sim/world/world-definition.ts";

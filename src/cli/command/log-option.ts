@@ -1,7 +1,7 @@
 /**
- * Gives each command that takes a data directory the option --log: the node's name then stands in place of DIR, and the
- * command reads a copy of the log, or asks the node if it runs on this machine. `withNode` finds the logs that a
- * command line means.
+ * Gives each command that takes a data directory the option --log, for a node whose log is in a database. The node's
+ * name then stands in place of DIR, and the command reads a copy of the log, or asks the node if it runs on this
+ * machine. `withNode` finds the logs that a command line means.
  */
 import type { ReadCopyOptions } from "../../database/read-copy.ts";
 import type { CommandInput, CommandSpec, OptionSpec } from "./command.ts";

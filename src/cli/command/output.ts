@@ -19,7 +19,7 @@ export function printNow(text: string): void {
   }
 }
 
-let isWatched = false;
+let hasErrorListener = false;
 
 /**
  * Prints longer output and waits until it is written, because everything that a pipe has not taken is lost when the
@@ -33,8 +33,8 @@ export function print(text: string): Promise<void> {
 export function printStyled(text: string): Promise<void> {
   // Each write reports its error to its own callback. But without a listener, the stream's error event would end the
   // process.
-  if (!isWatched) process.stdout.on("error", () => {});
-  isWatched = true;
+  if (!hasErrorListener) process.stdout.on("error", () => {});
+  hasErrorListener = true;
   return new Promise((resolve) => process.stdout.write(text, () => resolve()));
 }
 

@@ -13,13 +13,16 @@ export interface TargetDirectory {
   /** The location of the directory, as it is shown to the operator. */
   readonly shown: string;
   readonly disk: Disk;
-  /** Call it for files that were written without `disk`. */
+  /** Includes a file that was written without `disk` in what is stored in the database. */
   keep(path: string): void;
   /** Resolves when everything that was written so far is durable. */
   store(): Promise<void>;
 }
 
-/** `acceptsLoss`: the action replaces the log, so the database may have lost commits of it. Errors: those of the start of a node on this log. */
+/**
+ * `acceptsLoss`: go on even if the database has lost commits of the log, because the action replaces it. Errors: those
+ * of the start of a node on this log.
+ */
 export async function withTarget<T>(
   input: CommandInput,
   action: (target: TargetDirectory) => Promise<T>,

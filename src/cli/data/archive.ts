@@ -1,4 +1,9 @@
-/** `maceken archive`: lists the turns and times that can be restored from an archive. Changes nothing. */
+/**
+ * `maceken archive`: lists the turns and times that can be restored from an archive. Changes nothing.
+ *
+ * A *stretch* is a range of consecutive turns of one log, any of which can be restored (archive/stretches.ts). A
+ * *period* is the time from one first start, restore or change in the number of parts to the next.
+ */
 import { openStore } from "../../archive/archive-location.ts";
 import { checkArchive } from "../../archive/check-archive.ts";
 import type { ObjectStore } from "../../archive/object-store.ts";

@@ -1,6 +1,9 @@
 /**
  * Point-in-time recovery for `maceken restore`: fetches one moment of an archive as a backup in a temporary directory, and reports
  * what the archive has after that moment.
+ *
+ * A *stretch* is a range of consecutive turns of one log in the archive (archive/stretches.ts). A node *grows* when it
+ * gets more parts (shards). Its *incarnation* is the ID of its data, which a restore changes.
  */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -44,9 +47,12 @@ export interface ArchivedMoment {
   readonly last: { readonly turn: number; readonly ms: number };
   /** The time of the moment, if the archive of this log ends with it; otherwise Infinity. */
   readonly completeUntilMs: number;
-  /** The marks after the last turn. */
+  /** By peer, the sequence numbers after the last turn in the archive. */
   readonly peers: ReadonlyMap<string, PeerMarks>;
-  /** Fetches the answer files and sorted files that the state refers to. Call this before the directory is copied. */
+  /**
+   * Fetches the answer files (results kept for idempotency keys) and sorted files (keys moved to disk) that the state
+   * refers to. Call this before the directory is copied.
+   */
   complete(kernel: KernelView): Promise<void>;
 }
 
@@ -67,7 +73,10 @@ export async function isArchive(location: string, input: CommandInput): Promise<
   return (await stretchesIn(openStore(location))).length > 0;
 }
 
-/** `action` gets one moment, or one for each part of a node in parts. `target`: the directory beside which there is room; undefined if none is written. */
+/**
+ * `action` gets one moment, or one for each part of a node in parts. The temporary directory is created beside
+ * `target`, or without one in the system's temporary folder.
+ */
 export async function withArchived<T>(
   command: CommandSpec,
   input: CommandInput,

@@ -2,9 +2,10 @@
  * Copies the logs of a node, in one part or many, into a backup. The copy is made next to its target under another name and
  * renamed when it is durable, so an interrupted backup is never mistaken for a complete one.
  *
- * All parts that run on this machine take their snapshots before the first log is copied. Each copy then has the turns around
- * one common instant, and a restore finds a consistent cut through them (parts-cut.ts). Sorted files take long, so they are
- * only pinned while the logs are copied, and follow afterwards (backup-sorted.ts).
+ * All parts that run on this machine take their snapshots before the first log is copied. Each copy then has the turns
+ * around one common instant, and a restore finds a consistent cut through them (parts-cut.ts). Sorted files, which hold
+ * the keys that were moved from memory to disk, take long to copy. So they are only pinned (kept open, in case the node
+ * deletes them) while the logs are copied, and follow afterwards (backup-sorted.ts).
  */
 import { existsSync, rmSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
@@ -51,7 +52,7 @@ export interface CopiedPart extends Copied {
 
 /** A part may take another snapshot just before it is copied. Its copy then begins too late for a cut, and the backup is retried. */
 const maxAttempts = 3;
-/** It is also retried if the node has written and replaced a sorted file before it could be pinned. */
+/** A backup is also retried if the node has written and replaced a sorted file before it could be pinned. */
 const maxAttemptsToPin = 10;
 
 /** Errors: MK_USAGE, MK_DIRECTORY_NOT_EMPTY, and those of reading and writing a log. */
@@ -224,8 +225,8 @@ const durableTimeoutMs = 2_000;
 const durablePollMs = 10;
 
 /**
- * Waits until the turns that parts with keys have run so far are durable. Otherwise the last turns of an erasure could share a group
- * with turns after the snapshot, and such a group is copied whole.
+ * Waits until the turns that parts with keys have run so far are durable. Otherwise the last turns of an erasure could
+ * share a commit group with turns after the snapshot, and such a group is copied whole.
  */
 async function awaitDurable(directories: readonly string[]): Promise<Statuses> {
   const statuses = new Map<string, NodeStatus>();

@@ -1,4 +1,8 @@
-/** The steps of a backup (backup-copy.ts) that only a node with sorted files needs. */
+/**
+ * The steps of a backup (backup-copy.ts) that only a node with sorted files needs. These immutable files (an LSM tree)
+ * hold the keys that were moved from memory to disk, and the node's state lists the current ones. A *pinned* file is
+ * kept open, so that it stays readable after the node has replaced it.
+ */
 import { MaceKenError } from "../../base/error.ts";
 import type { Disk } from "../../log/disk/disk.ts";
 import { isSortedFile } from "../../log/disk/file-names.ts";

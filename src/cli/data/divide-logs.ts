@@ -2,6 +2,9 @@
  * Makes the logs of new parts out of the log of a keyed node, or the logs of its old parts (turn/dividing.ts). Each new log is one
  * snapshot and one sorted file with only the part's own keys, so no part ever loads or stores the whole node. Has one old state in memory at a time, and
  * loads no program. Writes only into the directory that it is given.
+ *
+ * Parts are the shards of a node. *Sleeping* keys are those in its sorted files, on disk, and not in its heap. An
+ * *incarnation* is the ID of a node's data, by which peers notice a restore.
  */
 import { join } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
@@ -150,7 +153,7 @@ export class LogDivider {
       );
     }
     for (const [from, own] of ends.entries())
-      for (const [to, end] of own.entries()) this.#pass(from, to, end, ends[to]![from]);
+      for (const [to, end] of own.entries()) this.#transferMessages(from, to, end, ends[to]![from]);
   }
 
   #load(index: number): Loaded {
@@ -180,7 +183,10 @@ export class LogDivider {
     this.#owners = undefined;
   }
 
-  /** It reads the sorted files, which an archive fetches only when the state is loaded. */
+  /**
+   * Finds which new part gets each piece of the loaded state. This is not done in `#load`, because it reads the sorted
+   * files, which are fetched from an archive only after the state is loaded.
+   */
   #ownersOfLoaded(): WorkOwners {
     const { kernel, entries } = this.#loaded!;
     this.#owners ??= new WorkOwners(kernel.view.state, this.#plan, (call) => entries.waiterOf(call));
@@ -200,10 +206,10 @@ export class LogDivider {
   }
 
   /** Hands the messages over that `from` has sent to `to`, and that `to` has not consumed. */
-  #pass(from: number, to: number, sender: ChannelEnd | undefined, receiver: ChannelEnd | undefined): void {
+  #transferMessages(from: number, to: number, sender: ChannelEnd | undefined, receiver: ChannelEnd | undefined): void {
     const { sent = 0, acknowledged = 0, outbox = [] } = sender ?? {};
     const { facts } = this;
-    if (sender && receiver && (knowsAnother(sender, receiver) || knowsAnother(receiver, sender))) {
+    if (sender && receiver && (knowsOtherIncarnation(sender, receiver) || knowsOtherIncarnation(receiver, sender))) {
       // The two ends know different incarnations, so their sequence numbers cannot be compared.
       for (const payload of outbox) this.#division.lose(from, nameOfPart(this.#plan.node, to), payload);
       facts.lost += outbox.length;
@@ -228,7 +234,7 @@ export class LogDivider {
       this.#beginPass("of sorted files divided", this.#sortedBytes);
       // The loop runs backwards because the last old log is usually still loaded.
       for (let index = this.#plan.before - 1; index >= 0; index--)
-        for (const [part, log] of this.#writeHeirs(index, below)) written[part] = log;
+        for (const [part, log] of this.#writeNewParts(index, below)) written[part] = log;
       return written;
     } finally {
       servers.close();
@@ -238,7 +244,7 @@ export class LogDivider {
   }
 
   /** Yields each new part that the old part `index` becomes, with its log. */
-  *#writeHeirs(index: number, below: string): Iterable<[part: number, log: ReadyLog]> {
+  *#writeNewParts(index: number, below: string): Iterable<[part: number, log: ReadyLog]> {
     const { before, count, keepsPeers } = this.#plan;
     const { log, kernel, loader } = this.#load(index);
     const { incarnation, sorted } = kernel.view.state;
@@ -299,6 +305,6 @@ export class LogDivider {
 
 const chunkBytes = 64 * 1024;
 
-function knowsAnother(end: ChannelEnd, other: ChannelEnd): boolean {
+function knowsOtherIncarnation(end: ChannelEnd, other: ChannelEnd): boolean {
   return end.known !== "" && end.known !== other.self;
 }

@@ -1,8 +1,9 @@
 /**
- * Decides whether a node that gets more parts keeps its incarnation, so that its peers see only a delay. That needs proof that nothing is
- * set back (K3, K6), and that only one copy of the data can run afterwards: the backup ends with a clean stop, the node's own data end with
- * the same turns, and these data become a backup before the new ones can start. They are in the target, or in the place that --retire names.
- * Anything else is a restore.
+ * Decides whether a node that *grows* (gets more parts) keeps its incarnation, the ID of its data, so that its peers
+ * see only a delay. That needs proof that no turn is lost (K3, K6), and that only one copy of the data can run
+ * afterwards: the backup ends with a clean stop, the node's own data end with the same turns, and these data become a
+ * backup before the new ones can start. They are in the target, or in the place that --retire names. Anything else is a
+ * restore.
  */
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { join, resolve } from "node:path";

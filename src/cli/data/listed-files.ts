@@ -1,4 +1,8 @@
-/** Finds the sorted files that the state of a data directory lists, and checks them. */
+/**
+ * Finds the sorted files that the state of a data directory lists, and checks them. These immutable files (an LSM tree)
+ * hold the *sleeping* keys, which were moved from memory to disk. A *pinned* file is kept open, so that it stays
+ * readable after a running node has replaced it.
+ */
 import { MaceKenError } from "../../base/error.ts";
 import type { ErrorCode } from "../../base/error-codes.ts";
 import { formatName } from "../../base/service-key.ts";
@@ -51,7 +55,7 @@ export function checkListedFiles(disk: PinningDisk, directory: string, files: re
   const problems: MaceKenError[] = [];
   const reports = files.map((id, at): FileReport => {
     const { entries, damage } = checkSortedFile(disk, directory, id, (bytes) => progress.add(bytes));
-    const own = damage.map(withKeys);
+    const own = damage.map(withKeyRange);
     problems.push(...own);
     const sizeBytes = sizes[at]!;
     return {
@@ -83,7 +87,8 @@ export function requireIntactFiles(directory: string, files: readonly SortedFile
   }
 }
 
-function withKeys({ error, after, last }: SortedDamage): MaceKenError {
+/** Adds to the error which entries the damage may concern. */
+function withKeyRange({ error, after, last }: SortedDamage): MaceKenError {
   if (last === "") return error;
   const from = after === undefined ? "from the first" : `after ${formatEntryKey(after)}`;
   const range = last === undefined ? "any sleeping key" : `the entries ${from}, up to ${formatEntryKey(last)}`;

@@ -25,7 +25,7 @@ type Marks = Pick<Channel, "sent" | "executed" | "acknowledged">;
 const noMarks: Marks = { sent: 0, executed: 0, acknowledged: 0 };
 
 /** The sequence numbers of a part's channels, with an undo log that takes them back to earlier turns. */
-class Progress {
+class ChannelHistory {
   turn: number;
   readonly #marks = new Map<string, Marks>();
   readonly #changes: { readonly turn: number; readonly peer: string; readonly before: Marks }[] = [];
@@ -55,6 +55,7 @@ class Progress {
     this.turn = kernel.view.executed;
   }
 
+  /** The sequence numbers of the channel to this peer after `turn`. */
   with(peer: string): Marks {
     return this.#marks.get(peer) ?? noMarks;
   }
@@ -76,14 +77,14 @@ class Progress {
 export function findCut(node: string, directories: readonly string[]): PartsCut {
   let lastTurns: number[] = [];
   for (const canGoBack of [false, true]) {
-    const parts = directories.map((directory) => new Progress(directory, canGoBack));
+    const parts = directories.map((directory) => new ChannelHistory(directory, canGoBack));
     lastTurns = parts.map(({ turn }) => turn);
     if (makeFit(node, parts)) return { turns: parts.map(({ turn }) => turn), lastTurns, fits: true };
   }
   return { turns: lastTurns, lastTurns, fits: false };
 }
 
-function makeFit(node: string, parts: readonly Progress[]): boolean {
+function makeFit(node: string, parts: readonly ChannelHistory[]): boolean {
   const names = parts.map((_, index) => nameOfPart(node, index));
   for (let hasChanged = true; hasChanged; ) {
     hasChanged = false;

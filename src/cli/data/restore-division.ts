@@ -1,7 +1,7 @@
 /**
- * Plans the restore of a node that has parts or gets them. Finds a consistent cut through the old logs (parts-cut.ts), and makes
- * the logs of the new parts in a temporary directory (divide-logs.ts). A node that gets more parts keeps its incarnation if
- * nothing is set back (growth.ts).
+ * Plans the restore of a node that has parts or gets them. Finds a consistent cut through the old logs (parts-cut.ts),
+ * and makes the logs of the new parts in a temporary directory (divide-logs.ts). A node that gets more parts keeps its
+ * incarnation, the ID by which peers know its data, if no turn is lost (growth.ts).
  */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

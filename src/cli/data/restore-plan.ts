@@ -1,6 +1,7 @@
 /**
- * What a restore is going to write, found by reading its source. A node that stays in one piece gets a copy of its log. The logs
- * of any other node are made anew (restore-division.ts). Planning writes nothing to the target.
+ * What a restore is going to write, found by reading its source. A node that has no parts (shards) and gets none
+ * receives a copy of its log. The logs of any other node are made anew (restore-division.ts). Planning writes nothing
+ * to the target.
  */
 import { readDirectory } from "../../observe/log/read-directory.ts";
 import type { GrowthPlan } from "./growth.ts";
@@ -13,7 +14,7 @@ export interface RestorePlan {
   readonly turns: readonly number[];
   readonly time: Pick<Restored, "at" | "endsFirst">;
   readonly forPeers: Pick<Restored, "peers" | "keepsIncarnation" | "whyRestored" | "retired">;
-  /** Given if the node keeps its incarnation. */
+  /** Given if the node gets more parts and keeps its incarnation, the ID by which peers know its data (growth.ts). */
   readonly growth?: GrowthPlan | undefined;
   /** Calls `action` with the log of each new part. The logs may be removed afterwards. */
   withLogs<T>(action: (logs: readonly ReadyLog[]) => Promise<T>): Promise<T>;

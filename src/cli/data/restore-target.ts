@@ -5,6 +5,9 @@
  *
  * When one log replaces one log, taking its lock is the only check that is needed. When there are several, all are checked
  * before the first is locked.
+ *
+ * An *incarnation* is the ID by which peers know a node's data. A restored node gets a new one, unless it only *grows*,
+ * that is gets more parts without losing a turn (growth.ts).
  */
 import { existsSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -353,7 +356,7 @@ async function writeLog(target: LogTarget, log: ReadyLog): Promise<WrittenLog> {
 /** Changes for a database wait in memory until they are stored. */
 const maxUnstoredBytes = 8 * 1024 * 1024;
 
-/** Returns their size. */
+/** Copies the sorted files, which hold the keys that are not in memory, and returns their total size. */
 async function writeSortedFiles({ disk, directory: to, store }: LogTarget, log: ReadyLog): Promise<number> {
   const from = log.directory;
   const files = log.sorted ?? withLogErrors(() => listLogFiles(disk, from).sorted);

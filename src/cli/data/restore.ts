@@ -1,8 +1,8 @@
 /**
- * `maceken restore`: creates a new data directory from a backup or an archive. The node continues from there as a new incarnation,
- * unless it only grows (growth.ts).
- * Everything is read and checked before anything is written. The manifest is written last, so an interrupted restore is
- * never mistaken for the directory of a node.
+ * `maceken restore`: creates a new data directory from a backup or an archive. The node continues from there as a new
+ * incarnation: its data get a new ID, by which peers notice the restore. The exception is a node that only gets more
+ * parts (growth.ts). Everything is read and checked before anything is written. The manifest is written last, so an
+ * interrupted restore is never mistaken for the directory of a node.
  */
 import { dirname, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";

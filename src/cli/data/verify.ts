@@ -31,7 +31,7 @@ export const command: CommandSpec = {
 
 const columns = ["FILE", "KIND", "BYTES", "USED", "GROUPS", "RECORDS", "LAST TURN", "REMARK"];
 const maxAttempts = 10;
-const unproved = "damage to the last group cannot be told from a write that a crash cut short";
+const unprovedNote = "damage to the last group cannot be told from a write that a crash cut short";
 
 interface Verified extends LogReport {
   readonly name: string;
@@ -100,7 +100,10 @@ const notListed: Omit<FileReport, "name" | "sizeBytes"> = {
   remark: "the state does not list it: it is unfinished or replaced",
 };
 
-/** A running node may write and replace a file while its state is being loaded. So a file counts as missing only if two states list it. */
+/**
+ * Returns the sorted files that the state lists, and keeps them open. A running node may write and replace a file while
+ * its state is being loaded. So a file counts as missing only if two states list it.
+ */
 async function pinListedFiles(disk: PinningDisk, directory: string): Promise<readonly SortedFileId[]> {
   const { installRuntime } = await import("../../async/install.ts");
   installRuntime();
@@ -138,7 +141,7 @@ function formatSuccess({ name, lastTurn, lastGroup, lastGroupProved }: Verified,
     partCount === 1
       ? `up to turn ${lastTurn}, group ${lastGroup}`
       : `in ${partCount} parts, ${lastTurn} turns together`;
-  return `${name}: no damage ${extent}${lastGroupProved ? "" : `; ${unproved}`}\n`;
+  return `${name}: no damage ${extent}${lastGroupProved ? "" : `; ${unprovedNote}`}\n`;
 }
 
 function row(file: FileReport): (string | number)[] {

@@ -70,7 +70,10 @@ export async function ask<T>(
   }
 }
 
-/** Sends one command. Errors: all errors that the node returns, MK_NODE_SILENT. */
+/**
+ * A function that sends one command to the node and returns its answer. Errors: all errors that the node returns,
+ * MK_NODE_SILENT.
+ */
 export type Order = <T>(request: ControlRequest) => Promise<T>;
 
 export interface Done<T> {
@@ -99,7 +102,7 @@ export async function operate<T>(path: string, action: (order: Order) => Promise
         throw asUnknown(error, request);
       });
       if (answer !== undefined) return answer;
-      if (holder !== undefined) throw silent(holder, path, directory);
+      if (holder !== undefined) throw unreachableError(holder, path, directory);
       const copied = copiedLogs.get(directory);
       try {
         stopped = await openStopped(copied ?? { directory });
@@ -154,7 +157,7 @@ function throughDatabase(log: string, node: string, inUse: MaceKenError): Send {
   };
 }
 
-function silent(holder: LockOwner, path: string, directory: string): MaceKenError {
+function unreachableError(holder: LockOwner, path: string, directory: string): MaceKenError {
   const owner = foreignOwner(directory);
   if (owner !== undefined)
     return new MaceKenError(
@@ -196,7 +199,7 @@ function hasEnded(error: unknown): boolean {
   );
 }
 
-/** Adds to the error that the request was already sent, so that the node may have carried it out. */
+/** If the node fell silent after the request was sent, rewrites the error to say that the outcome is unknown. */
 export function asUnknown(error: unknown, { command }: ControlRequest): unknown {
   if (!(error instanceof MaceKenError) || error.code !== "MK_NODE_SILENT") return error;
   const listCommand = `\`maceken ${command.split(" ")[0]!} ls DIR\``;

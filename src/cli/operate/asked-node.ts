@@ -1,6 +1,7 @@
 /**
- * The node that a command is about, in one piece or in parts: asks each part, merges their answers by the command's row in the table, and finds the part that an ID
- * such as `3/17` means. A part that fails does not end the command: it is named on stderr, and the exit code says that the result is incomplete.
+ * The node that a command is about, with or without parts (shards): asks each part, merges their answers as the
+ * command's row in node/operators/command-table.ts says, and finds the part that an ID such as `3/17` means. A part
+ * that fails does not end the command: it is named on stderr, and the exit code says that the result is incomplete.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { visibleText } from "../../base/visible-text.ts";
@@ -102,8 +103,8 @@ export class AskedNode {
   }
 
   /**
-   * Gives each entry of a listing to `visit`, those of sleeping keys too, and keeps none. They come in no order. An entry may come twice if
-   * its key wakes or falls asleep during the listing.
+   * Gives each entry of a listing to `visit`, also those of sleeping keys (keys that are on disk and not in the heap),
+   * and keeps none. They come in no order. An entry may come twice if its key wakes or falls asleep during the listing.
    */
   async list<Entry extends { readonly id: EntryId }>(
     command: "timers ls" | "frames ls",

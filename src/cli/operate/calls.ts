@@ -1,4 +1,7 @@
-/** `maceken calls`: lists or cancels calls that are suspended in async functions. `ls` also shows deferred calls. */
+/**
+ * `maceken calls`: lists or cancels calls that are suspended in async functions. `ls` also shows deferred calls, which
+ * have not begun because a guard or an exclusive group holds them back.
+ */
 import { MaceKenError } from "../../base/error.ts";
 import type { EntryId, InPart } from "../../node/operators/listing.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
@@ -95,7 +98,10 @@ function compareCalls({ part: partA = 0, id: a }: Call, { part: partB = 0, id: b
   return typeof b === "number" ? 1 : compareTexts(a, b);
 }
 
-/** Reads no sleeping keys but those that the IDs name. */
+/**
+ * Returns the calls with these IDs. A call in the heap has a number as its ID. A call of a sleeping key, which is on
+ * disk, has a text that names the key, so only those keys are read.
+ */
 async function chosenCalls(node: AskedNode, ids: ChosenIds<EntryId>, app: string | undefined): Promise<Call[]> {
   const textsOf = (part: AskedPart): string[] => ids.of(part).filter((id) => typeof id === "string");
   const withNumbers = ids.parts.filter((part) => textsOf(part).length < ids.of(part).length);

@@ -1,4 +1,4 @@
-/** `maceken compact`: has a running node merge its sorted files into one. */
+/** `maceken compact`: has a running node merge its sorted files, the runs of its LSM tree, into one. */
 import { performance } from "node:perf_hooks";
 import type { SortedAnswer, SortedSize } from "../../node/operators/sorted-commands.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";

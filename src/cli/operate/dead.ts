@@ -104,7 +104,7 @@ async function list(node: AskedNode, ids: ChosenIds, peer: string | undefined, j
   const letters = await lettersOf(node, ids, peer);
   if (node.whole !== undefined) letters.sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
   if (json) await printJson(letters);
-  else if (ids.all.length > 0) await print(letters.map(whole).join("\n"));
+  else if (ids.all.length > 0) await print(letters.map(formatLetter).join("\n"));
   else if (letters.length === 0) await print(`no dead letters${peer === undefined ? "" : ` of ${peer}`}\n`);
   else await print(listText(letters, process.stdout.columns));
   const final = letters.filter(({ canRetry }) => canRetry === false).length;
@@ -147,7 +147,9 @@ async function operateOn(
   return sum;
 }
 
-/** Warns that callers which got an error will not learn of the retry. */
+/**
+ * Warns that callers which got an error will not learn of the retry. `told` of the `done` letters have such a caller.
+ */
 function warning(told: number, done: number): string {
   const whose = done === 1 ? "its caller has" : told === done ? "their callers have" : `the callers of ${told} have`;
   return `warning: ${whose} got an error already, may have asked again, and will not learn of this\n`;
@@ -169,7 +171,7 @@ function count(letters: number): string {
   return `${letters} dead ${letters === 1 ? "letter" : "letters"}`;
 }
 
-function whole(letter: InPart<DeadLetterReport>): string {
+function formatLetter(letter: InPart<DeadLetterReport>): string {
   const { at, what, attempts, caller, error, stack = [], input } = letter;
   const thrown = [formatNames(error), ...stack].map(visibleLine).join("\n         ");
   return `id     ${idText(letter)}\nat     ${at}\nwhat   ${visibleLine(formatNames(what))}\ntries  ${attempts}\ncaller ${caller ?? "-"}\nerror  ${thrown}\ninput  ${printView(input)}\n`;

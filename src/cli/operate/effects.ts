@@ -1,4 +1,7 @@
-/** `maceken effects`: lists effects that have not succeeded, tries them again or gives them up. */
+/**
+ * `maceken effects`: lists effects that have not succeeded, tries them again or gives them up. An effect is a function
+ * through which the program acts on the outside world, such as sending a mail.
+ */
 import type { EffectAnswer, PauseAnswer } from "../../node/operators/effect-commands.ts";
 import type { InPart } from "../../node/operators/listing.ts";
 import type { EffectReport } from "../../observe/state/effects.ts";
@@ -122,7 +125,10 @@ function pauseText(action: "pause" | "resume", names: readonly string[], changed
   return lines.join("") || "no effect is paused\n";
 }
 
-/** Without IDs, `retry` means the effects that failed, at their last try or at every one, or that may have. */
+/**
+ * Selects effects when no IDs are given. `drop` takes all. `retry` takes those that have failed for good, those that
+ * wait for another try, and those whose number of tries is unknown.
+ */
 function isMeant(action: "retry" | "drop"): (effect: EffectReport) => boolean {
   return ({ state, tries, nextTry }) =>
     action === "drop" || state === "failed" || nextTry !== undefined || tries === null;

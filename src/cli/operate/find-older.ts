@@ -17,7 +17,7 @@ import { matchingWord } from "../../observe/format/word-match.ts";
 
 const maxPages = 20;
 
-/** Errors: NotSearched. */
+/** `line` sends the HTTP requests to the node's dashboard. Errors: NotSearched. */
 export async function findInOlder(line: DashboardLine, word: string): Promise<NodeFindings> {
   const { node } = line.dashboard;
   const ask = async <T>(question: object, withToken = true): Promise<T> => {
@@ -38,7 +38,7 @@ export async function findInOlder(line: DashboardLine, word: string): Promise<No
   hits.gaps.push(
     "It runs 0.2.0, which does not show deferred messages and outboxes, and shortens arguments and variables. Upgrade it to search these too.",
   );
-  const part = (what: string, search: () => Promise<void>): Promise<void> =>
+  const searchSection = (what: string, search: () => Promise<void>): Promise<void> =>
     search().catch((error: unknown) => {
       // An answer of another form makes the code that reads it throw.
       const why = error instanceof NotSearched ? error.message : "the answer is not that of a node";
@@ -50,7 +50,7 @@ export async function findInOlder(line: DashboardLine, word: string): Promise<No
     textsOf: (entry: T) => readonly unknown[],
     hitOf: (entry: T) => Hit,
   ): Promise<void> =>
-    part(field, async () => {
+    searchSection(field, async () => {
       for (let page = 0, after = 0; page < maxPages; page++) {
         const answer = await ask<Readonly<Record<string, unknown>>>({ command, after });
         const entries = answer[field] as readonly T[];
@@ -62,7 +62,7 @@ export async function findInOlder(line: DashboardLine, word: string): Promise<No
     });
   const peers: string[] = [];
   await Promise.all([
-    part("services", async () => {
+    searchSection("services", async () => {
       const { found, more } = await ask<{ found: readonly FoundValue[]; more: boolean }>({
         command: "search",
         text: word,
@@ -79,7 +79,7 @@ export async function findInOlder(line: DashboardLine, word: string): Promise<No
     list<TimerReport>("timers ls", "timers", (timer) => [timer.what, timer.name], timerHit),
     list<EffectReport>("effects ls", "effects", ({ what, service }) => [what, service], effectHit),
     list<DeadLetterReport>("dead ls", "letters", ({ what, args, error }) => [what, args, error], letterHit),
-    part("peers", async () => {
+    searchSection("peers", async () => {
       for (let page = 0; page < maxPages && peers.length < maxNodes; page++) {
         const found = await ask<PeersFound>({ command: "peers find", skip: peers.length });
         peers.push(...found.peers.map((peer) => peer.name));
@@ -89,7 +89,10 @@ export async function findInOlder(line: DashboardLine, word: string): Promise<No
   ]);
   return { node, peers, ...hits };
 
-  /** Its search also finds a number within a longer one. A text that is cut may have the word in the rest. */
+  /**
+   * Filters the hits of the old node, whose search also finds a number within a longer one. A shortened text is kept,
+   * because the word may be in the missing rest.
+   */
   function isMeant({ path, text }: FoundValue): boolean {
     return matches(path) || matches(text) || text.includes("…") || !/^\d|\d$/.test(word);
   }

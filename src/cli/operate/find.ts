@@ -76,13 +76,16 @@ async function run(input: CommandInput): Promise<number> {
   const isComplete = nodes.every(({ status }) => status === "searched");
   if (input.flags["json"] === true) await printJson({ word, complete: isComplete, nodes });
   else {
-    const lines = [...asked, ...together(unlisted)].flatMap(linesOf);
+    const lines = [...asked, ...mergeUnlisted(unlisted)].flatMap(linesOf);
     await print(`${lines.map(visibleLine).join("\n")}\n`);
   }
   return isComplete ? exitCode.ok : exitCode.incomplete;
 }
 
-/** A node searches its sleeping keys for some seconds at a time, so it is asked again until it has searched all of them. */
+/**
+ * A node searches its sleeping keys (those on disk) for some seconds at a time, so it is asked again until it has
+ * searched all of them.
+ */
 async function findAtAll(dashboards: readonly NodeDashboard[], word: string, timeoutMs: number): Promise<NodeResult[]> {
   const progress = new KeyProgress();
   const searches = new Map<NodeDashboard, NonNullable<NodeResult["sleepers"]>>();
@@ -102,8 +105,8 @@ async function findAtAll(dashboards: readonly NodeDashboard[], word: string, tim
 
 const maxNames = 20;
 
-/** A node may have thousands of peers. */
-function together(results: readonly NodeResult[]): NodeResult[] {
+/** Merges the results into one that names several nodes, because a node may have thousands of peers. */
+function mergeUnlisted(results: readonly NodeResult[]): NodeResult[] {
   const names = results.slice(0, maxNames).map(({ node }) => node);
   const rest = results.length > maxNames ? ` and ${results.length - maxNames} more` : "";
   return results.slice(0, 1).map((first) => ({ ...first, node: names.join(", ") + rest }));

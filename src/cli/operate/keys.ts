@@ -1,4 +1,7 @@
-/** `maceken keys`: lists the keys of a node, whether it is running or not. Changes nothing. */
+/**
+ * `maceken keys`: lists the keys of a node, which name the instances of its keyed services, whether it is running or
+ * not. Changes nothing.
+ */
 import { formatName } from "../../base/service-key.ts";
 import type { InPart } from "../../node/operators/listing.ts";
 import type { KeyReport } from "../../observe/state/key-pages.ts";

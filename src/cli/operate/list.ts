@@ -1,4 +1,7 @@
-/** `maceken list`: shows the lists of a node or the rows of one, or has lists rebuilt. */
+/**
+ * `maceken list`: shows the lists of a node or the rows of one, or has lists rebuilt. A *list* is a secondary index
+ * over the instances of a keyed service.
+ */
 import { formatName } from "../../base/service-key.ts";
 import type { CommandAnswer } from "../../node/operators/command-table.ts";
 import { formatListState } from "../../observe/format/list-state.ts";

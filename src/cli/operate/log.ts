@@ -155,7 +155,10 @@ function storedNameIn({ kinds, hasService }: TurnsRead, typed: string): string |
   return storedNamesOf(typed, kinds()).find(hasService);
 }
 
-/** A key that has slept through all turns of the log is in none of them. */
+/**
+ * Also true if the service may be a sleeping key: one that was on disk during all turns of the log appears in none of
+ * them.
+ */
 function mayHaveService(read: TurnsRead, typed: string): boolean {
   return storedNameIn(read, typed) !== undefined || storedNamesOf(typed, read.kinds()).some(read.maySleep);
 }

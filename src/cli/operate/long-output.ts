@@ -6,7 +6,10 @@ import { progressLine } from "../command/progress-line.ts";
 const printedAtOnce = 1_000;
 const silentSeconds = 1;
 
-/** Shows on stderr how many sleeping keys a command has read. A command that ends soon shows nothing. */
+/**
+ * Shows on stderr how many sleeping keys (those on disk and not in the heap) a command has read. A command that ends
+ * soon shows nothing.
+ */
 export class KeyProgress {
   readonly #line = progressLine(process.stderr);
   readonly #beganMs = performance.now();

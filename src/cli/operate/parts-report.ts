@@ -101,7 +101,9 @@ export function retryUntilReported(): NonNullable<ReadOptions["send"]> {
   };
 }
 
-/** The parts that this part misses; undefined if it does not say. */
+/**
+ * The parts that do not answer this part, as it reports them; undefined if it cannot be asked or does not report that.
+ */
 async function missedBy(part: AskedPart): Promise<readonly MissingPart[] | undefined> {
   try {
     return (await part.ask<NodeStatus>(statusRequest, undefined, tryTimeoutMs)).answer.missingParts;
@@ -112,8 +114,8 @@ async function missedBy(part: AskedPart): Promise<readonly MissingPart[] | undef
 }
 
 /**
- * By part, the parts that it misses now: the wait for a silent part may have taken seconds. A part that cannot be asked
- * from here has published its view in the database.
+ * Asks each part again which parts do not answer it, because the wait for a silent part may have taken seconds. A part
+ * that cannot be asked from here has published its view in the database.
  */
 async function laterViews(
   node: AskedNode,
@@ -129,7 +131,10 @@ async function laterViews(
   return views;
 }
 
-/** The owner of each part. A row still names a process that was killed, so the owners of `unasked` parts must renew their lease to count. */
+/**
+ * The owner of each part. A row in the database still names a process that was killed, so the owners of `unasked` parts
+ * must renew their lease to count.
+ */
 async function livingOwners(
   log: string,
   names: readonly string[],
@@ -146,6 +151,7 @@ async function livingOwners(
   const first = await readOwners();
   if (unasked.every((part) => first[part] === undefined)) return first;
   await delay(leaseMs);
+  // `sign` changes with each heartbeat of a live owner.
   return (await readOwners()).map((owner, i) =>
     unasked.includes(i) && owner?.sign === first[i]?.sign ? undefined : owner,
   );

@@ -59,7 +59,10 @@ function isPart({ whole }: AskedNode, peer: string): boolean {
   );
 }
 
-/** A part has keys that no other has, so it is only forgotten if it has come back with other data. */
+/**
+ * Returns the parts that refuse connections from the part `name`, as they do when it has come back with other data.
+ * Only these may forget it, because it has keys that no other part has.
+ */
 async function partsThatRefuse(node: AskedNode, name: string): Promise<AskedPart[]> {
   const { answer } = await node.read("peers ls", {});
   const refused = answer.find((peer) => peer.name === name && peer.state === "refused");

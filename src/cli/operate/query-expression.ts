@@ -30,7 +30,10 @@ export function* evaluateItems(items: Iterable<unknown>): Generator<unknown, voi
   }
 }
 
-/** The errors of sorted files, which are not the fault of the expression. MK_USAGE says that the files of an earlier turn are gone. */
+/**
+ * The errors from reading keys from disk, which are not the fault of the expression. MK_USAGE says that the files of an
+ * earlier turn are gone.
+ */
 const codesOfFiles: ReadonlySet<string> = new Set([
   "MK_LOG_DAMAGED",
   "MK_LOG_READ_FAILED",
@@ -61,16 +64,16 @@ function canBeVariable(name: string): boolean {
     new Function(name, '"use strict"');
     return true;
   } catch {
-    return false; // A word of the language.
+    return false; // The name is a reserved word.
   }
 }
 
-/** Texts are left as they are. */
+/** Matches `.#name`. It also matches string literals, so that their content is skipped. */
 const privateField =
   /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`(?:\\.|[^`\\])*`|\.(#[\p{ID_Start}$_][\p{ID_Continue}$]*)/gsu;
 const readers = new Set<string>();
 
-/** `bank.#total` as `bank["#total"]`, which every object answers. */
+/** Rewrites `bank.#total` to `bank["#total"]`, and defines a getter of that name on `Object.prototype`. */
 function withPrivates(expression: string): string {
   return expression.replace(privateField, (text: string, name: string | undefined) => {
     if (name === undefined) return text;

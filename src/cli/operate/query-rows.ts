@@ -50,7 +50,10 @@ function hasFields(value: unknown): value is object {
   return kind === undefined || kind === "object" || kind === "nullObject" || value instanceof Error;
 }
 
-/** A spreadsheet takes a text that begins with one of these for a formula, and runs it. Numbers are none. */
+/**
+ * A spreadsheet takes a text that begins with one of these for a formula, and runs it. A signed number is not a
+ * formula.
+ */
 const formula = /^[=+\-@\t\r](?!\d*\.?\d+$)/;
 
 /** One line of CSV (RFC 4180). A text that a spreadsheet would run gets an apostrophe in front. */

@@ -1,4 +1,7 @@
-/** The variable `services` of `maceken query` for a node with sleeping keys: a Map that reads them from the sorted files whenever it is asked. */
+/**
+ * The variable `services` of `maceken query` for a node with *sleepers*: keyed services that were moved from the heap
+ * into sorted files on disk. It is a Map that reads them from these files whenever it is asked.
+ */
 import { copyOfSleeper, sleeperNamed, sleepersAfter, type SleeperSource } from "../../observe/state/sleeper-copies.ts";
 import { countSleepers } from "../../turn/keys/sleeper-work.ts";
 import type { Sleeper } from "../../turn/sorted/sleeper-format.ts";

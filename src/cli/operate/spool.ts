@@ -11,7 +11,10 @@ import { deserialize, serialize } from "node:v8";
 /** A run is read in chunks of this many values. */
 const chunkLength = 100;
 
-/** The sizes of its chunks, which follow each other from `start`. */
+/**
+ * One spilled batch of values in the file. Its chunks follow each other from the offset `start`, with these sizes in
+ * bytes.
+ */
 interface Run {
   readonly start: number;
   readonly sizes: readonly number[];

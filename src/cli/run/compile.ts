@@ -42,7 +42,7 @@ async function run(input: CommandInput): Promise<number> {
   const named = failed.find(({ filename }) => starts.includes(filename));
   if (named !== undefined) throw named.error;
   await warmUp();
-  // Label the cache as that of a first start, so that a node which can write it makes a better one at its first
+  // Label V8's code cache as that of a first start, so that a node which can write it makes a better one at its first
   // restart.
   keepCodeCache("birth");
   const others = failed.map(({ filename }) => relative(process.cwd(), filename));

@@ -17,7 +17,7 @@ const maxBackoffMs = 10_000;
 const stopTimeoutMs = 3_000;
 
 /** The delay before the restart after `kill`. It is long enough to notice on a page. */
-const shownPauseMs = 2_000;
+const restartAfterKillMs = 2_000;
 
 const pollMs = 200;
 /** The debounce interval: files that are saved together count as one change. */
@@ -117,7 +117,7 @@ export class DevProcess {
   kill(): void {
     const run = this.#supervisor.process;
     if (run?.state !== "ready") return;
-    this.#supervisor.resetBackoff(shownPauseMs);
+    this.#supervisor.resetBackoff(restartAfterKillMs);
     run.child.kill();
   }
 

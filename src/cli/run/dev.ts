@@ -224,7 +224,10 @@ async function freePorts(first: number, count: number, planned: readonly number[
   return ports;
 }
 
-/** A host that this machine does not have is free. A port that the system reserves is not. */
+/**
+ * A port also counts as free if this machine does not have the address `host`. A port that the system reserves is not
+ * free.
+ */
 function isFree(port: number, host: string): Promise<boolean> {
   const server = createServer();
   return new Promise((resolve) => {

@@ -1,4 +1,8 @@
-/** A child of `maceken run --parts` or `--spare` (cluster/parent.ts): runs one part, tries an app, or waits as a spare. */
+/**
+ * A child of `maceken run --parts` or `--spare` (cluster/parent.ts): runs one part (shard) of a node, tries a new
+ * version of the app on a copy of the data, or waits as a spare, ready to replace a process that dies. The parent says
+ * which in an *order*.
+ */
 import { existsSync } from "node:fs";
 import { MaceKenError } from "../../base/error.ts";
 import { ParentLink, takeOrder, sendToParent, whenParentEnds } from "../../cluster/parts/parent-link.ts";
@@ -77,7 +81,7 @@ async function waitAsSpare({ file, json, options }: SpareOrder): Promise<RunOrde
   });
   // Warm up before the app is loaded: once the loader's hooks are installed, each import takes longer.
   await warmUp();
-  // Otherwise the first turn starts the thread, which all nodes of the process share.
+  // Start the watchdog's thread, which all nodes of the process share, now. Otherwise the first turn would have to.
   ownProcess(json);
   if (options.maxTurnMs !== 0) new Watchdog(0).start();
   const loaded = loadApp(file).then(() => sendToParent({ say: "waiting" }));

@@ -16,7 +16,10 @@ import { totalsOf } from "../../turn/keys/sleeper-work.ts";
 
 /** How long a standby may need to remove its copy of the data. */
 const standbyEndTimeoutMs = 5_000;
-/** By then the requests that have waited for the start are answered, and the cache gets their functions too. */
+/**
+ * The delay before V8's code cache is written. By then the requests that have waited for the start are answered, so the
+ * cache includes the functions that they ran.
+ */
 const codeCacheAfterMs = 1_000;
 const drainPollMs = 100;
 
@@ -43,7 +46,7 @@ export interface NodeCaller {
 /** Returns the exit code. Errors: those of a start. */
 export async function runNode({ file, json, options }: RunSettings, caller: NodeCaller): Promise<number> {
   const { stopping, onNote } = caller;
-  catchStrays(json);
+  exitOnUncaughtErrors(json);
   // Import our own modules first: once the loader's hooks are installed, each import takes longer.
   const { startNode } = await import("../../node/start-node.ts");
   const { nodeInternals } = await import("../../node/node.ts");
@@ -106,7 +109,7 @@ async function drain({ state }: KernelView, caller: NodeCaller): Promise<void> {
  * Ends the process when the program throws an error outside of a turn, because the node can only keep its guarantees
  * while its process is sound.
  */
-function catchStrays(json: boolean): void {
+function exitOnUncaughtErrors(json: boolean): void {
   process.on("uncaughtException", (error: unknown, origin) => {
     if (isBug(error)) printError(error, json);
     else {

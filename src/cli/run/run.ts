@@ -1,6 +1,6 @@
 /**
  * `maceken run`: runs one node in the foreground. Mistakes that the command line alone reveals are refused before the
- * data directory is touched. One line on stdout says that the node is ready; notes go to stderr.
+ * data directory is touched. One line on stdout says that the node is ready; log messages (*notes*) go to stderr.
  */
 import { fileURLToPath } from "node:url";
 import { isName } from "../../base/address.ts";
@@ -242,7 +242,7 @@ export async function runCommand(
   });
 }
 
-/** The exit codes after which a supervisor should not start a node again. */
+/** The exit codes after which a supervisor should not start a node again, each with what is at fault. */
 const blamed = new Map<number, "data" | "program">([
   [exitCode.logDamaged, "data"],
   [exitCode.usage, "program"],

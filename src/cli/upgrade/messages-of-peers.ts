@@ -30,7 +30,10 @@ export class MessagesOfPeers implements LogWatch {
     else channels.push(consumed!);
   }
 
-  /** The messages for which the services in `state` have no handler. */
+  /**
+   * The messages for which the services in `state` have no handler. `asleep` knows the classes of the keys that are on
+   * disk.
+   */
   refusedBy(state: NodeState, peerAt: (channel: number) => string, asleep?: SleeperPlan): RefusedMessages[] {
     return [...this.#seen]
       .filter(([what]) => !hasHandler(state, asleep, what))

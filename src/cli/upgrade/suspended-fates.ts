@@ -1,6 +1,10 @@
 /**
  * Says what becomes of each suspended function when this version of the program starts on the data: for
  * `maceken upgrade --dry-run`. Reads the state as it was loaded, before the first turn.
+ *
+ * A *frame* is the stored state of one suspended function. *Sleeping* keys are on disk and are not loaded:
+ * `SleeperPlan` has a *specimen*, a dummy frame, for each group of their frames that are alike. A *retired* module is
+ * an earlier version of a module that the app still loads for its suspended calls.
  */
 import type { CallFrame } from "../../async/call-frame.ts";
 import { awaitNumberOf } from "../../async/same-awaits.ts";

@@ -1,6 +1,7 @@
 /**
- * The part of a dry run that streams the sleeping keys through the new code. Each wakes in a turn that is undone, and only counts and a
- * few examples are kept, so any number of keys needs little memory.
+ * The part of a dry run that streams the sleeping keys (*sleepers*: keyed services that are on disk and not in the
+ * heap) through the new code. Each wakes, that is, is loaded and upgraded, in a turn that is undone, and only counts
+ * and a few examples are kept, so any number of keys needs little memory.
  */
 import type { MaceKenError } from "../../base/error.ts";
 import { formatName } from "../../base/service-key.ts";
@@ -50,7 +51,10 @@ export class SleeperFindings {
   #due = 0;
   readonly #state: NodeState;
   readonly #trials: SleeperTrials;
-  /** By era and shape: the changes of classes, in which `objects` counts the objects that were seen. */
+  /**
+   * The changes of classes, by era and shape number, which together identify a stored class and its fields
+   * (turn/sorted/code-tags.ts). `objects` counts the objects that were seen.
+   */
   readonly #classes = new Map<string, ClassChange>();
 
   constructor(state: NodeState, trials: SleeperTrials) {

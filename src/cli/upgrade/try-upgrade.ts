@@ -1,8 +1,8 @@
 /**
- * Tries an upgrade, or a rollback, on a copy: reads the data directory into memory, runs the first turn of the new code there, and
- * throws everything away. So does each sleeping key (try-sleepers.ts).
- * Writes nothing and sends nothing; messages that the turn would send are only counted. The
- * node can keep running.
+ * Tries an upgrade, or a rollback, on a copy: reads the data directory into memory, runs the first turn of the new code
+ * there, and throws everything away. Keys that are on disk (*sleeping* keys) are tried in the same way, one at a time
+ * (try-sleepers.ts). Writes nothing and sends nothing; messages that the turn would send are only counted. The node can
+ * keep running.
  */
 import { resolve } from "node:path";
 import { assert } from "../../base/assert.ts";
@@ -85,7 +85,7 @@ export interface UpgradeTrial {
    * For an older version: what the upgrade to the newer one changed, which stays changed. Undefined if the log does not have that turn any more.
    */
   readonly changedBefore?: readonly ServiceChanges[] | undefined;
-  /** The version that was taken back, if `upgraded` would now run a second time on what it has changed before. */
+  /** The version that was rolled back, if `upgraded` would now run a second time on what it has changed before. */
   readonly upgradedBefore?: number;
   /** The work that waits at present. What becomes of suspended calls is in `suspended`, and what is lost in `deadLetters`. */
   readonly waiting: PendingReport;
@@ -185,7 +185,7 @@ function tryWith(
   const facts = loader.upgrade;
   assert(facts !== undefined, "a loader that has begun to finish knows what would change");
   const before = facts.services;
-  const isWayBack = facts.fromVersion > app.version;
+  const isRollback = facts.fromVersion > app.version;
   const record = effects.find((effect) => effect.kind === "append")?.bytes;
   const readTurns = (first: number, tried?: { turn: number; record: Uint8Array }): TurnsRead =>
     describeTurns(disk, directory, manifest, first, {
@@ -194,7 +194,7 @@ function tryWith(
     });
   const { turnNumber } = upgrade;
   const firstTurn = record && findTurn(readTurns(turn + 1, { turn: turn + 1, record }), turn + 1);
-  const turnBefore = isWayBack && turnNumber !== undefined ? findTurn(readTurns(turnNumber), turnNumber) : undefined;
+  const turnBefore = isRollback && turnNumber !== undefined ? findTurn(readTurns(turnNumber), turnNumber) : undefined;
   const names = namedServices(kernel.view.state, app);
   const warned = new Set(loader.warningNotes.map(({ message }) => message));
   const peerAt = (index: number): string => kernel.view.channels.at(index)!.peer;
@@ -219,7 +219,7 @@ function tryWith(
     messages: record === undefined ? [] : messagesIn(record, kernel),
     changed: firstTurn && changesByService(firstTurn),
     changedObjects: firstTurn && changesByClass(firstTurn),
-    ...(isWayBack && { changedBefore: turnBefore && changesByService(turnBefore) }),
+    ...(isRollback && { changedBefore: turnBefore && changesByService(turnBefore) }),
     ...(takenBack !== undefined && facts.fromVersion < app.version && { upgradedBefore: takenBack }),
     waiting: waiting!,
     peers: Array.from(kernel.view.channels.all(), ({ peer }) => peer).filter(

@@ -94,7 +94,7 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
 
 function formatTrial(trial: UpgradeTrial, directory: string, partCount: number): string {
   const { node, turn, fromVersion, toVersion, objects, services, changedBefore, recordBytes, peers, error } = trial;
-  const isWayBack = fromVersion > toVersion;
+  const isRollback = fromVersion > toVersion;
   const versions =
     fromVersion === toVersion ? `version ${toVersion}, as the data` : `version ${fromVersion} -> ${toVersion}`;
   const extent = partCount === 1 ? `turn ${turn}` : `${partCount} parts`;
@@ -104,7 +104,7 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
   };
   section("services", [
     ...services.born.map((name) => `+ ${name}  born`),
-    ...services.removed.map((name) => `- ${name}  ${isWayBack ? "lost: only the newer version has it" : "removed"}`),
+    ...services.removed.map((name) => `- ${name}  ${isRollback ? "lost: only the newer version has it" : "removed"}`),
     ...services.upgraded.map((name) => `  ${name}  upgraded(${fromVersion}), if it has one`),
   ]);
   section("classes", trial.classes.flatMap(classRows));
@@ -115,14 +115,14 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
       ({ name, keys, reason }) => `${name}  rebuilt from ${countOf(keys, "key")}, because ${reason}`,
     ),
   );
-  if (isWayBack)
+  if (isRollback)
     section(
       "stays as is",
       changedBefore === undefined
         ? [`what the upgrade to version ${fromVersion} changed; the log does not have that turn any more`]
         : changedBefore.flatMap(changeRows),
     );
-  if (isWayBack)
+  if (isRollback)
     section("later", [`when a newer version is deployed again, upgraded(${toVersion}) runs a second time`]);
   section("sleeping", sleepingRows(trial));
   section("waiting", waitingRows(trial.waiting));
@@ -152,7 +152,7 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
       "messages",
       trial.messages.map(({ to, count }) => `${count} to ${to}`),
     );
-    if (fromVersion < toVersion) section("way back", wayBack(trial));
+    if (fromVersion < toVersion) section("way back", rollbackRows(trial));
     const where = partCount === 1 ? `turn ${turn + 1}` : "all parts together";
     section("to write", [recordBytes === 0 ? "nothing is written" : `${readableBytes(recordBytes)} in ${where}`]);
   }
@@ -166,17 +166,17 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
       : ` There ${trial.warnings.length === 1 ? "is" : "are"} ${countOf(trial.warnings.length, "warning")}.`;
   const failed = trial.sleeping?.failed ?? 0;
   const unwoken = failed === 0 ? "" : `, but ${countOf(failed, "sleeping key")} could not wake`;
-  const starts = `It would start${isWayBack ? " with --take-back" : ""}${unwoken}.${warned}`;
+  const starts = `It would start${isRollback ? " with --take-back" : ""}${unwoken}.${warned}`;
   lines.push(error === null ? `${starts} Nothing was changed.` : "It would be refused. Nothing was changed.");
   if (error === null && peers.length > 0)
     lines.push(
       `Not checked: messages on their way from ${shortList(peers)}. Those for a service or method that this version lacks will fail; if nobody waits for the answer, they become dead letters.`,
     );
-  return `${[...lines, ...secondRun(trial)].map((line) => visibleLine(formatPaths(line))).join("\n")}\n`;
+  return `${[...lines, ...secondRunWarning(trial)].map((line) => visibleLine(formatPaths(line))).join("\n")}\n`;
 }
 
 /** This warning is printed last, where nobody overlooks it. */
-function secondRun({ upgradedBefore, fromVersion, changed, error }: UpgradeTrial): string[] {
+function secondRunWarning({ upgradedBefore, fromVersion, changed, error }: UpgradeTrial): string[] {
   if (upgradedBefore === undefined || error !== null || changed?.length === 0) return [];
   return [
     "",
@@ -264,7 +264,7 @@ function waitingRows({ timers, waiting, toItself, deferred, effects, suspended }
 }
 
 /** Predicts whether a rollback with `--take-back` would work. The older code is not available to be tried. */
-function wayBack({ fromVersion, services, classes, changed = [] }: UpgradeTrial): string[] {
+function rollbackRows({ fromVersion, services, classes, changed = [] }: UpgradeTrial): string[] {
   const needed = classes.flatMap(({ name, dropped, left, renamed = {} }) =>
     [...dropped, ...left, ...Object.keys(renamed)].map((field) => `${shortClass(name)}.${field}`),
   );

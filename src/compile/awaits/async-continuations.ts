@@ -1,6 +1,7 @@
 /**
- * Finds the async functions that are continuations: `this.turn.schedule(async () => { await this.expire(id); }, ms)`.
- * Their method is stored and they never run, so they need not be durable.
+ * Finds the async functions that are continuations, the callbacks of timers and replies (text/continuations.ts):
+ * `this.turn.schedule(async () => { await this.expire(id); }, ms)`. Only the method that such a function calls is
+ * stored. The function itself never runs, so it need not be durable.
  */
 import { forEachChild, type Node } from "../text/ast.ts";
 import { continuationsIn, type MethodCall, methodCallOf } from "../text/continuations.ts";

@@ -2,6 +2,9 @@
  * The run-time functions that compiled async functions use, as the member `d` of the barrier (barrier-contract.ts). The
  * code in async/ implements them; docs/internals/durable-await.md shows a function before and after compilation. This
  * file contains no behaviour.
+ *
+ * A *durable* async function can resume after a restart. It is compiled into a *step*, a state machine, and each call
+ * keeps its variables in a *frame*, an object of the persistent heap.
  */
 
 import type { AwaitDetails, AwaitSite } from "../../base/frame-class.ts";

@@ -91,8 +91,10 @@ const statementLists: ReadonlySet<string> = new Set(["Program", "BlockStatement"
 
 /** The definitions for all durable functions of one class or of one call of `durable`. */
 interface Definitions {
+  /** The names of the variables that hold the frame classes. */
   readonly variables: string[];
   readonly steps: OutputPiece[];
+  /** The statements that register the functions with the run time (`f` in async-contract.ts). */
   readonly calls: string[];
   readonly titles: Set<string>;
   readonly waits: Wait[];
@@ -138,7 +140,7 @@ class AsyncModule {
   readonly #names: ModuleNames;
   readonly edits: Edit[] = [];
   readonly warnings: CodeWarning[] = [];
-  #frames = 0;
+  #frameClassCount = 0;
 
   constructor(input: AsyncInput) {
     this.#input = input;
@@ -259,7 +261,7 @@ class AsyncModule {
     const definitions = noDefinitions();
     const text = JSON.stringify(this.#input.classPath);
     const owner = { text, methods: new Set<string>(), mustBeDurable: true, usesTurns: true };
-    const start = this.#compile(fn, fn["id"]?.name ?? `durable${++this.#frames}`, definitions, owner);
+    const start = this.#compile(fn, fn["id"]?.name ?? `durable${++this.#frameClassCount}`, definitions, owner);
     const args = `${this.#prefix}a`;
     this.edits.push(
       {
@@ -315,7 +317,7 @@ class AsyncModule {
       compileInner: (node) => {
         let inner = known.get(node);
         if (inner !== undefined) return inner;
-        const number = ++this.#frames;
+        const number = ++this.#frameClassCount;
         const title = known.size === 0 ? name : `${name}.${known.size}`;
         const frames = `${this.#prefix}F${number}`;
         // Registered before it is compiled, because the function may call itself.

@@ -16,6 +16,7 @@ export function isDurable(node: Node): boolean {
 
 export class Storage {
   readonly variables: Variables;
+  /** Statements that are broken up although they contain no await (`#makeShareable`). */
   readonly #forced = new Set<Node>();
   readonly #shared = new Map<Variable, boolean>();
 
@@ -50,7 +51,10 @@ export class Storage {
     return false;
   }
 
-  /** Whether the statement is cut at its awaits. False if only the expression at its beginning waits. */
+  /**
+   * Whether the statement is broken up at its awaits into labels and jumps. False if only the expression at its
+   * beginning waits.
+   */
   isBroken(node: Node): boolean {
     const { waits } = this.variables;
     if (this.#forced.has(node)) return true;

@@ -13,7 +13,8 @@ import { type StepWriter, use } from "./step-writer.ts";
 import { isSteady, render } from "./untouched-text.ts";
 
 /**
- * Returns the text that is left of an expression after its awaits. That text must be evaluated immediately, and once.
+ * Emits the instructions for the awaits of an expression, and returns the text of what remains of it. That text must be
+ * evaluated immediately, and once.
  */
 export function lower(writer: StepWriter, node: Node): Piece[] {
   if (!writer.unit.storage.variables.waits.has(node)) return render(writer, node);
@@ -140,7 +141,7 @@ function keepOperand(writer: StepWriter, node: Node, text: readonly Piece[], con
   ];
 }
 
-/** Keeps the value of `text`, which is made from `node`. */
+/** Stores the value of `text`, the compiled form of `node`, in a temporary slot (a variable of the state machine). */
 function keep(writer: StepWriter, node: Node, text: readonly Piece[], role = "value"): Piece {
   const slot = writer.temporary(node, role);
   writer.set(slot, text);

@@ -3,6 +3,9 @@
  * the function (async/moved-frames.ts). A description says what is awaited, which loops and `try` blocks enclose it,
  * and what the frame's fields hold. Positions, white space and `if` statements are ignored. The descriptions have no
  * influence on the compiled steps.
+ *
+ * A *frame* is the stored state of one call. A *slot* is a variable or temporary of the compiled function
+ * (step-text.ts), and becomes a field of the frame. base/frame-class.ts explains the notation of the descriptions.
  */
 import type { AwaitCall, AwaitSite } from "../../base/frame-class.ts";
 import { bare, forEachChild, isFunction, isLoop, type Node, shortText, someChild } from "../text/ast.ts";
@@ -106,6 +109,9 @@ export class AwaitSites {
     return own.flatMap((each) => this.#writtenAt(each)).filter((position) => position <= start).length;
   }
 
+  /**
+   * The source positions that an await stands for: its own, or for a disposal those of its `await using` declarations.
+   */
   #writtenAt(node: Node): number[] {
     const { variables } = this.#storage;
     const context = variables.meaning.get(awaitedBy(node)["callee"]?.object);

@@ -3,6 +3,10 @@
  * them at their awaits. A statement without an await stays whole and uses the engine's own loops and `try` blocks. A
  * statement with an await becomes labels and jumps, but only its outer structure: the inner statements without an await
  * stay whole. async-contract.ts describes the one-letter functions of `runtime`.
+ *
+ * To *lower* a node is to emit its instructions, and to *render* it is to copy its text (untouched-text.ts). The state
+ * machine is called the *step*, and its variables *slots*. A *remade* variable holds a function, which is created again
+ * after an await because it cannot be stored.
  */
 import { bare, namesIn, type Node } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
@@ -215,7 +219,7 @@ function whileStatement(writer: StepWriter, node: Node): void {
 }
 
 /** Copies the shared variables of the loop's head for each iteration, as the language requires. */
-function renew(writer: StepWriter, node: Node): void {
+function copyLoopScope(writer: StepWriter, node: Node): void {
   const { storage } = writer.unit;
   const scope: Scope = storage.variables.scopes.get(node)!;
   if (![...scope.variables.values()].some((variable) => storage.isShared(variable))) return;
@@ -232,12 +236,12 @@ function forStatement(writer: StepWriter, node: Node): void {
   const next = writer.label();
   const end = writer.label();
   setJumps(writer, node, end, next);
-  renew(writer, node);
+  copyLoopScope(writer, node);
   writer.markLabel(begin);
   if (test !== null) writer.jumpUnless(lower(writer, test), end);
   lowerStatement(writer, body);
   writer.markLabel(next);
-  renew(writer, node);
+  copyLoopScope(writer, node);
   if (update !== null) expressionStatement(writer, update);
   writer.jump(begin);
   writer.markLabel(end);
@@ -285,7 +289,7 @@ function withFinally(writer: StepWriter, node: Node, onThrow: Label, body: () =>
 }
 
 /** Emits the handler that records an error and joins the other ways out of the block. */
-function receive(writer: StepWriter, way: Finally, onThrow: Label): void {
+function joinThrowPath(writer: StepWriter, way: Finally, onThrow: Label): void {
   writer.markLabel(onThrow);
   writer.set(way.how, ["1"]);
   writer.set(way.value, [writer.unit.names.caught]);
@@ -293,7 +297,7 @@ function receive(writer: StepWriter, way: Finally, onThrow: Label): void {
 }
 
 /** Emits the code that completes the throw, return or jump that the block interrupted. */
-function passOn(writer: StepWriter, { how, value, exits }: Finally): void {
+function resumeExit(writer: StepWriter, { how, value, exits }: Finally): void {
   writer.code(["if(", use(how), "===1)throw ", use(value)]);
   writer.code([`${runtime}.l(${writer.unit.names.frame})`]);
   writer.code(["if(", use(how), "===2){", ...writer.leaveWith([use(value)]), "}"]);
@@ -312,9 +316,9 @@ function tryStatement(writer: StepWriter, node: Node): void {
   writer.set(way.how, ["0"]);
   writer.set(way.value, ["0"]);
   writer.jump(way.entry);
-  receive(writer, way, onThrow);
+  joinThrowPath(writer, way, onThrow);
   inBlock(writer, () => lowerStatement(writer, finalizer));
-  passOn(writer, way);
+  resumeExit(writer, way);
 }
 
 function inBlock(writer: StepWriter, lowerBlock: () => void): void {
@@ -375,11 +379,11 @@ function iteration(writer: StepWriter, node: Node): void {
     lowerStatement(writer, node["body"]);
   });
   writer.jump(next);
-  receive(writer, way, onThrow);
+  joinThrowPath(writer, way, onThrow);
   const close: Piece[] = [`${runtime}.c(`, use(iterator), ",", use(way.how), "===1)"];
   if (waits) inBlock(writer, () => waitForEnd(writer, way, close, node));
   else writer.code(close);
-  passOn(writer, way);
+  resumeExit(writer, way);
   writer.markLabel(end);
 }
 

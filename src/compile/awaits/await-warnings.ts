@@ -1,7 +1,7 @@
 /**
- * Finds code in a durable function that will fail when it runs, or that would differ from an ordinary async function
- * without any error. Such code still compiles, because a program may never come to that line. Each warning quotes the
- * program's own expression and says which edit helps.
+ * Finds code in a durable function (an async function whose variables are stored at each await) that will fail when it
+ * runs, or that would differ from an ordinary async function without any error. Such code still compiles, because a
+ * program may never come to that line. Each warning quotes the program's own expression and says which edit helps.
  */
 import type { Storage } from "./async-storage.ts";
 import type { Slot } from "./step-text.ts";

@@ -15,16 +15,18 @@ export interface WaitFacts {
   readonly stale: readonly Slot[];
 }
 
-interface Way {
+/** An edge of the control-flow graph. `to` is the index of an instruction. */
+interface Edge {
   readonly to: number;
   /** Slots that get a new value when control goes this way. */
   readonly sets: bigint;
 }
 
+/** The control-flow graph of one function's instructions (step-text.ts). */
 export class Flow {
   readonly instructions: readonly Instruction[];
   readonly #positions = new Map<Label, number>();
-  readonly #ways: readonly (readonly Way[])[];
+  readonly #edges: readonly (readonly Edge[])[];
   readonly reached: ReadonlySet<number>;
 
   constructor(instructions: readonly Instruction[]) {
@@ -32,20 +34,20 @@ export class Flow {
     instructions.forEach(({ kind, to }, at) => {
       if (kind === "label") this.#positions.set(to!, at);
     });
-    this.#ways = instructions.map((instruction, at) => this.#waysFrom(instruction, at));
+    this.#edges = instructions.map((instruction, at) => this.#edgesFrom(instruction, at));
     this.reached = this.#reach();
   }
 
-  #waysFrom({ kind, text, to, handler }: Instruction, at: number): Way[] {
-    const ways: Way[] = [];
+  #edgesFrom({ kind, text, to, handler }: Instruction, at: number): Edge[] {
+    const edges: Edge[] = [];
     const add = (next: number, sets: readonly Slot[] = []): void => {
-      ways.push({ to: next, sets: bitsOf(sets) });
+      edges.push({ to: next, sets: bitsOf(sets) });
     };
     if (kind !== "jump" && kind !== "end" && at + 1 < this.instructions.length) add(at + 1);
     if (kind === "jump" || kind === "branch") add(this.#positions.get(to!)!);
     for (const { label, sets } of labelsOf(text)) add(this.#positions.get(label)!, sets);
     if (handler !== undefined && kind !== "label" && kind !== "jump") add(this.#positions.get(handler)!);
-    return ways;
+    return edges;
   }
 
   #reach(): Set<number> {
@@ -55,7 +57,7 @@ export class Flow {
       const at = stack.pop()!;
       if (reached.has(at)) continue;
       reached.add(at);
-      for (const { to } of this.#ways[at]!) stack.push(to);
+      for (const { to } of this.#edges[at]!) stack.push(to);
     }
     return reached;
   }
@@ -107,7 +109,7 @@ export class Flow {
   }
 
   #after(at: number, before: readonly bigint[]): bigint {
-    return this.#ways[at]!.reduce((bits, { to, sets }) => bits | (before[to]! & ~sets), 0n);
+    return this.#edges[at]!.reduce((bits, { to, sets }) => bits | (before[to]! & ~sets), 0n);
   }
 
   #facts(
@@ -125,7 +127,7 @@ export class Flow {
       for (const at of this.reached) {
         const unusedHere = unused.get(instructions[at]!);
         const after = unusedHere === undefined ? inFrame[at]! : this.#after(at, before) | bitsOf(unusedHere);
-        for (const { to } of this.#ways[at]!) {
+        for (const { to } of this.#edges[at]!) {
           if ((inFrame[to]! | after) === inFrame[to]) continue;
           inFrame[to]! |= after;
           changed = true;

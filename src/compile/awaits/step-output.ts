@@ -2,6 +2,9 @@
  * Turns a function's instructions into the text of its step, the state machine that runs it from one await to the next.
  * That is a `switch` over its jump targets and resume points. Where needed, the `switch` is inside a loop that performs
  * the jumps, and a `try` that dispatches errors to their handlers. Also writes the class of the function's frames.
+ *
+ * A *frame* is the stored state of one call, and a *slot* is a variable or temporary of the step (step-text.ts). A slot
+ * with `remake` holds a function, which is created again after an await because it cannot be stored.
  */
 import { type AwaitCall, type AwaitDetails, type AwaitSite, unusedValuesField } from "../../base/frame-class.ts";
 import type { Wait } from "./await-warnings.ts";
@@ -21,8 +24,10 @@ export interface StepOutput {
   readonly step: readonly OutputPiece[];
   /** For each value of `$at`: where in the source the function waits. */
   readonly waits: readonly (readonly [at: number, site: number, isInBlock: boolean])[];
+  /** Descriptions of the awaits, by which a later version of the function recognises them (await-sites.ts). */
   readonly sites: readonly AwaitSite[];
   readonly details: AwaitDetails;
+  /** Each await with the slots that are live after it, for warnings. */
   readonly kept: readonly Wait[];
 }
 

@@ -19,7 +19,7 @@ const schemaPackages = /^(?:zod|valibot|arktype|yup|joi|superstruct|@sinclair\/t
 /** Matches the functions of these packages that return data and not a schema. */
 const parsers = /parse|valid|assert|check|cast|decode|encode|format|flatten|prettify|treeify|json|^is|^allows$/i;
 /** Methods of a date or decimal that certainly return another one. */
-const chained = /^(?:now|utc|local|from\w*|plus|minus|times|div|add|subtract|set|startOf|endOf|update|clone)$/;
+const chainableMethods = /^(?:now|utc|local|from\w*|plus|minus|times|div|add|subtract|set|startOf|endOf|update|clone)$/;
 
 export class ValueOrigins {
   readonly #names: ModuleNames;
@@ -109,7 +109,7 @@ export class ValueOrigins {
       const ofReceiver = this.unstorable(receiver);
       if (ofReceiver?.what === "a schema") return parsers.test(name) ? undefined : ofReceiver;
       if (ofReceiver !== undefined && name === "digest" && call["arguments"].length === 0) return { what: "a Buffer" };
-      return chained.test(name) ? ofReceiver : undefined;
+      return chainableMethods.test(name) ? ofReceiver : undefined;
     }
     return root === undefined ? undefined : this.#resultOfImport(root, name, dottedNameOf(callee) ?? "");
   }
@@ -133,7 +133,7 @@ export class ValueOrigins {
     if (builtIn !== undefined && /^create[A-Z]/.test(name)) return { what: `an object of node:${builtIn}` };
     if (source === undefined) return undefined;
     if (schemaPackages.test(source)) return parsers.test(name) ? undefined : { what: "a schema" };
-    const isValue = /^(?:dayjs|moment)$/.test(path) || (/^[A-Z]\w*\.\w+$/.test(path) && chained.test(name));
+    const isValue = /^(?:dayjs|moment)$/.test(path) || (/^[A-Z]\w*\.\w+$/.test(path) && chainableMethods.test(name));
     return isValue ? { what: `a value of the package ${source}`, unlessPersistent: root } : undefined;
   }
 }

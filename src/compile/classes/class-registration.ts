@@ -1,8 +1,12 @@
 /**
- * Registers every class with the heap: a static block at the start of the class body calls `r(class, name, info)`. Only
- * code inside the body can reach private members, so `info` contains the functions that the heap needs for them. A
- * block at the start runs before static fields. It does not affect the class's name and length, or how names are
- * inferred.
+ * Registers every class with the heap: a static block at the start of the class body calls the run time's `r(class,
+ * name, info)` (writes/barrier-contract.ts). Only code inside the body can reach private members, so `info` contains
+ * the functions that the heap needs for them. A block at the start runs before static fields. It does not affect the
+ * class's name and length, or how names are inferred.
+ *
+ * A *volatile* field is not stored, but created again at each start. A *side table* is a WeakMap in which an earlier
+ * compiler keeps a private field (side-tables.ts). A class's *note* has its original names, if it is in a bundle
+ * (restore-names.ts).
  */
 import { bare, isFunction, keyName, type Node, privateMembers, type TextRange } from "../text/ast.ts";
 import { FlatText } from "../text/flat-text.ts";
@@ -52,7 +56,7 @@ export class ClassRegistration {
   /** The module's constants. Undefined for a library, whose constructors do not matter. */
   readonly #constants: ReadonlyMap<string, Node> | undefined;
   /** Calls of `volatile` that have already been handled: they mark a field, or are known not to. */
-  readonly #judged = new Set<Node>();
+  readonly #handledCalls = new Set<Node>();
   #names: ReadonlyMap<Node, ClassName> | undefined;
 
   constructor(state: ModuleState, { program, classPath, comments, owner, load }: RegisteredModule) {
@@ -67,7 +71,7 @@ export class ClassRegistration {
 
   /** Call it for each call inside a function. Warns if it is a call of `volatile` that marks no field. */
   noteCall(call: Node): void {
-    if (!this.#judged.has(call) && isCallOf("volatile", call, this.#volatile))
+    if (!this.#handledCalls.has(call) && isCallOf("volatile", call, this.#volatile))
       this.#state.warnings.push({ offset: call.start, message: misplaced });
   }
 
@@ -81,7 +85,8 @@ export class ClassRegistration {
     const block = state.edits.close(definition["body"].start + 1, "");
     const staticText = privateMembers(definition).length > 0 ? skipWhileReviving(state, definition) : "";
     const contents = this.#contentsOf(definition, names, note);
-    // The registration repeats the initialisers, with the barrier but without the tests that skip them.
+    // The registration repeats the initialisers, with the barrier but without the conditions that `skipWhileReviving`
+    // has put around them.
     const since = state.edits.mark();
     addBarrier();
     const repeat = (values: readonly Node[]): string[] => state.edits.render(values, since, this.#flatText.of(values));
@@ -102,10 +107,10 @@ export class ClassRegistration {
     const tables = new SideTables(this.#state.code, definition, { ...names, fromMap: note.tables }, first, module);
     tables.replaceCells(this.#state);
     const volatiles = volatileFields(definition, this.#volatile, module, tables, (call, message) => {
-      this.#judged.add(call);
+      this.#handledCalls.add(call);
       this.#state.warnings.push({ offset: call.start, message });
     });
-    for (const { value } of volatiles) this.#judged.add(bare(value));
+    for (const { value } of volatiles) this.#handledCalls.add(bare(value));
     const writes = this.#constants === undefined ? noConstructorWrites : constructorWrites(definition, this.#constants);
     const fields = persistentFields(definition, volatiles, tables, first, module, writes);
     return { definition, volatiles, fields, tables, writes };
@@ -237,6 +242,7 @@ function constructedPieces(
   return pieces;
 }
 
+/** One entry of `ClassInfo.tables`, which explains the numbers 1 and 2. */
 function tableEntry({ code }: ModuleState, { name, path, hasCells, constant, isOptional }: SideTable): string {
   let how = hasCells ? ",1" : isOptional ? ",2" : "";
   if (constant !== undefined) how = `,()=>(${code.slice(constant.start, constant.end).replace(/\s+/g, " ")})`;

@@ -1,8 +1,9 @@
 /**
- * Lets the heap add a class's private members to an object without running the program's code. While `v.on` is true,
- * the constructor of a class with private instance members skips the initialisers of fields, gives parameters inert
- * values and returns at the start of its body. Classes without private instance members stay unchanged, because the
- * heap can restore their objects from outside.
+ * Lets the heap add a class's private members to an object without running the program's code. The heap does this when
+ * it loads (*revives*) a stored object, and sets the run time's flag `v.on` (writes/barrier-contract.ts). While the
+ * flag is true, the constructor of a class with private instance members skips the initialisers of fields, gives
+ * parameters inert values and returns at the start of its body. Classes without private instance members stay
+ * unchanged, because the heap can restore their objects from outside.
  *
  * The constructor's `length` stays the same. Two things are not skipped: a pattern as the rest parameter (`...[{a}]`),
  * and class expressions as initialisers.

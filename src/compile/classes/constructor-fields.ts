@@ -3,6 +3,9 @@
  * does not have: `this.total = 0`, `__publicField(this, "total", 0)`, `_value.set(this, 0)`,
  * `_class_private_field_init(this, _value, { writable: true, value: 0 })`. Only the form of a statement counts, because
  * minified helpers have other names. side-tables.ts and persistent-fields.ts use what was found.
+ *
+ * A private field may be in a *side table* (a WeakMap by object) or in a *hidden*, non-enumerable property. A *cell* is
+ * an object `{ writable: true, value }` around its value.
  */
 import { bare, called, constructorOf, expressionsOf, isPath, keyName, type Node } from "../text/ast.ts";
 import type { LoweredModule } from "./lowered-module.ts";

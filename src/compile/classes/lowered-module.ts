@@ -22,6 +22,7 @@ interface Facts {
   readonly helpers: Map<string, string>;
   /** Whether a class declares a public field. */
   declaresFields: boolean;
+  /** Whether the module has code that reads *cells*, the objects `{ writable, value }` around private values. */
   readsCells: boolean;
 }
 
@@ -80,8 +81,8 @@ export class LoweredModule {
   }
 
   /**
-   * The module's tables to which a called function adds its argument number `at`, whatever happens: `CreateSlots(this)`.
-   * Only tables at the top level are found, which the class of the caller sees, too.
+   * The module's WeakMaps and WeakSets (*tables*) to which a called function unconditionally adds its argument number
+   * `at`: `CreateSlots(this)`. Only tables at the top level are found, which the class of the caller sees, too.
    */
   tablesWithArgument(callee: Node, at: number, seen = new Set<Node>()): readonly Node[] {
     const found: Node[] = [];

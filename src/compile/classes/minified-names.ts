@@ -1,7 +1,7 @@
 /**
  * Recognises names that a minifier has chosen. The next build may give them to other classes and fields, so nothing can
- * be stored under them. A module counts as minified only if everything in it speaks for that: a class `A` that somebody
- * wrote is left alone.
+ * be stored under them. A module counts as minified only if both its white space and its variable names suggest it: a
+ * class `A` that somebody wrote is left alone.
  */
 import { forEachChild, isFunction, namesIn, type Node, privateMembers, type TextRange } from "../text/ast.ts";
 import { classNamesOf } from "./class-names.ts";

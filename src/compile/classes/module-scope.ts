@@ -29,7 +29,7 @@ export interface ModuleScope {
 }
 
 /** Methods that change a Map, Set or array. */
-const changers: ReadonlySet<string> = new Set([
+const mutatingMethods: ReadonlySet<string> = new Set([
   "set",
   "add",
   "delete",
@@ -152,7 +152,7 @@ class ScopeReader implements ModuleScope {
         break;
       case "CallExpression": {
         const callee = bare(node["callee"]);
-        if (callee.type === "MemberExpression" && !callee["computed"] && changers.has(callee["property"].name))
+        if (callee.type === "MemberExpression" && !callee["computed"] && mutatingMethods.has(callee["property"].name))
           this.#object(callee["object"], surrounding);
       }
     }
@@ -168,18 +168,18 @@ class ScopeReader implements ModuleScope {
   #assignment(node: Node, surrounding: Surrounding): void {
     const left = bare(node["left"]);
     // `??=` is lazy initialisation, which would be repeated after a restart.
-    const isMaking = node["operator"] === "??=" || node["operator"] === "||=";
+    const isLazyInit = node["operator"] === "??=" || node["operator"] === "||=";
     this.#target(
       node,
       left,
-      isMaking ? { ...surrounding, missing: left["name"] as string | undefined } : surrounding,
-      isMaking,
+      isLazyInit ? { ...surrounding, missing: left["name"] as string | undefined } : surrounding,
+      isLazyInit,
     );
   }
 
   /** `target` gets another value. `node` is the expression to which a check can be added. */
-  #target(node: Node, target: Node, surrounding: Surrounding, isMaking = false): void {
-    if (target.type === "MemberExpression") return isMaking ? undefined : this.#member(target, surrounding);
+  #target(node: Node, target: Node, surrounding: Surrounding, isLazyInit = false): void {
+    if (target.type === "MemberExpression") return isLazyInit ? undefined : this.#member(target, surrounding);
     for (const { name } of namesIn(target)) {
       if (!this.#isOfModule(name, surrounding) || surrounding.missing === name) continue;
       this.constants.delete(name);

@@ -18,13 +18,14 @@ export interface PersistentField {
   readonly temporaries: readonly string[];
   /** Whether only the constructor shows that the class has this public field. */
   readonly isAssigned: boolean;
-  /** Whether the program's own constructor makes it, always with this value. */
+  /** Whether the field is not declared, but the program's own constructor always sets it to this value. */
   readonly isMade?: true;
 }
 
 /**
  * `first`: the statements with which the constructor begins. They count as declarations if the compiler of the module
- * has turned fields into such statements.
+ * has turned fields into such statements. `tables`: the WeakMaps in which that compiler keeps private fields.
+ * `volatiles`: the fields that are not stored.
  */
 export function persistentFields(
   definition: Node,

@@ -1,7 +1,8 @@
 /**
- * Gives the classes and private members of a bundle the names that they have in its sources, with the help of its source
- * map. The classes' names are written into notes, which the write barrier reads. If there is no map, the notes say which
- * names a minifier has chosen, and the heap refuses to store objects of these classes.
+ * Gives the classes and private members of a bundle the names that they have in its sources, with the help of its
+ * source map. The classes' names are written into *notes*: JSON in a static block at the start of each class, which
+ * class-registration.ts reads. If there is no map, the notes say which names a minifier has chosen, and the heap
+ * refuses to store objects of these classes.
  */
 import MagicString from "magic-string";
 import { bare, constructorOf, forEachChild, isClass, type Node, type TextRange } from "../text/ast.ts";

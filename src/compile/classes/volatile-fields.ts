@@ -1,7 +1,8 @@
 /**
  * Finds the volatile fields of a class: fields initialised with a call of maceken's `volatile`, and fields to which a
- * statement of the constructor assigns such a call. The code that makes the value is repeated outside of the
- * constructor, so it must not use anything that exists only there.
+ * statement of the constructor assigns such a call. A volatile field is not stored, and gets a new value at each start.
+ * For that, the code that makes the value is repeated outside of the constructor, so it must not use anything that
+ * exists only there.
  */
 import { bare, constructorOf, expressionsOf, isFunction, keyName, type Node, rootOf, someChild } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
@@ -17,7 +18,7 @@ export interface VolatileField {
   /** The call of `volatile`. */
   readonly value: Node;
   readonly isPrivate: boolean;
-  /** The table that has the field, if it is a private one in a side table. */
+  /** The WeakMap that has the field, if an earlier compiler has moved a private field there (side-tables.ts). */
   readonly table: SideTable | undefined;
 }
 

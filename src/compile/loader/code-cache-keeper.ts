@@ -1,9 +1,12 @@
 /**
- * Lets a started node ask code-cache.ts to write the cache. That file is bundled separately from the node, so the two
- * communicate through a global.
+ * Lets a started node ask code-cache.ts to write V8's code cache. That file is bundled separately from the node, so the
+ * two communicate through a global.
  */
 
-/** The cache has the functions that have run. A recovery runs more of those that a restart needs, so its cache replaces a birth's. */
+/**
+ * A "birth" is a node's first start, and a "recovery" a start from stored data. The cache has the functions that have
+ * run. A recovery runs more of those that a restart needs, so its cache replaces that of a birth.
+ */
 export type StartKind = "birth" | "recovery";
 
 export type CodeCacheKeeper = (kind: StartKind) => void;

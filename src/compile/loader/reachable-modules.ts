@@ -96,7 +96,16 @@ function exportedFiles(specifier: string, from: string): string[] {
   }
 }
 
-const elsewhere = new Set(["types", "browser", "react-native", "deno", "bun", "worker", "workerd", "edge-light"]);
+const nonNodeConditions = new Set([
+  "types",
+  "browser",
+  "react-native",
+  "deno",
+  "bun",
+  "worker",
+  "workerd",
+  "edge-light",
+]);
 
 function targetsOf(offered: Target | undefined, wanted: string): string[] {
   if (typeof offered !== "object" || offered === null || Array.isArray(offered))
@@ -115,5 +124,5 @@ function targetsOf(offered: Target | undefined, wanted: string): string[] {
 function leaves(target: Target | undefined): string[] {
   if (typeof target === "string") return [target];
   if (typeof target !== "object" || target === null) return [];
-  return Object.entries(target).flatMap(([key, each]) => (elsewhere.has(key) ? [] : leaves(each as Target)));
+  return Object.entries(target).flatMap(([key, each]) => (nonNodeConditions.has(key) ? [] : leaves(each as Target)));
 }

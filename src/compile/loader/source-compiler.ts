@@ -59,7 +59,10 @@ export class SourceCompiler {
     return this.#keptSources?.[filename] ?? found;
   }
 
-  /** If `format` is undefined, the syntax decides. Throws MK_COMPILE_FAILED. */
+  /**
+   * If `format` is undefined, the syntax decides. `isRetired`: the module belongs to an earlier version of the app
+   * (classes/retired-module.ts). Throws MK_COMPILE_FAILED.
+   */
   compile(filename: string, found: string, format: ModuleFormat | undefined, isRetired = false): RunnableSource {
     const source = this.sourceOf(filename, found);
     const classPath = classPathOf(filename);

@@ -1,7 +1,8 @@
 /**
- * Walks a module's syntax tree and writes the barrier into the module. Decides which nodes are rewritten and in which
- * order (outer before inner, as edits.ts requires). The rewriting itself is in writes/ and in
- * classes/class-registration.ts. Reads, declarations of variables and most literals stay unchanged.
+ * Walks a module's syntax tree and inserts the write barrier: a call of the run time before each write, by which the
+ * heap learns what has changed. writes/barrier-contract.ts describes these one-letter functions. Decides which nodes
+ * are rewritten and in which order (outer before inner, as edits.ts requires). The rewriting itself is in writes/ and
+ * in classes/class-registration.ts. Reads, declarations of variables and most literals stay unchanged.
  */
 import { ClassRegistration, type RegisteredModule } from "../classes/class-registration.ts";
 import { ConstructorFunctions } from "../classes/constructor-functions.ts";
@@ -19,9 +20,15 @@ import { assignmentTarget, deleteTarget, patternTargets, updateTarget } from "..
 export interface BarrierInput extends RegisteredModule {
   readonly code: string;
   readonly format: ModuleFormat;
-  /** An expression for the module's file and this load of it, if it is to announce its instances. */
+  /**
+   * An expression for the module's file and this load of it, if it is to tell the run time each time that it is
+   * evaluated.
+   */
   readonly file?: string | undefined;
-  /** A module that exports the layer: see CompileInput. */
+  /**
+   * A module that exports the *layer*, an object that identifies one of the sets of module instances that a bundler
+   * makes.
+   */
   readonly layerModule?: string | undefined;
 }
 

@@ -16,7 +16,10 @@ const positions: ReadonlyMap<string, { readonly at: number; readonly rest: numbe
   ["send", { at: 0, rest: 1 }],
 ]);
 
-/** `turn` as in `const { turn } = this`, or the temporary in which a step keeps it over an `await`. */
+/**
+ * `turn` as in `const { turn } = this`, or the temporary in which a step (the state machine of a compiled async
+ * function) keeps it over an `await`.
+ */
 const turnVariable = /^(?:turn(?:\$\d+)?|\$(?:\d+_)?t\d+)$/;
 /** The object in which a step keeps the variables that inner functions share. */
 const sharedVariables = /^\$(?:\d+_)?\d+$/;

@@ -124,6 +124,7 @@ export class Edits {
    */
   render(ranges: readonly TextRange[], since: EditsMark, flat: (start: number, end: number) => string): string[] {
     if (ranges.length === 0) return [];
+    // At one offset, `rank` puts closing texts (0) before opening ones (1) and replacements (2). `order` nests them.
     const pieces: { at: number; until: number; rank: number; order: number; text: string }[] = [];
     const closes = this.#closes.slice(since.closes);
     this.#opens

@@ -1,6 +1,7 @@
 /**
  * Writes a function's syntax tree as text that describes what the function does and not its layout: without blanks,
- * comments, parentheses and kinds of quotes. A stored frame can continue in any function that has the same structure.
+ * comments, parentheses and kinds of quotes. A suspended call that was stored can continue in any function that has the
+ * same structure.
  */
 import { keyName, type Node } from "./ast.ts";
 

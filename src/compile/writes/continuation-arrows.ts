@@ -1,5 +1,6 @@
 /**
- * Tells the runtime which method a continuation calls and which values it adds (text/continuations.ts,
+ * A *continuation* is a callback for a timer or a reply, which is stored as a method with its arguments. This file
+ * tells the runtime which method a continuation calls and which values it adds (text/continuations.ts,
  * heap/classes/stored-arrows.ts). Any other function is refused when it is passed. The module only warns of it as it
  * loads, because a program may never come to that line, and other classes may have a `turn` too.
  */

@@ -1,9 +1,9 @@
 /**
  * Adds the barrier to calls that mutate their receiver: `o.push(x)` becomes `a(o).push(x)`, `o[k](x)` becomes
  * `c(o,k)[k](x)`. Before `.call`, `.apply` and `.bind` the function itself is replaced if it is one of the engine's
- * mutators: `f(push).call(o, x)`. barrier-contract.ts describes `a`, `c` and `f`. Two things go unnoticed: a mutator
- * that was stored as another object's method under another name, and a mutator that is passed to the engine as a
- * callback.
+ * mutators: `f(push).call(o, x)`. barrier-contract.ts describes `a`, `c` and `f`. Such a call of the barrier is a
+ * *touch*. Two things go unnoticed: a mutator that was stored as another object's method under another name, and a
+ * mutator that is passed to the engine as a callback.
  */
 import { bare, isFunction, lastOptionalLink, type Node } from "../text/ast.ts";
 import { mutatorNames } from "./barrier-contract.ts";
@@ -50,6 +50,7 @@ function staticKey(member: Node): string | undefined {
   return undefined;
 }
 
+/** Whether the object is a literal, which is new and so needs no touch. */
 function isFresh(object: Node): boolean {
   const node = bare(object);
   return (

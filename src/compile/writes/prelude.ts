@@ -4,6 +4,7 @@
  */
 import { barrierName } from "./barrier-contract.ts";
 
+/** The members of the runtime that a prelude can bind (barrier-contract.ts). */
 const runtimeNames = ["w", "k", "a", "c", "f", "u", "r", "i", "v", "q", "n", "m", "s", "p"] as const;
 
 export type RuntimeName = (typeof runtimeNames)[number];
@@ -44,7 +45,10 @@ export interface PreludeContent {
    * When the prelude runs, it replaces them with the runtime's own functions.
    */
   readonly mayRunEarly: boolean;
-  /** These functions are not replaced. Turbopack removes an unused one, but would keep the assignment to it. */
+  /**
+   * Whether the stand-ins of `mayRunEarly` stay in place. Turbopack removes an unused one, but would keep the
+   * assignment to it.
+   */
   readonly keepsStandIns?: boolean;
 }
 
