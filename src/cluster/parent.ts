@@ -1,6 +1,6 @@
 /**
  * `maceken run --parts` and `--spare`: the process that the operator starts. It runs no node and loads no app. It has the ports
- * (parts/shared-ports.ts), keeps a child for each part (parts/part-processes.ts), and speaks for all of them: one ready line, one
+ * (parts/shared-ports.ts), keeps a child for each part (parts/part-processes.ts), and reports for all of them: one ready line, one
  * error, one exit code.
  */
 import type { HttpAddresses, HttpPort } from "../node/server/node-http.ts";
@@ -42,8 +42,9 @@ export function runParent(options: ParentOptions): Promise<number> {
 
 class Parent {
   readonly #options: ParentOptions;
-  readonly #given: RunOptions;
+  readonly #runOptions: RunOptions;
   readonly #ports: SharedPorts;
+  /** The processes of each version that this parent runs, the newest last. */
   readonly #generations: PartProcesses[] = [];
   /** The processes of the version with which this parent was started. */
   readonly #processes: PartProcesses;
@@ -59,8 +60,8 @@ class Parent {
 
   constructor(options: ParentOptions) {
     this.#options = options;
-    this.#given = options.launch.options;
-    this.#ports = new SharedPorts(this.#given.name, this.#generations);
+    this.#runOptions = options.launch.options;
+    this.#ports = new SharedPorts(this.#runOptions.name, this.#generations);
     this.#processes = this.#addGeneration(options.launch);
     this.#isHeld = options.held !== undefined;
     void options.held?.then(() => {
@@ -79,7 +80,9 @@ class Parent {
           if (why !== undefined) onNote({ level: "warn", message: why });
           resolve(0);
         });
-        (this.#given.log === undefined ? this.#runHere() : this.#runAmongMachines(this.#given.log)).catch(reject);
+        (this.#runOptions.log === undefined ? this.#runHere() : this.#runAmongMachines(this.#runOptions.log)).catch(
+          reject,
+        );
       });
     } finally {
       await this.#stop();
@@ -112,7 +115,7 @@ class Parent {
     const processes = this.#processes;
     await (processes.count === 1 ? this.#startWhole() : this.#startParts());
     this.#ready();
-    if (this.#given.drainFrames !== true) return;
+    if (this.#runOptions.drainFrames !== true) return;
     await processes.until(() => processes.slots.every(({ run }) => run?.isDrained === true));
     this.#options.onDrained();
     this.#end(0);
@@ -125,7 +128,7 @@ class Parent {
   async #startWhole(): Promise<void> {
     const processes = this.#processes;
     const slot = processes.slots[0]!;
-    slot.start({ takeOver: this.#given.takeOver, takeBack: this.#given.takeBack });
+    slot.start({ takeOver: this.#runOptions.takeOver, takeBack: this.#runOptions.takeBack });
     await processes.until(() => slot.state === "owning");
     this.#whole = slot.run?.ready;
     void processes.until(() => slot.state === "none" && !processes.isLeaving).then(() => this.#takenOver());
@@ -133,7 +136,7 @@ class Parent {
 
   async #startParts(): Promise<void> {
     const { DirectoryParent } = await import("./directory/directory-parent.ts");
-    this.#directory = new DirectoryParent(this.#given, {
+    this.#directory = new DirectoryParent(this.#runOptions, {
       generations: this.#generations,
       ports: this.#ports,
       isHeld: () => this.#isHeld,
@@ -162,9 +165,9 @@ class Parent {
     const { placeParts } = await import("./machines/machines.ts");
     this.#placed = placeParts({
       url,
-      name: this.#given.name,
+      name: this.#runOptions.name,
       version,
-      takeBack: this.#given.takeBack === true,
+      takeBack: this.#runOptions.takeBack === true,
       signal: ending.signal,
       tryOn: async (directory) => (await tryApp(processes.launched, directory)).fromVersion,
       isHeld: () => this.#isHeld,
@@ -185,7 +188,7 @@ class Parent {
 
   #wanted(port: HttpPort): HostPort | undefined {
     const option = optionOfPort[port];
-    const text = this.#given[option];
+    const text = this.#runOptions[option];
     return text === undefined ? undefined : parseHostPort(text, `--${option}`);
   }
 
@@ -222,11 +225,11 @@ class Parent {
       const bound = this.#ports.addresses[port] ?? taken?.[optionOfPort[port]];
       return at && showHostPort({ ...at, port: (bound ?? at).port });
     };
-    const listen = this.#given.listen === undefined ? undefined : taken?.listen;
+    const listen = this.#runOptions.listen === undefined ? undefined : taken?.listen;
     return {
       http: addressOf("services"),
       admin: addressOf("operators"),
-      drainFrames: this.#given.drainFrames,
+      drainFrames: this.#runOptions.drainFrames,
       ...(listen && { listen: showHostPort(listen) }),
       ...(this.#directory && { waitForDirectoryMs: this.#directory.childWaitMs }),
     };
@@ -237,7 +240,7 @@ class Parent {
     const first = owners[0]?.ready;
     const { services: http = first?.address.http, operators: admin = first?.address.admin } = this.#ports.addresses;
     // Without --listen the address is only for the other parts, and changes with each start.
-    const listen = this.#given.listen === undefined ? undefined : first?.address.listen;
+    const listen = this.#runOptions.listen === undefined ? undefined : first?.address.listen;
     this.#processes.mayGiveUp = false;
     this.#ports.isEarly = false;
     this.#options.onReady({

@@ -1,5 +1,5 @@
 /**
- * `startNode({ parts })`: all parts of a node in this process, each started as if it were alone. Part 0 stands for the node,
+ * `startNode({ parts })`: all parts of a node in this process, each started as if it were alone. Part 0 represents the node,
  * because any part answers any request.
  */
 import { MaceKenError } from "../base/error.ts";
@@ -11,7 +11,7 @@ import type { RunningNode } from "./running/running-node.ts";
 
 type Start<S> = (options: GivenNodeOptions<S>, earlier: readonly RunningNode[]) => Promise<MaceNode<S>>;
 
-/** `earlier`: see `start` in node.ts. Errors: see startNode. */
+/** `earlier` is passed on to the start of part 0 (see `start` in node.ts). Errors: see startNode. */
 export async function startAllParts<S>(
   { parts, ...options }: GivenNodeOptions<S>,
   earlier: readonly RunningNode[],

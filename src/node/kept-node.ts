@@ -34,7 +34,7 @@ export class KeptNode<S> {
   #runsWith: GivenNodeOptions<S> | undefined;
   /** Set while a start is under way. */
   #starting: Promise<MaceNode<S>> | undefined;
-  /** Earlier starts whose callers still wait. */
+  /** Stopped nodes of earlier starts, whose callers still wait for answers. */
   #earlier: RunningNode[] = [];
   #edits: EditedApps | undefined;
   #isEdited = false;

@@ -191,10 +191,10 @@ export async function start<S>(
 
   // Load the state. Everything that can refuse an upgrade, or throw in it, comes before the first write, so a failed
   // start leaves the directory unchanged.
-  let woken: KernelEffect[] | undefined;
-  if (old === undefined) woken = recover(kernel, found, clock.atStart());
+  let recoveryEffects: KernelEffect[] | undefined;
+  if (old === undefined) recoveryEffects = recover(kernel, found, clock.atStart());
   else
-    ({ found, effects: woken } = await old.take({
+    ({ found, effects: recoveryEffects } = await old.take({
       kernel,
       sorted,
       makeCopy: () => new Kernel({ ...kernelOptions, crashNote: undefined, audit: "off" }),
@@ -203,7 +203,7 @@ export async function start<S>(
       listen: () => listenEarly(node),
       onNote: options.onStartNote,
     }));
-  node.isNew = woken === undefined;
+  node.isNew = recoveryEffects === undefined;
 
   // Bind addresses before a new node is created: a start that fails because a port is taken must not create one.
   const bound = listen && (await transport.listen(listen));
@@ -227,7 +227,7 @@ export async function start<S>(
 
   // The first write.
   const first =
-    woken ??
+    recoveryEffects ??
     withSettingsNoted(
       () => kernel.birth(clock.atStart()),
       () => kernel.view.state.services,

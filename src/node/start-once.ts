@@ -18,7 +18,7 @@ export function appOf({ app }: { readonly app: unknown }): AppDefinition {
   return app;
 }
 
-/** `earlier`: see `start`. Errors: see startNode. */
+/** `earlier` has the nodes of earlier starts in this process whose callers still wait. Errors: see startNode. */
 export async function startOnce<S>(
   options: GivenNodeOptions<S>,
   earlier: readonly RunningNode[] = [],

@@ -1,6 +1,8 @@
 /**
  * Runs a deployment in a directory: brings all parts to the processes of one version. That happens at a start, with
  * --take-over, and when the deployment of a parent that has ended must be finished.
+ *
+ * A *parent* is the process that supervises one child for each part. rules/deployment-rules.ts decides each step.
  */
 import { Deployer } from "../parts/deployer.ts";
 import type { Launch } from "../parts/launch.ts";
@@ -29,6 +31,7 @@ export interface DirectoryDeploymentOptions {
   readonly old: OldVersion | undefined;
   /** Whether another parent has already changed some parts. */
   readonly isResumed: boolean;
+  /** Whether the operator holds the deployment back with --hold. */
   isHeld(): boolean;
 }
 

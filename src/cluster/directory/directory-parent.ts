@@ -23,7 +23,7 @@ import { readNotedVersion, writeNotedVersion } from "./version-file.ts";
  * How long a part waits for a leftover process of an earlier parent, and how long a new parent waits for the old one's
  * lock.
  */
-const leftOverMs = 30_000;
+const lockTimeoutMs = 30_000;
 /** The old parent stays for this time after the last part has moved, in case the new one ends just then. */
 const probationMs = 1_000;
 
@@ -70,7 +70,7 @@ export class DirectoryParent {
   /** How long a child waits for the lock of its part. */
   get childWaitMs(): number | undefined {
     const { waitForDirectoryMs } = this.#options;
-    return this.#isNew ? waitForDirectoryMs : Math.max(waitForDirectoryMs ?? 0, leftOverMs);
+    return this.#isNew ? waitForDirectoryMs : Math.max(waitForDirectoryMs ?? 0, lockTimeoutMs);
   }
 
   /** Resolves when all parts run here. Errors: those of a start. */
@@ -123,7 +123,7 @@ export class DirectoryParent {
     await processes.until(() => processes.ownsAll && !processes.isLeaving);
     this.#takeOver = undefined;
     former.done();
-    await this.#lock.take(leftOverMs);
+    await this.#lock.take(lockTimeoutMs);
   }
 
   async #awaitSuccessor(): Promise<void> {
@@ -134,7 +134,7 @@ export class DirectoryParent {
         began: () => this.#suspendDeployment(),
         take: (index) => this.#giveUpPart(index, generations),
         takenOver: (given) => void this.#takenOver(given),
-        leftAlone: (launch) => (launch === undefined ? this.#goOn() : void this.#finishDeployment(launch)),
+        leftAlone: (launch) => (launch === undefined ? this.#resumeOwnParts() : void this.#finishDeployment(launch)),
       });
     } catch (error) {
       if (!(error instanceof MaceKenError)) throw error;
@@ -157,10 +157,10 @@ export class DirectoryParent {
   }
 
   /**
-   * Called when the new parent has ended without sending its launch. Either no part has changed, or that parent is of
-   * another release.
+   * Called when the new parent has ended without sending its launch (the settings with which its version is started).
+   * Either no part has changed, or that parent is of another release.
    */
-  #goOn(): void {
+  #resumeOwnParts(): void {
     const { generations, onNote } = this.#host;
     if (generations.at(-1)!.isLeaving) return;
     onNote({ level: "warn", message: "the process that was taking over has ended: this one goes on" });

@@ -1,8 +1,9 @@
 /**
- * The handover between two parents, for `--take-over` with `--data`. Each part is handed over like any node, so the
- * parents only pass on the ports: both accept connections until the new one is done. Before the first part changes, the
- * new parent says how its version is launched, so that the old one can finish the deployment if the new one ends.
- * Released versions use these messages too, and treat any unknown message as "done".
+ * The handover between two parents (the processes that supervise the parts), for `--take-over` with `--data`. Each part
+ * is handed over like any node, so the parents only pass on the ports: both accept connections until the new one is
+ * done. Before the first part changes, the new parent says how its version is launched, so that the old one can finish
+ * the deployment if the new one ends. Released versions use these messages too, and treat any unknown message as
+ * "done".
  */
 import type { Socket } from "node:net";
 import { MaceKenError } from "../../base/error.ts";
@@ -28,7 +29,7 @@ const command = "take over parts";
 /**
  * The timeout for the old parent's answer. That parent has nothing else to do, so it is only late if it is suspended.
  */
-const answerMs = 10_000;
+const answerTimeoutMs = 10_000;
 
 type FromOldParent =
   /** These messages carry a handle. */
@@ -127,7 +128,7 @@ export class FormerParent implements OldVersion {
         const socket = await connectWithHandles(path);
         if (socket === undefined) continue;
         socket.write(controlLine(directory, { command }));
-        return new FormerParent(socket, ports).#greeted();
+        return new FormerParent(socket, ports).#awaitPorts();
       }
       return undefined;
     };
@@ -152,13 +153,13 @@ export class FormerParent implements OldVersion {
     });
   }
 
-  async #greeted(): Promise<FormerParent | undefined> {
-    const untilMs = performance.now() + answerMs;
+  async #awaitPorts(): Promise<FormerParent | undefined> {
+    const untilMs = performance.now() + answerTimeoutMs;
     while (this.#addresses === undefined) {
       if (this.#refusal !== undefined) throw errorOfNode(this.#refusal, "MK_TAKE_OVER_FAILED");
       if (!this.#channel.isOpen) return undefined;
       if (performance.now() > untilMs) throw failed("the process that runs it does not answer");
-      await this.#channel.news(answerMs);
+      await this.#channel.news(answerTimeoutMs);
     }
     return this;
   }

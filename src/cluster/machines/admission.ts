@@ -33,14 +33,14 @@ export async function admit(applicant: Applicant, count: number, table: Machines
   await assertNoNewer(applicant, table);
   const { machines, versions } = await table.read();
   // The machine that creates a node may not have recorded its version yet.
-  const usual = machines.some(({ version, isLost }) => version === own && !isLost) ? own : undefined;
-  const doubtful = Array.from({ length: count }, (_, index) => index).filter(
-    (index) => takeBack || (versions.get(index) ?? usual) !== own,
+  const assumedVersion = machines.some(({ version, isLost }) => version === own && !isLost) ? own : undefined;
+  const partsToTry = Array.from({ length: count }, (_, index) => index).filter(
+    (index) => takeBack || (versions.get(index) ?? assumedVersion) !== own,
   );
-  if (doubtful.some((index) => (versions.get(index) ?? own) !== own))
+  if (partsToTry.some((index) => (versions.get(index) ?? own) !== own))
     onNote({ level: "info", message: `version ${own} of the app is tried on a copy of each part of ${name}` });
   const found = new Map<number, number>();
-  for (const index of doubtful) {
+  for (const index of partsToTry) {
     if (signal.aborted) return false;
     const version = await rehearse(applicant, index, remedyOfVersions(versions.values()));
     if (version !== undefined) found.set(index, version);
@@ -73,7 +73,10 @@ async function assertNoNewer({ name, version: own, takeBack }: Applicant, table:
   }
 }
 
-/** Tries the app on a copy of the part. Returns the version of the part's data, or undefined if it has none yet. */
+/**
+ * Tries the app on a copy of the part. Returns the version of the part's data, or undefined if it has none yet.
+ * `ifMixed` is the remedy for a failure while the parts have different versions.
+ */
 async function rehearse(
   { url, name, tryOn }: Applicant,
   index: number,

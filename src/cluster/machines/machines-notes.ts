@@ -1,4 +1,7 @@
-/** Tells the operator when machines come and go, and when parts cannot run. This file makes no decisions. */
+/**
+ * Tells the operator when machines come and go, and when parts cannot run. A *view* is one reading of the states that
+ * all machines have published. This file makes no decisions.
+ */
 import { nameOfProcess } from "../../database/claim.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { MachineState } from "../../node/discovery/machines-table.ts";
@@ -9,6 +12,7 @@ export class MachineNotes {
   readonly #onNote: (note: Note) => void;
   /** The other machines in the last view; undefined before the first view. */
   #others: readonly MachineState[] | undefined;
+  /** The parts that no machine can run, as they were last reported. */
   #stranded = "";
 
   constructor(name: string, onNote: (note: Note) => void) {

@@ -28,10 +28,11 @@ const pausedHeartbeatMs = 25;
  */
 const handOverMs = 20_000;
 /** How long a leaving machine waits for the database. If its row stays, the others consider the machine lost. */
-const lastWordMs = 2_000;
+const leaveTimeoutMs = 2_000;
 
 export interface PlacingOptions extends Applicant {
   readonly processes: PartProcesses;
+  /** Whether the operator holds a deployment back with --hold. */
   isHeld(): boolean;
   /** Called with the names of the other machines that own parts, for use in messages. */
   onOwners(names: readonly string[]): void;
@@ -93,7 +94,7 @@ class OwnMachine implements Placing {
   #hasSuccessor = false;
   #heartbeatMs = heartbeatMs;
   #hasChanged = false;
-  #trouble = "";
+  #lastErrorMessage = "";
   /** The loop of heartbeats; undefined if this machine has not joined. */
   #running: Promise<void> | undefined;
   #wake: () => void = () => {};
@@ -125,7 +126,7 @@ class OwnMachine implements Placing {
     // One more round is needed, because another machine may have joined a moment ago.
     await Promise.race([
       new Promise<void>((resolve) => (this.#stepped = resolve)),
-      delay(lastWordMs, undefined, { ref: false }),
+      delay(leaveTimeoutMs, undefined, { ref: false }),
     ]);
     while (left().length > 0 && performance.now() < untilMs) await delay(busyHeartbeatMs);
     if (left().length === 0) return;
@@ -137,7 +138,7 @@ class OwnMachine implements Placing {
     this.#isOver = true;
     this.#changed();
     const removed = this.#running?.then(() => this.#table.remove(this.#table.id)).catch(() => {});
-    await Promise.race([removed, delay(lastWordMs, undefined, { ref: false })]);
+    await Promise.race([removed, delay(leaveTimeoutMs, undefined, { ref: false })]);
     this.#table.close();
   }
 
@@ -165,8 +166,8 @@ class OwnMachine implements Placing {
   #failed(error: unknown): void {
     this.#heartbeatMs = heartbeatMs;
     if (!(error instanceof MaceKenError)) throw error;
-    if (isOutage(error.cause ?? error) || error.message === this.#trouble) return;
-    this.#trouble = error.message;
+    if (isOutage(error.cause ?? error) || error.message === this.#lastErrorMessage) return;
+    this.#lastErrorMessage = error.message;
     const { code, message, remedy } = error;
     this.#options.onNote({ level: "warn", code, message: `no parts can move: ${message}`, fields: { remedy } });
   }
@@ -182,7 +183,7 @@ class OwnMachine implements Placing {
     );
     await this.#noteVersions(published, ownerless);
     const signs = await table.signsOf(ownerless);
-    this.#trouble = "";
+    this.#lastErrorMessage = "";
     const nowMs = performance.now();
     // The time of the query counts as silence, because its answer may have been delayed.
     const machines = published.machines.map((each) => ({ ...each, silentMs: each.silentMs + nowMs - askedMs }));
@@ -198,7 +199,7 @@ class OwnMachine implements Placing {
     this.#notes.note(view, steps);
     const owners = steps.machines.filter((each) => each !== view.own && each.owns.length > 0);
     this.#options.onOwners(owners.map(({ id }) => nameOfProcess(id)));
-    this.#take(steps);
+    this.#applySteps(steps);
     this.#stepped();
     if (this.#stepper.isSteady(nowMs)) await table.forget(published);
   }
@@ -220,7 +221,7 @@ class OwnMachine implements Placing {
     if (parts.length > 0) await this.#table.noteVersion(parts, version, this.#takesBack);
   }
 
-  #take({ parts, machines, start, stop, give, deploy }: Steps): void {
+  #applySteps({ parts, machines, start, stop, give, deploy }: Steps): void {
     const { processes, version } = this.#options;
     const { slots } = processes;
     const own = machines.find(({ id }) => id === this.#table.id)!;

@@ -1,5 +1,5 @@
 /**
- * The coordinator of the two-phase commit: carries out what rules/deployment-rules.ts says for the new processes of one
+ * The coordinator of a deployment's two-phase commit: carries out what rules/deployment-rules.ts says for the new processes of one
  * parent, and informs the operator.
  */
 import type { DeploymentStage } from "../../node/discovery/machines-table.ts";
@@ -11,6 +11,7 @@ import type { PartProcesses } from "./part-processes.ts";
  * wait a little longer (node/handover/old-process.ts).
  */
 const pauseTimeoutMs = 8_000;
+/** This is added to the expected duration of the first turns that the new processes are told. */
 const allowanceMs = 1_000;
 /** A first turn may take this many times as long as on a copy. */
 const slowdown = 4;

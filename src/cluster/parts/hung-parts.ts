@@ -22,7 +22,7 @@ export interface WatchedChild {
   readonly child: PartChild;
   /** The child's name in notes, such as "part 3". */
   readonly title: string;
-  /** Only an owner has to send heartbeats, because loading blocks a process for as long as it takes. */
+  /** Whether the child runs its part. Only then must it send heartbeats, because loading blocks a process for as long as it takes. */
   readonly isOwner: boolean;
   /** Whether another part of this parent reports the hang (node/parts/part-watch.ts). */
   readonly isReported: boolean;

@@ -39,7 +39,7 @@ export function whenParentEnds(action: () => void): void {
   else action();
 }
 
-/** Reads the order of this process, and begins its heartbeats. Errors: MK_FILES_CHANGED. */
+/** Reads the order (what the parent wants this process to do) from the environment, and begins its heartbeats. Errors: MK_FILES_CHANGED. */
 export function takeOrder(): ChildOrder {
   const order = JSON.parse(process.env[orderVariable]!) as ChildOrder & { readonly protocol?: number };
   delete process.env[orderVariable];
@@ -60,6 +60,7 @@ export class ParentLink {
   readonly keptSources: Promise<KeptSources> | undefined;
   readonly #order: RunOrder;
   #gotSources: ((sources: KeptSources) => void) | undefined;
+  /** One callback for each returned connection that the parent has not acknowledged yet. */
   readonly #received: (() => void)[] = [];
   #stop!: (why: undefined) => void;
   #http: NodeHttp | undefined;
@@ -99,6 +100,7 @@ export class ParentLink {
     void sendToParent({ say: "version", version });
   }
 
+  /** Tells the parent whenever this standby has caught up with the owner (`isClose`), or has fallen behind. */
   follow(standby: { readonly isClose?: boolean }): void {
     let wasClose = false;
     clearInterval(this.#following);

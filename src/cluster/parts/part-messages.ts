@@ -6,7 +6,7 @@ import type { HostPort } from "../../transport/transport.ts";
 import type { KeptSources } from "./kept-sources.ts";
 import type { RunSettings } from "./launch.ts";
 
-/** The environment variable in which a child finds its order, as JSON. */
+/** The environment variable in which a child finds its order (what it is to do, a `ChildOrder`), as JSON. */
 export const orderVariable = "MACEKEN_PART_ORDER";
 
 /**
@@ -84,6 +84,7 @@ export type ToChild =
 export type FromChild =
   /** The version of the app that the child has loaded. */
   | { readonly say: "version"; readonly version: number }
+  /** The child is a standby. `isClose` says whether it has caught up with the owner. */
   | { readonly say: "following"; readonly isClose: boolean }
   /** These messages report the stages of a deployment. */
   | { readonly say: "loading" | "vacant" | "prepared" }
@@ -94,6 +95,7 @@ export type FromChild =
   | { readonly say: "taken"; readonly id: number; readonly isTaken: boolean }
   /** Returns a connection on which no request is under way. The message carries its handle. */
   | { readonly say: "returned"; readonly port: HttpPort }
+  /** Another process has taken the part over. `forwards` says whether the child passes requests on to it. */
   | { readonly say: "moved"; readonly forwards: boolean }
   /** "signalled" means that a signal has asked the child to stop. The parent may have got the signal too. */
   | { readonly say: "signalled" | "closed" | "drained" | "waiting" | "heartbeat" };

@@ -27,6 +27,7 @@ export interface PartsHost {
   readonly addresses: HttpAddresses;
   /** Returns the options in which a child differs from its launch. */
   childOptions(): Partial<RunOptions>;
+  /** Returns whether the exit code blames the data or the program, so that a restart cannot help. */
   blames(exitCode: number): PartEnd["blames"];
   onNote(note: Note): void;
   /** Called with a connection that a part no longer serves. */
@@ -38,8 +39,9 @@ export interface PartsHost {
 export class PartProcesses implements SlotOwner {
   readonly count: number;
   readonly slots: readonly PartSlot[];
-  /** See `PartEnd.mayGiveUp`. */
+  /** Whether the parent can end without failing a request (rules/restart-rules.ts). */
   mayGiveUp = true;
+  /** The remedy for a refused start while the parts have different versions. */
   remedyIfMixed: string | undefined;
   /** While this is set, a process that has got a signal keeps running until the parent stops it. */
   isLeaving = false;
@@ -66,7 +68,7 @@ export class PartProcesses implements SlotOwner {
     this.slots = Array.from({ length: host.count }, (_, index) => new PartSlot(index, this));
   }
 
-  /** The launch, which includes the version of the app as soon as a process has loaded it. */
+  /** The settings with which children are started. They include the version of the app as soon as a process has loaded it. */
   get launched(): Launch {
     return this.#launch;
   }

@@ -38,7 +38,7 @@ export class SharedPorts {
   readonly #generations: readonly PartProcesses[];
   readonly #servers: (readonly [HttpPort, Server])[] = [];
   readonly #waiting: Waiting[] = [];
-  #turn = 0;
+  #roundRobin = 0;
   #timer: NodeJS.Timeout | undefined;
   #refusing: Promise<Accept> | undefined;
   #isClosed = false;
@@ -49,7 +49,7 @@ export class SharedPorts {
   /** The names of the parents on other machines that have parts, for use in messages. */
   otherOwners: readonly string[] = [];
 
-  /** The list of generations may change later. */
+  /** `generations` has the processes of each version that the parent runs. The list may change later. */
   constructor(name: string, generations: readonly PartProcesses[]) {
     this.#name = name;
     this.#generations = generations;
@@ -140,7 +140,7 @@ export class SharedPorts {
 
   #nextOf(takers: readonly PartChild[]): PartChild | undefined {
     for (let tries = 0; tries < takers.length; tries++) {
-      const child = takers[this.#turn++ % takers.length]!;
+      const child = takers[this.#roundRobin++ % takers.length]!;
       if (child.isFree) return child;
     }
     return undefined;

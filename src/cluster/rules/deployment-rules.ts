@@ -5,6 +5,8 @@
  *
  * This table says what a parent tells each of its new processes. It is the same for a directory and for a database, where
  * each machine applies it to what all have published.
+ *
+ * The stages of a new process are explained at `DeploymentStage` in node/discovery/machines-table.ts.
  */
 import type { DeploymentStage } from "../../node/discovery/machines-table.ts";
 import { firstRule, otherwise, type Rule } from "./rule.ts";

@@ -6,7 +6,7 @@ import type { PlacedPart } from "./placement.ts";
 /** The parent of the old version in a directory, as the new one knows it. */
 export interface OldParentState {
   readonly isAlive: boolean;
-  /** See `DeploymentView`. */
+  /** Whether all parts may be paused at once, which a parent of 0.3.0 does not support. */
   readonly movesTogether: boolean;
   /** Whether the old parent runs the new version itself if the new parent ends halfway. */
   readonly canFinish: boolean;
@@ -37,11 +37,12 @@ export function deploymentInDirectory(view: DirectoryView): Omit<DeploymentView,
   };
 }
 
-/** Whether the new parent may end with an error, without leaving a part that could run without a process. */
+/** Whether the new parent may end with an error. It may not if a part that could run would then be left without a process. */
 export function mayGiveUpInDirectory({ old, hasCommitted }: DirectoryView): boolean {
   return old === undefined || !hasCommitted || (old.isAlive && old.canFinish);
 }
 
+/** The stages in which a new process has begun to take its part, the furthest first. */
 const advanced: readonly DeploymentStage[] = ["committed", "prepared", "pausing"];
 
 /** `machines` are the living machines, including `own`. */
@@ -50,10 +51,10 @@ export function deploymentAmong(
   machines: readonly MachineState[],
   parts: readonly PlacedPart[],
 ): Omit<DeploymentView, "isOverdue"> {
-  const alike = machines.filter(({ version, isLeaving }) => version === own.version && !isLeaving);
+  const sameVersion = machines.filter(({ version, isLeaving }) => version === own.version && !isLeaving);
   const older = machines.filter(({ version }) => version !== own.version);
   const stageOf = ({ index, target }: PlacedPart): DeploymentStage =>
-    advanced.find((stage) => alike.some(({ stages }) => stages?.[index] === stage)) ??
+    advanced.find((stage) => sameVersion.some(({ stages }) => stages?.[index] === stage)) ??
     (target?.version === own.version ? target.stages?.[index] : undefined) ??
     "loading";
   const pending = parts.filter(({ version = own.version }) => version !== own.version);
@@ -64,7 +65,7 @@ export function deploymentAmong(
     own: new Map(isWithdrawn ? [] : Object.entries(own.stages ?? {}).map(([index, stage]) => [Number(index), stage])),
     moves: parts.filter(({ target }) => target === own).map(({ index }) => index),
     isDecided: pending.length < parts.length,
-    isHeld: alike.some(({ isHolding }) => isHolding === true),
+    isHeld: sameVersion.some(({ isHolding }) => isHolding === true),
     hasPredecessor: older.length > 0,
     movesTogether: older.every(({ stages }) => stages !== undefined),
   };

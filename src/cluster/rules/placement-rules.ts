@@ -1,6 +1,8 @@
 /**
  * The reconciliation rules: what one machine does about one part, so that the part gets to where placement.ts wants it.
  * A wrong step costs a move or a process, but never data, because the epoch of each log decides who owns it (K1).
+ *
+ * A part's *owner* is the machine that runs it now, and its *target* the one that should. A standby *follows* the part's log.
  */
 import type { MachineState } from "../../node/discovery/machines-table.ts";
 import { nearness, type PlacedPart } from "./placement.ts";

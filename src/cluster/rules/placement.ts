@@ -48,7 +48,7 @@ export function place(
     // A part that has lost its owner goes on with the old version, because it may refuse the new one.
     const isRescued = part.owner === undefined;
     const able = staying.filter((each) => each.version === part.version && each !== part.owner && each !== part.target);
-    part.standby = withLowestLoad(
+    part.standby = minBy(
       able.filter((each) => isRescued || nearness(each, part) > 0),
       (each) => [-nearness(each, part), rank(each, part)],
     );
@@ -62,7 +62,7 @@ function chooseTargets(parts: readonly PlacedPart[], machines: readonly MachineS
   const holders = parts.map(
     (part) =>
       part.owner ??
-      withLowestLoad(
+      minBy(
         machines.filter((each) => nearness(each, part) > 0),
         (each) => [-nearness(each, part), rank(each, part)],
       ),
@@ -103,7 +103,7 @@ function chooseStandbys(
   const load = (machine: MachineState): number =>
     all.filter(({ target, standby }) => target === machine || standby === machine).length;
   const best = (part: PlacedPart, among: readonly MachineState[]): MachineState | undefined =>
-    withLowestLoad(among, (machine) => [
+    minBy(among, (machine) => [
       load(machine),
       -nearness(machine, part),
       parts.filter(({ target, standby }) => target === part.target && standby === machine).length,
@@ -136,7 +136,7 @@ function rank({ id }: MachineState, { index }: PlacedPart): number {
   return (hash ^ (hash >>> 16)) >>> 0;
 }
 
-function withLowestLoad<T>(items: readonly T[], orderOf: (item: T) => readonly number[]): T | undefined {
+function minBy<T>(items: readonly T[], orderOf: (item: T) => readonly number[]): T | undefined {
   return items.map((item) => ({ item, order: orderOf(item) })).sort((a, b) => compare(a.order, b.order))[0]?.item;
 }
 

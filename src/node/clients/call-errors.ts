@@ -64,7 +64,10 @@ function statusFor(error: CallError): number | undefined {
   return usual === 500 ? undefined : usual;
 }
 
-/** Returns `thrown`. `call`: the function of the client that throws it. `chosen`: what the app's `status` says. */
+/**
+ * Gives `thrown` the caller's stack and the properties that frameworks read, and returns it. `call` is the function of
+ * the client that throws it, and `chosen` the result of the app's `status`.
+ */
 export function forCaller(thrown: unknown, call: (...args: never[]) => unknown, chosen?: number): unknown {
   if (!isCallError(thrown) || !Object.isExtensible(thrown)) return thrown;
   const frames = programFrames(thrown.stack ?? "", "");

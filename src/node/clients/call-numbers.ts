@@ -23,7 +23,10 @@ export class CallNumbers {
     return ++this.#last;
   }
 
-  /** Made again for each attempt, because more calls may have been answered since the last one. */
+  /**
+   * Returns the session header of a call. It is made again for each attempt, because more calls may have been answered
+   * since the last one.
+   */
   head(number: number): ClientSession {
     return { id: this.#id, number, acknowledged: this.#acknowledged };
   }

@@ -199,11 +199,13 @@ function readAnswer(response: IncomingMessage, settle: (result: Try) => void): v
       response.destroy();
     }
   });
-  response.on("end", () => settle(judge(response, pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces))));
+  response.on("end", () =>
+    settle(classifyResponse(response, pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces))),
+  );
   response.on("error", (error) => settle({ kind: "again", reason: error.message, error }));
 }
 
-function judge(response: IncomingMessage, body: Buffer): Try {
+function classifyResponse(response: IncomingMessage, body: Buffer): Try {
   const status = response.statusCode!;
   const isOurs = response.headers["content-type"] === valueMediaType;
   // A proxy answers 502 or 504 if the node is away; 408 asks for the same request again.

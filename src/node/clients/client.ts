@@ -132,8 +132,8 @@ function parseTarget(url: string): { readonly origin: URL; readonly path: string
 }
 
 /**
- * After this many calls, or this long without one, a new session begins: before the node forgets the old one, and so
- * that it can.
+ * After this many calls, or this long without one, a new session begins. So the client never uses a session that the node
+ * has forgotten, and the node can forget old ones.
  */
 const callsPerSession = 50_000;
 const sessionIdleMs = 3_600_000;

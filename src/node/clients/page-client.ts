@@ -39,7 +39,7 @@ export function client(url: string, options: ClientOptions<Duration> = {}): obje
       accept: valueMediaType,
       "idempotency-key": keyHeader(idempotencyKey ?? crypto.getRandomValues(new Uint32Array(4)).join("-")),
     };
-    // The cookies may be those of another user by then (http/page-users.ts).
+    // A retry names the user of the first try, because the cookies may be those of another user by then (http/page-users.ts).
     const laterHeaders =
       userOfCall === null
         ? firstHeaders
@@ -54,7 +54,7 @@ export function client(url: string, options: ClientOptions<Duration> = {}): obje
       const result = await fetch(address, request)
         .then((response) => {
           user = response.headers.get(userHeader) ?? user;
-          return judged(response, isRepeated);
+          return classifyResponse(response, isRepeated);
         })
         .catch(messageOf);
       if (typeof result !== "string") {
@@ -69,7 +69,7 @@ export function client(url: string, options: ClientOptions<Duration> = {}): obje
 }
 
 /** The outcome, or why the call is sent again. */
-async function judged(response: Response, isRepeated: boolean): Promise<Outcome<unknown> | string> {
+async function classifyResponse(response: Response, isRepeated: boolean): Promise<Outcome<unknown> | string> {
   const { status } = response;
   if (response.headers.get("content-type") === valueMediaType) {
     const reader = new Reader(new Uint8Array(await response.arrayBuffer()));

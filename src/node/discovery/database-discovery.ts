@@ -169,7 +169,7 @@ export class DatabaseDiscovery implements Discovery {
     let published: ReadonlyMap<string, PublishedBy> = new Map();
     let nextMs = checkMs;
     try {
-      published = await this.#exchange(this.#own);
+      published = await this.#publishAndRead(this.#own);
       this.#noted = "";
     } catch (error) {
       this.#disconnect();
@@ -194,7 +194,7 @@ export class DatabaseDiscovery implements Discovery {
   }
 
   /** Repairs this node's rows, and returns what the peers have published. */
-  async #exchange({ host, port, key }: PeerEndpoint): Promise<ReadonlyMap<string, PublishedBy>> {
+  async #publishAndRead({ host, port, key }: PeerEndpoint): Promise<ReadonlyMap<string, PublishedBy>> {
     const { log, sought, part } = this.#options;
     const { node, localAddress } = log.found;
     let session = this.#session;

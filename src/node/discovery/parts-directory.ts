@@ -34,7 +34,7 @@ export interface StoredParts {
 export const versionName = "maceken.version";
 
 /** The files that may exist before `maceken.parts` does. `maceken key` creates the key. */
-const beginnings = /^(?:lost\+found|part-\d+|maceken\.identity|maceken\.parts(?:\.\w+\.tmp)?)$/;
+const allowedBeforeParts = /^(?:lost\+found|part-\d+|maceken\.identity|maceken\.parts(?:\.\w+\.tmp)?)$/;
 
 export function partDirectory(directory: string, index: number): string {
   return join(directory, `part-${index}`);
@@ -147,11 +147,15 @@ function make(directory: string, name: string, count: number): StoredParts {
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     if (existsSync(join(directory, unfinishedName))) throw unfinishedCopyError(directory);
-    const stranger = readdirSync(directory).find((each) => !beginnings.test(each));
-    if (stranger !== undefined)
-      throw new MaceKenError("MK_DIRECTORY_FOREIGN", `${directory} has no node, but other files, such as ${stranger}`, {
-        remedy: `Give --data a directory that is empty or does not exist. If it has lost its file ${partsName}, write that again: {"name":"${name}","parts":${count}}.`,
-      });
+    const foreignFile = readdirSync(directory).find((each) => !allowedBeforeParts.test(each));
+    if (foreignFile !== undefined)
+      throw new MaceKenError(
+        "MK_DIRECTORY_FOREIGN",
+        `${directory} has no node, but other files, such as ${foreignFile}`,
+        {
+          remedy: `Give --data a directory that is empty or does not exist. If it has lost its file ${partsName}, write that again: {"name":"${name}","parts":${count}}.`,
+        },
+      );
     synced(temporary, "wx", (file) => writeSync(file, textOfParts({ name, count })));
     try {
       // Unlike a rename, a link does not replace the file of a faster process.

@@ -1,6 +1,6 @@
 /**
  * The table `maceken_parts`: how many parts a node has whose logs are in a database. It lets a start with another number be refused before any part is
- * born, and keeps the names of parts and of other nodes apart. A node in one piece has no row.
+ * created, and keeps the names of parts and of other nodes apart. A node in one piece has no row.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { nameOfPart, partsDiffer } from "../../base/part.ts";

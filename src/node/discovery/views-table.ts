@@ -1,7 +1,8 @@
 /**
- * The table `maceken_views`: which other parts each part of a node misses. Parts that cannot reach each other learn from
- * it that both are running, and `maceken status` reads it on machines that have no part. A part only writes its row while
- * it misses another one, so a healthy node does not use the table. Nothing but reports depends on it.
+ * The table `maceken_views`: for each part of a node, its *view*, which lists the other parts that it cannot reach
+ * ("misses"). Parts that cannot reach each other learn from it that both are running, and `maceken status` reads it on
+ * machines that have no part. A part only writes its row while it misses another one, so a healthy node does not use
+ * the table. Nothing but reports depends on it.
  */
 import { processOf, withSession } from "../../database/claim.ts";
 import { type LogUrl, parseLogUrl } from "../../database/log-url.ts";

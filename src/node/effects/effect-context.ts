@@ -25,7 +25,7 @@ interface EffectContext {
 const effectContext = new AsyncLocalStorage<EffectContext>();
 let running = 0;
 
-/** Calls the function of an effect. `above`: the effects that wait for it. Also returns whether it has called a node. */
+/** Calls the function of an effect. `above`: the effects that wait for it. `asked` is called at the end if the effect has called a node. */
 export async function runInEffectContext<T>(
   key: string,
   above: readonly string[],
@@ -64,7 +64,7 @@ interface FetchRequest {
 const ownPorts = new Set<number>();
 let listens = false;
 
-/** Effects may call the node at this port with `fetch`. */
+/** Registers a port of this process at which effects may call a node with `fetch`. Returns the function that removes it. */
 export function callsArriveAt(port: number): () => void {
   ownPorts.add(port);
   return () => void ownPorts.delete(port);

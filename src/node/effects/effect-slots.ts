@@ -18,7 +18,8 @@ interface Slot {
   users: number;
 }
 
-interface Below<R> {
+/** A queued run for which other runs of the same effect wait. */
+interface NestedRun<R> {
   readonly run: R;
   /** The runs of the same effect that wait for `run`, the latest first. */
   readonly above: readonly R[];
@@ -41,7 +42,7 @@ export class EffectSlots<R extends SlotUser> {
   readonly policy: EffectPolicy;
   readonly #ports: SlotPorts<R>;
   readonly #waiting = new Queue<R>();
-  #below: Below<R>[] = [];
+  #nested: NestedRun<R>[] = [];
   readonly #running = new Map<R, Slot>();
   #taken = 0;
   /** The timer that spaces tries. No other try may start until it has fired. */
@@ -58,14 +59,14 @@ export class EffectSlots<R extends SlotUser> {
     this.#waiting.push(run);
     if (this.#taken >= this.policy.concurrency || this.spacing !== undefined) {
       const found = above();
-      if (found.length > 0) this.#below.push({ run, above: found });
+      if (found.length > 0) this.#nested.push({ run, above: found });
     }
     this.next();
   }
 
   clear(): void {
     this.#waiting.clear();
-    this.#below = [];
+    this.#nested = [];
   }
 
   next(): void {
@@ -85,10 +86,10 @@ export class EffectSlots<R extends SlotUser> {
 
   /** Finds a queued run that can borrow the slot of a run that waits for it. */
   #lent(): { readonly run: R; readonly slot: Slot } | undefined {
-    if (this.#below.length === 0) return undefined;
-    this.#below = this.#below.filter(({ run }) => run.isQueued && !run.isAbandoned);
+    if (this.#nested.length === 0) return undefined;
+    this.#nested = this.#nested.filter(({ run }) => run.isQueued && !run.isAbandoned);
     const lenders = new Set<R>();
-    for (const { run, above } of this.#below) {
+    for (const { run, above } of this.#nested) {
       const at = above.findIndex((each) => this.#running.has(each));
       if (at < 0) continue;
       const lender = above[at]!;
@@ -98,7 +99,7 @@ export class EffectSlots<R extends SlotUser> {
       const waiting = above.filter((each) => this.#running.get(each) === slot).length;
       if (!this.policy.isLimited && slot.users === waiting) return { run, slot };
     }
-    if (this.policy.isLimited && lenders.size === this.#running.size) this.#ports.stuck(this.#below[0]!.run);
+    if (this.policy.isLimited && lenders.size === this.#running.size) this.#ports.stuck(this.#nested[0]!.run);
     return undefined;
   }
 

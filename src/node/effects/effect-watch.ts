@@ -4,6 +4,8 @@
  * including callbacks and code after an `await`. While the effect only waits, the note is empty, so a process that is
  * killed for another reason does not count against it. The async hooks slow down all promises of the process, so
  * tracking ends after a minute.
+ *
+ * The *crash note* is a small file that says what is running, for the next start to read (process/crash-note-file.ts).
  */
 import { AsyncLocalStorage, createHook } from "node:async_hooks";
 import { stackOf } from "../../base/error.ts";
@@ -31,7 +33,7 @@ export class EffectWatch implements CrashNote {
     before: () => this.#enter(this.#context.getStore()),
     after: () => this.#leave(),
   });
-  readonly #onUncaught = (error: unknown): void => this.#dies(error);
+  readonly #onUncaught = (error: unknown): void => this.#recordUncaught(error);
 
   /** The effect whose function has just been called, and has not waited yet. */
   #called: EffectRun | undefined;
@@ -99,14 +101,14 @@ export class EffectWatch implements CrashNote {
 
   #enter(effect: Attempt | undefined): void {
     this.#stack.push(effect);
-    this.#runs(effect);
+    this.#recordRunning(effect);
   }
 
   /** The note keeps the last effect until other code runs, because most effects continue at once. */
   #leave(): void {
     this.#stack.pop();
     const outer = this.#stack.at(-1);
-    if (outer !== undefined) this.#runs(outer);
+    if (outer !== undefined) this.#recordRunning(outer);
   }
 
   stop(): void {
@@ -117,7 +119,7 @@ export class EffectWatch implements CrashNote {
     process.off("uncaughtExceptionMonitor", this.#onUncaught);
   }
 
-  #runs(effect: Attempt | undefined): void {
+  #recordRunning(effect: Attempt | undefined): void {
     if (effect === this.#effect) return;
     // The event loop may become idle before anything else runs.
     if (this.#effect === undefined) this.#context.exit(() => setImmediate(() => this.#idle()));
@@ -128,11 +130,11 @@ export class EffectWatch implements CrashNote {
   #idle(): void {
     // An error that the program has survived leaves callbacks behind.
     this.#stack.length = 0;
-    this.#runs(undefined);
+    this.#recordRunning(undefined);
   }
 
   /** Records an uncaught error, which usually ends the process. The record is withdrawn if the process survives. */
-  #dies(error: unknown): void {
+  #recordUncaught(error: unknown): void {
     const effect = this.#context.getStore();
     if (effect === undefined) return;
     this.#effect = effect;

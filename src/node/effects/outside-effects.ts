@@ -3,6 +3,8 @@
  * effect of the app has its own concurrency limit, so one that hangs blocks no other. An effect that throws or times
  * out is retried with backoff, up to a limit; after that its outcome is an error. Results must be values that a message
  * can carry.
+ *
+ * An *outage* is a failure that the effect's policy blames on an unavailable resource, such as a database. It does not count as a try.
  */
 import { performance } from "node:perf_hooks";
 import { type AsyncContext, currentContext, enterContext } from "../../base/async-context.ts";
@@ -154,7 +156,7 @@ export class OutsideEffects {
   readonly #forget = new Map<string, () => void>();
   readonly #timers: EffectTimers;
   readonly #ports: EffectPorts;
-  /** The signal of plain effects: programs may use it after the effect has ended. */
+  /** The signal of effects that have no policy. It is aborted only at a stop, because programs may use it after the effect has ended. */
   readonly #stopped = new AbortController();
   #isStopped = false;
 

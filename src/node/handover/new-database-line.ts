@@ -27,7 +27,7 @@ export class OwnerLine {
   #owner = "";
   /** The last message on the channel. */
   #phase: "nothing" | "read" | "end" | "ended" | "begun" = "nothing";
-  /** Set when this process has begun. */
+  /** Set when this process has begun, which means that its first record is durable. */
   #node: RequestTaker | undefined;
   #refusal: MaceKenError | undefined;
   #wake: () => void = () => {};

@@ -33,7 +33,7 @@ import { StartAgain, type Predecessor, type Successor, type TakenNode } from "./
  */
 const pauseFactor = 10;
 /** A standby whose state is younger than this is caught up. It sees several heartbeats of the owner in this time. */
-const closeMs = 2_000;
+const caughtUpMs = 2_000;
 /** After this time without an answer from the database, the operator is told. */
 const awayMs = 2_000;
 /** The owner is asked again only after this time, because it needs a while to stop. */
@@ -75,7 +75,7 @@ export class Standby implements Predecessor {
   #owner: string | undefined;
   /** Whether the owner is lost, and this process must not take over. */
   #isAbandoned = false;
-  /** Whether an owner has written anything since this process began to poll. */
+  /** Whether an owner has written anything (`hasStirred`) since this process began to poll. */
   #hasSeenOwner: boolean;
   /**
    * What is known of the log's closed segments. It stays valid, because a new owner begins a new segment and changes no
@@ -100,7 +100,10 @@ export class Standby implements Predecessor {
     this.#hasSeenOwner = options.hasSeenOwner === true;
   }
 
-  /** After the new start this process is still a standby, so it does not upgrade the data because of a crash. */
+  /**
+   * Returns the error that makes the start begin again. This process then remains a standby, so it does not upgrade the
+   * data because of a crash.
+   */
   #again(): StartAgain {
     return new StartAgain({ hasSeenOwner: this.#hasSeenOwner });
   }
@@ -166,8 +169,8 @@ export class Standby implements Predecessor {
       .startControl((request) => this.#answer(request, kernel.view))
       .catch(() => undefined);
     const follower = load(kernel);
-    const isOther = this.#changesVersion(kernel, follower);
-    const rehearsedMs = isOther ? rehearse(load(makeCopy()), atStart(), () => this.#ports.nowMs()) : 0;
+    const isOtherVersion = this.#changesVersion(kernel, follower);
+    const rehearsedMs = isOtherVersion ? rehearse(load(makeCopy()), atStart(), () => this.#ports.nowMs()) : 0;
     // Garbage is collected now, or the engine would do it while clients wait.
     this.#options.collectGarbage();
     const caughtUp = (): void => {
@@ -235,9 +238,9 @@ export class Standby implements Predecessor {
       }
       // Another standby may have upgraded the data.
       follower.loader.checkVersion();
-      const isOther = this.#changesVersion(kernel, follower);
-      if (seen !== undefined) this.#noteOwner(seen, kernel.view, isOther, onNote);
-      if (seen?.free !== undefined && this.#mayTake(seen.free, isOther)) {
+      const isOtherVersion = this.#changesVersion(kernel, follower);
+      if (seen !== undefined) this.#noteOwner(seen, kernel.view, isOtherVersion, onNote);
+      if (seen?.free !== undefined && this.#mayTake(seen.free, isOtherVersion)) {
         await sweeping;
         if (await followed.claim(seen, log)) return;
         continue;
@@ -245,7 +248,7 @@ export class Standby implements Predecessor {
       // The timeout is checked before asking, because an owner that has been asked may stop for this process.
       if (this.#ports.nowMs() > untilMs && this.#owner !== undefined && line?.isWanted !== true)
         throw inUse(found.node, found.url, this.#owner);
-      if (isOther && this.#options.asks && !this.#isGated && seen?.hasStirred === true) {
+      if (isOtherVersion && this.#options.asks && !this.#isGated && seen?.hasStirred === true) {
         // A new owner is asked at once, because a standby of the old version may have taken over.
         const isNew = seen.owner !== asked.owner || this.#ports.nowMs() - asked.atMs > betweenAsksMs;
         if (isNew && line?.isOpen !== true) {
@@ -267,15 +270,15 @@ export class Standby implements Predecessor {
   /** Lets the program read what was loaded, if it can. */
   #openReads(kernel: Kernel, follower: KernelFollower, onNote: (note: Note) => void): void {
     // The code of another version may expect other data.
-    const isOther = this.#changesVersion(kernel, follower);
-    if (!isOther && follower.loader.show()) {
+    const isOtherVersion = this.#changesVersion(kernel, follower);
+    if (!isOtherVersion && follower.loader.show()) {
       this.#reads ??= new StandbyReads(kernel, follower.loader);
       return;
     }
     this.#reads = undefined;
     if (this.#hasNotedUnreadable) return;
     this.#hasNotedUnreadable = true;
-    const why = isOther
+    const why = isOtherVersion
       ? "they are of another version of the app"
       : "they contain values that `persistent(…)` cannot decode";
     onNote({ level: "warn", message: `this standby answers no messages from the data, because ${why}` });
@@ -316,21 +319,26 @@ export class Standby implements Predecessor {
   }
 
   /** A process that has seen no living owner is not a standby but an ordinary start. */
-  #mayTake(free: "stopped" | "silent", isOther: boolean): boolean {
+  #mayTake(free: "stopped" | "silent", isOtherVersion: boolean): boolean {
     if (this.#isGated) return false;
-    return free === "stopped" || !this.#hasSeenOwner || !isOther || this.#options.asks;
+    return free === "stopped" || !this.#hasSeenOwner || !isOtherVersion || this.#options.asks;
   }
 
-  #noteOwner(seen: OwnerSeen, { executed, options }: KernelView, isOther: boolean, onNote: (note: Note) => void): void {
+  #noteOwner(
+    seen: OwnerSeen,
+    { executed, options }: KernelView,
+    isOtherVersion: boolean,
+    onNote: (note: Note) => void,
+  ): void {
     const { node } = this.#options.found;
     const { version } = options.app;
     // No note is needed, because the parent reports what a deployment waits for.
-    if (isOther && this.#options.gate !== undefined) {
+    if (isOtherVersion && this.#options.gate !== undefined) {
       if (seen.hasStirred) this.#owner = seen.owner;
     } else if (seen.hasStirred && (this.#owner !== seen.owner || this.#isAbandoned)) {
       this.#owner = seen.owner;
       this.#isAbandoned = false;
-      const when = !isOther
+      const when = !isOtherVersion
         ? "stops or is lost"
         : this.#options.asks
           ? "stops, which it is asked to do now"
@@ -339,7 +347,12 @@ export class Standby implements Predecessor {
         level: "info",
         message: `this process is a standby: ${node} runs as ${nameOfProcess(seen.owner)}. It knows everything up to turn ${executed}, and takes over when that process ${when}`,
       });
-    } else if (seen.free === "silent" && isOther && !this.#isAbandoned && !this.#mayTake("silent", isOther)) {
+    } else if (
+      seen.free === "silent" &&
+      isOtherVersion &&
+      !this.#isAbandoned &&
+      !this.#mayTake("silent", isOtherVersion)
+    ) {
       this.#isAbandoned = true;
       onNote({
         level: "warn",
@@ -404,7 +417,7 @@ export class Standby implements Predecessor {
 
   /** Whether this standby has caught up with the owner. */
   get isClose(): boolean {
-    return this.ageMs < closeMs;
+    return this.ageMs < caughtUpMs;
   }
 
   get isHealthyStandby(): boolean {

@@ -33,6 +33,7 @@ import type { HostPort } from "../../transport/transport.ts";
 
 /** The old process has already released the lock, so this timeout only covers delays in the operating system. */
 const lockWaitMs = 5_000;
+/** The operator is told about a step that takes longer than this. */
 const noticeableMs = 500;
 /** Loading more than this may take seconds. */
 const noticeableBytes = 16 * 1024 * 1024;
@@ -62,7 +63,7 @@ export class TakeOver implements Predecessor {
   readonly #received: FromOld[] = [];
   readonly #lock: RenewableLock;
   #gate: DeploymentGate | undefined;
-  /** Set when this process has begun. */
+  /** Set when this process has begun, which means that its first record is durable. */
   #node: RequestTaker | undefined;
   #old: Read | undefined;
   /** The ID of the old process; null if it is in another container. */
@@ -91,7 +92,7 @@ export class TakeOver implements Predecessor {
   }
 
   /**
-   * Like `begin`, for a part in a deployment, but undefined means that this process has the lock. It takes the lock
+   * Like `begin`, for a part in a deployment (deployment-gate.ts), but undefined means that this process has the lock. It takes the lock
    * only when the gate is open, because the old version should run the part again until then.
    */
   static async beginAtGate(

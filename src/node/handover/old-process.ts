@@ -16,7 +16,7 @@ import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { OwnedLog } from "../../database/owned-log.ts";
 import { waitUntil } from "../process/node-time.ts";
 
-const maxPerMinute = 10;
+const maxHandOversPerMinute = 10;
 const minuteMs = 60_000;
 /** On a busy machine, another part may need more than half a second for a turn and its sync. */
 const forwardedTimeoutMs = 2_000;
@@ -70,7 +70,7 @@ export interface NewProcess {
 /** Reserves the node for one handover, until its channel closes. Errors: MK_TAKE_OVER_REFUSED, MK_TAKE_OVER_FAILED. */
 export function reserve(node: OldNode): void {
   const { length } = recentOf(node);
-  if (length >= maxPerMinute)
+  if (length >= maxHandOversPerMinute)
     throw new MaceKenError(
       "MK_TAKE_OVER_REFUSED",
       `${length} processes took over this node in the last minute, or failed to do so at the end`,
@@ -99,7 +99,7 @@ export class HandOver {
     const failed = (error: unknown): void => node.driver.fail(error);
     this.#other = connect((message) => void this.#onMessage(message).catch(failed));
     this.#channel = this.#other.channel;
-    this.#channel.onClose(() => void this.#isAlone().catch(failed));
+    this.#channel.onClose(() => void this.#onOtherGone().catch(failed));
     void this.#prepare().catch(failed);
   }
 
@@ -174,7 +174,7 @@ export class HandOver {
       this.#phase = "serving";
       driver.stay();
       http?.resume();
-      if (!this.#channel.isOpen) return this.#isAlone();
+      if (!this.#channel.isOpen) return this.#onOtherGone();
       return this.#channel.send({
         say: "busy",
         why: `${kernel.view.waitingRequests} requests still wait for their turns`,
@@ -196,7 +196,7 @@ export class HandOver {
     driver.suspend();
     await this.#node.letGo();
     this.#phase = "ended";
-    if (!this.#channel.isOpen) return this.#isAlone();
+    if (!this.#channel.isOpen) return this.#onOtherGone();
     this.#timeoutTimer = setTimeout(() => void this.#endOther(), firstRecordTimeoutMs + 4 * rehearsedMs);
     this.#channel.send({ say: "ended", turn: kernel.view.executed });
   }
@@ -217,16 +217,16 @@ export class HandOver {
    * Called when the new process is gone or has given up. While this process is still draining, `#end` calls this again
    * later.
    */
-  async #isAlone(): Promise<void> {
+  async #onOtherGone(): Promise<void> {
     clearTimeout(this.#timeoutTimer);
     clearInterval(this.#pollTimer);
-    if (this.#phase === "serving") this.#isOver();
+    if (this.#phase === "serving") this.#endHandOver();
     if (this.#phase !== "ended") return;
     this.#phase = "returning";
     // A failed handover counts too, because a supervisor may keep starting a version that dies in its first turn.
     this.#node.takenOver.push(wallMs());
     await this.#node.takeBack();
-    this.#isOver();
+    this.#endHandOver();
     this.#decided();
     (await this.#node.http.loaded)?.resume();
     this.#node.options.onNote({
@@ -235,7 +235,7 @@ export class HandOver {
     });
   }
 
-  #isOver(): void {
+  #endHandOver(): void {
     this.#node.driver.keepsSegments = false;
     underWay.delete(this.#node);
   }

@@ -14,7 +14,7 @@ import { bodyFormat, pathOf } from "./http-request.ts";
 import { RouteNames, type ActiveRoute } from "./route-names.ts";
 
 export interface AdminOptions {
-  /** Of the node. */
+  /** The name of the node. */
   readonly name: string;
   /** The reason why the node is not ready for requests; undefined when it is. */
   notReady(): string | undefined;
@@ -61,9 +61,9 @@ export class AdminPages {
   }
 
   /**
-   * Behind the program's own login. Some frameworks leave the path of the mount in the URL, and Next.js removes a slash at
-   * its end. So the dashboard is also at `/admin`, and at any other path that a browser opens. `pass`: what to call instead,
-   * if the framework has other routes to try.
+   * Handles a request to `node.admin`, which is behind the program's own login. Some frameworks leave the path of the
+   * mount in the URL, and Next.js removes a slash at its end. So the dashboard is also at `/admin`, and at any other
+   * path that a browser opens. `pass`: what to call instead, if the framework has other routes to try.
    */
   mounted(exchange: HttpExchange, pass?: () => void): void {
     const page = lastSegment(pathOf(exchange.url));

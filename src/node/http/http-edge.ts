@@ -116,8 +116,8 @@ interface Head {
   readonly caller: Caller | undefined;
   /** An answer that JSON cannot represent undoes the request. */
   readonly isStrict: boolean;
-  /** Another process has the node, and this one only reads. */
-  readonly isBeside: boolean;
+  /** Whether this process is a standby, which only answers reads. */
+  readonly isStandbyRead: boolean;
   readonly trace: string | undefined;
   /** The effects that wait for the answer. */
   readonly effects: string | undefined;
@@ -128,7 +128,7 @@ const oldestLiveMs = 10_000;
 
 export class HttpEdge implements HttpHandler {
   readonly limits: HttpLimits;
-  /** Of all bodies that are being read or handled, and of long answers. */
+  /** The memory of all bodies that are being read or handled, and of long answers. */
   readonly memory: BodyMemory;
   /** A shorter body cannot be nested too deep, nor take too much memory. */
   readonly #shortText: number;
@@ -169,7 +169,8 @@ export class HttpEdge implements HttpHandler {
     const isPage = target !== undefined && isLivePage(exchange, target) && this.#options.live !== undefined;
     const isForUser = target !== undefined && asksForUser(exchange, target);
     if (!isPage && !isForUser && (exchange.method !== "POST" || mount?.pass !== undefined)) {
-      // A guess must not refuse a valid GET, but a framework's own routes can only be told from keys by one.
+      // A wrong guess of the service's class must not refuse a valid GET. Under a framework a guess is needed
+      // nevertheless, to tell the framework's own routes from keys.
       const mayGuess = mount?.pass !== undefined || (exchange.method !== "GET" && exchange.method !== "HEAD");
       const kind = target === undefined ? "unknown" : (this.#options.kindOf?.(target, mayGuess) ?? "writes");
       const methods = kind === "reads" ? ["GET", "HEAD", "POST"] : ["POST"];
@@ -188,8 +189,8 @@ export class HttpEdge implements HttpHandler {
     if (fault !== undefined) return exchange.answer(faultAnswer(fault, exchange.headers), true);
     if (isPage) return this.#withLive(exchange, (live) => live.page(exchange, this.#identifier(exchange, mount)));
     const why = this.#options.notReady();
-    const isBeside = why !== undefined && this.#options.ageMs?.() !== undefined;
-    if (why !== undefined && !isBeside)
+    const isStandbyRead = why !== undefined && this.#options.ageMs?.() !== undefined;
+    if (why !== undefined && !isStandbyRead)
       return exchange.answer(
         orComeAgain(
           exchange,
@@ -203,7 +204,7 @@ export class HttpEdge implements HttpHandler {
     const trace = this.#options.traceOf?.(exchange.headers);
     const asking = exchange.headers[effectsHeader];
     const effects = asking === undefined ? undefined : effectsIn(asking);
-    const head: Head = { target, format, caller: undefined, isStrict, isBeside, trace, effects };
+    const head: Head = { target, format, caller: undefined, isStrict, isStandbyRead, trace, effects };
     if (this.#http.authenticate === undefined) return this.#message(exchange, head);
     void this.#identify(exchange, mount, target, () => exchange.head).then((found) => {
       if ("caller" in found) this.#message(exchange, { ...head, caller: found.caller });
@@ -370,7 +371,7 @@ export class HttpEdge implements HttpHandler {
 
   #submit(
     exchange: HttpExchange,
-    { target: { service, method }, format, caller, isStrict, isBeside, trace, effects }: Head,
+    { target: { service, method }, format, caller, isStrict, isStandbyRead, trace, effects }: Head,
     { key, session }: RequestKey,
     args: readonly unknown[],
     repetition?: Repetition,
@@ -398,8 +399,10 @@ export class HttpEdge implements HttpHandler {
     const answered = (outcome: Outcome<unknown>): void => {
       let answer = this.#counted(outcomeAnswer(outcome, this.#optionsFor(outcome, format)));
       if (caller !== undefined && key !== undefined && isPageKey(key)) answer = withUserTag(answer, caller);
-      if (isBeside) return exchange.answer(withAge(answer, this.#options.ageMs!()));
-      exchange.answer(mustRead ? notKept(answer) : key === undefined ? answer : withTurn(answer, this.#options.live));
+      if (isStandbyRead) return exchange.answer(withAge(answer, this.#options.ageMs!()));
+      exchange.answer(
+        mustRead ? withNoStore(answer) : key === undefined ? answer : withTurn(answer, this.#options.live),
+      );
     };
     this.#options.submit(request, boundTo(context, answered));
   }
@@ -447,7 +450,7 @@ export class HttpEdge implements HttpHandler {
 
 function withAge(answer: HttpAnswer, ageMs: number | undefined): HttpAnswer {
   const headers = ageMs === undefined ? [] : [ageHeader, String(ageMs)];
-  return notKept({ ...answer, headers: [...answer.headers, ...headers] });
+  return withNoStore({ ...answer, headers: [...answer.headers, ...headers] });
 }
 
 function withTurn(answer: HttpAnswer, node: LiveNode | undefined): HttpAnswer {
@@ -457,7 +460,7 @@ function withTurn(answer: HttpAnswer, node: LiveNode | undefined): HttpAnswer {
 }
 
 /** Forbids caching. Caches may otherwise keep the answer to a GET for as long as they like. */
-function notKept({ headers, ...answer }: HttpAnswer): HttpAnswer {
+function withNoStore({ headers, ...answer }: HttpAnswer): HttpAnswer {
   return { ...answer, headers: [...headers, "cache-control", "no-store"] };
 }
 

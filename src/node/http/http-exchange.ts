@@ -58,7 +58,7 @@ export type MessageHeaders = Partial<
   >
 > & { readonly [effectsHeader]?: string | string[] | undefined };
 
-/** The head of a request without faults. */
+/** The head of a request that has passed the checks of server/http-head.ts. */
 export interface RequestHead {
   readonly method: string;
   /** Such as `https://shop.example:8443`. */

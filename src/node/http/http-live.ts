@@ -1,6 +1,6 @@
 /**
  * Recognises the requests for live queries, which are answered with server-sent events, and defines the interfaces
- * between the edge and node/live/. That folder is loaded with the first of these requests:
+ * between the HTTP edge (http-edge.ts) and node/live/. That folder is loaded with the first of these requests:
  *
  * - `GET /SERVICE/METHOD` that accepts only events: the answers to one query.
  * - The same GET that accepts a ticket: the right to name this query in the next request.

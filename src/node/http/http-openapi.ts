@@ -1,5 +1,5 @@
 /**
- * GET /openapi.json, for an app that asks for it. No message has this path, because it has only one part. The document itself
+ * GET /openapi.json, for an app that asks for it. No message has this path, because it has only one segment. The document itself
  * is made in node/openapi/.
  */
 import { MaceKenError } from "../../base/error.ts";

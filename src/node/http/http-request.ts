@@ -163,7 +163,7 @@ export function mayRepeat(headers: MessageHeaders): boolean {
   return headers["idempotency-key"] !== undefined || headers[sessionHeader] !== undefined;
 }
 
-/** The key or the session of a request. For `isKnown` see `idempotencyKeyOf`. */
+/** The key or the session of a request. `isKnown` says whether a key is already stored in a given spelling (idempotency-key.ts). */
 export function requestKeyOf(headers: MessageHeaders, isKnown?: (key: string) => boolean): RequestKey {
   const key = headers["idempotency-key"];
   const session = headers[sessionHeader] as string | undefined;

@@ -11,7 +11,7 @@ import type { MessageKind } from "./http-edge.ts";
 import type { Route } from "./router.ts";
 import { copyOfSleeper, sleeperNamed } from "../../observe/state/sleeper-copies.ts";
 
-/** How many keys are searched for one without a kind. */
+/** How many keys are searched for an *unnamed* one: a key that `keyed(make)` has made, and that belongs to no kind. */
 const maxSampledKeys = 100;
 
 export class KnownMessages {

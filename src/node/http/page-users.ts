@@ -1,5 +1,5 @@
 /**
- * Ties the calls of a page to their user. A page cannot see who is logged in, so answers name the user with a tag, and the
+ * Ties the calls of a web page to their user. A page cannot see who is logged in, so answers name the user with a tag, and the
  * page sends that tag with each repetition of a call. The tag is a digest of the user's id, so all processes of a node agree
  * on it. It grants nothing: `authenticate` alone says who calls.
  */
@@ -30,7 +30,7 @@ export function repetitionOf({ accept }: MessageHeaders, caller: Caller | undefi
   return mustBeKnown || reportWaiting ? { mustBeKnown, reportWaiting } : undefined;
 }
 
-/** Whether a page asks only for its user's tag. A request for the ticket of a live query always has a query. */
+/** Whether a page asks only for its user's tag. A request for the ticket of a live query always has a query string. */
 export function asksForUser({ method, url, headers }: HttpExchange, route: Route): boolean {
   return isLivePath(route) && method === "GET" && headers.accept === ticketType && !url.includes("?");
 }

@@ -28,7 +28,10 @@ export interface ListenRequest {
    * such event.
    */
   readonly kind: "single" | "page" | "poll";
-  /** With the version of the answer that the client has. A query that `authenticate` has refused has its answer instead. */
+  /**
+   * The queries, each with the version of the answer that the client has. A query that `authenticate` has refused has
+   * its answer instead.
+   */
   readonly questions: readonly {
     readonly subscription: Subscription | LiveAnswer;
     readonly version: string | undefined;
@@ -47,6 +50,7 @@ export interface ListenerPorts {
   onEnd(listener: LiveListener): void;
 }
 
+/** One query of this stream, with the version of the answer that the client has. */
 interface Watch {
   readonly asked: Pick<UserQuestion, "answer" | "run" | "turn">;
   version: string | undefined;
@@ -61,13 +65,13 @@ export class LiveListener implements QuestionListener {
   readonly #stream: AnswerStream | undefined;
   readonly #asked: UserQuestion[] = [];
   readonly #watches: Watch[];
-  /** Runs up to this one began before the request came. */
+  /** Runs of queries are numbered. Those up to this number began before the request came, so their answers may be stale. */
   readonly #lastRun: number;
   readonly #sinceMs = performance.now();
   readonly #untilMs: number;
   readonly #shownTurn: number | undefined;
   #minTurn: number;
-  #untold: number;
+  #unsentQueries: number;
   #sentMs = this.#sinceMs;
   #unreadBytes = 0;
   #waitsForMemory = false;
@@ -81,7 +85,7 @@ export class LiveListener implements QuestionListener {
     this.#shownTurn = shownTurn;
     this.#minTurn = turn;
     this.#untilMs = this.#sinceMs + (kind === "poll" ? pollMs : lifeMs());
-    this.#untold = questions.length;
+    this.#unsentQueries = questions.length;
     this.#watches = questions.map(({ subscription, version }) => {
       if ("text" in subscription)
         return { asked: { answer: subscription, run: Infinity, turn: Infinity }, version, isSent: false };
@@ -100,11 +104,11 @@ export class LiveListener implements QuestionListener {
   }
 
   onAnswer(_: UserQuestion, isChanged: boolean): void {
-    if (isChanged || this.#untold > 0) this.#sendSoon();
+    if (isChanged || this.#unsentQueries > 0) this.#sendSoon();
   }
 
   #sendSoon(): void {
-    if (!this.#isOver && this.#unreadBytes === 0) this.#ports.questions.quick.add(this.#send, this.#untold > 0);
+    if (!this.#isOver && this.#unreadBytes === 0) this.#ports.questions.quick.add(this.#send, this.#unsentQueries > 0);
   }
 
   #isCurrent({ asked }: Watch): boolean {
@@ -114,7 +118,7 @@ export class LiveListener implements QuestionListener {
   readonly #send = (): void => {
     if (this.#unreadBytes > 0) return;
     if (this.#kind === "poll" && !this.#watches.every((watch) => this.#isCurrent(watch))) return;
-    const news = this.#news();
+    const news = this.#unsentAnswers();
     if (news.length === 0 && this.#kind !== "poll") return;
     this.#waitsForMemory = !this.#fits(news);
     if (this.#waitsForMemory) return this.#ports.onShortage();
@@ -122,7 +126,7 @@ export class LiveListener implements QuestionListener {
     this.#write(this.#kind === "single" ? singleEvent(news[0]!) : this.#pageEvent(news));
     for (const watch of news) {
       watch.version = watch.asked.answer!.version;
-      if (!watch.isSent) this.#untold--;
+      if (!watch.isSent) this.#unsentQueries--;
       watch.isSent = true;
     }
   };
@@ -133,7 +137,7 @@ export class LiveListener implements QuestionListener {
     );
   }
 
-  #news(): Watch[] {
+  #unsentAnswers(): Watch[] {
     return this.#watches.filter(
       (watch) => this.#isCurrent(watch) && (!watch.isSent || watch.version !== watch.asked.answer!.version),
     );
@@ -190,7 +194,7 @@ export class LiveListener implements QuestionListener {
     const { questions, onEnd } = this.#ports;
     if (this.#stream !== undefined) this.#stream.end();
     else {
-      const news = this.#news();
+      const news = this.#unsentAnswers();
       const body = this.#fits(news) ? this.#pageEvent(news) : "";
       this.#exchange.answer({ status: 200, headers: eventHeaders, body });
     }

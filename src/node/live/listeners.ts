@@ -1,4 +1,7 @@
-/** The listeners of a node: limits their number, runs their queries again after durable turns, and ends their requests. */
+/**
+ * The listeners of a node, which are the open requests for live queries: limits their number, runs their queries again
+ * after durable turns, and ends their requests.
+ */
 import { performance } from "node:perf_hooks";
 import { enterEmptyContext } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -33,7 +36,7 @@ export class Listeners {
   readonly #open = new Set<LiveListener>();
   readonly #questions: LiveQuestions;
   /** The memory of queries and their latest answers. `#ports` has the memory of unread events. */
-  readonly #kept: LiveMemory;
+  readonly #queryMemory: LiveMemory;
   readonly #ports: ListenerPorts;
   readonly #noteFull: (note: Note) => void;
   #timer: NodeJS.Timeout | undefined;
@@ -42,7 +45,7 @@ export class Listeners {
   #checked = { turn: 0, atMs: 0 };
   #answeredMs = 0;
   #isRefreshDue = false;
-  #isShort = false;
+  #isShortOfMemory = false;
   #turnedAway = 0;
   #forgetSignals: (() => void) | undefined;
   #endingUntilMs = 0;
@@ -52,16 +55,16 @@ export class Listeners {
     const needsOwner = (): boolean => edge.hasLists && edge.isStandby();
     this.#edge = edge;
     this.#noteFull = rareNotes(onNote, { maxIntervalMs: 600_000 });
-    this.#kept = new LiveMemory(memory, limits.maxBodiesBytes / 5);
-    this.#questions = new LiveQuestions({ node, answerOf, memory: this.#kept, labelOf, needsOwner, onNote });
+    this.#queryMemory = new LiveMemory(memory, limits.maxBodiesBytes / 5);
+    this.#questions = new LiveQuestions({ node, answerOf, memory: this.#queryMemory, labelOf, needsOwner, onNote });
     this.#ports = {
       questions: this.#questions,
       memory: new LiveMemory(memory, limits.maxBodiesBytes / 4),
       onShortage: () => {
-        this.#isShort = true;
+        this.#isShortOfMemory = true;
       },
       onEnd: (listener) => {
-        if (this.#open.delete(listener) && this.#open.size === 0) this.#rest();
+        if (this.#open.delete(listener) && this.#open.size === 0) this.#stopWatching();
       },
     };
   }
@@ -75,7 +78,7 @@ export class Listeners {
       slowRuns,
       turnedAway: this.#turnedAway,
       spentMs: quick.spentMs + slow.spentMs,
-      bytes: this.#kept.usedBytes + this.#ports.memory.usedBytes,
+      bytes: this.#queryMemory.usedBytes + this.#ports.memory.usedBytes,
     };
   }
 
@@ -96,7 +99,7 @@ export class Listeners {
     this.#requireCapacity(subscriptions);
     // The timers that start here serve all listeners, so they must not keep the async context of the first.
     enterEmptyContext(() => {
-      if (this.#open.size === 0) this.#wake();
+      if (this.#open.size === 0) this.#startWatching();
       this.#open.add(new LiveListener(exchange, listening, this.#ports));
     });
   }
@@ -122,7 +125,8 @@ export class Listeners {
     if (this.#open.size >= maxListeners) why = `${maxListeners} clients listen to live questions, which is the limit`;
     else if (this.#questions.size + added > maxLiveQuestions)
       why = `clients would listen to more than ${maxLiveQuestions} different live questions, which is the limit`;
-    else if (added > 0 && !this.#kept.hasRoom(0)) why = "live questions use all the memory that is reserved for them";
+    else if (added > 0 && !this.#queryMemory.hasRoom(0))
+      why = "live questions use all the memory that is reserved for them";
     else return;
     this.#turnedAway++;
     this.#noteFull({ level: "warn", code: "MK_HELD_BACK", message: `a listener was turned away: ${why}` });
@@ -133,7 +137,7 @@ export class Listeners {
     for (const listener of this.#open) listener.end();
   }
 
-  #wake(): void {
+  #startWatching(): void {
     const { node } = this.#edge;
     this.#answeredMs = performance.now();
     this.#round = { turn: this.#version(), atMs: 0 };
@@ -146,7 +150,7 @@ export class Listeners {
     });
   }
 
-  #rest(): void {
+  #stopWatching(): void {
     clearInterval(this.#timer);
     this.#forgetSignals?.();
     this.#edge.node.watch(undefined);
@@ -182,8 +186,8 @@ export class Listeners {
     const turn = this.#edge.node.turn();
     this.#questions.quick.share = shareAt((1000 * Math.abs(turn - this.#checked.turn)) / (nowMs - this.#checked.atMs));
     this.#checked = { turn, atMs: nowMs };
-    const isShort = this.#isShort;
-    this.#isShort = false;
+    const isShort = this.#isShortOfMemory;
+    this.#isShortOfMemory = false;
     const hasParts = this.#edge.node.parts !== undefined;
     for (const listener of this.#open)
       if (hasParts && this.#whyUnavailable(listener.services) !== undefined) listener.end();

@@ -1,4 +1,4 @@
-/** An outcome as listeners get it: JSON, with a version that is the same in every process. */
+/** The answer to a live query as clients get it: JSON, with a version. The version is a hash, so it is the same in every process. */
 import { createHash } from "node:crypto";
 import type { Outcome } from "../../base/rejection.ts";
 import type { HttpAnswer } from "../http/http-exchange.ts";

@@ -2,6 +2,8 @@
  * Live queries: read-only messages that run again whenever the node has changed. The kernel holds an answer back until
  * the state that it has read is durable (K2). One run serves all users of a query, unless the handler reads its sender.
  * Slow queries have their own share of the time, so they delay neither turns nor quick queries for long. Sends nothing.
+ *
+ * In the names, a *question* is such a query, and a *listener* is an open request that waits for its answers.
  */
 import { performance } from "node:perf_hooks";
 import { MaceKenError } from "../../base/error.ts";
@@ -174,7 +176,7 @@ export class LiveQuestions {
     const { question } = wanted;
     const asked = question.isPersonal ? wanted : question.users.values().next().value!;
     if (asked.isRunning) asked.isWanted = true;
-    else this.#workFor(question).add(asked.job, isUrgent);
+    else this.#queueFor(question).add(asked.job, isUrgent);
   }
 
   #cancel(asked: UserQuestion): void {
@@ -183,7 +185,7 @@ export class LiveQuestions {
     this.#refused.delete(asked);
   }
 
-  #workFor({ slowRuns, name }: Question): TokenBucketQueue {
+  #queueFor({ slowRuns, name }: Question): TokenBucketQueue {
     const isSlow =
       slowRuns === undefined
         ? performance.now() - (this.#slowMessages.get(name)?.atMs ?? -Infinity) < suspectMs
@@ -194,7 +196,7 @@ export class LiveQuestions {
   #run(asked: UserQuestion, work: TokenBucketQueue): void {
     const { question } = asked;
     // The query's message has turned out to be slow while the job was queued.
-    if (work === this.quick && this.#workFor(question) === this.slow) return this.ask(asked, asked.run === 0);
+    if (work === this.quick && this.#queueFor(question) === this.slow) return this.ask(asked, asked.run === 0);
     this.#cancel(asked);
     asked.isRunning = true;
     const { node } = this.#options;
@@ -219,7 +221,7 @@ export class LiveQuestions {
     );
     run.tookMs = performance.now() - beginMs;
     // Mark the message as slow now, before another query of it starts in the quick queue.
-    if (run.tookMs > slowMs) this.#suspect(question.name, run.tookMs, work);
+    if (run.tookMs > slowMs) this.#markSlow(question.name, run.tookMs, work);
   }
 
   #finish(asked: UserQuestion, run: Run, outcome: Outcome<unknown>, work: TokenBucketQueue): void {
@@ -230,8 +232,8 @@ export class LiveQuestions {
     const beginMs = performance.now();
     const answer = this.#answerTo(asked, outcome);
     const textMs = performance.now() - beginMs;
-    if (textMs > slowMs) this.#suspect(question.name, textMs, work);
-    this.#judge(question, run.tookMs + textMs, answer.status === 500);
+    if (textMs > slowMs) this.#markSlow(question.name, textMs, work);
+    this.#recordRunTime(question, run.tookMs + textMs, answer.status === 500);
     const wasPersonal = question.isPersonal;
     question.isPersonal = run.isPersonal || !outcome.ok;
     for (const each of question.isPersonal ? [asked] : question.users.values()) this.#give(each, answer, run);
@@ -284,7 +286,7 @@ export class LiveQuestions {
   }
 
   /** Marks a message as slow, and moves the time that it took to the slow queue's budget. */
-  #suspect(name: string, tookMs: number, work: TokenBucketQueue): void {
+  #markSlow(name: string, tookMs: number, work: TokenBucketQueue): void {
     work.charge(-tookMs);
     this.slow.charge(tookMs);
     const known = this.#slowMessages.get(name);
@@ -292,7 +294,7 @@ export class LiveQuestions {
     this.#slowMessages.set(name, { atMs: performance.now(), note });
   }
 
-  #judge(question: Question, tookMs: number, hasFailed: boolean): void {
+  #recordRunTime(question: Question, tookMs: number, hasFailed: boolean): void {
     if (hasFailed) this.slow.charge(failureMs);
     if (tookMs <= slowMs) {
       question.slowRuns = hasFailed ? 1 : 0;
@@ -303,7 +305,7 @@ export class LiveQuestions {
     question.slowRuns = (question.slowRuns ?? 0) + 1;
     // A single slow run may be due to garbage collection.
     if (question.slowRuns < 2) return;
-    if (!this.#slowMessages.has(name)) this.#suspect(name, 0, this.slow);
+    if (!this.#slowMessages.has(name)) this.#markSlow(name, 0, this.slow);
     const ms = Math.round(tookMs);
     this.#slowMessages.get(name)!.note({
       level: "warn",

@@ -120,7 +120,7 @@ export class LiveRequests implements LiveHandler {
     };
   }
 
-  /** `turn`: the latest that the client knows. Only a standby can be behind it. */
+  /** `turn` is the latest turn that the client knows. Only a standby can be behind it. */
   #begin(
     exchange: HttpExchange,
     kind: ListenRequest["kind"],

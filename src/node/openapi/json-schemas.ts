@@ -65,14 +65,14 @@ interface ZodNode {
   };
 }
 
-/** Returns a correction of `said`, which is Zod's JSON Schema for one part; undefined if `said` is right. */
-function correctedForZod({ _zod: { def, bag } }: ZodNode, said: JsonSchema, use: Use): JsonSchema | undefined {
+/** Returns a correction of `generated`, which is Zod's JSON Schema for one part; undefined if `generated` is right. */
+function correctedForZod({ _zod: { def, bag } }: ZodNode, generated: JsonSchema, use: Use): JsonSchema | undefined {
   if (use === "argument") {
     if (def.coerce === true && def.type === "date") return dateTime;
     if (def.coerce === true && def.type === "bigint") return { type: ["string", "integer"], pattern: "^-?\\d+$" };
     // `preprocess` and `catch` make their value of anything.
     const takesAnything = def.type === "catch" || def.in?._zod.def.type === "transform";
-    if (takesAnything && typesBeyondJson(said).length > 0) return {};
+    if (takesAnything && typesBeyondJson(generated).length > 0) return {};
   }
   const isBigint = def.type === "literal" && def.values!.every((value) => typeof value === "bigint");
   return beyondJson(isBigint ? "bigint" : (bag?.Class ?? def.type), use);
@@ -176,9 +176,9 @@ export function unusedName(wanted: string, taken: { has(name: string): boolean }
 
 const wholeSchema = "#";
 /** The keywords whose values are data, even if they look like schemas. */
-const ofData: ReadonlySet<string> = new Set(["const", "default", "enum", "example", "examples"]);
+const dataKeywords: ReadonlySet<string> = new Set(["const", "default", "enum", "example", "examples"]);
 /** The keywords whose values have names as keys, even if these look like keywords. */
-const ofNames: ReadonlySet<string> = new Set(["properties", "patternProperties", "dependentSchemas", "$defs"]);
+const nameKeywords: ReadonlySet<string> = new Set(["properties", "patternProperties", "dependentSchemas", "$defs"]);
 
 /** Returns a copy in which each `$ref` is mapped by `replace`. */
 function withReferences(piece: unknown, replace: (reference: string) => string, hasNames = false): unknown {
@@ -187,7 +187,7 @@ function withReferences(piece: unknown, replace: (reference: string) => string, 
   const copy = (key: string, value: unknown): unknown => {
     if (hasNames) return withReferences(value, replace);
     if (key === "$ref" && typeof value === "string") return replace(value);
-    return ofData.has(key) ? value : withReferences(value, replace, ofNames.has(key));
+    return dataKeywords.has(key) ? value : withReferences(value, replace, nameKeywords.has(key));
   };
   return Object.fromEntries(Object.entries(piece).map(([key, value]) => [key, copy(key, value)]));
 }

@@ -1,7 +1,7 @@
 /**
  * What an operator should know of a node and do about it, the worst first: requests that are refused, a full disk, peers that are
- * away, slow handlers, calls that are stuck, effects that fail, dead letters. Looks in slices, and says how many there are where it
- * names only some.
+ * away, slow handlers, calls that are stuck, effects that fail, dead letters. Tables are scanned in short time slices, so that
+ * turns run in between. Where only some troubles of a kind are named, the rest are counted.
  */
 import { statfsSync } from "node:fs";
 import { pending } from "../../async/durable-promise.ts";

@@ -83,7 +83,7 @@ export async function startControlSocket(
         } catch {
           // The file then names a socket where nobody answers, as after a crash.
         }
-        // Its callback would wait for conversations, which go on.
+        // The callback of `close` is not awaited, because it would wait for connections that a `Conversation` has taken over.
         server.close();
         for (const socket of sockets) socket.destroy();
         setImmediate(resolve);
@@ -161,7 +161,7 @@ function callAt(path: string, directory: string, request: unknown, waitMs: numbe
       connected = true;
       socket.write(controlLine(directory, request));
       socket.setTimeout(waitMs, () => {
-        reject(silent(directory, waitMs));
+        reject(noAnswerError(directory, waitMs));
         socket.destroy();
       });
     });
@@ -212,7 +212,7 @@ export function errorOfNode({ code, message, remedy, details }: SentError, other
 }
 
 /** The error for a process that exists but does not answer, with advice for the operator. */
-function silent(directory: string, waitedMs: number): MaceKenError {
+function noAnswerError(directory: string, waitedMs: number): MaceKenError {
   const owner = ownerByFiles(directory);
   const { pid } = owner;
   return new MaceKenError(

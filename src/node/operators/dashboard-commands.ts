@@ -24,7 +24,10 @@ import type { NodeFindings } from "./find-client.ts";
 import { type AskedParts, mergeFindings, mergeOverviews } from "./merge-dashboards.ts";
 import type { PastQuestion } from "./past.ts";
 
-/** An answer that is JSON already. The thread for the past serializes its answers, because they may be large. */
+/**
+ * An answer that is JSON already. The thread that reads earlier states from the log (past-thread.ts) serializes its
+ * answers, because they may be large.
+ */
 export class JsonText {
   readonly text: string;
 
@@ -35,7 +38,7 @@ export class JsonText {
 
 /** What the dashboard of one process offers to its commands (dashboard.ts). */
 export interface DashboardNode {
-  /** Its listings have short pages, and let turns run during a scan. */
+  /** The listings of this reader have short pages, and let turns run during a scan. */
   readonly reader: NodeReader;
   /** Answers as the control socket does. */
   control(request: unknown): Promise<unknown>;

@@ -54,7 +54,7 @@ export interface Overview extends KeyFigures {
   readonly heapBytes: number;
   /** Under `maceken dev`: the addresses of the dashboards of all nodes, by name. */
   readonly dashboards?: Readonly<Record<string, string>> | undefined;
-  /** Only in the share of one part: what it sees of the others. */
+  /** Only in the overview of a single part: what it sees of the other parts. */
   readonly partView?: PartView | undefined;
   /** Only in a node with parts. The figures above are then the totals of the parts that have answered. */
   readonly parts?: readonly PartSummary[];
@@ -71,7 +71,7 @@ export interface PartSummary {
     readonly keys: number;
   };
   readonly problem?: string;
-  /** Their hosts; absent without `machines`. */
+  /** The hosts that have a standby for this part; absent without `machines`. */
   readonly standbys?: readonly string[] | undefined;
 }
 

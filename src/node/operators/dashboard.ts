@@ -1,6 +1,6 @@
 /**
- * The dashboard's side of a running node: computes what the rows in dashboard-commands.ts ask for. The past
- * is read from the log by a thread, so that no question delays turns for more than some milliseconds.
+ * The dashboard's side of a running node: computes what the rows in dashboard-commands.ts ask for. Earlier states and turns
+ * are read from the log by a thread (past.ts), so that no question delays turns for more than some milliseconds.
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Histogram, Histograms } from "../../base/histogram.ts";
@@ -24,7 +24,7 @@ export interface DashboardOptions extends Watched {
   /** Answers an operator's commands (control-commands.ts). */
   control(request: unknown): Promise<unknown>;
   figures(): DriverFigures;
-  /** See `Overview`. */
+  /** Under `maceken dev`: the addresses of the dashboards of all nodes, by name. */
   readonly dashboards?: Overview["dashboards"];
 }
 

@@ -37,7 +37,7 @@ const take = `UPDATE maceken_commands SET is_taken = true WHERE NOT is_taken AND
   ORDER BY sent LIMIT 1
 ) RETURNING id, request`;
 
-/** Removes what commands have left that were killed. */
+/** Removes the rows that were left behind because the sending process was killed. */
 const sweep = "DELETE FROM maceken_commands WHERE sent < now() - interval '1 min'";
 
 const insert = `INSERT INTO maceken_commands (id, node, owner, request) SELECT $1, node, owner, $3 FROM maceken_nodes WHERE node = $2`;

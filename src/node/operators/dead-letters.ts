@@ -245,7 +245,7 @@ function inputView(input: unknown, whole: boolean): View {
 function callerOf(input: unknown): "told" | "waits" | undefined {
   if (isHeldLetter(input)) return "waits";
   const { told, promise } = input as { readonly told?: true; readonly promise?: object };
-  // A held call that was cancelled since has ended, with an error for its caller.
+  // A failed async call whose caller no longer waits was cancelled, so that caller has got an error.
   return told === true || promise !== undefined ? "told" : undefined;
 }
 

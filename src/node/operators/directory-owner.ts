@@ -1,13 +1,13 @@
 /**
- * The user to whom a data directory belongs: files that another user writes there could not be read by the node. Root does
- * it in their name.
+ * Lets a command write to a data directory as the user who owns it, because the node could not read the files of another user.
+ * Root switches to that user for the time of the command.
  */
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { manifestName } from "../../log/disk/manifest.ts";
 
-/** The owner's number if this process can neither be nor become that user; undefined if it can. */
+/** Returns the owner's user ID if this process can neither be nor become that user; undefined if it can. */
 export function foreignOwner(directory: string): number | undefined {
   const own = process.geteuid?.();
   const { uid } = statSync(join(directory, manifestName));

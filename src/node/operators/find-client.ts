@@ -1,5 +1,5 @@
 /**
- * Asks nodes for a word, each at its own dashboard: for `maceken find`, and for the dashboard's page, so it runs in a browser
+ * Asks nodes to search for a word, each at its own dashboard: for `maceken find`, and for the dashboard's page, so it runs in a browser
  * too. Addresses and tokens come from the operator. A node's answer only adds names of peers, and is not trusted.
  */
 import { tokenProblem } from "../http/admin-token.ts";
@@ -23,7 +23,7 @@ export type SearchFailure = "no address" | "unreachable" | "refused" | "other no
 
 export interface NodeResult extends NodeFindings {
   readonly address: string | null;
-  /** "partly": see `gaps`. */
+  /** "partly" means that some data were not searched; `gaps` says which. */
   readonly status: "searched" | "partly" | SearchFailure;
   /** Both are absent if the node was searched. */
   readonly problem?: string;

@@ -80,7 +80,7 @@ export function findAsleep(kernel: SleeperSource, word: string, hits: Hits, maxM
   hits.addAll({ hits: news, more: search.hits.more, gaps: isDone ? search.hits.gaps : [gap], sleepers });
 }
 
-/** Returns true if it has come to the end. */
+/** Continues the search until `endMs`. Returns true if no sleeping key is left to search. */
 function searchOn(kernel: SleeperSource, search: SleeperSearch, matches: Matches, endMs: number): boolean {
   const { hits } = search;
   try {

@@ -105,7 +105,10 @@ function* searching(candidates: Candidates, kind: HitKind, matches: Matches, hit
   }
 }
 
-/** Services are searched as the state. The numbers of calls and timers are not the program's. */
+/**
+ * Whether the search stops at this object. Services are searched with the state, and the IDs in calls and timers are
+ * not the program's data.
+ */
 function isOpaque(value: object): boolean {
   return (
     refAddress(value) !== undefined ||
@@ -160,7 +163,7 @@ function* calls(state: NodeState, reportOf: ReportOfCall = suspendedCallReport):
   }
 }
 
-/** Continuations. Replies that are awaited belong to suspended calls. */
+/** The calls whose reply goes to a callback method. Replies that are awaited are found with the suspended calls. */
 function* replies(state: NodeState): Candidates {
   for (const { service, method, context, what } of state.calls.values()) {
     if (service === null) yield;
@@ -254,7 +257,7 @@ function* letters({ kernel }: Searched): Candidates {
     const { payload, promise } = input as { readonly payload?: Uint8Array; readonly promise?: DurablePromise };
     const effect = effectOf(input);
     const values = [
-      // The lines of a stack have numbers too.
+      // The stack is left out, because its line numbers could match a word that is a number.
       error.split(/\n\s+at /, 1)[0],
       ...valuesOfInput(input),
       ...(payload === undefined ? [] : valuesOfPayload(payload)),

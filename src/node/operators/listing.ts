@@ -44,7 +44,7 @@ export interface SleeperCursor {
 export const sleeperArguments = { afterKey: optional(text), awake: optional(exactly(true)) };
 
 export interface SleeperListing<Report> {
-  /** Only keys with one of these tags have entries. */
+  /** A sleeping key is stored with tags that say which work it has, such as timers. Only keys with one of these tags have entries. */
   readonly tags: readonly string[];
   reports(copy: KeyCopy): readonly Report[];
 }

@@ -1,5 +1,5 @@
 /**
- * The metrics and the dashboard of a node in parts, as any of its parts serves them: asks the parts for their shares
+ * The metrics and the dashboard of a node in parts, as any of its parts serves them: asks each part for its own answer, its *share*
  * (parts/part-commands.ts), and merges the shares by the command's row. A part that is away or late is shown as such, and delays nothing for long.
  */
 import { MaceKenError } from "../../base/error.ts";

@@ -10,14 +10,17 @@ export interface PartOwner {
   readonly state: "runs" | "suspended" | "lost";
   /** Whether this part has talked with this very process. */
   readonly wasMet: boolean;
-  /** Whether it reports that it misses this part too. Undefined if it has no way to report that. */
+  /** Whether it reports that it cannot reach this part either. Undefined if it has no way to report that. */
   readonly missesUs: boolean | undefined;
   /** Whether it runs on this machine. */
   readonly isLocal: boolean;
 }
 
 export interface Evidence {
-  /** How the contact was lost; see ContactState. */
+  /**
+   * How the contact was lost. "silent": the connection is open, but nothing arrives. "deaf": its heartbeats say that it
+   * hears nothing from this part. "left": it has announced a clean stop. "away": there is no connection.
+   */
   readonly lostAs: "silent" | "deaf" | "left" | "away";
   readonly reach: Reach;
   /** "unknown" if the database does not say. */

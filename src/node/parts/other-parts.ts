@@ -1,6 +1,6 @@
 /**
- * What a process that runs one part of a node asks of the others, and answers them, beside messages and requests. It
- * also runs the watch over them (part-watch.ts). Loaded only in a part.
+ * The other parts of a node, as the process of one part uses them: it exchanges operators' commands with them, and tells
+ * live queries whether they can be reached. It also starts their failure detector (part-watch.ts). Loaded only in a part.
  */
 import { hostname } from "node:os";
 import { join } from "node:path";

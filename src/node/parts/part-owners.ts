@@ -1,6 +1,8 @@
 /**
  * Finds out which processes have the other parts of a node, without asking those processes: from the locks on their
  * directories, or from the leases and views in the database.
+ *
+ * A part's *view* lists the parts that it cannot reach (discovery/views-table.ts). A row's `sign` changes whenever its lease is renewed.
  */
 import { readFileSync } from "node:fs";
 import { dirname } from "node:path";
@@ -94,7 +96,10 @@ export function ownersInDatabase(log: OwnedLog, part: NodePart): FindOwners {
     return owners;
   };
 
-  /** A new process suspects all parts until it has connected, so only its verdict counts. */
+  /**
+   * Whether the other part cannot reach this one. A new process suspects all parts until it has connected, so for it
+   * only `missing` counts.
+   */
   function misses(view: PublishedView | undefined, wasMet: boolean): boolean {
     if (view === undefined) return false;
     return wasMet ? view.suspects.includes(part.index) : view.missing.some((each) => each.part === part.index);

@@ -27,15 +27,16 @@ const lateLookupEveryChecks = 10;
 export interface PartWatchPorts {
   readonly part: NodePart;
   readonly host: string;
-  /** See PartProcess. */
+  /** Identifies the output to which this process writes its notes. Parts under one parent share it. */
   readonly output: string;
   /** Whether a parent starts the parts again when they end. */
   readonly isSupervised: boolean;
   readonly findOwners: FindOwners;
   contactWith(index: number): PartContact;
   reachOf(index: number): Reach;
-  /** See `versionsOfParts`. */
+  /** The version of the app in each part, by index; undefined where it is not known. */
   versions(): readonly (number | undefined)[];
+  /** The number of messages that wait because the parts have different versions. */
   heldMessages(): number;
   wallMs(): number;
   onNote(note: Note): void;

@@ -1,7 +1,7 @@
 /**
- * The crash note in a file of the data directory. A write takes some microseconds, because it goes only to the page
- * cache, which outlives the process. If the file cannot be written, a poison message is identified later, or not at
- * all.
+ * The crash note in a file of the data directory. It names the input or effect that is running, so that the next start
+ * knows what has ended the process. A write takes some microseconds, because it goes only to the page cache, which
+ * outlives the process. If the file cannot be written, a poison message is identified later, or not at all.
  */
 import { closeSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";

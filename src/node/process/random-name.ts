@@ -11,7 +11,10 @@ export function randomUint32(): number {
   return process.getBuiltinModule("node:crypto").randomInt(2 ** 32);
 }
 
-/** The name has the same length as in earlier versions, because the keys of effects begin with it. */
+/**
+ * An incarnation names one life of a node's data. The name has the same length as in earlier versions, because the keys
+ * of effects begin with it.
+ */
 export function newIncarnation(): string {
   return incarnationAt(randomName("hex").slice(0, 13), wallMs());
 }

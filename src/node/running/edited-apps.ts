@@ -2,6 +2,9 @@
  * Notices when a development server has loaded an app's module again, and says which of the apps that were made then is
  * the new version of a node's. A program may also load one module for each customer, and a node that took another customer's app
  * would let that customer in, so an app counts only if its code was edited and nothing says that it is for somebody else. Starts nothing.
+ *
+ * A module *instance* is one evaluation of a file, and instances are numbered in order. An app's `madeAt` has the
+ * instances that were loaded when it was made.
  */
 import { existsSync } from "node:fs";
 import { isAbsolute } from "node:path";
@@ -10,7 +13,10 @@ import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { AppDefinition, appWatchers } from "../../service/app.ts";
 import { isUnderTest } from "./checked-options.ts";
 
-/** Whether a node follows edits of this app unless its options say. A test that imports two versions of a module wants a node with each. */
+/**
+ * The default of `followEdits` for this app. It is false in tests, because a test that imports two versions of a module
+ * wants a node with each.
+ */
 export function isInDevelopment({ madeAt }: AppDefinition): boolean {
   const mode = process.env["NODE_ENV"]?.trim();
   if (mode === "production" || isUnderTest()) return false;

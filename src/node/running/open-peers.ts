@@ -11,7 +11,7 @@ import { TcpTransport } from "../../transport/tcp-transport.ts";
 import type { ConnectionNotes } from "../watching/peer-notes.ts";
 
 /**
- * The node's key, and the wire on which the node proves that it has this key. A node without peers needs neither TLS
+ * Returns the node's key, and the wire (TLS or plain TCP) for its connections with peers. A node without peers needs neither TLS
  * nor the private key; the key must only exist. The manifest contains its fingerprint, and so says whose directory it
  * is.
  */

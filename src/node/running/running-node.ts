@@ -62,13 +62,13 @@ export class RunningNode {
   readonly http: LazyHttp;
   /** Undefined in a node in one piece. */
   readonly parts: OtherParts | undefined;
-  /** Where it listens. */
+  /** The addresses at which the node listens. */
   address: { readonly listen?: HostPort; readonly http?: HostPort; readonly admin?: HostPort } = {};
   /** True if this start created the node, in a directory that contained none. */
   isNew = false;
   /** When clients had to wait for a hand-over lately, in ms since 1970; also for one that failed. */
   readonly takenOver: number[] = [];
-  readonly #parts: NodeComponents;
+  readonly #components: NodeComponents;
   readonly #statusOf: StatusChooser;
   readonly #keepAlive = new KeepAlive();
   /** "moved": the node is in another process, and this one only passes requests and answers on. */
@@ -80,7 +80,7 @@ export class RunningNode {
   #control: Promise<() => Promise<void>> | undefined;
 
   constructor(components: NodeComponents) {
-    this.#parts = components;
+    this.#components = components;
     this.options = components.options;
     this.storage = components.storage;
     this.kernel = components.kernel;
@@ -91,7 +91,7 @@ export class RunningNode {
     this.http = this.#makeHttp(components);
   }
 
-  #makeHttp({ options, storage, kernel, driver, effects, watch, tracer, parts: components }: NodeComponents): LazyHttp {
+  #makeHttp({ options, storage, kernel, driver, effects, watch, tracer, parts }: NodeComponents): LazyHttp {
     const { old } = storage;
     return new LazyHttp({
       app: kernel.view.options.app,
@@ -105,7 +105,7 @@ export class RunningNode {
           driver.onDurable = changed;
         },
         keyFile: join(storage.directory, identityName),
-        parts: components,
+        parts,
       },
       traceOf: tracer && ((headers) => tracer.incoming(headers["traceparent"], headers["tracestate"])),
       activeRoute: tracer && (() => tracer.activeRoute()),
@@ -126,7 +126,7 @@ export class RunningNode {
         effectTries: effects.tries,
         pausedEffects: this.isReady ? [...(kernel.view.state.paused ?? [])] : [],
         log: driver.log,
-        parts: components?.view,
+        parts: parts?.view,
       }),
       keepAlive: this.#keepAlive,
       onRefused: (error) => this.noteRefused(error),
@@ -159,17 +159,17 @@ export class RunningNode {
 
   /** A client for callers in this process. `service` is a name that `AppDefinition.nameOf` takes. Errors: MK_USAGE. */
   client(service: string, options: CallOptions | undefined): object {
-    const { tracer } = this.#parts;
+    const { tracer } = this.#components;
     return localClient(service, this.call, options, tracer && (() => tracer.incoming()), this.#statusOf);
   }
 
-  /** `more`: see Driver.submit. */
+  /** `more` says that further requests may follow in this round of the event loop (see `Driver.submit`). */
   #ask(request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void, more: boolean): void {
     const { old } = this.storage;
     if (this.#undecided !== undefined) return void this.#undecided.then(() => this.#ask(request, answered, more));
     if (this.#phase === "moved") return answered(backpressureOutcome(request, hasMoved));
     if (old?.answersReads !== true) return this.driver.submit(request, answered, more);
-    this.#parts.watch.stepBegins(performance.now());
+    this.#components.watch.stepBegins(performance.now());
     answered(old.answerRead!(request));
   }
 
@@ -187,7 +187,7 @@ export class RunningNode {
   }
 
   #controlTarget(): Required<Omit<ControlTarget, "isStopped">> {
-    const { lockedLog } = this.#parts;
+    const { lockedLog } = this.#components;
     return {
       kernel: this.kernel.view,
       driver: this.driver,
@@ -254,12 +254,12 @@ export class RunningNode {
 
   // ---- from phase to phase
 
-  /** The first record is durable. */
+  /** Called when the first record is durable, so that this process has the node. */
   async begun(): Promise<void> {
     const { old } = this.storage;
     this.#isKeyQuoted = quotedKeys(this.kernel.view.state);
     this.#phase = "ready";
-    if (this.parts !== undefined) this.#parts.opened.closeWith(this.parts.startWatch());
+    if (this.parts !== undefined) this.#components.opened.closeWith(this.parts.startWatch());
     const addresses = { services: this.address.http, operators: this.address.admin };
     await old?.begun(await this.http.loaded, addresses, this);
     this.takenOver.push(...(old?.takenOver ?? []));
@@ -273,14 +273,14 @@ export class RunningNode {
   /** Closes what the new process opens, and the lock last. */
   async letGo(): Promise<void> {
     await this.closeControl();
-    this.#parts.transport.stopListening();
-    await this.#parts.lockedLog.letGo();
+    this.#components.transport.stopListening();
+    await this.#components.lockedLog.letGo();
   }
 
   /** Opens everything again that `letGo` has closed. Errors: MK_TAKE_OVER_FAILED if the node has gone on elsewhere. */
   async takeBack(): Promise<void> {
-    const log = await this.#parts.lockedLog.takeBack(this.kernel.view);
-    if (this.address.listen !== undefined) await this.#parts.transport.listen(this.address.listen);
+    const log = await this.#components.lockedLog.takeBack(this.kernel.view);
+    if (this.address.listen !== undefined) await this.#components.transport.listen(this.address.listen);
     this.driver.resume(log);
     this.openControl();
   }
@@ -289,18 +289,18 @@ export class RunningNode {
   moved(): void {
     this.#phase = "moved";
     this.driver.stopForwarding();
-    this.#parts.transport.stop();
+    this.#components.transport.stop();
     this.effects.stop();
   }
 
   // ---- the end
 
-  /** Called when the node has stopped. */
+  /** Registers a function that is called when the node stops. */
   closeLast(close: () => Promise<unknown>): void {
-    this.#parts.opened.closeWith(close);
+    this.#components.opened.closeWith(close);
   }
 
-  /** The driver cannot go on. */
+  /** Called when the driver cannot go on. */
   failed(error: unknown): void {
     this.#keepAlive.abandon();
     try {
@@ -339,7 +339,7 @@ export class RunningNode {
     await waitUntil(() => kernel.view.durable >= kernel.view.executed, 2_000, 2);
     // The next start knows nothing of requests that have had no turn.
     driver.stop(keepsCallers && kernel.view.waitingRequests === 0);
-    await this.#parts.opened.close();
+    await this.#components.opened.close();
   }
 
   /** Another process takes over, but cannot serve the clients of this one, for this reason: this one stops at once. */
@@ -356,7 +356,7 @@ export class RunningNode {
   async leave(): Promise<void> {
     this.#phase = "stopping";
     this.driver.stop();
-    await this.#parts.opened.close();
+    await this.#components.opened.close();
     this.options.onTakenOver();
   }
 }

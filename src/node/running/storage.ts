@@ -29,9 +29,9 @@ export interface NodeStorage {
   readonly old?: Predecessor | undefined;
   /** Undefined for a data directory. */
   readonly log: OwnedLog | undefined;
-  /** Undefined if the node has none. */
+  /** Undefined if the node has no archive. */
   readonly archive: Archiving | undefined;
-  /** In bytes. Undefined if no quota was given. */
+  /** The quota for turns that a snapshot has replaced, in bytes. Undefined if none was given. */
   readonly history: number | undefined;
   /** Call it when the log is closed. */
   release(): Promise<void>;
@@ -43,7 +43,7 @@ export interface StorageOptions extends ArchiveOptions {
   readonly part?: NodePart | undefined;
   readonly data?: string | undefined;
   readonly log?: string | undefined;
-  /** In bytes. Undefined if no quota was given. */
+  /** The quota for turns that a snapshot has replaced, in bytes. Undefined if none was given. */
   readonly history: number | undefined;
   /** How long to wait for another process that has the node; undefined if the option was not given. */
   readonly waitMs: number | undefined;

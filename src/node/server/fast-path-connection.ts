@@ -1,5 +1,5 @@
 /**
- * The fast path of the HTTP server, for connections on which only plain requests have come, one at a time
+ * The fast path of the HTTP server, for connections on which only simple, complete POSTs have come, one at a time
  * (fast-path-request.ts). Their answers are written as text, which takes half the time of Node's request and response
  * objects. As soon as anything else happens, Node's own HTTP server gets the connection, together with its unanswered
  * request.
@@ -32,7 +32,7 @@ type Accept = (this: Server, socket: Socket) => void;
 const isNode = !("Bun" in globalThis || "Deno" in globalThis);
 
 /** Node's server is fed this placeholder for a request that was read here, so that it creates a response object. */
-const standIn = Buffer.from("POST / HTTP/1.1\r\nhost: -\r\ncontent-length: 0\r\n\r\n");
+const placeholderRequest = Buffer.from("POST / HTTP/1.1\r\nhost: -\r\ncontent-length: 0\r\n\r\n");
 
 export interface FastPathPorts {
   readonly handler: HttpHandler;
@@ -116,7 +116,7 @@ export class FastPathConnections {
     this.#accept.call(this.#server, socket);
     if (!connection.isBusy) return;
     this.#moving = connection;
-    socket.emit("data", standIn);
+    socket.emit("data", placeholderRequest);
   }
 
   /**

@@ -25,7 +25,7 @@ const urlStart = "POST ".length;
 const afterUrl = " HTTP/1.1".length;
 const ascii = /^[\0-\x7f]*$/;
 
-const read = [
+const readHeaders = [
   "host",
   "content-length",
   "content-type",
@@ -38,16 +38,16 @@ const read = [
   "tracestate",
   "connection",
 ] as const;
-const noValues = read.map((): undefined => undefined);
+const noValues = readHeaders.map((): undefined => undefined);
 /** These headers rule out the fast path, because they change how the request or its connection is handled. */
 const unusual = ["transfer-encoding", "expect", "upgrade", "proxy-connection", "trailer", "te", effectsHeader];
-const names = [...read, ...unusual];
+const names = [...readHeaders, ...unusual];
 /** For each length, the indexes in `names` of the names with that length. */
 const ofLength = Array.from({ length: 18 }, (_, length) =>
   names.flatMap((name, position) => (name.length === length ? [position] : [])),
 );
 
-/** Returns undefined unless the data are exactly one plain request. */
+/** Returns undefined unless the data are exactly one request that the fast path can handle. */
 export function readFastPathRequest(data: Buffer, maxHeadBytes: number): FastPathRequest | undefined {
   const text = data.toString("latin1", 0, maxHeadBytes);
   if (!fastPathHead.test(text)) return undefined;
@@ -59,7 +59,7 @@ export function readFastPathRequest(data: Buffer, maxHeadBytes: number): FastPat
     const end = text.indexOf("\r\n", colon);
     const position = indexOfHeader(text, at, colon - at);
     if (position >= 0) {
-      if (position >= read.length || values[position] !== undefined) return undefined;
+      if (position >= readHeaders.length || values[position] !== undefined) return undefined;
       values[position] = text.slice(colon + 1, end).trim();
     }
     at = end + 2;

@@ -18,15 +18,15 @@ export type CheckedHead = Pick<IncomingMessage, "method" | "url" | "headers" | "
  * These headers decide what a message is, and for whom. If one came twice, two readers could each use a different
  * value.
  */
-const single = new Map(
+const singletonHeaders = new Map(
   ["Host", "Content-Type", "Authorization", "Idempotency-Key", "Maceken-Session"].map((name) => [
     name.toLowerCase(),
     name,
   ]),
 );
-const maxSingleNameLength = Math.max(...Array.from(single.keys(), ({ length }) => length));
+const maxSingleNameLength = Math.max(...Array.from(singletonHeaders.keys(), ({ length }) => length));
 
-const asks = "100-continue";
+const continueExpectation = "100-continue";
 const absolute = /^(https?):\/\/([^/?]*)/i;
 /** Matches a fragment, a backslash (which some servers read as a slash), and the segments "." and "..". */
 const unclear = /#|^[^?]*(?:\\|\/(?:\.|%2e){1,2}(?:[/?]|$))/i;
@@ -91,8 +91,8 @@ function faultOfHeaders(request: CheckedHead): HeadFault | undefined {
   for (let i = 0; i < rawHeaders.length; i += 2) {
     if (rawHeaders[i]!.length > maxSingleNameLength) continue;
     const name = rawHeaders[i]!.toLowerCase();
-    if (!single.has(name)) continue;
-    if (seen.includes(name)) return fault(400, `a request can have only one ${single.get(name)}`);
+    if (!singletonHeaders.has(name)) continue;
+    if (seen.includes(name)) return fault(400, `a request can have only one ${singletonHeaders.get(name)}`);
     seen.push(name);
   }
   const named = headers[":authority"];
@@ -104,8 +104,13 @@ function faultOfHeaders(request: CheckedHead): HeadFault | undefined {
 
 function faultOfExpect({ headers, httpVersion }: CheckedHead): HeadFault | undefined {
   // HTTP/1.0 has no header Expect, so it must be ignored there.
-  if (httpVersion !== "1.1" || (headers.expect ?? asks).toLowerCase() === asks) return undefined;
-  return fault(417, `the node does not do what Expect: ${headers.expect} wants`, `Leave it out, or send ${asks}.`);
+  if (httpVersion !== "1.1" || (headers.expect ?? continueExpectation).toLowerCase() === continueExpectation)
+    return undefined;
+  return fault(
+    417,
+    `the node does not do what Expect: ${headers.expect} wants`,
+    `Leave it out, or send ${continueExpectation}.`,
+  );
 }
 
 /** An unknown coding is refused, because it hides where the body ends and the next request begins. */

@@ -24,6 +24,7 @@ export class PausedConnections {
   readonly #idle = new Set<Socket>();
   readonly #given = new WeakSet<Socket>();
   readonly #fastPaths: FastPathConnections;
+  /** The server's own listeners for "connection". They are kept here while the server is paused. */
   #usual: Listener[] | undefined;
 
   /** `open` has the connections that the server has seen, and `fastPath` those of them that are on the fast path. */

@@ -12,8 +12,8 @@ interface Fields {
 }
 
 /**
- * Adds the remote address to notes about connections, and limits how often notes about strangers appear. Each kind of
- * note is limited separately, so that a port scanner cannot hide other notes.
+ * Adds the remote address to notes about connections, and limits how often notes about strangers (connections of no
+ * known peer) appear. Each kind of note is limited separately, so that a port scanner cannot hide other notes.
  */
 export class ConnectionNotes {
   readonly #onNote: (note: Note) => void;

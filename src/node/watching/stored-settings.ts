@@ -9,7 +9,10 @@ import type { Note } from "../../kernel/contract/kernel-effect.ts";
 const remedy =
   "Read the variable in a constant of the module, which each start does again. To change what is stored, send the service a message.";
 
-/** Runs `birth`, and notes the fields of services that then hold the value of a variable that was read meanwhile. */
+/**
+ * Runs `birth`, which creates the services of a new node, and notes the fields of services that then hold the value of
+ * a variable that was read meanwhile.
+ */
 export function withSettingsNoted<T>(
   birth: () => T,
   services: () => ReadonlyMap<string, object>,

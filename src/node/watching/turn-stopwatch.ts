@@ -17,7 +17,7 @@ import { messageOf } from "../../base/error.ts";
 const noteIntervalMs = 1_000;
 /** After this much time, the network and other inputs are handled before the next turn. */
 const stepMs = 10;
-/** The turns for messages that do not exist. */
+/** The label under which turns are counted whose message does not exist. */
 const unknown = "others";
 
 export interface SlowTurn {

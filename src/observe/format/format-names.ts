@@ -1,6 +1,7 @@
 /**
  * Shows the keys in a text as their callers wrote them: `orgs.--acme.leave()` as `orgs/acme.leave()`. Reports, notes and errors have
- * stored names, because scripts read them as JSON, so this runs where a text is printed. typed-keys.ts is the inverse.
+ * stored names, because scripts read them as JSON, so this runs where a text is printed. Only a text with `.-` can have
+ * a name to rewrite. typed-keys.ts is the inverse.
  */
 import { formatName } from "../../base/service-key.ts";
 

@@ -1,4 +1,7 @@
-/** The figures of sleeping keys as labelled lines, for `maceken status` and the dashboard. */
+/**
+ * The figures of sleeping keys as labelled lines, for `maceken status` and the dashboard. A key *sleeps* when it is
+ * only in the sorted files on disk, and a *sweep* moves idle keys there.
+ */
 import { formatName } from "../../base/service-key.ts";
 import type { AwakeReason } from "../../turn/keys/falling-asleep.ts";
 import { readableBytes } from "./readable-bytes.ts";
@@ -29,7 +32,7 @@ export interface SleepFigures {
   readonly bytes: number;
   /** The disk space that the files need while all of them are merged into a new one. */
   readonly peakBytes: number;
-  /** The rest is about the process, so a stopped node does not have it. */
+  /** The remaining fields are about the process, so a stopped node does not have them. */
   readonly stuck?: readonly StuckFigures[];
   readonly wakings?: number;
   readonly sleeps?: number;

@@ -3,7 +3,7 @@ import { maxKeyLength, nameOfKey, nameOfPath } from "../../base/service-key.ts";
 import type { Kinds } from "../../service/kinds.ts";
 
 const quoted = /"(?:[^"\\]|\\.)*"/sy;
-/** Two parameters whose characters are all escaped, and the names of their kinds. */
+/** This is enough for two parameters whose characters are all escaped, and for the names of their kinds. */
 const maxTypedLength = 16 * maxKeyLength;
 
 /** Splits a path at its slashes, and removes the quotes of `formatName`. */
@@ -35,7 +35,7 @@ function unquote(text: string): string {
 
 /**
  * The stored names that a typed name may mean, the likeliest first. A stored name also means itself. Without the node's `kinds`, any
- * kind may be the one with `wasUnnamed`.
+ * kind may be the one with `wasUnnamed`, whose keys are stored without the kind's name.
  */
 export function storedNamesOf(typed: string, kinds?: Kinds): string[] {
   if (typed.length > maxTypedLength) return [];

@@ -50,7 +50,7 @@ export interface TurnDescription {
   readonly asleep?: readonly string[];
   /** True if the turn changed so much that some changes were left out. Otherwise absent. */
   readonly isPart?: true;
-  /** The changed objects by class. Only for readers that leave out changes, because they want no more than a summary. */
+  /** The changed objects by class. Only given if the reader has asked for a summary (`maxPerShape`). */
   readonly objects?: ReadonlyMap<string, ChangedObjects>;
 }
 
@@ -211,7 +211,7 @@ class SystemDescriber {
   readonly #woken: ReadonlySet<string>;
   readonly #takenKeys: ReadonlySet<string>;
 
-  /** `takenKeys`: those that have left the sorted files. */
+  /** `takenKeys` has the keys that this turn has removed from the sorted files. */
   constructor(
     paths: PatchDescriber["paths"],
     state: NodeState,

@@ -34,7 +34,7 @@ export interface DirectoryState {
   readonly nowMs: number;
   /** Classes that the data mention but that no loaded module contains. */
   readonly unknownClasses: readonly string[];
-  /** The kernel's reader. A process that goes on must close it, or replaced files keep their space. */
+  /** The kernel's reader of sorted files. A process that goes on must close it, or replaced files keep their space. */
   readonly sorted: StoredReader;
 }
 
@@ -85,7 +85,7 @@ function isTransient(error: unknown): boolean {
 }
 
 /**
- * The state after turn `upTo`, or after the last one. Load the app first if its classes matter. The sorted files stay open
+ * The state after turn `upTo`, or after the last one. Load the app first if its classes matter. The sorted files stay open ("pinned")
  * on `disk`, so they can be read although a running node replaces them. Errors: those of
  * `requireDirectory`, MK_LOG_DAMAGED, MK_LOG_READ_FAILED, and MK_USAGE for a turn that is not in the log.
  */

@@ -1,7 +1,7 @@
 /**
- * Describes what a turn's patch changed: `auction.pending: 3 -> 4`, `bank.accounts.set("anna", 90)`. It does not read
- * the patch but compares each object before and after, so it is right for every form of patch. describe-turn.ts describes
- * changes of the system's own tables.
+ * Describes what a turn's patch (its logged changes of the heap) changed: `auction.pending: 3 -> 4`,
+ * `bank.accounts.set("anna", 90)`. It does not read the patch but compares each object before and after, so it is right
+ * for every form of patch. describe-turn.ts describes changes of the system's own tables.
  */
 import { isDense } from "../../codec/built-in.ts";
 import { operation, type KeyedOperation } from "../../heap/changes/keyed-changes.ts";
@@ -77,6 +77,7 @@ export class PatchDescriber implements LoaderWatch {
     return this.#maxPerShape < Infinity;
   }
 
+  /** Called by the loader before it applies a patch to an object. `made` says that the object is new. */
   image(object: object, shape: Shape, made: boolean): void {
     if (made) this.#made.push(object);
     else if (this.isSummary && this.#countAlike(object, shape) > this.#maxPerShape) this.isPart = true;

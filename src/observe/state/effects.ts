@@ -103,7 +103,7 @@ export function effectReport(
   };
   if (letter !== undefined) {
     const { input, error, attempts } = state.dead.get(letter)!;
-    // A held call may have been tried more often than its effect.
+    // The letter may hold a failed async call, which may have been tried more often than its effect.
     const reason = (input as Partial<LostCall>).outcome?.error;
     const tries = reason === undefined ? attempts : triesOf(reason);
     const calls = callsOf(reason?.stack ?? error);

@@ -145,7 +145,7 @@ function copiesOfPage({ source, maxKeys }: SleeperAccess, skip: number, count: n
   const all = sleepersAfter(source);
   let skipped = 0;
   while (skipped < skip && all.next().done !== true) skipped++;
-  // The limit then applies only to large keys.
+  // `count` small keys always fit this limit, so it only ends a page of large keys.
   for (const sleeper of firstSleepers(all, count + maxKeys)) {
     copies.push(copyOfSleeper(source, sleeper, true));
     if (copies.length === count) break;

@@ -1,6 +1,6 @@
 /**
  * The troubles between the parts of a node, as notes, `maceken status`, the dashboard and the metrics all report them:
- * parts that others miss, and mixed versions of the app. node/parts/part-watch.ts finds them.
+ * parts that do not answer other parts ("missing"), and mixed versions of the app. node/parts/part-watch.ts finds them.
  */
 import { nameOfPart, type NodePart } from "../../base/part.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";

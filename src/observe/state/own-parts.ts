@@ -1,4 +1,4 @@
-/** Tells the parts of a node from its other peers, also in a log that is read without the node's options. */
+/** Distinguishes the parts of a node from its other peers, also in a log that is read without the node's options. */
 import { indexOfPart, type NodePart } from "../../base/part.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 

@@ -1,4 +1,7 @@
-/** The figures of sleeping keys and their sorted files, for `status`, the dashboard and the metrics. They are exact, and no file is read. */
+/**
+ * The figures of sleeping keys (those that are only on disk) and their sorted files, for `status`, the dashboard and
+ * the metrics. They are exact, and no file is read.
+ */
 import type { KernelView, SleepView } from "../../kernel/kernel-view.ts";
 import type { AwakeReason, StuckKeys } from "../../turn/keys/falling-asleep.ts";
 import { countSleepers, countTags } from "../../turn/keys/sleeper-work.ts";
@@ -44,7 +47,10 @@ export function countOutdated(state: NodeState): number {
   return countSleepers(state) - countTags(state, sleeperTag.version(state.version));
 }
 
-/** The search for a path may visit many objects, so it runs once after each sweep. */
+/**
+ * The paths to the shared objects that keep keys awake. The search may visit many objects, so it runs once after each
+ * sweep for idle keys.
+ */
 const sharedPaths = new WeakMap<StuckKeys, string>();
 
 function stuckFigures(sleep: SleepView, reason: AwakeReason, stuck: StuckKeys): StuckFigures {

@@ -1,4 +1,8 @@
-/** Reads sleeping keys for operators. It makes copies, which are in no table, so it wakes nobody. All of it may throw MK_LOG_DAMAGED. */
+/**
+ * Reads sleeping keys for operators. A *sleeper* is a key that is only in the sorted files on disk. This file decodes
+ * copies, which are not added to the node's state, so no key wakes. The functions that read files may throw
+ * MK_LOG_DAMAGED.
+ */
 import { watchGroup } from "../../heap/loading/group-reader.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { workTablesOf } from "../../turn/keys/sleeper-work.ts";
@@ -17,7 +21,10 @@ export interface KeyCopy {
 
 const noEntries = new Map<never, never>();
 
-/** No upgrade that needs code of the program is applied, and volatile fields are missing. `isMeasured`: for `ImageMeter`. */
+/**
+ * Decodes a sleeper. No upgrade that needs code of the program is applied, and volatile fields are missing.
+ * `isMeasured` prepares the copy so that `ImageMeter` can measure its size.
+ */
 export function copyOfSleeper({ state, executor }: SleeperSource, sleeper: Sleeper, isMeasured = false): KeyCopy {
   const { name } = sleeper;
   const group = executor.sleepers.load(sleeper, { decodes: true });
@@ -66,7 +73,7 @@ export function* sleepersAfter({ state, executor }: SleeperSource, after = ""): 
   }
 }
 
-/** A key counts once more for each so many bytes. */
+/** In the limit of `firstSleepers`, a large key counts as one more key for each multiple of this size. */
 const bytesPerKey = 4_096;
 
 /** The first of these sleepers, up to about `maxKeys` small ones. */

@@ -1,4 +1,7 @@
-/** The pending work of sleeping keys: added to that of the whole node, and that of one key. Reads a bounded number of sleepers. */
+/**
+ * Reports the pending work (timers and calls) of sleeping keys, for the whole node or for one key. A *sleeper* is a key
+ * that is only on disk, where its *tags* say which kinds of work it has. Only a bounded number of sleepers is read.
+ */
 import { nameOfLetter, ownerOfReply, ownerOfTimer } from "../../turn/keys/key-work.ts";
 import { callsOfKey, findCallOfKey } from "../../turn/keys/sleeper-operations.ts";
 import { countTags } from "../../turn/keys/sleeper-work.ts";
@@ -25,7 +28,7 @@ export const callTags: readonly string[] = [workTag.handler, workTag.unawaitedCa
 /** Reading the header of a key is this many times as quick as making a copy. */
 const headersPerCopy = 10;
 
-/** Separates the key from the token in the ID of a call. */
+/** Separates the key from the token in the ID of a call. The token identifies the call among those of its key. */
 export const callIdSeparator = "@";
 
 /** The calls of a key that is in `state`. Their IDs are `NAME@TOKEN`, and stay valid when the key wakes or falls asleep. */
@@ -106,7 +109,7 @@ function withSleepingTimers(
   const { state, executor } = source;
   const count = awake.count + countTags(state, workTag.timer);
   let first = awake.first;
-  /** In the order of their first timers, as long as they can have one of the soonest. */
+  /** Yields sleepers in the order of their first timers, until none can have one of the `max` soonest timers. */
   function* candidates(): Generator<Sleeper, void> {
     for (const { name, dueAt } of SleepingTimers.all(executor.sleepers.store, state)) {
       if (first.length === count || (first.length === max && dueAt > Date.parse(first.at(-1)!.dueAt))) return;

@@ -53,7 +53,7 @@ export function suspendedCallReports(state: NodeState, after: number, max: numbe
 }
 
 export function suspendedCallReport({ promise, call }: WaitingCall, state: NodeState): SuspendedCallReport {
-  const frames = some(framesBelow(promise));
+  const frames = firstFew(framesBelow(promise));
   return {
     id: idOf(promise),
     what: call?.what ?? "",
@@ -73,8 +73,8 @@ export function suspendedCallReport({ promise, call }: WaitingCall, state: NodeS
 
 /** Whether the call waits for an answer or an event, and not only for a timer. */
 export function waitsForOthers({ promise }: Pick<WaitingCall, "promise">, state: NodeState): boolean {
-  return sourcesOfCall(promise, some(framesBelow(promise)), state).some(
-    (source) => source !== failed && !source.startsWith("until "),
+  return sourcesOfCall(promise, firstFew(framesBelow(promise)), state).some(
+    (source) => source !== waitsForOperator && !source.startsWith("until "),
   );
 }
 
@@ -83,7 +83,7 @@ function sourcesOfCall(promise: DurablePromise, frames: readonly CallFrame[], st
   return [...new Set([promise, ...frames.map(({ $awaits }) => $awaits)].flatMap((each) => sourcesOf(each, state)))];
 }
 
-function some<T>(items: Iterable<T>): T[] {
+function firstFew<T>(items: Iterable<T>): T[] {
   const first: T[] = [];
   for (const item of items) {
     first.push(item);
@@ -92,8 +92,8 @@ function some<T>(items: Iterable<T>): T[] {
   return first;
 }
 
-/** What a held call waits for: the code behind its `await` has failed. */
-const failed = "an operator, because it has failed (see maceken dead ls)";
+/** A call is *held* if the code after its `await` has failed. It then waits until an operator retries or drops it. */
+const waitsForOperator = "an operator, because it has failed (see maceken dead ls)";
 
 /** Whether the reply or timer has already been consumed, which means that the call is held after a failure. */
 function hasCome(source: object | null | undefined, { calls, timers }: NodeState): boolean {
@@ -108,7 +108,7 @@ function sourcesOf(awaited: DurablePromise | null, state: NodeState): string[] {
   for (const promise of seen) {
     const source = promise?.source;
     if (source instanceof EventState) found.push(source.what);
-    else if (hasCome(source, state)) found.push(failed);
+    else if (hasCome(source, state)) found.push(waitsForOperator);
     else if (source instanceof ReplyState) found.push(`reply of ${source.what}`);
     else if (source instanceof TimerState) found.push(`until ${new Date(source.dueAt).toISOString()}`);
     else if (source !== null && source !== undefined && !Object.hasOwn(source, "$at")) {
