@@ -169,8 +169,8 @@ export class Standby implements Predecessor {
       .startControl((request) => this.#answer(request, kernel.view))
       .catch(() => undefined);
     const follower = load(kernel);
-    const isOtherVersion = this.#changesVersion(kernel, follower);
-    const rehearsedMs = isOtherVersion ? rehearse(load(makeCopy()), atStart(), () => this.#ports.nowMs()) : 0;
+    const isOther = this.#changesVersion(kernel, follower);
+    const rehearsedMs = isOther ? rehearse(load(makeCopy()), atStart(), () => this.#ports.nowMs()) : 0;
     // Garbage is collected now, or the engine would do it while clients wait.
     this.#options.collectGarbage();
     const caughtUp = (): void => {
@@ -238,9 +238,9 @@ export class Standby implements Predecessor {
       }
       // Another standby may have upgraded the data.
       follower.loader.checkVersion();
-      const isOtherVersion = this.#changesVersion(kernel, follower);
-      if (seen !== undefined) this.#noteOwner(seen, kernel.view, isOtherVersion, onNote);
-      if (seen?.free !== undefined && this.#mayTake(seen.free, isOtherVersion)) {
+      const isOther = this.#changesVersion(kernel, follower);
+      if (seen !== undefined) this.#noteOwner(seen, kernel.view, isOther, onNote);
+      if (seen?.free !== undefined && this.#mayTake(seen.free, isOther)) {
         await sweeping;
         if (await followed.claim(seen, log)) return;
         continue;
@@ -248,7 +248,7 @@ export class Standby implements Predecessor {
       // The timeout is checked before asking, because an owner that has been asked may stop for this process.
       if (this.#ports.nowMs() > untilMs && this.#owner !== undefined && line?.isWanted !== true)
         throw inUse(found.node, found.url, this.#owner);
-      if (isOtherVersion && this.#options.asks && !this.#isGated && seen?.hasStirred === true) {
+      if (isOther && this.#options.asks && !this.#isGated && seen?.hasStirred === true) {
         // A new owner is asked at once, because a standby of the old version may have taken over.
         const isNew = seen.owner !== asked.owner || this.#ports.nowMs() - asked.atMs > betweenAsksMs;
         if (isNew && line?.isOpen !== true) {
@@ -270,15 +270,15 @@ export class Standby implements Predecessor {
   /** Lets the program read what was loaded, if it can. */
   #openReads(kernel: Kernel, follower: KernelFollower, onNote: (note: Note) => void): void {
     // The code of another version may expect other data.
-    const isOtherVersion = this.#changesVersion(kernel, follower);
-    if (!isOtherVersion && follower.loader.show()) {
+    const isOther = this.#changesVersion(kernel, follower);
+    if (!isOther && follower.loader.show()) {
       this.#reads ??= new StandbyReads(kernel, follower.loader);
       return;
     }
     this.#reads = undefined;
     if (this.#hasNotedUnreadable) return;
     this.#hasNotedUnreadable = true;
-    const why = isOtherVersion
+    const why = isOther
       ? "they are of another version of the app"
       : "they contain values that `persistent(…)` cannot decode";
     onNote({ level: "warn", message: `this standby answers no messages from the data, because ${why}` });
@@ -319,26 +319,21 @@ export class Standby implements Predecessor {
   }
 
   /** A process that has seen no living owner is not a standby but an ordinary start. */
-  #mayTake(free: "stopped" | "silent", isOtherVersion: boolean): boolean {
+  #mayTake(free: "stopped" | "silent", isOther: boolean): boolean {
     if (this.#isGated) return false;
-    return free === "stopped" || !this.#hasSeenOwner || !isOtherVersion || this.#options.asks;
+    return free === "stopped" || !this.#hasSeenOwner || !isOther || this.#options.asks;
   }
 
-  #noteOwner(
-    seen: OwnerSeen,
-    { executed, options }: KernelView,
-    isOtherVersion: boolean,
-    onNote: (note: Note) => void,
-  ): void {
+  #noteOwner(seen: OwnerSeen, { executed, options }: KernelView, isOther: boolean, onNote: (note: Note) => void): void {
     const { node } = this.#options.found;
     const { version } = options.app;
     // No note is needed, because the parent reports what a deployment waits for.
-    if (isOtherVersion && this.#options.gate !== undefined) {
+    if (isOther && this.#options.gate !== undefined) {
       if (seen.hasStirred) this.#owner = seen.owner;
     } else if (seen.hasStirred && (this.#owner !== seen.owner || this.#isAbandoned)) {
       this.#owner = seen.owner;
       this.#isAbandoned = false;
-      const when = !isOtherVersion
+      const when = !isOther
         ? "stops or is lost"
         : this.#options.asks
           ? "stops, which it is asked to do now"
@@ -347,12 +342,7 @@ export class Standby implements Predecessor {
         level: "info",
         message: `this process is a standby: ${node} runs as ${nameOfProcess(seen.owner)}. It knows everything up to turn ${executed}, and takes over when that process ${when}`,
       });
-    } else if (
-      seen.free === "silent" &&
-      isOtherVersion &&
-      !this.#isAbandoned &&
-      !this.#mayTake("silent", isOtherVersion)
-    ) {
+    } else if (seen.free === "silent" && isOther && !this.#isAbandoned && !this.#mayTake("silent", isOther)) {
       this.#isAbandoned = true;
       onNote({
         level: "warn",
