@@ -1,6 +1,9 @@
 /**
  * Takes a world from its declaration to a verdict. The first search tells apart only what most programs depend on. If
  * it finds nothing but has gaps, closer searches examine these, in the nearest states.
+ *
+ * A *gap* is something that the program uses and a search has not covered (verdict/gaps.ts). A *closer* search has more
+ * refinements (tables/refinements.ts), so it tells more states apart.
  */
 import type { Duration } from "../base/duration.ts";
 import { moduleWrites } from "../heap/module-writes.ts";
@@ -21,10 +24,12 @@ import type { SearchNotes } from "./verdict/search-notes.ts";
 import type { AppModel } from "./world/app-model.ts";
 import { shortName } from "../heap/classes/class-record.ts";
 
-/** The limits of a closer search, in states and in work on the objects of nodes. */
+/** The limits of a closer search: the states that it visits, and the objects of nodes that it visits in them. */
 const closer = { maxStates: 10_000, maxWork: 1_500_000 } as const;
 
+/** These refinements close their gaps if the search comes to its end. */
 const covering: Refinements = { order: true, restarts: true };
+/** These refinements also try more random numbers, which is no complete coverage. */
 const sampling: Refinements = { ...covering, chance: true };
 
 /** A search that is over. */
@@ -138,6 +143,7 @@ function violationOf({ found, model }: SearchOutcome): PropertyViolation | undef
   };
 }
 
+/** Gives the verdict for the last result and the notes of all searches. */
 function judged({ properties }: WorldDefinition, { result, notes, handlers }: Pass): CheckResult {
   const { gaps } = notes;
   const unreached = unreachedOf(properties, notes.reached);

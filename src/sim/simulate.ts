@@ -200,6 +200,7 @@ export interface InternalOptions<Time extends Duration = number> extends Simulat
 
 const settleMs = 130_000;
 const maxFaults = 12;
+/** The trace of a livelock is cut after this many lines. */
 const livelockLines = 300;
 
 /**
@@ -228,10 +229,10 @@ export async function simulate(
   let last: ReturnType<typeof resultOfRun> = { traceHash: "", answers: new Map(), unanswered: new Map() };
   let violation: SimulationViolation | undefined;
   let sums = figures.figures();
-  let maySpeak = options.maxTurnsInARow === undefined;
+  let mayPrintNotice = options.maxTurnsInARow === undefined;
   const onCircling = (notice: string): void => {
-    if (maySpeak) process.stderr.write(`${notice}\n`);
-    maySpeak = false;
+    if (mayPrintNotice) process.stderr.write(`${notice}\n`);
+    mayPrintNotice = false;
   };
   for (let seed = first; seed < first + seeds; seed++) {
     const world = await runSeed(definition, seed, options, planOf(definition, seed, options), {
@@ -336,6 +337,7 @@ async function runSeed(
   return world;
 }
 
+/** Shrinks a failing run, and runs it once more to get its trace. */
 async function explain(
   definition: WorldDefinition,
   seed: number,

@@ -96,11 +96,17 @@ const effectMs = 50;
 /** One effect in so many outlasts the next timer of its node, if that is near enough for the run to go on after it. */
 const slowEffects = { oneIn: 8, maxMs: 35_000 } as const;
 /**
- * How long periodic timers get to settle what is still open. Each fires in each round. Some rounds come late, when everything has
- * expired.
+ * The limits of `#lookAhead`, in which periodic timers get the chance to finish what is still open. Each timer fires in
+ * each round. Round `lateRound` of every `lateEvery` comes `lateMs` later, when everything has expired.
  */
-const ahead = { rounds: 500, turns: 5_000, lateRound: 3, lateEvery: 100, lateMs: 400 * 24 * 3_600_000 } as const;
-const stepsBetweenSigns = 1_000;
+const lookAheadLimits = {
+  rounds: 500,
+  turns: 5_000,
+  lateRound: 3,
+  lateEvery: 100,
+  lateMs: 400 * 24 * 3_600_000,
+} as const;
+const stepsPerProgressCall = 1_000;
 
 export class World {
   readonly machines = new Map<string, SimulatedMachine>();
@@ -125,6 +131,10 @@ export class World {
   readonly #circling: CirclingMessages;
   /** By node. */
   readonly #lists = new Map<string, ListWatch>();
+  /**
+   * Whether a node has lost its data or gone back to a backup. Checks that rely on the numbers of messages are then
+   * skipped.
+   */
   #isBackInTime = false;
   #isLookingAhead = false;
   /** The handlers that waited when the world was last quiet. */
@@ -362,7 +372,7 @@ export class World {
     const { timeline } = this;
     const { atWork } = this.#options;
     for (let isMore = true; isMore && !this.#isOver; ) {
-      if (atWork !== undefined && this.#steps++ % stepsBetweenSigns === 0) atWork();
+      if (atWork !== undefined && this.#steps++ % stepsPerProgressCall === 0) atWork();
       try {
         isMore = timeline.step(atMs);
       } catch (error) {
@@ -374,6 +384,7 @@ export class World {
     }
   }
 
+  /** The second phase: ends all faults, and runs until the pending work is done or the time is up. */
   async #settle(): Promise<void> {
     const { timeline } = this;
     timeline.note("", "all is healed");
@@ -413,7 +424,10 @@ export class World {
     return this.#isBackInTime || this.#definition.mayWaitForever;
   }
 
-  /** `stuck`: the work that was pending a while ago. */
+  /**
+   * Reports work that is stuck, and judges the properties of whole runs. `stuck` is the work that was pending a while
+   * ago. `moreTime` is a hint that is added to the messages.
+   */
   async #end(stuck: Pending | undefined, moreTime: string): Promise<void> {
     const calls = (): Pending =>
       pendingWork(
@@ -459,14 +473,17 @@ export class World {
    */
   async #lookAhead(isOpen: () => boolean): Promise<void> {
     const { timeline, history, machines } = this;
-    const lastTurn = history.executed + ahead.turns;
+    const lastTurn = history.executed + lookAheadLimits.turns;
     this.#checkIfQuiet();
     this.#isLookingAhead = true;
-    for (let round = 1; round <= ahead.rounds && !this.#isOver && isOpen(); round++) {
+    for (let round = 1; round <= lookAheadLimits.rounds && !this.#isOver && isOpen(); round++) {
       const dueMs = untilPeriodicTimersMs(machines.values());
-      if (dueMs === undefined || (round > ahead.lateRound && history.executed > lastTurn)) break;
+      if (dueMs === undefined || (round > lookAheadLimits.lateRound && history.executed > lastTurn)) break;
       if (round === 1) timeline.note("", "from now on all nodes pause until their periodic timers are due");
-      const ms = round % ahead.lateEvery === ahead.lateRound ? ahead.lateMs : dueMs * (1 + maxDrift);
+      const ms =
+        round % lookAheadLimits.lateEvery === lookAheadLimits.lateRound
+          ? lookAheadLimits.lateMs
+          : dueMs * (1 + maxDrift);
       for (const machine of machines.values()) machine.reached()?.stall(ms);
       await this.#runUntil(timeline.nowMs + ms);
       const untilMs = timeline.nowMs + graceMs;
@@ -477,7 +494,10 @@ export class World {
     this.#isLookingAhead = false;
   }
 
-  /** If a timer was still to come: which, and the option that gives the world the time for it. Empty otherwise. */
+  /**
+   * A hint for the report that names the next timer, and the option that gives the world the time for it. It is empty
+   * if no timer is left.
+   */
   #moreTime(begunMs: number): string {
     const next = nextTimer(this.machines.values());
     if (next === undefined) return "";

@@ -2,6 +2,10 @@
  * Stage 3 of a generated model: pairs of calls. The inputs are the seed states and the trials of single calls in each. Two
  * clients make one call each, and every interleaving of the turns is explored. A pair is a violation if it makes a handler
  * throw, leaves a caller waiting for ever, or ends in a way that is not serializable (serializability.ts).
+ *
+ * A *seed state* is a state at rest from which calls begin (seed-states.ts). A *trial* is one call with what it does by
+ * itself there, and its *behaviour* is its equivalence class (trials.ts). A call is *long* if it takes several turns or
+ * sets a timer. All runs take place in one shared model, the workbench (workbench.ts).
  */
 import { type ClientCall, everythingEnds, noHandlerThrows } from "../../sim/world/world-definition.ts";
 import { leavesOf, promiseFact } from "./facts.ts";
@@ -168,7 +172,10 @@ export class PairSearch {
     return [refusals, ends.size, failed.length, stuck.length].join("|");
   }
 
-  /** The best example has the most calls that change the state, and among those the most calls of several turns. */
+  /**
+   * Keeps the scenario as `typical` if it is the best example so far. The best has the most calls that change the
+   * state, and among those the most calls of several turns.
+   */
   #considerAsTypical(seed: SeedState, trials: readonly Trial[]): void {
     const changing = trials.filter(({ after }) => after !== undefined).length;
     const long = trials.filter(({ isLong }) => isLong).length;
@@ -183,6 +190,7 @@ export class PairSearch {
     return this.#finding(seed, calls, failed, noHandlerThrows, this.bench.model.failureIn(failed.state)!);
   }
 
+  /** Finds a run that ends with stored rows of a list that differ from what the list's function returns. */
   #driftIn({ settled }: Runs, seed: SeedState, calls: readonly ClientCall[]): Finding | undefined {
     for (const end of settled) {
       const what = this.bench.model.lists.violation(end.state);

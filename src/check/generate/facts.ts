@@ -1,7 +1,7 @@
 /**
- * Flattens the state of services into columns of values, such as `shop/orders.placed[].count`: 1, 2. A column has no
- * order, and the numbers in keys do not belong to its name. So two states in which the same things happened in another
- * order, and got other ids, have the same columns.
+ * Flattens the state of services into *facts*: columns of values, such as `shop/orders.placed[].count`: 1, 2. A column
+ * has no order, and the numbers in keys do not belong to its name. So two states in which the same things happened in
+ * another order, and got other ids, have the same columns.
  */
 import { formatName } from "../../base/service-key.ts";
 import { DurablePromise } from "../../async/durable-promise.ts";

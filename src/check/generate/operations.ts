@@ -29,8 +29,9 @@ export interface ModelOperation {
   /** The name of the service's class, if the app's module exports it. */
   readonly exportedClass: string | undefined;
   readonly parameters: readonly Parameter[];
+  /** The constants in the handler's source, which are worth trying as arguments (sources.ts). */
   readonly literals: readonly unknown[];
-  /** The list is empty if the service does not read the user. */
+  /** The users as whom calls are made. The list is empty if the service does not read the user. */
   readonly users: readonly unknown[];
   /** Whether a guard may make the caller wait. */
   readonly defers: boolean;
@@ -167,7 +168,10 @@ function untypedParameters(type: ServiceClass, method: string): Parameter[] {
   return Array.from({ length }, () => ({ name: "", shape: unknownShape }));
 }
 
-/** The calls of an operation that are worth trying with these hints, the most promising first. `state`: of the operation's node. */
+/**
+ * The calls of an operation that are worth trying, the most promising first. `ofState` has values from the state and
+ * from earlier calls (`Hints` in values.ts). `state` is that of the operation's node.
+ */
 export function callsToTry(
   operation: ModelOperation,
   ofState: Omit<Hints, "literals">,

@@ -1,6 +1,9 @@
 /**
  * Combines the schema and the declared type of a parameter into the values that a call may pass for it, and generates the
  * users who make the calls.
+ *
+ * A *shape* is as much of a type as is needed to generate values of it (shapes.ts). To *repair* a value is to change it
+ * until the schema accepts it (schemas.ts).
  */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { bytesOf } from "../../sim/world/message-copies.ts";

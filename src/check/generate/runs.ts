@@ -2,6 +2,8 @@
  * Follows all runs from a state of the workbench to their ends, by a bounded breadth-first search. Either the calls overlap
  * in every way, or they come one at a time: a call or a timer then begins only when all work of the previous one is over.
  * This file does not judge the ends.
+ *
+ * The workbench (workbench.ts) is the model of the apps and their generated clients. A *move* is one turn in it.
  */
 import type { Move, StartedEffect, Workbench } from "./workbench.ts";
 

@@ -1,7 +1,7 @@
 /**
- * A scenario is one small search of a generated model: the setup of a seed state, and the calls that overlap in it. This
- * file turns a scenario into an ordinary world, from which a trace is made and in which it is replayed. It also encodes
- * a scenario for a trace file, and decodes it.
+ * A scenario is one small search of a generated model: the calls that prepare a state (a *seed state*, seed-states.ts),
+ * and the calls that overlap in it. This file turns a scenario into an ordinary world, from which a trace is made and
+ * in which it is replayed. It also encodes a scenario for a trace file, and decodes it.
  */
 import { assert } from "../../base/assert.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -33,6 +33,7 @@ export interface Scenario {
   readonly effectsFail: boolean;
 }
 
+/** A violation that was found in a scenario. */
 export interface Finding {
   readonly property: string;
   readonly what: string;
@@ -53,6 +54,7 @@ function optionsOf(
   return worldOptions(apps, Object.fromEntries(clients), operations.effects(effectsFail));
 }
 
+/** Takes the turns of a finding again in the world of its scenario, and returns them as a trace. */
 export function counterexampleOf(
   apps: NodeApps,
   operations: Operations,

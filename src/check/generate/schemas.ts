@@ -2,6 +2,8 @@
  * Finds values that a Standard Schema accepts. A schema is read as JSON Schema where its library offers that. Otherwise,
  * and for constraints that a shape does not hold, a value is repaired by generate and test: `validate` names the path of
  * an issue, and replacements are tried at that path until the issue is gone.
+ *
+ * A *shape* is as much of a schema as is needed to generate values of it (shapes.ts).
  */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import {

@@ -6,6 +6,9 @@
  *    is preferred.
  * 2. A populated state, in which every operation has been called: accounts are open and have money in them.
  * 3. Boundary states, in which a call can succeed only once more: one seat is left.
+ *
+ * A *trial* is one call with what it does by itself in a state. Its *behaviour* is its equivalence class: the
+ * operation, the kind of answer, the number of turns, and the fields that change (trials.ts).
  */
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { leavesOf } from "./facts.ts";

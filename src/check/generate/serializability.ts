@@ -10,6 +10,9 @@
  * - Statistics differ, or a cache has fewer entries.
  *
  * Some of these rules are heuristics on the names in the program. Each rule can hide a race.
+ *
+ * Ends are compared by their *facts*. These are *columns*: each is a field of the state with all its values, such as
+ * `shop/orders.placed[].count` (facts.ts).
  */
 import type { Outcome } from "../../base/rejection.ts";
 import { formatOutcome, formatTarget, formatValues } from "../../sim/world/format-values.ts";
@@ -69,6 +72,7 @@ interface End {
 interface Excuses {
   /** The run has sent a message or started an effect that no comparable serial run has, such as a refund. */
   readonly hasCompensated: boolean;
+  /** One of the calls may count as not made, for example because it was refused. */
   readonly hasVoidCall: boolean;
 }
 

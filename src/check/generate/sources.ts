@@ -1,6 +1,8 @@
 /**
  * Reads from the syntax trees of an app what is gone at run time: the types of parameters, of users and of the results of
  * effects, and the literals in handlers. Classes and constants are found by name.
+ *
+ * Types are returned as *shapes*: as much of a type as is needed to generate values of it (shapes.ts).
  */
 import { existsSync, readFileSync } from "node:fs";
 import { programFiles } from "../../compile/loader/reachable-modules.ts";

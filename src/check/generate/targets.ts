@@ -21,7 +21,10 @@ export interface CallTarget {
   /** The name of the service. For keys, it is their path with a star in place of each parameter. */
   readonly label: string;
   readonly type: ServiceClass;
-  /** For keys, the name of their last parameter, which suggests values as that of any other parameter does. */
+  /**
+   * For keys, the name of their last parameter. Values for a key are chosen by this name, as for a parameter of a
+   * method.
+   */
   readonly parameter?: string;
   readonly kind?: KindDefinition;
 }
@@ -74,7 +77,10 @@ export function keysAsHints(state: NodeState, app: AppDefinition): SeenValue[] {
   );
 }
 
-/** The names of the services to call, the most promising first. `state`: of the target's node. */
+/**
+ * The names of the services to call, the most promising first. `hints` has strings that are worth trying as keys
+ * (values.ts). `state` is that of the target's node.
+ */
 export function servicesToCall({ app, label, parameter, kind }: CallTarget, hints: Hints, state: NodeState): string[] {
   if (parameter === undefined) return [label];
   const stringsOf = (name: string): string[] => stringsFor(name, { ...hints, literals: [] });

@@ -1,6 +1,8 @@
 /**
  * Reads shapes from the syntax tree of TypeScript: from type annotations, and from simple expressions where a function has
  * no return type. There is no type checker here. Declarations are followed by name, and everything else is unsupported.
+ *
+ * A *shape* is as much of a type as is needed to generate values of it (shapes.ts).
  */
 import { forEachChild, isFunction, keyName, type Node } from "../../compile/text/ast.ts";
 import type { Declarations } from "../../compile/text/declarations.ts";
@@ -152,7 +154,7 @@ export class TypeShapes {
       case "BinaryExpression":
         if (comparisons.has(node["operator"])) return booleanShape;
         // One operand that can be read is enough to tell the type of the result.
-        return withoutReport(unionOf([inner(node["left"]), inner(node["right"])]));
+        return withoutUnsupported(unionOf([inner(node["left"]), inner(node["right"])]));
       case "ConditionalExpression":
         return unionOf([inner(node["consequent"]), inner(node["alternate"])]);
       case "ObjectExpression": {
@@ -220,7 +222,7 @@ function intersectionOf(members: readonly ValueShape[]): ValueShape {
   return { ...merged, unsupported: members.flatMap(({ unsupported = [] }) => unsupported) };
 }
 
-function withoutReport(shape: ValueShape): ValueShape {
+function withoutUnsupported(shape: ValueShape): ValueShape {
   return shape.kind === "unknown" ? shape : { ...shape, unsupported: [] };
 }
 

@@ -1,5 +1,6 @@
 /**
- * Stage 1 of a generated model: small values for a type. The inputs are a shape, the name of the parameter, and hints.
+ * Stage 1 of a generated model: small values for a type. The inputs are the type as a shape (shapes.ts), the name of the
+ * parameter, and hints.
  *
  * The values should collide with each other and pass the first checks of a handler. So, like the dictionary of a fuzzer,
  * the hints supply values from the state, from earlier calls and answers, and from the handler's literals.

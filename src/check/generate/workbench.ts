@@ -19,7 +19,10 @@ export const clientNames = ["ann", "ben", "setup"] as const;
 export const firstClient = 0;
 export const setupClient = 2;
 
-/** Runs are short, so the model can afford to fire timers only in the orders that a real node allows. */
+/**
+ * The refinements of the model. Runs are short, so it can afford to fire timers only in the orders that a real node
+ * allows.
+ */
 export const refined = { exactTimers: true } as const;
 
 /** One turn that can happen in a state. */

@@ -112,6 +112,7 @@ export class ObjectForms {
     return { parts: pieces, children: this.#queue };
   }
 
+  /** The text for a value inside an object. A child object is queued, and written as a reference. */
   #slot(value: unknown): string {
     switch (typeof value) {
       case "number":
@@ -222,21 +223,29 @@ export class ObjectForms {
     return sorted.map(([key, value]) => ` ${key}=>${this.#slot(value)}`).join("");
   }
 
+  /**
+   * Whether this is the node's table of keyed services, or one of the tables that hold the rows of lists for each key.
+   */
   #isByKeyName(table: object): boolean {
     return (
       this.#root instanceof NodeState && this.#root.keyed !== undefined && tablesByKeyName(this.#root).includes(table)
     );
   }
 
-  /** Names cannot be replaced in the bytes of rows. Rows follow from their keys, so a form with replaced names does without them. */
+  /**
+   * Whether this is a table of list rows in a form with replaced names. Rows are bytes, in which names cannot be
+   * replaced. They follow from the state of their keys, so the form omits them.
+   */
   #isIgnoredRows(table: object): boolean {
     return this.#rename !== undefined && this.#isByKeyName(table) && table !== (this.#root as NodeState).keyed;
   }
 
+  /** Records the program's order of keys for `ObjectForm.order`, if it is not the sorted order. */
   #noteOrder(keys: readonly string[], sorted: readonly string[]): void {
     if (keys.some((key, at) => key !== sorted[at])) this.#order += ` order ${keys.join(" ")}`;
   }
 
+  /** Writes the calls that wait for answers: by number, or with replaced names by the node that was called. */
   #callTable(map: Map<number, ReplyState>): string {
     const entries: [number, ReplyState][] = [...Map.prototype.entries.call(map)].sort(([a], [b]) => a - b);
     const rename = this.#rename;
@@ -247,6 +256,7 @@ export class ObjectForms {
       .join("");
   }
 
+  /** Writes one of the `#numbered` tables without its ids. */
   #table(map: Map<number | string, unknown>): string {
     return [...Map.prototype.values.call(map)].map((value) => ` ${this.#slot(value)}`).join("");
   }
@@ -274,7 +284,10 @@ function quoted(text: string): string {
   return /[\s:"]/.test(text) ? JSON.stringify(text) : text;
 }
 
-/** A field of the program may match too. That is harmless, because the field is then merely not compared. */
+/**
+ * Whether a property holds the number of a call or request. A field of the program may match too. That is harmless,
+ * because the field is then merely not compared.
+ */
 function isCallNumber(key: string | symbol, value: unknown): boolean {
   return (key === "call" || key === "request") && typeof value === "number";
 }

@@ -3,13 +3,15 @@
  * results, and the turn is run once for every combination of them.
  *
  * No list of numbers covers every use of a random number. So the line that draws one is read: `random() < p` has two
- * outcomes, and `Math.floor(random() * 6)` six. Any other use is a gap.
+ * outcomes, and `Math.floor(random() * 6)` six. Any other use is a gap: the verdict reports it as not covered.
  */
 import { type SourceLocation, sourceOf } from "../verdict/source-location.ts";
 import type { SearchNotes } from "../verdict/search-notes.ts";
 
 const almostOne = 1 - 2 ** -53;
+/** The numbers that are tried by default. */
 const usual = [0.25, 0.75];
+/** These numbers make `random() < p` both true and false for any p between 0 and 1. */
 const ends = [0, almostOne];
 /** These numbers produce every result of `Math.floor(random() * n)` for n up to 7. */
 const spread = [0, 0.14, 0.28, 0.42, 0.56, 0.7, 0.84, almostOne];
@@ -24,6 +26,7 @@ const limits = {
   combinations: 1024,
 } as const;
 
+/** One call of `random` or `choose` in the turn: the index of the result that it gets now, and how many it can get. */
 interface Drawn {
   readonly chosen: number;
   readonly options: number;
@@ -38,7 +41,7 @@ export class Chance {
   #asked = 0;
   #combinations = 1;
 
-  /** With `isClose`, more numbers are tried for each call. */
+  /** `isClose` is true in a closer search (explore.ts), which tries more numbers for each call. */
   constructor(notes: SearchNotes, isClose: boolean) {
     this.#notes = notes;
     this.#isClose = isClose;

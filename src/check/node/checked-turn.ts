@@ -124,11 +124,15 @@ export class CheckedTurn implements TrappedTurn {
     this.#watchedTimers.clear();
   }
 
+  /** Records that the handler uses something that the search does not cover. */
   #used(kind: GapKind): void {
     if (kind === "clock") this.readsClock = true;
     this.#notes.gap(kind, undefined, this.#locate(kind)?.name);
   }
 
+  /**
+   * The line of the program that is running, or undefined once this use has been traced often enough in this handler.
+   */
   #locate(what: string): SourceLocation | undefined {
     const key = `${this.handler} ${what}`;
     const traceCount = this.#traceCounts.get(key) ?? 0;

@@ -2,6 +2,9 @@
  * Follows a `linearizable` property through a search. The state of the property is the set of all ways to explain the
  * answers so far, and each such set has a number. Histories that can be explained in the same ways get the same number,
  * which keeps the search small.
+ *
+ * An *explanation* is a state of the sequential model that some order of the calls leads to, with the unanswered calls
+ * that have already taken effect in that order (sim/world/linearizability.ts).
  */
 import type { Outcome } from "../../base/rejection.ts";
 import {
@@ -43,7 +46,10 @@ export class LinearStates {
     this.first = this.#numberOf({ explanations: [this.#run.first], lost: new Map() });
   }
 
-  /** The call as the model takes it, or undefined if the property is not about it. `kind`: of the key that is called, if any. */
+  /**
+   * The call as the sequential model takes it, or undefined if the property is not about it. `kind` is the kind of the
+   * key that is called, if any.
+   */
   modelCallOf(call: ClientCall, kind: string | undefined): ModelCall | undefined {
     const { service = call.service, calls } = this.#model;
     if (!Object.hasOwn(calls, call.method)) return undefined;

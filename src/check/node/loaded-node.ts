@@ -3,6 +3,9 @@
  * there are no records and no channels. The objects are put into the state that is asked for (object-images.ts).
  *
  * Time stands still unless the search is refined: a timer only keeps its delay, and timer-order.ts knows which can fire.
+ *
+ * A *moment* is one state of the node: an *image* (a saved copy) of each of its objects, and some data beside the heap.
+ * A search is *refined* by the options in tables/refinements.ts.
  */
 import { CollectionCursor, forgetLoops } from "../../async/collection-cursor.ts";
 import { assert } from "../../base/assert.ts";
@@ -71,29 +74,29 @@ export interface NodePorts {
   readonly notes: SearchNotes;
   readonly refined: Refinements;
   /**
-   * The numbers of the forms of objects. All births of the node share them, and the zones of timers too, so that their
-   * states can be compared.
+   * The number of each canonical text of an object (canonical-form.ts). A node that draws by chance can be born in
+   * several ways. All of these share this table and `orders`, so that their states can be compared.
    */
   readonly forms: Map<string, number>;
   readonly orders: TimerOrders;
 }
 
 /** What a search keeps of a node beside its heap. */
-interface Beside {
+interface ExtraState {
   /**
-   * New calls get numbers above this one, because outcomes of abandoned calls with lower numbers may still be on their
-   * way.
+   * New calls get numbers above this floor, because outcomes of abandoned calls with lower numbers may still be on
+   * their way.
    */
   readonly floor: number;
   readonly timers: TimerOrder;
   /** How many restarts have changed the state. */
   readonly restarts: number;
-  /** The keyed services that have not noticed the last restart yet. */
+  /** The keyed services whose `restarted()` has not run since the last restart. It runs when they are next used. */
   readonly asleep: readonly string[];
 }
 
 /** One state of a node. */
-export interface NodeMoment extends Beside {
+export interface NodeMoment extends ExtraState {
   readonly node: LoadedNode;
   readonly images: readonly Image[];
   /** States that count as equal have the same key. */
@@ -120,7 +123,7 @@ export class LoadedNode {
   #images: ObjectImages | undefined;
   #first: NodeMoment | undefined;
   /** The extra data of the state that the objects are in, or in which the running turn began. */
-  #beside: Beside;
+  #extra: ExtraState;
   /** The state in which the running turn began. */
   #opened: NodeMoment | undefined;
   #hasVolatiles = false;
@@ -132,12 +135,13 @@ export class LoadedNode {
   #waiting: ReplyState[] = [];
   /** The awaited calls that other nodes have to answer. */
   #elsewhere: number[] = [];
-  /** The origin of the running request, if its number is free. */
+  /** The origin of the running request, if nothing waits for its answer, so that its call number may be used again. */
   #unanswered: { call: number } | undefined;
   /** The timers that an object other than the node's table refers to. */
   #heldTimers: TimerState[] = [];
   #timerIds: readonly number[] = none;
   #asleep: readonly string[] = none;
+  /** The collections that suspended loops iterate over, as found by the last `#makeVolatiles`. */
   readonly #looped = new Set<object>();
 
   private constructor(ports: NodePorts) {
@@ -149,7 +153,7 @@ export class LoadedNode {
       commit(writer);
     };
     this.#ofProgram = new ProgramObjects(this.#heap, name, turn);
-    this.#beside = { floor: 0, timers: orders.none, restarts: 0, asleep: none };
+    this.#extra = { floor: 0, timers: orders.none, restarts: 0, asleep: none };
     const { maxDeferred, maxSuspended, maxDeadLetters, maxDeadLetterBytes, maxMessageBytes } = defaultLimits;
     const nameOf = (service: object): string => nameOfService(this.state, service) ?? "";
     this.#executor = new TurnExecutor(this.#heap, app, {
@@ -181,7 +185,7 @@ export class LoadedNode {
     const node = new LoadedNode(ports);
     const root = new NodeState(ports.app.version, ports.name);
     if (ports.refined.time === true) root.clock = newClock();
-    const result = node.#trapped("born", standingTimeMs, () =>
+    const result = node.#runTrapped("born", standingTimeMs, () =>
       node.#executor.birth(root, writer, { now: standingTimeMs, turnNumber: 1, lastId: 0 }),
     );
     assert(result.kind === "committed", "a birth writes");
@@ -208,7 +212,7 @@ export class LoadedNode {
   #begin(): NodeMoment {
     declareTables(this.#heap, this.state);
     this.#images = new ObjectImages(this.state, this.#ports.forms, this.#ports.refined.order === true, this.#ofProgram);
-    this.#first = this.#taken(-1, 0);
+    this.#first = this.#capture(-1, 0);
     return this.#first;
   }
 
@@ -265,7 +269,7 @@ export class LoadedNode {
     // Properties and guards may have filled volatile caches, so the objects may differ from their images.
     this.#images!.show(moment.images, this.#hasVolatiles);
     this.#ofProgram.beforeTurn(moment.images);
-    this.#beside = moment;
+    this.#extra = moment;
     this.#opened = moment;
     this.#asleep = moment.asleep;
     const { state } = this;
@@ -312,11 +316,15 @@ export class LoadedNode {
     return findDrift(this.#executor, this.#now);
   }
 
+  /**
+   * Runs the initialisers of volatile fields again: of all of them, or of the opaque ones, whose content an image
+   * cannot hold (volatile-fields.ts).
+   */
   #makeVolatiles({ images }: NodeMoment, which: "opaque" | "volatiles"): void {
     for (const collection of this.#looped) forgetLoops(collection);
     this.#looped.clear();
     const { notes } = this.#ports;
-    this.#trapped("volatile", this.#now, () =>
+    this.#runTrapped("volatile", this.#now, () =>
       this.#heap.uncounted(() => {
         for (const image of images)
           for (const field of image[which]) {
@@ -347,7 +355,7 @@ export class LoadedNode {
     const { length } = nodes;
     if (!nodes.includes(node)) turn.sendsToAbsent(node);
     const first = 1 + Math.max(0, nodes.indexOf(node));
-    let call = first + length * Math.max(0, Math.ceil((this.#beside.floor + 1 - first) / length));
+    let call = first + length * Math.max(0, Math.ceil((this.#extra.floor + 1 - first) / length));
     while (this.#calls.has(call)) call += length;
     this.#calls.add(call);
     // The running request gives up its number, or its answer would go to the new call. As in `#setAgain`, the heap does
@@ -380,7 +388,7 @@ export class LoadedNode {
     this.#calls.delete(settled);
     this.#freeUnanswered(input);
     const clock = { now: this.#now, turnNumber: this.#freeTurnNumber(), lastId: this.#lastId };
-    let result: TurnResult = this.#trapped(handler, clock.now, () =>
+    let result: TurnResult = this.#runTrapped(handler, clock.now, () =>
       this.#executor.run(input, writer, clock, { mustRecord: false }),
     );
     if (result.kind === "failed" && isPostponed(result.error)) {
@@ -401,7 +409,7 @@ export class LoadedNode {
       result = this.#executor.park(input, outcome, writer, clock, options);
       assert(result.kind !== "failed", "parking runs no user code");
     }
-    return this.#ran(result.outputs, error, fired, settled);
+    return this.#resultOf(result.outputs, error, fired, settled);
   }
 
   /** Moves a peer's message that has to wait out of its channel, so that the messages for other services go on. */
@@ -423,7 +431,7 @@ export class LoadedNode {
     let error: unknown;
     try {
       this.#makeVolatiles(moment, "volatiles");
-      ({ outputs } = this.#trapped("restarted", clock.now, () => this.#executor.restart(writer, clock, work)));
+      ({ outputs } = this.#runTrapped("restarted", clock.now, () => this.#executor.restart(writer, clock, work)));
     } catch (thrown) {
       this.endTurn();
       error = thrown;
@@ -435,10 +443,11 @@ export class LoadedNode {
     const key: number[] = [];
     if (before === undefined) this.#images!.take(key);
     const isSame = before === undefined ? moment.key.startsWith(keyOf(key)) : canonicalForm(state).text === before;
-    return this.#ran(outputs, error, -1, 0, isSame && outputs.messages.length === 0 ? 0 : 1);
+    return this.#resultOf(outputs, error, -1, 0, isSame && outputs.messages.length === 0 ? 0 : 1);
   }
 
-  #trapped<T>(handler: string, now: number, run: () => T): T {
+  /** Runs code of the program with the search's clock and random numbers (sim/time/turn-traps.ts). */
+  #runTrapped<T>(handler: string, now: number, run: () => T): T {
     const { turn } = this.#ports;
     turn.handler = handler;
     turn.now = now;
@@ -451,21 +460,21 @@ export class LoadedNode {
     }
   }
 
-  #ran(outputs: TurnOutputs, error: unknown, fired: number, settled: number, restarts = 0): RanTurn {
+  #resultOf(outputs: TurnOutputs, error: unknown, fired: number, settled: number, restarts = 0): RanTurn {
     const [oldest] = this.#timerIds;
     const endsOldestTimer = oldest !== undefined && (fired === 0 || !this.state.timers.has(oldest));
-    return { outputs, error, to: this.#taken(fired, settled, restarts), endsOldestTimer };
+    return { outputs, error, to: this.#capture(fired, settled, restarts), endsOldestTimer };
   }
 
   /**
    * Captures the state after a turn. `fired` is the index of the turn's timer, and `settled` the call whose outcome it
    * has consumed.
    */
-  #taken(fired: number, settled: number, moreRestarts = 0): NodeMoment {
+  #capture(fired: number, settled: number, moreRestarts = 0): NodeMoment {
     const key: number[] = [];
     const images = this.#images!.take(key);
     this.#ofProgram.afterTurn((object) => this.pathTo(object));
-    let { floor, timers, restarts } = this.#beside;
+    let { floor, timers, restarts } = this.#extra;
     this.#hasVolatiles ||= images.some(({ volatiles }) => volatiles.length > 0);
     for (const call of this.#elsewhere)
       if (

@@ -1,7 +1,7 @@
 /**
  * Interns messages and the queues between nodes as numbers (hash consing), so that equal ones have the same number. A
  * queue is stored as its first message and the number of the queue behind that; 0 is the empty queue. Ken's channels
- * are consumed in order (K4), so a queue is a complete description of a channel.
+ * are consumed in order (invariant K4), so a queue is a complete description of a channel.
  */
 import { assert } from "../../base/assert.ts";
 import { PairTable } from "../tables/pair-table.ts";

@@ -1,6 +1,7 @@
 /**
  * Interns the states of one node as numbers. States have the same number if they have the same canonical form
- * (canonical-form.ts), and agree in what a search keeps beside the heap.
+ * (canonical-form.ts), and agree in what a search keeps beside the heap, such as the order of timers. A *moment* is the
+ * saved content of one state (loaded-node.ts).
  */
 import { ownCopy } from "../../heap/own-copy.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";

@@ -1,9 +1,13 @@
 /**
  * Keeps the states of a node with structural sharing, and puts its live objects into any of them. A state is a list of
- * images, one for each reachable object. States share the images of what they have in common, so going from one to
- * another writes only the objects that differ. Loading a snapshot for each turn took ten times as long as the turn.
+ * *images*: saved shallow copies, one for each reachable object. States share the images of what they have in common,
+ * so going from one to another writes only the objects that differ. Loading a snapshot for each turn took ten times as
+ * long as the turn.
  *
  * Every change can be undone, because the heap refuses to freeze an object that persists.
+ *
+ * The heap *marks* each persistent object with an id and a *shape*, which describes its class and properties. An image
+ * restores that mark too.
  */
 import { asRecovered } from "../../heap/classes/encoded-values.ts";
 import { noteUndo } from "../../heap/changes/barrier.ts";
@@ -23,9 +27,10 @@ import { TimerState } from "../../turn/state/node-state.ts";
 /** One live object. */
 export class Cell {
   readonly object: object;
+  /** The image that the object was last given or captured in. The next field has its first image ever. */
   image: Image | undefined;
   first: Image | undefined;
-  /** The stamp equals the node's stamp while the object belongs to the current state. */
+  /** The stamp equals `#stamp` of its `ObjectImages` while the object belongs to the current state. */
   stamp = 0;
   /** The index of the object in the current state. */
   position = 0;
@@ -39,11 +44,15 @@ export interface Image {
   readonly cell: Cell;
   readonly id: number;
   readonly shape: Shape | undefined;
+  /** How `content` was read from the object, and is written back. */
   readonly way: Way;
   readonly content: readonly unknown[];
   /** The attributes of the object's properties. Only `anyObject` records them. */
   readonly descriptors: readonly PropertyDescriptor[] | undefined;
-  /** Objects have the same form if their canonical forms are equal apart from their children. */
+  /**
+   * The number of the object's canonical text (canonical-form.ts). It does not depend on the content of the object's
+   * children.
+   */
   readonly form: number;
   /** The object's keys, if their order differs from that in the form. */
   readonly order: string;
@@ -225,7 +234,8 @@ function restore(image: Image): void {
   // bypass the barrier.
   const isMarkedAgain = way === anyObject || before !== shape || idOf(object) !== id;
   if (isMarkedAgain && before !== undefined) unmark(object);
-  if (before !== shape && (way === plainArray || way === plainMap || way === plainSet)) makeBare(object, shape!);
+  if (before !== shape && (way === plainArray || way === plainMap || way === plainSet))
+    removeExtraProperties(object, shape!);
   way.write(object, image);
   if (isMarkedAgain && shape !== undefined) mark(object, id, shape);
   forgetOrder(object);
@@ -233,7 +243,7 @@ function restore(image: Image): void {
 }
 
 /** Removes the extra properties that an array, a Map or a Set has got beside its elements. */
-function makeBare(object: object, { kind }: Shape): void {
+function removeExtraProperties(object: object, { kind }: Shape): void {
   const { prototype } = kind === "map" ? Map : kind === "set" ? Set : Array;
   if (Object.getPrototypeOf(object) !== prototype) nativeTrySetPrototypeOf(object, prototype);
   for (const key of keysOf(object)) Reflect.deleteProperty(object, key);

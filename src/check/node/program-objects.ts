@@ -1,6 +1,9 @@
 /**
  * Objects that the program has made when it was loaded, and that a node has stored: constants, and whatever else a module holds. They
  * outlive a state and a search, so they are put back as they were found. Nodes can share one only if none of them changes it.
+ *
+ * An *image* is a saved shallow copy of an object (object-images.ts). The first image of such an object is the content
+ * that it is put back to.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { keepInstance } from "../../heap/classes/constants.ts";
@@ -30,6 +33,10 @@ export class ProgramObjects implements ImageWatch {
   readonly #references = new Map<object, () => void>();
   /** The first images of objects that turns have taken from outside of the state more than once. */
   readonly #taken = new Set<Image>();
+  /**
+   * An object of the program that the last turn has stored although the search cannot keep it apart between states or
+   * nodes. `afterTurn` throws for it.
+   */
   #refused: object | undefined;
 
   /** `model` is any object that all nodes of one model share. */

@@ -28,7 +28,8 @@ export interface TimerChange {
   readonly rank: number;
 }
 
-interface Known {
+/** What a zone keeps of one timer besides its bounds. */
+interface ZoneTimer {
   readonly rank: number;
   /** The maximum time until the timer is due. */
   readonly span: number;
@@ -40,7 +41,7 @@ interface Known {
 export class TimerOrder {
   /** Equal zones have the same number. */
   readonly number: number;
-  readonly timers: readonly Known[];
+  readonly timers: readonly ZoneTimer[];
   /**
    * The entry in row i and column j is the maximum by which time i is later than time j. Time 0 is now, and the others
    * are the times at which the timers are due. The matrix is empty if there are too many timers.
@@ -51,7 +52,7 @@ export class TimerOrder {
   /** The memoized successors of this zone, by what a turn has done to the timers. */
   readonly next = new Map<string, TimerOrder>();
 
-  constructor(number: number, timers: readonly Known[], bounds: readonly number[]) {
+  constructor(number: number, timers: readonly ZoneTimer[], bounds: readonly number[]) {
     this.number = number;
     this.timers = timers;
     this.bounds = bounds;
@@ -71,11 +72,12 @@ export class TimerOrder {
 }
 
 /** Returns the maximum by which the timer that fires first may be due after the other one. */
-function tie(timers: readonly Known[], first: number, other: number): number {
+function tie(timers: readonly ZoneTimer[], first: number, other: number): number {
   return timers[first]!.rank < timers[other]!.rank ? 0 : -strict;
 }
 
-function sum(one: number, other: number): number {
+/** Adds two bounds. The sum of two strict bounds is strict, and must have `strict` subtracted only once. */
+function addBounds(one: number, other: number): number {
   return one % 1 !== 0 && other % 1 !== 0 ? one + other + strict : one + other;
 }
 
@@ -105,6 +107,8 @@ export class TimerOrders {
   }
 
   #after(before: TimerOrder, fired: number, changes: readonly TimerChange[]): TimerOrder {
+    // Timers that are in phase get the same value: -1 for all that this turn has set to fire after one period. Other
+    // new timers each get their own.
     const startOf = ({ from, delay, max }: TimerChange, at: number): number =>
       from >= 0 ? before.timers[from]!.start : max !== 0 && delay === max ? -1 : -2 - at;
     const starts = changes.map(startOf);
@@ -149,7 +153,7 @@ export class TimerOrders {
       for (const [other, each] of before.timers.entries())
         if (each.start === start && period % each.period === 0) constrain(other + 1, time, 0);
     }
-    close(all, size);
+    tighten(all, size);
     const kept = [0, ...changes.map((_, at) => old + at)];
     // Any time may pass before the next turn.
     const bounds = kept.flatMap((row) =>
@@ -160,7 +164,7 @@ export class TimerOrders {
   }
 
   /** Forgets how much of their time has passed, for timers that are more than `far` from due. */
-  #loosen(bounds: number[], timers: readonly Known[], far: number): void {
+  #loosen(bounds: number[], timers: readonly ZoneTimer[], far: number): void {
     const size = timers.length + 1;
     for (const [at, { span }] of timers.entries()) {
       const row = (at + 1) * size;
@@ -171,7 +175,7 @@ export class TimerOrders {
     }
   }
 
-  #intern(timers: readonly Known[], bounds: readonly number[]): TimerOrder {
+  #intern(timers: readonly ZoneTimer[], bounds: readonly number[]): TimerOrder {
     const key = `${timers.map(({ rank, span, period, start }) => `${rank} ${span} ${period} ${start}`).join()} ${bounds.join()}`;
     let order = this.#all.get(key);
     if (order === undefined) {
@@ -183,13 +187,16 @@ export class TimerOrders {
 }
 
 /** Makes each bound as tight as the others allow, by the Floyd-Warshall algorithm. */
-function close(bounds: number[], size: number): void {
+function tighten(bounds: number[], size: number): void {
   for (let via = 0; via < size; via++)
     for (let row = 0; row < size; row++) {
       const first = bounds[row * size + via]!;
       if (first === Infinity) continue;
       for (let column = 0; column < size; column++)
-        bounds[row * size + column] = Math.min(bounds[row * size + column]!, sum(first, bounds[via * size + column]!));
+        bounds[row * size + column] = Math.min(
+          bounds[row * size + column]!,
+          addBounds(first, bounds[via * size + column]!),
+        );
     }
 }
 

@@ -1,6 +1,9 @@
 /**
  * Memoizes turns, so that a search executes each turn once and then looks it up. That is possible because a turn
  * depends only on the state of its node, on its event and on chance (chance.ts).
+ *
+ * The *effect* of a turn here is all that the turn leads to. It is not an outside effect of the app. States, events,
+ * messages and outcomes are given as the numbers under which they are interned.
  */
 import { stackWithWaits } from "../../async/passages.ts";
 import { describeError, MaceKenError, messageOf, nameAndMessageOf, stackOf } from "../../base/error.ts";
@@ -88,7 +91,7 @@ export class TurnTable {
   #isRunning = false;
   executed = 0;
   lookedUp = 0;
-  /** Whether this part has run a turn for one of its keys. */
+  /** Whether the node is a part of a sharded node, and has run a turn for one of its own keys. */
   hasKeys = false;
 
   constructor(states: NodeStates, shared: SharedTables) {

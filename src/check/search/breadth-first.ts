@@ -2,6 +2,9 @@
  * Breadth-first search: visits every reachable state once, the nearest first, so the first violation has a shortest
  * trace. Only the layer that is being expanded and the next one have whole states; the others are fingerprints. Runs in
  * slices, so that the caller can show progress and stop it.
+ *
+ * An action's *source* is the channel, timer or client that it comes from (tables/model.ts). A *word* is a state's
+ * sleep set: a bit for each source whose actions can be skipped there (sleep-sets.ts).
  */
 import { walkActions } from "./trace-walk.ts";
 import { Frontier } from "../tables/frontier.ts";

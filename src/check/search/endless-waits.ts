@@ -15,6 +15,7 @@ import { formatTarget } from "../../sim/world/format-values.ts";
 /** The graph takes about 100 bytes a state, so it is not built for larger searches. */
 const maxStates = 300_000;
 
+/** A turn of one node that may be part of a cycle: the node's states before and after it, and its messages. */
 interface Repeatable {
   readonly from: number;
   readonly to: number;
@@ -46,6 +47,7 @@ export function mayGoInCircles(model: AppModel): boolean {
   }
 }
 
+/** Keeps the turns that lie on a cycle of their node's states. */
 function inCircles(turns: readonly Repeatable[]): Repeatable[] {
   const graph = new StateGraph();
   for (const { from, to } of turns.toSorted((a, b) => a.from - b.from)) {

@@ -10,7 +10,7 @@ import type { AppModel, FreeStep, StepFilter } from "../world/app-model.ts";
 const walkSteps = 400;
 /** A timer is fired this many times in a row, to see whether the work that it starts piles up. */
 const pumpSteps = 40;
-/** This many states of a walk are weighed. */
+/** A walk is divided into this many sections, and the size of the state is measured (`weightOf`) at the end of each. */
 const samples = 8;
 const maxNamed = 3;
 
@@ -28,18 +28,19 @@ export function endlessTimers(
   const names = [...new Set(all.flatMap(({ periodic }) => periodic ?? []))].filter((name) => !bounded.includes(name));
   const grows = (steps: readonly FreeStep[], length: number, weigh: typeof weightOf): boolean =>
     steps.length === length && isGrowing(steps, (state) => weigh(model, state));
-  const piling = names.filter((name) =>
+  const pilingUp = names.filter((name) =>
     grows(walk(pumpSteps, { timers: (each) => each === name, onlyTimers: true }), pumpSteps, pendingOf),
   );
-  if (!grows(all, walkSteps, weightOf)) return piling;
+  if (!grows(all, walkSteps, weightOf)) return pilingUp;
   // If the world grows without periodic timers, stopping them would not help.
-  if (grows(walk(walkSteps, { timers: () => false }), walkSteps, weightOf)) return piling;
+  if (grows(walk(walkSteps, { timers: () => false }), walkSteps, weightOf)) return pilingUp;
   const alone = names.filter((name) =>
     grows(walk(walkSteps, { timers: (each) => each === name }), walkSteps, weightOf),
   );
-  return alone.length === 0 ? names : [...new Set([...piling, ...alone])];
+  return alone.length === 0 ? names : [...new Set([...pilingUp, ...alone])];
 }
 
+/** Takes up to `length` random steps, only through states for which `leadsOn` is true. */
 function walkFrom(
   model: AppModel,
   from: Int32Array,
@@ -130,7 +131,7 @@ export function growthAfter(model: AppModel, from: Int32Array, leadsOn: (state: 
   const timers = turns.filter((_, at) => model.events.all[steps[half + at]!.event]!.kind === "timer");
   const repeats = new Set(
     (timers.length > 0 ? timers : turns).map((words) =>
-      words.replace(/\(.*\)| gets .* from/, (stride) => (stride.startsWith("(") ? "" : " gets an answer from")),
+      words.replace(/\(.*\)| gets .* from/, (match) => (match.startsWith("(") ? "" : " gets an answer from")),
     ),
   );
   return { grows: grows.slice(0, maxNamed), repeats: [...repeats].slice(0, maxNamed) };

@@ -45,16 +45,16 @@ export function livenessViolation(
   property: GraphProperty,
 ): LivenessViolation | undefined {
   const bad = (state: number): boolean => !property.holds(state);
-  // A violating path begins in one of `starts`, and then visits only states for which `isPart` is true.
+  // A violating path begins in one of `starts`, and then visits only states for which `isInSubgraph` is true.
   const starts: number[] = [];
   if (property.kind === "eventually") for (let state = 0; state < initial; state++) starts.push(state);
   else
     for (let state = 0; state < states; state++)
       if (property.kind === "eventuallyAlways" || property.from!(state)) starts.push(state);
-  const isPart = property.kind === "eventuallyAlways" ? (): boolean => true : bad;
-  const from = starts.filter(isPart);
-  const reached = reach(graph, states, from, isPart);
-  const ending = firstEnding(graph, reached.states, bad, isPart, (state) => property.isExcused?.(state) === true);
+  const isInSubgraph = property.kind === "eventuallyAlways" ? (): boolean => true : bad;
+  const from = starts.filter(isInSubgraph);
+  const reached = reach(graph, states, from, isInSubgraph);
+  const ending = firstEnding(graph, reached.states, bad, isInSubgraph, (state) => property.isExcused?.(state) === true);
   if (ending === undefined) return undefined;
   const tail = reached.pathTo(ending.states[0]!);
   const begin = tail[0]!;
@@ -94,7 +94,7 @@ function reach(
   graph: StateGraph,
   count: number,
   from: readonly number[],
-  isPart: (state: number) => boolean,
+  isInSubgraph: (state: number) => boolean,
 ): { readonly states: readonly number[]; pathTo(state: number): number[] } {
   const unseen = -2;
   const before = new Int32Array(count).fill(unseen);
@@ -103,7 +103,7 @@ function reach(
   for (const state of states) {
     for (let transition = graph.begins(state); transition < graph.begins(state + 1); transition++) {
       const target = graph.target(transition);
-      if (before[target] !== unseen || !isPart(target)) continue;
+      if (before[target] !== unseen || !isInSubgraph(target)) continue;
       before[target] = state;
       states.push(target);
     }
@@ -127,7 +127,7 @@ function firstEnding(
   graph: StateGraph,
   states: readonly number[],
   bad: (state: number) => boolean,
-  isPart: (state: number) => boolean,
+  isInSubgraph: (state: number) => boolean,
   isExcused: (state: number) => boolean,
 ): { readonly states: readonly number[]; readonly sources: readonly number[] | undefined } | undefined {
   const isTerminal = (state: number): boolean => {
@@ -137,7 +137,7 @@ function firstEnding(
   };
   const terminal = states.find((state) => bad(state) && isTerminal(state) && !isExcused(state));
   if (terminal !== undefined) return { states: [terminal], sources: undefined };
-  for (const component of strongComponents(graph, states, isPart)) {
+  for (const component of strongComponents(graph, states, isInSubgraph)) {
     const first = component.find(bad);
     const sources = first === undefined ? undefined : fairSources(graph, component);
     if (sources !== undefined && !isExcused(first!))

@@ -2,6 +2,8 @@
  * Runs one search of a world, at the precision that its refinements give. This is abstraction refinement: the search
  * starts again with other refinements when periodic timers make the world endless, when a symmetry does not hold, and
  * when a violation may only be due to time that stands still.
+ *
+ * A *refinement* makes a search tell more states apart, or bounds it (tables/refinements.ts).
  */
 import { seededChance } from "../../sim/time/choices.ts";
 import { isLiveness, type WorldDefinition } from "../../sim/world/world-definition.ts";
@@ -18,8 +20,8 @@ import { Walks } from "./walks.ts";
 import type { WalkOptions } from "./random-walk.ts";
 
 /**
- * After this many states, or this much work on the objects of nodes, the search first checks whether the world is
- * endless.
+ * After this many states, or this many visits to objects of nodes (`work`), the search first checks whether the world
+ * is endless.
  */
 const firstCheckAt = { states: 1_000, work: 50_000 } as const;
 

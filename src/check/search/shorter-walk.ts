@@ -2,6 +2,8 @@
  * Shrinks a random walk that ends in a violation, by delta debugging. It leaves out steps, many at first and then
  * single ones, as long as the remaining steps lead to the same violation. A step is identified by its source, so it may
  * do something else once earlier steps are gone. The result is not always a shortest trace.
+ *
+ * The *source* of a step is the channel, timer or client that it comes from (tables/model.ts).
  */
 import { Successors, type Model, type Source } from "../tables/model.ts";
 

@@ -5,6 +5,9 @@
  *
  * The search still finds every state, by a shortest path. A sleep set is one integer with a bit for each source, called
  * a word.
+ *
+ * The *source* of an action is the channel, timer or client that it comes from. Its *process* is the node that it acts
+ * on, and actions of different processes commute (tables/model.ts).
  */
 import { type Source, sourceBits } from "../tables/model.ts";
 

@@ -7,9 +7,10 @@
  */
 import { assert } from "../../base/assert.ts";
 
+/** The arrays grow by chunks of this many elements, so that growing copies nothing. */
 const pieceLength = 1 << 12;
-/** Finding an entry scans at most this many others. */
-const mark = 1 << 10;
+/** The position of every so many states is indexed, so finding an entry scans at most this many others. */
+const markInterval = 1 << 10;
 /** Action numbers from this one on do not fit into a byte, and are kept in a separate map. */
 const manyActions = 0xff;
 
@@ -23,7 +24,7 @@ export class FoundPaths {
   #bitCount = 0;
   readonly #actions: Uint8Array[] = [];
   readonly #largeActions = new Map<number, number>();
-  /** The position of the one bit of every `mark`th state. */
+  /** The position of the one bit of every `markInterval`th state. */
   readonly #marks: number[] = [];
   #lastParent = -1;
 
@@ -47,7 +48,7 @@ export class FoundPaths {
     // A gap may be longer than a piece.
     while (this.#bits.length * pieceLength <= word) this.#bits.push(new Uint32Array(pieceLength));
     this.#bits[Math.floor(word / pieceLength)]![word % pieceLength]! |= 1 << (bit & 31);
-    if (number % mark === 0) this.#marks.push(bit);
+    if (number % markInterval === 0) this.#marks.push(bit);
     const at = number % pieceLength;
     if (at === 0) this.#actions.push(new Uint8Array(pieceLength));
     this.#actions[Math.floor(number / pieceLength)]![at] = Math.min(action, manyActions);
@@ -56,8 +57,8 @@ export class FoundPaths {
   }
 
   parentOf(number: number): number {
-    let bit = this.#marks[Math.floor(number / mark)]!;
-    for (let left = number % mark; left > 0; left--)
+    let bit = this.#marks[Math.floor(number / markInterval)]!;
+    for (let left = number % markInterval; left > 0; left--)
       do bit++;
       while (!this.#isOne(bit));
     // Before this bit there are `number` ones, and as many zeros as the parent's number plus 1.

@@ -20,6 +20,7 @@ export class Frontier {
   /** The last integers of a piece may be unused. */
   readonly #pieces: Int32Array[] = [];
   readonly #freeBuffers: Int32Array[] = [];
+  /** For each piece but the last, the index at which its entries end. */
   readonly #filled: number[] = [];
   /** The index in the first piece at which the oldest entry begins. */
   #first = 0;

@@ -14,7 +14,7 @@ export type Source = number;
 export const sourceFlag = {
   /** The action may happen but need not, such as a restart. */
   optional: 1 << 20,
-  /** The action passes over what has waited longest at its source, so it does not make a run fair. */
+  /** The action overtakes what has waited longest at its source, so it does not count for fairness. */
   passing: 1 << 21,
   /**
    * This flag occurs only in a graph and marks no action: the source has work, but must let another source go first.
@@ -23,7 +23,7 @@ export const sourceFlag = {
 } as const;
 export const sourceBits = (1 << 20) - 1;
 
-/** The source of faults. */
+/** The source of faults. Fairness never requires them to happen. */
 export const unfair: Source = sourceBits | sourceFlag.optional;
 
 /** Chooses an integer from 0 up to, but not including, `options`. */
@@ -76,7 +76,10 @@ export interface SearchRules {
    * numbers.
    */
   violation(state: Int32Array, number?: number): string | undefined;
-  /** With a symmetry, this is called after `violation` has accepted the state whose fingerprint was computed last. */
+  /**
+   * With a symmetry, this checks the states that are equivalent to this one (its *images*). It is called after
+   * `violation` has accepted the state whose fingerprint was computed last.
+   */
   judgeImages?(state: Int32Array, number: number): void;
   /** Returns false if nothing is to be explored from this state. */
   isExpanded(state: Int32Array): boolean;

@@ -4,7 +4,7 @@
  */
 import { hashLow } from "./model.ts";
 
-const fullestShare = 0.6;
+const maxLoadFactor = 0.6;
 
 export class PairTable {
   #size = 0;
@@ -25,7 +25,7 @@ export class PairTable {
     slots[at] = first + 1;
     slots[at + 1] = second;
     slots[at + 2] = value;
-    if (this.#size > this.#mask * fullestShare) this.#grow();
+    if (this.#size > this.#mask * maxLoadFactor) this.#grow();
   }
 
   *[Symbol.iterator](): Iterator<readonly [first: number, second: number, value: number]> {

@@ -1,4 +1,7 @@
-/** What one search tells apart beyond the order of turns. A trace keeps it, so that a replay takes the same steps. */
+/**
+ * By default a search explores only the orders of turns. Refinements make it tell more states apart, or bound it. A
+ * trace keeps them, so that a replay takes the same steps.
+ */
 
 /**
  * The refinements with which a search ran.

@@ -11,7 +11,7 @@ import type { StateGraph } from "./state-graph.ts";
 export function* strongComponents(
   graph: Pick<StateGraph, "begins" | "target">,
   states: Iterable<number>,
-  isPart: (state: number) => boolean,
+  isInSubgraph: (state: number) => boolean,
 ): Iterable<readonly number[]> {
   /**
    * The entry of a state is 0 if it was not entered, -1 if its component is complete, and otherwise its index on the
@@ -31,7 +31,7 @@ export function* strongComponents(
     path.push(state, graph.begins(state), stack.length);
   };
   for (const root of states) {
-    if ((positions[root] ?? 0) !== 0 || !isPart(root)) continue;
+    if ((positions[root] ?? 0) !== 0 || !isInSubgraph(root)) continue;
     enter(root);
     while (path.length > 0) {
       const top = path.length - 3;
@@ -41,7 +41,7 @@ export function* strongComponents(
         path[top + 1]!++;
         const position = positions[target] ?? 0;
         if (position > 0) path[top + 2] = Math.min(path[top + 2]!, position);
-        else if (position === 0 && isPart(target)) enter(target);
+        else if (position === 0 && isInSubgraph(target)) enter(target);
         continue;
       }
       const low = path[top + 2]!;

@@ -4,6 +4,8 @@
  *
  * The first bits of a fingerprint select one of many hash tables. Each grows on its own and in small steps, so that
  * only a small fraction of the memory is copied at a time.
+ *
+ * A state's *word* is the one optional integer that is stored with its fingerprint.
  */
 import { FoundPaths } from "./found-paths.ts";
 
@@ -11,7 +13,7 @@ const shardBits = 8;
 /** The bits of a fingerprint's upper half that say where in its shard it belongs. */
 const slotBits = 32 - shardBits;
 const firstCapacity = 16;
-const fullestShare = 0.85;
+const maxLoadFactor = 0.85;
 const growth = 1.15;
 /**
  * A table has extra slots at its end for fingerprints that collisions push past their home slots. One of them always
@@ -145,7 +147,7 @@ export class VisitedStates {
       high = highThere;
     }
     shard.count++;
-    if (shard.count > shard.capacity * fullestShare || at === slots.length) this.#grow(shard);
+    if (shard.count > shard.capacity * maxLoadFactor || at === slots.length) this.#grow(shard);
   }
 
   /** Copies a table into a larger one. Fingerprints are sorted, so both are walked from one end to the other. */

@@ -24,16 +24,18 @@ const rows = [...list.children] as HTMLElement[];
 let texts: readonly string[] | undefined;
 const hidden = new Set<string>();
 let needle = "";
+/** The step whose causes alone are shown, or -1 for no such filter. */
 let causesOf = -1;
 let chosen = -1;
 /**
- * `visible` has the steps that are shown, `selected` the vertical position of each step, and `x` the horizontal position
- * of each shown node.
+ * `visible` has the steps that are shown, `rowY` the vertical position of each shown step, and `x` the horizontal
+ * position of each shown node.
  */
 let visible: number[] = [];
-let selected: number[] = [];
+let rowY: number[] = [];
 let x = new Map<string, number>();
 let clientX = 0;
+/** The vertical range of the diagram that is drawn, in pixels. */
 let drawnFrom = 0;
 let drawnTo = 0;
 const hasClients = trace.clients.length > 0;
@@ -75,11 +77,12 @@ function past(step: number): ReadonlySet<number> {
   return found;
 }
 
+/** Applies the filters to the rows, and lays out the diagram again. */
 function arrange(): void {
   const causes = causesOf < 0 ? undefined : past(causesOf);
   if (needle !== "") texts ??= rows.map((row) => row.textContent!.toLowerCase());
   visible = [];
-  selected = [];
+  rowY = [];
   rows.forEach((row, at) => {
     const isShown =
       !hidden.has(steps[at]!.node) &&
@@ -87,7 +90,7 @@ function arrange(): void {
       (needle === "" || texts![at]!.includes(needle));
     if (row.hidden === isShown) row.hidden = !isShown;
     if (!isShown) return;
-    selected[at] = visible.length * rowHeight + rowHeight / 2;
+    rowY[at] = visible.length * rowHeight + rowHeight / 2;
     visible.push(at);
   });
   const shown = nodes.filter((node) => !hidden.has(node));
@@ -130,6 +133,7 @@ function colour(node: string): string {
   return `c${nodes.indexOf(node) % trace.colours}`;
 }
 
+/** Rounds a coordinate to one decimal. */
 function number(value: number): number {
   return Math.round(value * 10) / 10;
 }
@@ -160,8 +164,8 @@ function cross(cx: number, cy: number, size: number): string {
 
 /** The arrow of a message. If one of its ends is not shown or not in this trace, only the other end is drawn. */
 function messageMarkup(message: MessagePath, index: number): string {
-  const y1 = selected[message.sentAt];
-  const y2 = message.consumedAt === undefined ? undefined : selected[message.consumedAt];
+  const y1 = rowY[message.sentAt];
+  const y2 = message.consumedAt === undefined ? undefined : rowY[message.consumedAt];
   if (y1 === undefined && y2 === undefined) return "";
   const id = `w${index}`;
   const own = colour(message.from);
@@ -183,7 +187,7 @@ function messageMarkup(message: MessagePath, index: number): string {
 
 function stepMarkup(at: number): string {
   const step = steps[at];
-  const y = selected[at];
+  const y = rowY[at];
   if (step.node === "") return "";
   const here = x.get(step.node)!;
   let shape = "";
@@ -201,8 +205,8 @@ function loopMarkup(): string {
   if (circleFrom === undefined) return "";
   const inside = visible.filter((at) => at > circleFrom);
   if (inside.length === 0) return "";
-  let top = selected[inside[0]!]!;
-  let bottom = selected[inside.at(-1)!]!;
+  let top = rowY[inside[0]!]!;
+  let bottom = rowY[inside.at(-1)!]!;
   const a = gutter + 14;
   const b = gutter + 4;
   if (top === bottom) {
@@ -225,14 +229,14 @@ function draw(): void {
   drawnFrom = Math.max(0, top - scroller.clientHeight);
   drawnTo = bottom + scroller.clientHeight;
   const markup: string[] = [];
-  const begin = selected[0] ?? 0;
+  const begin = rowY[0] ?? 0;
   if (hasClients) markup.push(path("", "lane", line(clientX, 0, clientX, height)));
   for (const [node, at] of x) markup.push(path("", `lane ${colour(node)}`, line(at, begin, at, height)));
-  if (selected[0] !== undefined && x.size > 0)
+  if (rowY[0] !== undefined && x.size > 0)
     markup.push(path("", "birth", line(Math.min(...x.values()) - 8, begin, Math.max(...x.values()) + 8, begin)));
   messages.forEach((message, index) => {
-    const y1 = selected[message.sentAt];
-    const y2 = message.consumedAt === undefined ? undefined : selected[message.consumedAt];
+    const y1 = rowY[message.sentAt];
+    const y2 = message.consumedAt === undefined ? undefined : rowY[message.consumedAt];
     const from = y1 ?? y2;
     const to = y2 ?? (y1 === undefined ? undefined : y1 + rowHeight);
     if (from !== undefined && to !== undefined && from <= drawnTo && to >= drawnFrom)
@@ -242,10 +246,10 @@ function draw(): void {
   for (let row = Math.floor(drawnFrom / rowHeight); row < end; row++) markup.push(stepMarkup(visible[row]));
   markup.push(loopMarkup());
   diagram.innerHTML = markup.join("");
-  light(chosen, true);
+  highlight(chosen, true);
 }
 
-function light(step: number, isOn: boolean): void {
+function highlight(step: number, isOn: boolean): void {
   if (step < 0) return;
   const ids = [`k${step}`, ...sent[step]!.map((message) => `w${message}`)];
   if (consumed[step] !== undefined) ids.push(`w${consumed[step]}`);
@@ -259,13 +263,13 @@ function choose(step: number, scrolls: boolean): void {
   if (row === undefined) return;
   if (row.hidden) showAll();
   if (chosen >= 0) rows[chosen]!.setAttribute("aria-selected", "false");
-  light(chosen, false);
+  highlight(chosen, false);
   chosen = step;
   row.setAttribute("aria-selected", "true");
   list.setAttribute("aria-activedescendant", `s${step}`);
-  light(step, true);
+  highlight(step, true);
   showStep(step);
-  if (scrolls) reveal(selected[step]!);
+  if (scrolls) reveal(rowY[step]!);
 }
 
 function reveal(y: number): void {
@@ -405,7 +409,7 @@ function toggleCauses(): void {
   causesOf = causesOf < 0 ? chosen : -1;
   element("causes").setAttribute("aria-pressed", String(causesOf >= 0));
   arrange();
-  if (selected[chosen] !== undefined) reveal(selected[chosen]!);
+  if (rowY[chosen] !== undefined) reveal(rowY[chosen]!);
 }
 
 const keys: Readonly<Record<string, () => void>> = {

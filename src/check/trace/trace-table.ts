@@ -10,7 +10,7 @@ export type ShownTrace = Pick<PropertyViolation, "circleFrom" | "criticalAt"> & 
 };
 
 /** The maximum width of a column. Longer texts push the rest of their line to the right. */
-const widest = 60;
+const maxColumnWidth = 60;
 
 /**
  * Says which property is violated, what is wrong and which steps lead to it. Useful as the message of a failing test.
@@ -27,7 +27,7 @@ export function traceTable(trace: ShownTrace): string {
   const cells = steps.map((step, at) => [String(at), step.node, whatOf(step), stepOutcome(step)] as const);
   const head = ["STEP", "NODE", "TURN", "SENT AND ANSWERED"] as const;
   const width = (column: 0 | 1 | 2): number =>
-    Math.min(widest, Math.max(head[column].length, ...cells.map((row) => row[column].length)));
+    Math.min(maxColumnWidth, Math.max(head[column].length, ...cells.map((row) => row[column].length)));
   const widths = [width(0), width(1), width(2)] as const;
   const line = (margin: string, [number, node, what, outcome]: readonly [string, string, string, string]): string =>
     `${margin} ${number.padStart(widths[0])}  ${node.padEnd(widths[1])}  ${what.padEnd(widths[2])}  ${outcome}`.trimEnd();

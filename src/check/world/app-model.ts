@@ -6,6 +6,10 @@
  *
  * A crash is an action only where an app can notice it, by a volatile field or `restarted()` (model-node.ts). Faults in
  * which a node loses data are actions only if the options ask for them (model-losses.ts).
+ *
+ * A *source* is the channel, table or client that an action comes from (tables/model.ts). A periodic timer is *bounded*
+ * if the search stops it after a few firings, because it would make the world endless. A *free step* is a random step
+ * that ignores these bounds.
  */
 import { isOfStates, type WorldDefinition } from "../../sim/world/world-definition.ts";
 import { invalidWorld } from "../../sim/world/world-mistakes.ts";
@@ -106,7 +110,10 @@ export class AppModel implements Model {
   readonly witnesses: (() => readonly StepTaken[])[] = [];
   /** Whether a client has ever waited for its answer longer than one turn. */
   hasWaited = false;
-  /** Whether any state was quiet, and the properties that have asked, with their lines. */
+  /**
+   * Whether any state was quiet. The next field has the properties that have read `isQuiet`, each with the line where
+   * it did.
+   */
   wasQuiet = false;
   readonly askingForQuiet = new Map<string, string | undefined>();
   readonly #turn: CheckedTurn;
@@ -115,7 +122,7 @@ export class AppModel implements Model {
   readonly #firings: number;
   /** Whether the last call of `#whatMayHappen` has left out a timer. */
   #hasStopped = false;
-  readonly #free: Successors;
+  readonly #freeSuccessors: Successors;
   /** The event of each message, by sender and message. */
   readonly #messageEvents: number[][];
   /** For each node, the event that tells its peers that it has lost its data. */
@@ -157,7 +164,7 @@ export class AppModel implements Model {
     this.layout = new StateLayout(names.length, definition.clients.size, linear.length, hasBackup, bounded.length);
     this.#bounded = new Map(bounded.map((name, at) => [name, this.layout.firings + at]));
     this.#firings = refined.firings ?? usualFirings;
-    this.#free = new Successors(this.layout.width);
+    this.#freeSuccessors = new Successors(this.layout.width);
     this.width = this.layout.width;
     this.#losses = new ModelLosses(this, persistence === "none" || faults.includes("lost disk"), crashes);
 
@@ -204,7 +211,7 @@ export class AppModel implements Model {
     this.lostEvents = names.map((peer) => this.events.numberOf({ kind: "lost", peer }, `l ${peer}`));
 
     this.births = this.nodes.map((node) => node.births(from));
-    this.#initial = this.#beginnings();
+    this.#initial = this.#initialStates();
     this.handlers = [
       ...new Set(
         this.nodes.flatMap(({ number, states }) =>
@@ -222,16 +229,16 @@ export class AppModel implements Model {
   }
 
   /** The initial states: one for each combination of births. */
-  #beginnings(): Int32Array[] {
+  #initialStates(): Int32Array[] {
     const count = this.births.reduce((product, births) => product * births.length, 1);
     if (count > maxInitialStates)
       throw invalidWorld(`its nodes draw by chance when they are born, which makes ${count} initial states`, {
         remedy: `Let fewer of them draw: at most ${maxInitialStates} initial states can be explored.`,
       });
-    return Array.from({ length: count }, (_, index) => this.#beginning(index));
+    return Array.from({ length: count }, (_, index) => this.#initialState(index));
   }
 
-  #beginning(index: number): Int32Array {
+  #initialState(index: number): Int32Array {
     const state = new Int32Array(this.width);
     for (const [from, { state: born, sent }] of this.#birthsAt(index).entries()) {
       state[from] = born;
@@ -322,9 +329,9 @@ export class AppModel implements Model {
       open[at + 1] = this.events.numberOf({ ...timer, isLate: true }, `late ${timer.place}`);
     const effects = this.#effectsOf(state, open, at);
     const effect = effects[choose(effects.length)]!;
-    this.#free.begin(state, 0, 0);
-    this.#apply(state, open, at, effect, this.#free);
-    return { state: this.#free.row(0), node: open[at]!, event: open[at + 1]!, effect, periodic };
+    this.#freeSuccessors.begin(state, 0, 0);
+    this.#apply(state, open, at, effect, this.#freeSuccessors);
+    return { state: this.#freeSuccessors.row(0), node: open[at]!, event: open[at + 1]!, effect, periodic };
   }
 
   /**
@@ -382,6 +389,7 @@ export class AppModel implements Model {
     return timer === undefined || this.#bounded.size === 0 ? -1 : (this.#bounded.get(timer) ?? -1);
   }
 
+  /** Records that a bounded timer was kept from firing, which is a gap in the verdict. */
   #stop(timer: string): void {
     this.#hasStopped = true;
     if (this.notes.has("firings", timer)) return;

@@ -22,7 +22,10 @@ export class AppView implements WorldView {
   reader = "";
   /** While this flag is set, `isQuiet` is false. */
   isRestless = false;
-  /** The positions of a state that predicates have ever read, unless they had found the world quiet. */
+  /**
+   * The positions of a state that predicates have ever read, except after they had found the world quiet. It is kept
+   * only with a symmetry, which need not check again states that agree at these positions (symmetry.ts).
+   */
   readonly read = new Set<number>();
   #hasReportedQuiet = false;
   readonly nodes: readonly string[];

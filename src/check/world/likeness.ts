@@ -1,7 +1,7 @@
 /**
  * Heuristics that tell whether one state of a node, message or answer is probably the image of another under a swap of
  * names. symmetry-proof.ts uses them to choose partners. The proof does not rest on them: a wrong choice makes it fail,
- * and never makes it unsound.
+ * and never makes it unsound. A *swap* exchanges two interchangeable nodes or clients, and a *partner* is an image under it.
  *
  * Each comparison renames the strings of the first subject and compares the result with the second. The difficulty is a
  * name inside a longer string. The "p1" of "locked by p1" must be swapped, but the "a" of "a coin" is no name, even if a

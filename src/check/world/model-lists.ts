@@ -1,4 +1,11 @@
-/** Asserts the invariants of lists (sim/judges/list-rules.ts) in the states of a model. The results are memoized by the states of nodes. */
+/**
+ * Asserts the invariants of lists (sim/judges/list-rules.ts) in the states of a model. The results are memoized by the
+ * states of nodes.
+ *
+ * A list is a secondary index: a function computes *rows* from each key. A *drift* is a stored row that differs from
+ * what the function returns. In a sharded node, part 0 (the *collector*) also keeps a copy of the other parts' rows of
+ * each global list.
+ */
 import { findStaleCopy } from "../../sim/judges/list-rules.ts";
 import type { ModelNode } from "./model-node.ts";
 import type { StateLayout } from "./state-layout.ts";

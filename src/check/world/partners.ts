@@ -1,6 +1,10 @@
 /**
  * The image of each component of a world's state under one swap. symmetry-proof.ts fills the tables, and all other
  * images are derived from them.
+ *
+ * A *swap* exchanges the names of two interchangeable nodes or clients (swaps.ts). The *partner* of a node's state, a
+ * message or an answer is its image under the swap. All of these are given as the numbers under which they are
+ * interned.
  */
 import { assert } from "../../base/assert.ts";
 import type { AppModel } from "./app-model.ts";

@@ -10,25 +10,25 @@ import { readScopes, type AppView } from "./app-view.ts";
 import { hashLow } from "../tables/model.ts";
 
 const entries = 1 << 15;
-const verdicts = { nothing: 0, true: 1, otherwise: 2 } as const;
+const verdicts = { unknown: 0, true: 1, otherwise: 2 } as const;
 
 /** Results of predicates, by the values that a state has at some of its positions. */
-class Remembered {
+class ResultCache {
   readonly #positions: readonly number[];
   readonly #predicates: number;
   /** The key of each entry: the values at these positions, each plus 1. */
   readonly #keys: Int32Array;
   /** The result of each predicate in each entry. */
-  readonly said: Uint8Array;
+  readonly results: Uint8Array;
 
   constructor(positions: readonly number[], predicates: number) {
     this.#positions = positions;
     this.#predicates = predicates;
     this.#keys = new Int32Array(entries * positions.length);
-    this.said = new Uint8Array(entries * predicates);
+    this.results = new Uint8Array(entries * predicates);
   }
 
-  /** The index in `said` where the results for such a state begin. Replaces the entry if it is for other values. */
+  /** The index in `results` where the results for such a state begin. Replaces the entry if it is for other values. */
   entryOf(state: Int32Array): number {
     const positions = this.#positions;
     const width = positions.length;
@@ -41,7 +41,7 @@ class Remembered {
     for (let i = 0; i < width; i++) {
       if (keys[at + i] === state[positions[i]!]! + 1) continue;
       for (let each = 0; each < width; each++) keys[at + each] = state[positions[each]!]! + 1;
-      this.said.fill(verdicts.nothing, from, from + this.#predicates);
+      this.results.fill(verdicts.unknown, from, from + this.#predicates);
       break;
     }
     return from;
@@ -51,8 +51,8 @@ class Remembered {
 export class PredicateMemory {
   readonly #view: AppView;
   readonly #predicates = new Map<Predicate, number>();
-  readonly #services: Remembered;
-  readonly #answers: Remembered;
+  readonly #services: ResultCache;
+  readonly #answers: ResultCache;
   /** Whether each predicate has ever read the answers of clients. If it has, its results are kept in `#answers`. */
   readonly #readsAnswers: boolean[];
   #state: Int32Array = new Int32Array(0);
@@ -64,8 +64,8 @@ export class PredicateMemory {
     this.#view = view;
     for (const predicate of predicates) this.#predicates.set(predicate, this.#predicates.size);
     const { nodes, clients } = view.positions;
-    this.#services = new Remembered(nodes, this.#predicates.size);
-    this.#answers = new Remembered([...nodes, ...clients], this.#predicates.size);
+    this.#services = new ResultCache(nodes, this.#predicates.size);
+    this.#answers = new ResultCache([...nodes, ...clients], this.#predicates.size);
     this.#readsAnswers = predicates.map(() => false);
   }
 
@@ -81,18 +81,18 @@ export class PredicateMemory {
     const index = this.#predicates.get(predicate)!;
     const memory = this.#readsAnswers[index]! ? this.#answers : this.#services;
     const at = this.#entryIn(memory) + index;
-    const known = memory.said[at]!;
-    if (known !== verdicts.nothing) return known === verdicts.true;
+    const known = memory.results[at]!;
+    if (known !== verdicts.unknown) return known === verdicts.true;
     const view = this.#view;
     view.readScope = readScopes.services;
     const holds = predicate(view) === true;
     if (view.readScope === readScopes.services || (view.readScope === readScopes.answers && memory === this.#answers))
-      memory.said[at] = holds ? verdicts.true : verdicts.otherwise;
+      memory.results[at] = holds ? verdicts.true : verdicts.otherwise;
     else if (view.readScope === readScopes.answers) this.#readsAnswers[index] = true;
     return holds;
   }
 
-  #entryIn(memory: Remembered): number {
+  #entryIn(memory: ResultCache): number {
     if (memory === this.#services) return this.#servicesEntry;
     if (this.#answersEntry < 0) this.#answersEntry = this.#answers.entryOf(this.#state);
     return this.#answersEntry;

@@ -33,6 +33,7 @@ export function swapsOf(definition: WorldDefinition): Swap[] {
     const own = ownNodes(group.map((client) => calls.get(client)!));
     if (!own.some((node) => ofNodes.flat().includes(node))) ofNodes.push(own);
   }
+  // A client's home in a group of nodes is the first of them that it calls.
   const homeIn = (group: readonly string[], client: string): string | undefined =>
     calls.get(client)!.find(({ node }) => group.includes(node))?.node;
   const methodsOf = (client: string): string => String(calls.get(client)!.map(({ method }) => method));
@@ -95,7 +96,10 @@ function neighbours(names: readonly string[]): Pair[] {
   return names.slice(1).map((name, at) => [names[at]!, name]);
 }
 
-/** The nodes that clients call when they first call different ones. */
+/**
+ * Compares the calls of several clients in order, and returns the nodes that they call at the first index where these
+ * differ.
+ */
 function ownNodes(lists: readonly (readonly ClientCall[])[]): string[] {
   for (let at = 0; lists.every(({ length }) => at < length); at++) {
     const nodes = new Set(lists.map((calls) => calls[at]!.node));

@@ -1,8 +1,10 @@
 /**
- * Proves a symmetry while the search goes on. For each swap, every state of a node, message and answer has a *partner*, which is
- * a real one: the first states of two nodes are partners, and for each turn that the search takes, the partner of its event
- * runs in the partner of its state. One of the results must send to the swapped nodes, answer the swapped clients and look
- * alike (likeness.ts), and becomes the partner. So the partner of a run is a run, whatever the program does with names.
+ * Proves a symmetry while the search goes on. A *swap* exchanges two interchangeable nodes or clients (swaps.ts). Under
+ * each swap, every state of a node, every message and every answer has a *partner*. Partners are not made by renaming,
+ * but found by running the program: the first states of two nodes are partners, and for each turn that the search
+ * takes, the partner of its event runs in the partner of its state. One of the results must send to the swapped nodes,
+ * answer the swapped clients and look alike (likeness.ts), and becomes the partner. So the partner of a run is a run,
+ * whatever the program does with names.
  */
 import { bytesOf, valuesOf } from "../../sim/world/message-copies.ts";
 import { type ClientCall, declaredAt } from "../../sim/world/world-definition.ts";
@@ -64,7 +66,7 @@ export class SymmetryProof {
     this.#likeness = new Likeness(swaps);
     this.#turns = model.nodes.map(() => new PairTable());
     this.partners = swaps.map((swap) => new Partners(model, swap));
-    if (this.partners.some(({ positions: locations }) => locations.includes(-1))) this.failure = "unproven";
+    if (this.partners.some(({ positions }) => positions.includes(-1))) this.failure = "unproven";
     const moves = model.births.map((births) =>
       births.map(({ state, sent, drawn }): Move => ({ to: state, sent, drawn, answered: [], failure: undefined })),
     );
@@ -98,7 +100,7 @@ export class SymmetryProof {
     });
   }
 
-  /** Records that the proof has failed. `places` are the responsible lines of the program. */
+  /** Records that the proof has failed. `locations` are the responsible lines of the program. */
   refute(why: string, locations: readonly (string | undefined)[]): void {
     if (this.failure !== undefined) return;
     const { notes, refined, definition } = this.#model;
@@ -237,13 +239,14 @@ export class SymmetryProof {
     );
     const free = alike.filter((links) => links.every(isFree));
     if (free.length === 0) {
-      // Equal states may have their keys in different orders, and equal values different bytes.
-      const isInnocent = (link: Link): boolean =>
+      // No way is both alike and free of other partners. That need not be the program's fault: equal states may have
+      // their keys in different orders, and equal values different bytes.
+      const isExcusable = (link: Link): boolean =>
         isFree(link) ||
         link.isState !== true ||
         this.#model.refined.order === true ||
         closeness(link) === matchQuality.exact;
-      return alike.some((links) => links.every(isInnocent)) ? "ambiguous" : "unlike";
+      return alike.some((links) => links.every(isExcusable)) ? "ambiguous" : "unlike";
     }
     const scores = free.length === 1 ? [0] : free.map((links) => links.reduce((sum, link) => sum + closeness(link), 0));
     for (const link of free[scores.indexOf(Math.max(...scores))]!) {

@@ -3,6 +3,9 @@
  * count as one (Ip and Dill 1996). The *images* of a state are those that any number of swaps make of it, and its
  * fingerprint is the smallest of theirs. The states themselves are kept and explored as they are. Images are reachable
  * states (symmetry-proof.ts), so properties are judged in each of them and need not be symmetric.
+ *
+ * A *swap* exchanges two of the interchangeable members (swaps.ts). The *partner* of a value is its image under one
+ * swap.
  */
 import { invalidWorld } from "../../sim/world/world-mistakes.ts";
 import { fingerprint, hashHigh, hashLow, type ModelSymmetry } from "../tables/model.ts";
@@ -15,6 +18,7 @@ import { SymmetryProof } from "./symmetry-proof.ts";
 
 /** The limit is the number of permutations of six members. */
 const maxExchanges = 720;
+/** The cache `#passed` is cleared when it has this many entries. */
 const maxPassed = 100_000;
 
 /** An exchange is a permutation that is composed of swaps. */
@@ -38,7 +42,7 @@ export class Symmetry implements ModelSymmetry {
    */
   readonly #rowNumbers = new PairTable();
   readonly #rows: Int32Array[] = [];
-  readonly #nothing: Int32Array;
+  readonly #zeroRow: Int32Array;
   /** The state that is being expanded, at first -1 in each position, and the fingerprints of its images. */
   readonly #expanded: Int32Array;
   readonly #expandedPrints: Int32Array;
@@ -76,7 +80,7 @@ export class Symmetry implements ModelSymmetry {
             remedy: "Name fewer of them.",
           });
       }
-    this.#nothing = new Int32Array(3 * all.length);
+    this.#zeroRow = new Int32Array(3 * all.length);
     this.#expanded = new Int32Array(model.width).fill(-1);
     this.#expandedPrints = new Int32Array(2 * all.length);
     this.#prints = new Int32Array(2 * all.length);
@@ -123,7 +127,7 @@ export class Symmetry implements ModelSymmetry {
     const count = this.#exchanges.length;
     for (let position = 0; position < expanded.length; position++) {
       if (rows[from + position] === expanded[position]) continue;
-      const before = expanded[position]! < 0 ? this.#nothing : this.#rowOf(position, expanded[position]!);
+      const before = expanded[position]! < 0 ? this.#zeroRow : this.#rowOf(position, expanded[position]!);
       const after = this.#rowOf(position, rows[from + position]!);
       for (let at = 0; at < 2 * count; at++) prints[at]! ^= before[count + at]! ^ after[count + at]!;
     }
@@ -170,7 +174,7 @@ export class Symmetry implements ModelSymmetry {
 
   #rowOf(position: number, value: number): Int32Array {
     // An empty queue or a zero counter stays 0 under every exchange.
-    if (value === 0 && position >= this.#model.nodes.length) return this.#nothing;
+    if (value === 0 && position >= this.#model.nodes.length) return this.#zeroRow;
     const known = this.#rowNumbers.get(position, value);
     if (known >= 0) return this.#rows[known]!;
     const { partners } = this.proof;

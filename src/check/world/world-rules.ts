@@ -1,8 +1,7 @@
 /**
- * Checks a world's properties in the states and steps that a search finds, and that no handler throws, lists are right and
- * nobody waits for ever. Liveness properties need whole paths, so they are only notified here. Remembers which property was
- * broken
- * first.
+ * Checks a world's properties in the states and steps that a search finds. Also checks that no handler throws, that the
+ * rows of lists equal their functions, and that nobody waits for ever. Liveness properties need whole paths, so their
+ * watcher is only notified here. Remembers which property was broken first.
  */
 import type { AppModel } from "./app-model.ts";
 import { AppView } from "./app-view.ts";
@@ -109,8 +108,9 @@ export class WorldRules implements SearchRules {
   }
 
   /**
-   * Checks the images of a state. The search has no path to an image, so it has to do without the symmetry if an image
-   * violates a property or is cut off when the state is not.
+   * Checks the images of a state: the states that differ from it only by swapped members (symmetry.ts). The search has
+   * no path to an image, so it has to do without the symmetry if an image violates a property, or is cut off by the
+   * constraint when the state is not.
    */
   judgeImages(state: Int32Array, number: number): void {
     const { symmetry, definition } = this.#model;

@@ -206,6 +206,7 @@ export class HyParView extends Service implements Membership, HyParViewApi, Fail
 
   // ---- the passive view
 
+  /** Adds a node to the passive view, and evicts the oldest if the view is full. */
   #know(node: string) {
     if (node === nodeOf(this.#own) || this.neighbours.has(node) || this.passive.has(node)) return;
     this.passive.add(node);
@@ -273,6 +274,7 @@ export class HyParView extends Service implements Membership, HyParViewApi, Fail
 
   // ---- others
 
+  /** This service on another node. */
   #at(node: string): Ref<HyParViewApi> {
     return ref<HyParView>(`${node}/${this.#own.address.split("/")[1]!}`);
   }
@@ -281,6 +283,7 @@ export class HyParView extends Service implements Membership, HyParViewApi, Fail
     return nodes.size === 0 ? undefined : [...nodes][this.#below(nodes.size)];
   }
 
+  /** A random integer from 0 up to, but not including, `count`. */
   #below(count: number): number {
     return count === 1 ? 0 : Math.floor(this.turn.random() * count);
   }

@@ -239,6 +239,10 @@ export class Plumtree extends Service implements Broadcast, MembershipUser, Plum
     if (missing.length > 0) this.#claim(this.#sender, missing);
   }
 
+  /**
+   * Remembers that a neighbour has messages which are missing here, and starts the timer after which they are asked
+   * for.
+   */
   #claim(from: Ref<PlumtreeApi>, marks: readonly Mark[]) {
     this.#claims.set(from, [
       ...(this.#claims.get(from) ?? []).filter(([origin]) => !marks.some(([other]) => other === origin)),

@@ -2,6 +2,9 @@
  * The copies of partitions that a node keeps for their owners. A copy is replaced as a whole, or follows its owner
  * change by change. Once a copy follows a later owner, it refuses the earlier ones. Epochs act as fencing tokens here.
  * A copy never follows an owner that is behind it. How a node becomes the owner is in replication.ts.
+ *
+ * An *epoch* identifies one ownership of a partition, and grows with each new owner. A *position* is the version of a
+ * copy. A partition's *place* is the key in the middle of its range (partition.ts).
  */
 import { ref, Rejection, Service, type Messages, type Ref } from "maceken";
 import { keyOf, type Key } from "../overlay/key.ts";

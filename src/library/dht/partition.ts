@@ -42,6 +42,7 @@ export interface Request {
   readonly oldest: number;
 }
 
+/** A request that a node has received, with the answer that it owes. */
 export interface Asked {
   readonly request: Request;
   readonly answer: Deferred<unknown>;
@@ -107,6 +108,7 @@ export interface Replica {
   readonly node: Ref<PartitionApi>;
   /** The replica follows this owner, and refuses earlier ones. */
   isFollowing: boolean;
+  /** The replica has all the contents. */
   isWhole: boolean;
   /** The number of the last change that the replica is known to have. */
   confirmed: number;
@@ -129,6 +131,7 @@ export class Ownership {
   readonly pending: Pending[] = [];
   /** The nodes that should have copies. Null until the partition is first used: an empty partition needs no copies. */
   wanted: readonly Ref<PartitionApi>[] | null = null;
+  /** All nodes that should have copies follow this owner, so changes may be made in its epoch. */
   isEstablished = false;
   /** The lease: no other node can have become the owner before this time, or within `leaseMs` after it. */
   confirmedAt = Number.NEGATIVE_INFINITY;
@@ -143,7 +146,9 @@ export interface Search {
    * copy may become the owner.
    */
   readonly known: readonly Ref<PartitionApi>[];
+  /** The nodes that are still to be asked, in order. */
   readonly rest: readonly Ref<PartitionApi>[];
+  /** Another node has changes that this one does not have, so this node's own copy is considered last. */
   readonly isBehind: boolean;
   readonly epoch: Epoch;
 }

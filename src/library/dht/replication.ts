@@ -6,6 +6,9 @@
  * makes it the owner. If the owner is gone, a node with a copy becomes the owner first. Copies follow a new owner only
  * if they are not further than its own copy, and a copy that follows it refuses the old owner. So everything that all
  * copies have confirmed is kept.
+ *
+ * The *heir* is the node that the overlay has made responsible and that waits for the partition. An *epoch* identifies
+ * one ownership, and a replica is *whole* once it has all the contents (partition.ts).
  */
 import { Rejection, type Messages, type Outcome } from "maceken";
 import type { Overlay } from "../overlay/overlay.ts";
@@ -112,6 +115,7 @@ export abstract class Replication extends Copies implements PartitionApi {
     else answer.reject(outcome.error);
   }
 
+  /** Handles again the requests that wait for an owner. */
   #resume(partition: Partition) {
     const { waiting } = partition;
     partition.waiting = [];
@@ -189,6 +193,7 @@ export abstract class Replication extends Copies implements PartitionApi {
     this.#release(partition, ownership);
   }
 
+  /** Asks a node to keep a copy of the partition. */
   #enlist(partition: Partition, ownership: Ownership, node: Node) {
     const { index, epoch } = partition;
     const { last } = partition.copy!;

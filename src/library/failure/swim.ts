@@ -296,7 +296,9 @@ export class Swim extends Service implements FailureDetector, SwimApi {
     return Array.from(selected, toNews);
   }
 
-  /** Returns the members about which this node has later news than the sender. */
+  /**
+   * Takes in the news of a ping or an answer. Returns the members about which this node has later news than the sender.
+   */
   #hear(from: Member, news: readonly MemberNews[]): readonly Member[] {
     this.#silence.heard(from);
     const better: Member[] = [];
@@ -315,6 +317,7 @@ export class Swim extends Service implements FailureDetector, SwimApi {
     if (member.standing === "alive") this.#say(member, "suspected");
   }
 
+  /** Records what is now believed about a member, queues that as news, and notifies the services above. */
   #say(member: Member, standing: Standing, incarnation = member.incarnation) {
     const wasGone = member.standing === "gone";
     const isNew = member.incarnation < 0 && incarnation >= 0;

@@ -21,6 +21,7 @@ interface Question {
   /** A method of the other node's overlay. */
   readonly method: string;
   readonly args: readonly unknown[];
+  /** The timeout after which the other node is believed to be gone. */
   silence: Timer | null;
   isOver: boolean;
 }
@@ -108,6 +109,7 @@ export abstract class OverlayNode<Api extends OverlayApi> extends Service implem
     this.#tryToJoin(known);
   }
 
+  /** The member through which this node tries to join. */
   #known = "";
 
   #tryToJoin(known: string) {
@@ -166,6 +168,7 @@ export abstract class OverlayNode<Api extends OverlayApi> extends Service implem
     this.#ask(question);
   }
 
+  /** Starts the timeout of a question. */
   #listen(question: Question) {
     if (!Number.isFinite(this.#goneAfterMs)) return;
     question.silence = this.turn.schedule(this.#onSilence, this.#goneAfterMs, question);
@@ -264,11 +267,13 @@ export abstract class OverlayNode<Api extends OverlayApi> extends Service implem
     return this.nextHop(key, stage) as Hop<OverlayApi> | undefined;
   }
 
+  /** Asks the service above whether the message may be forwarded. The sender's own service is not asked. */
   #passes(user: string, key: Key, message: unknown, next: Place, hops: number): boolean {
     return hops === 0 || this.#users.get(user)?.forward?.(key, message, next) !== false;
   }
 
   #deliver(user: string, key: Key, message: unknown, from: Place, hops: number): unknown {
+    // A lookup is a message without a service above.
     if (user === "") return { owner: this.own, hops } satisfies Found;
     const above = this.#users.get(user);
     if (above === undefined)

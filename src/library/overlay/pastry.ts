@@ -6,6 +6,9 @@
  *
  * A node that joins takes over everything that it is told. A member adds only nodes that have answered or called it
  * themselves: otherwise nodes that are gone would be passed around for ever.
+ *
+ * A `Place` is a node's key with a ref to it. `this.question(kind, place, method, …)` sends a message to that node, and
+ * `answered` later gets the kind with the answer, or with undefined if that node is gone (overlay-node.ts).
  */
 import { milliseconds, type Duration, type Messages } from "maceken";
 import { sharedDigits, type Key } from "./key.ts";
@@ -136,6 +139,10 @@ export class Pastry extends OverlayNode<PastryApi> implements PastryApi {
     if (founders[at]?.key === this.own.key) this.#found(founders, at);
   }
 
+  /**
+   * Makes this node a member of the initial ring, with the leaf set and routing table that follow from the list of
+   * founders.
+   */
   #found(founders: Founders, at: number) {
     const founder = (index: number) => founders[(index + founders.length) % founders.length]!;
     this.phase = "member";

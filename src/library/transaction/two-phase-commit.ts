@@ -104,7 +104,9 @@ interface Wanted {
   readonly results: Map<string, readonly unknown[]>;
   /** The number of the current try; 0 once the transaction is decided. */
   number: number;
+  /** Whether this is the second try, in which the nodes are asked one after the other and wait for locks. */
   waits: boolean;
+  /** The timer for `decideWithinMs`. */
   limit: Timer | null;
 }
 
@@ -344,6 +346,7 @@ export class TwoPhaseCommit extends Service implements Transactions, FailureUser
     this.#hear(transaction, "aborted");
   }
 
+  /** Carries out the coordinator's decision, or refuses it if the transaction has already ended otherwise here. */
   #hear(transaction: string, outcome: Ending) {
     if (this.#held.has(transaction)) return this.#end(transaction, outcome);
     const [endings, number] = this.#endingsOf(transaction);
@@ -378,6 +381,7 @@ export class TwoPhaseCommit extends Service implements Transactions, FailureUser
     return user;
   }
 
+  /** A transaction is named `coordinator/number`. Returns the known outcomes of that coordinator, and the number. */
   #endingsOf(transaction: string): [Map<number, Ending>, number] {
     const [coordinator, number] = transaction.split("/") as [string, string];
     let endings = this.#endings.get(coordinator);

@@ -7,6 +7,9 @@
  * from a root. Each node on that path was the child of the one before when the request was passed on, and all of this
  * happened after this node lost its parent. A node that has come below this one in the meantime was placed in the same
  * way, later. So a cycle would need a last node that was placed in another way, and there is no other way.
+ *
+ * Each link between a child and its parent has a number that the child chooses, so that late messages about an older
+ * link are ignored (tree.ts).
  */
 import type { Duration, Messages, Ref, Timer } from "maceken";
 import { TreePlace, type Tree, type TreeUser } from "./tree.ts";
@@ -140,6 +143,10 @@ export class RandTree extends WatchingNode<RandTreeApi> implements Tree, RandTre
     return this.#departed.has(node) || super.isGone(node);
   }
 
+  /**
+   * Becomes the root or stops being it, as the list of roots now says, and searches for a parent if this node needs
+   * one.
+   */
   #settle() {
     const root = this.#root;
     this.isRoot = !this.hasDeparted && root === this.node;

@@ -249,6 +249,7 @@ export class Scribe extends WatchingNode<ScribeApi> implements OverlayUser, Scri
     if (known >= 0) seekers.length = known;
   }
 
+  /** Adopts the last of the seekers as a child, and passes the others on to it. */
   #take(group: Group, seekers: Seeker[]) {
     const seeker = seekers.pop();
     if (seeker === undefined) return;

@@ -1,10 +1,10 @@
 /**
  * A node that has to know which of the nodes it relies on are gone for good. It learns this from a failure detector,
- * or, without one, by sending them heartbeats.
+ * or, without one, by sending them heartbeats (the message `attend`).
  *
- * A question is never lost: a node that does not answer is slow or gone, and the verdict is taken back if the
- * answer comes after all. Silence is counted in periods of this node, not read from a clock, so time in which this node
- * was down does not count.
+ * A heartbeat is never lost: a node that does not answer is slow or gone, and the verdict is taken back if the answer
+ * comes after all. Silence is counted in periods of this node, not read from a clock, so time in which this node was
+ * down does not count.
  */
 import { milliseconds, type Duration, ref, Service, type Messages, type Outcome, type Ref } from "maceken";
 import type { FailureDetector, FailureUser } from "../failure/failure-detector.ts";

@@ -22,6 +22,7 @@ export interface InjectionPorts {
   timeGoesBack(): void;
 }
 
+/** The original value of a setting, and the values of the faults that change it now, the latest last. */
 interface Change {
   readonly before: unknown;
   readonly amounts: { readonly amount: unknown }[];
@@ -55,7 +56,7 @@ export class FaultInjection {
     for (const machine of this.#ports.machines.values()) machine.heal();
   }
 
-  #for(ms: number, undo: () => void): void {
+  #undoAfter(ms: number, undo: () => void): void {
     const once = (): void => {
       if (this.#open.delete(once)) undo();
     };
@@ -127,7 +128,7 @@ export class FaultInjection {
       case "old backup": {
         // Copies the files now, and puts the copy back later.
         const copy: MemoryDisk = machine!.disk.restart();
-        return this.#for(fault.ageMs, () => {
+        return this.#undoAfter(fault.ageMs, () => {
           if (machine!.hasDeparted || this.#isHealed) return;
           timeGoesBack();
           machine!.replaceDisk(copy, "finds an old backup on its disk");
@@ -136,7 +137,7 @@ export class FaultInjection {
       case "restored backup": {
         const parts = this.#ports.partsWith?.(fault.node) ?? [machine!];
         const backups = parts.map((part) => part.backup());
-        return this.#for(fault.ageMs, () => {
+        return this.#undoAfter(fault.ageMs, () => {
           if (machine!.hasDeparted || this.#isHealed) return;
           timeGoesBack();
           for (const [index, part] of parts.entries()) part.restore(backups[index]!);
@@ -153,7 +154,7 @@ export class FaultInjection {
   #block(ms: number, links: readonly Link[]): void {
     const { network } = this.#ports;
     for (const link of links) network.block(link);
-    this.#for(ms, () => {
+    this.#undoAfter(ms, () => {
       for (const link of links) network.unblock(link);
     });
   }
@@ -170,7 +171,7 @@ export class FaultInjection {
     const own = { amount };
     change.amounts.push(own);
     target[what] = amount;
-    this.#for(ms, () => {
+    this.#undoAfter(ms, () => {
       change.amounts.splice(change.amounts.indexOf(own), 1);
       target[what] = (change.amounts.at(-1)?.amount ?? change.before) as T[K];
       if (change.amounts.length === 0) changes.delete(what);
@@ -184,6 +185,7 @@ export class FaultInjection {
     if (ends.length > 0) network.reset(ends[timeline.choices.choose(ends.length, "which connection")]!, isHalf);
   }
 
+  /** Something that is no node connects to the node's port for peers, and sends `length` random bytes. */
   #stranger(node: string, length: number): void {
     const { network, timeline } = this.#ports;
     const stranger = network.stranger(node);
@@ -199,7 +201,7 @@ export class FaultInjection {
     machine.diskFaults.met = true;
     machine.disk.capacityBytes = machine.disk.usedBytes + freeBytes;
     // `#change` does not work here: a process that restarts has another disk object.
-    this.#for(ms, () => {
+    this.#undoAfter(ms, () => {
       machine.disk.capacityBytes = Infinity;
     });
   }

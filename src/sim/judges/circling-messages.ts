@@ -9,7 +9,8 @@ import { BusyHandlers } from "./busy-handlers.ts";
 
 /** Messages are suspected of circling after this many turns, or this much time, without a call or a timer. */
 const turnsPerNode = 10_000;
-const longMs = 100_000;
+const maxCirclingMs = 100_000;
+/** The notice comes after this many suspicious turns, and names their handlers. */
 const turnsNamed = 100;
 
 export class CirclingMessages {
@@ -29,7 +30,8 @@ export class CirclingMessages {
       this.#sinceMs = nowMs;
       this.#turns = 0;
     }
-    if (kind !== "message" || (++this.#turns < this.#maxTurns && nowMs - this.#sinceMs < longMs)) return undefined;
+    if (kind !== "message" || (++this.#turns < this.#maxTurns && nowMs - this.#sinceMs < maxCirclingMs))
+      return undefined;
     this.#handlers.add(node, handlerOf(input, state));
     if (++this.#suspicious !== turnsNamed) return undefined;
     return `maceken: a livelock? The nodes have handled ${this.#turns} messages since the last call or timer. These handlers go round: ${this.#handlers.words}. If they are meant to, give simulate \`maxTurnsInARow\`.`;

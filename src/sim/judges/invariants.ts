@@ -3,6 +3,9 @@
  * each acknowledgement, K9 at each timer. Also records each turn, in the trace and for the reference run.
  *
  * K7 is checked in simulated-machine.ts, K10 in simulated-client.ts, and K2 for effects in world.ts.
+ *
+ * The invariants K1 to K10 are listed in ARCHITECTURE.md. The reference run repeats the turns without faults
+ * (reference-run.ts).
  */
 import { MaceKenError, messageOf, stackOf } from "../../base/error.ts";
 import type { Kernel } from "../../kernel/kernel.ts";

@@ -1,6 +1,9 @@
 /**
  * The invariants of lists, which the simulator and the model checker assert in every world: the stored rows equal their functions, the
  * index that readers use has the stored rows, and part 0's copy of a global list is right whenever no rows are on their way.
+ *
+ * A list is a secondary index: a function computes *rows* from each key. A *global* list covers all parts of a sharded
+ * node. A *sleeper* is a key that was moved from memory into the node's sorted files, with its rows.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { formatName } from "../../base/service-key.ts";
@@ -57,6 +60,10 @@ function isIndexOf(table: RowTable, index: RowSource): boolean {
   return [...counts].every(([group, count]) => index.count(group) === count);
 }
 
+/**
+ * Whether the entries of a table in the sorted files match the rows that are stored there with the keys, and the counts
+ * match the entries.
+ */
 function hasRightEntries(state: NodeState, table: NumberedRows, deleted: DeletedRows): boolean {
   const prefix = rowPrefix(table.table);
   const found: string[] = [];
@@ -116,6 +123,7 @@ export function findStaleCopy(first: NodeState, other: NodeState): string | unde
   return undefined;
 }
 
+/** Whether the node has a message to itself that maintains keys or lists, such as the next batch of a rebuild. */
 function hasUpkeepMessage({ local }: NodeState): boolean {
   return [...local.values()].some((message) => "request" in message && isUpkeep(message.request));
 }

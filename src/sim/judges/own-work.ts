@@ -17,7 +17,10 @@ export class OwnWork {
   readonly #limit: TurnLimit;
   readonly #handlers = new BusyHandlers();
   #turns = 0;
-  /** The first turns of the last two milliseconds that had any. Timers with larger numbers were set later. */
+  /**
+   * The clocks of the first turns in the last two milliseconds that had any turns. A timer whose id is above a clock's
+   * `lastId` was set in that turn or later.
+   */
   #latest: TurnClock | undefined;
   #before: TurnClock | undefined;
 
@@ -47,6 +50,10 @@ export class OwnWork {
     this.#limit.ran(turn);
   }
 
+  /**
+   * Whether the node has caused this turn itself: by a message to itself, a deferred message, or a timer without a
+   * delay.
+   */
   #isOwn(consumed: Consumed, state: NodeState): boolean {
     if (consumed.kind !== "timer") return consumed.kind === "local" || consumed.kind === "deferred";
     const dueAt = state.timers.get(consumed.id)?.dueAt;

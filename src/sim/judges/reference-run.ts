@@ -3,7 +3,8 @@
  * order, on nodes without faults, log, network or kernel, whose keys never sleep.
  *
  * Each turn must send the same messages and give the same answers, and in the end all heaps must be alike. Any
- * difference means that a turn was lost, doubled, reordered or half done (K1, K3, K4, K9, K10).
+ * difference means that a turn was lost, doubled, reordered or half done (the invariants K1, K3, K4,
+ * K9 and K10 of ARCHITECTURE.md).
  */
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { Reader } from "../../codec/reader.ts";
@@ -35,6 +36,7 @@ import { objectsOfKey } from "../../turn/keys/open-answers.ts";
 /** The arguments of a client's calls, as bytes. */
 export type EncodedCalls = ReadonlyMap<string, readonly EncodedCall[]>;
 
+/** The limit for the idempotency keys that expire in one turn. */
 const keysPerTurn = 10_000;
 const writer = new Writer(64 * 1024);
 
@@ -100,7 +102,10 @@ export function referenceDifference(
   return undefined;
 }
 
-/** Rows and idempotency keys that are on disk are not compared. The judges of lists and of calls have checked them. */
+/**
+ * Compares a node whose keys may sleep on disk with the reference. Rows of lists and idempotency keys are left out,
+ * because list-watch.ts and simulated-client.ts have checked them.
+ */
 function differenceWithSleepers(state: NodeState, reference: NodeState, name: string): string | undefined {
   const comparable = (each: NodeState): Record<string, unknown> => {
     const { services, local, deferred, effects, sessions, dead, holds, ended, erasing } = each;

@@ -1,7 +1,7 @@
 /**
  * A client of the world. The client makes its calls one after the other, in one session. Like a real client, it repeats a call
  * with the same number if the node died or was not ready, or if the answer was lost. Now and then it asks again for an
- * answer that it has, which must be the same (K10). Each try reaches any part of the node.
+ * answer that it has, which must be the same (invariant K10). Each try goes to a random part of the node.
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
@@ -26,7 +26,9 @@ export interface ClientPorts {
   parts(node: string): readonly SimulatedMachine[];
   /** The machine that has the service of the call. */
   owner(call: EncodedCall): SimulatedMachine;
-  /** What a request from outside calls the service. */
+  /**
+   * The name of the call's service as a request from outside gives it, which for a key differs from the stored name.
+   */
   askedName(call: EncodedCall): string;
   /** The kind of the key that is called, if it has one. */
   kindOf(call: EncodedCall): string | undefined;
@@ -55,7 +57,12 @@ export interface EncodedCall {
 const retryMs = 50;
 const latencyMs = 0.1;
 /** Errors that mean that the node could not take the request yet. Such an error says nothing about the outcome of the call. */
-const passing: ReadonlySet<string> = new Set(["MK_HELD_BACK", "MK_CLIENT_STOPPED", "MK_KEYS_FULL", "MK_OUTBOX_FULL"]);
+const transientCodes: ReadonlySet<string> = new Set([
+  "MK_HELD_BACK",
+  "MK_CLIENT_STOPPED",
+  "MK_KEYS_FULL",
+  "MK_OUTBOX_FULL",
+]);
 
 export class SimulatedClient {
   readonly id: string;
@@ -78,10 +85,10 @@ export class SimulatedClient {
     this.id = ports.id;
     this.name = ports.name;
     this.calls = calls.map(encoded);
-    this.#decide();
+    this.#addNextCall();
   }
 
-  #decide(): void {
+  #addNextCall(): void {
     const next = this.#ports.nextCall?.(this.answers);
     if (next !== undefined) this.calls.push(encoded(next));
   }
@@ -151,7 +158,7 @@ export class SimulatedClient {
     if (owner(call).hasDeparted) return;
     const all = parts(call.node);
     const process = all[all.length === 1 ? 0 : timeline.choices.choose(all.length, "which part")]!.reached();
-    if (process === undefined) return this.#later();
+    if (process === undefined) return this.#retryLater();
     this.#asked = process;
     const number = this.#number;
     timeline.after(latencyMs, process, () => {
@@ -174,22 +181,22 @@ export class SimulatedClient {
     });
   }
 
-  #later(): void {
+  #retryLater(): void {
     this.#asked = undefined;
     this.#ports.timeline.after(retryMs, undefined, () => this.#ask());
   }
 
   /** Call it when a process has ended. The client then repeats a call that this process had not answered. */
   processEnded(process: SimulatedProcess): void {
-    if (this.#asked === process) this.#later();
+    if (this.#asked === process) this.#retryLater();
   }
 
   #answered(process: SimulatedProcess, number: number, outcome: Outcome<unknown>): void {
     // The answer belongs to an earlier try, which was given up.
     if (this.#asked !== process || number !== this.#number) return;
     const { timeline, lostPerMille } = this.#ports;
-    if (outcome.error instanceof MaceKenError && passing.has(outcome.error.code)) return this.#later();
-    if (chance(timeline.choices, lostPerMille(), "lost answer")) return this.#later();
+    if (outcome.error instanceof MaceKenError && transientCodes.has(outcome.error.code)) return this.#retryLater();
+    if (chance(timeline.choices, lostPerMille(), "lost answer")) return this.#retryLater();
     this.#asked = undefined;
     const copy = copyOfOutcome(outcome);
     if (this.#isAskingAgain) {
@@ -201,12 +208,12 @@ export class SimulatedClient {
     } else {
       this.answers.push(copy);
       this.times.push({ askedAtMs: this.madeAtMs, answeredAtMs: timeline.nowMs });
-      this.#decide();
+      this.#addNextCall();
       if (timeline.trace !== undefined) timeline.note("", `${this.name} is answered ${formatOutcome(copy)}`);
       this.#ports.answered();
       if (chance(timeline.choices, lostPerMille(), "asked again")) {
         this.#isAskingAgain = true;
-        return this.#later();
+        return this.#retryLater();
       }
     }
     this.start();

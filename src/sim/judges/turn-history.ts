@@ -18,7 +18,7 @@ interface Sent {
   readonly payload: Uint8Array;
 }
 
-/** Replaces messages that no crash can undo any more: they are not read again. */
+/** This placeholder replaces messages that no crash can undo any more, because they are not read again. */
 const settled: Sent = { turn: 0, payload: new Uint8Array(0) };
 
 /** The messages in one direction between two nodes. Message `number` is at index `number - 1`. */
@@ -82,7 +82,10 @@ export class TurnHistory {
     if (this.#keepsTurns) node.turns.push(turn);
   }
 
-  /** Adds a postponed turn. It changes no state, but makes a rebuild begin with the rows that it wanted to read. */
+  /**
+   * Adds a turn that was undone because its input has to wait. It changes no state, but the reference run must repeat
+   * it: it makes the rebuild of a list begin with the rows that it wanted to read.
+   */
   addPostponed(node: NodeHistory, turn: RecordedTurn): void {
     if (this.#keepsTurns) node.turns.push({ ...turn, isPostponed: true });
   }

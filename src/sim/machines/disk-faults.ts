@@ -20,7 +20,7 @@ export const powerOutcomes: readonly PowerOutcome[] = [
 ];
 
 /** The longest time that a sync takes. A slower disk would be a broken one. */
-const slowestMs = 5_000;
+const maxDelayMs = 5_000;
 
 export class DiskFaults {
   readonly #choices: ChoiceSource;
@@ -40,12 +40,12 @@ export class DiskFaults {
   }
 
   syncMs(): number {
-    return Math.min(slowestMs, between(this.#choices, this.#minSyncMs, this.#maxSyncMs, "sync time") * this.slowness);
+    return Math.min(maxDelayMs, between(this.#choices, this.#minSyncMs, this.#maxSyncMs, "sync time") * this.slowness);
   }
 
   /** How long a read takes that does not block. */
   readMs(): number {
-    return Math.min(slowestMs, between(this.#choices, 0, this.#maxSyncMs, "read time") * this.slowness);
+    return Math.min(maxDelayMs, between(this.#choices, 0, this.#maxSyncMs, "read time") * this.slowness);
   }
 
   fault(operation: DiskOperation): Fault {

@@ -175,17 +175,17 @@ export class KernelTap {
     const { queue } = this.#kernel;
     const next = queue.next.bind(queue);
     queue.next = () => {
-      this.#next = this.#ask(next);
+      this.#next = this.#nextTrapped(next);
       return this.#next;
     };
     const peekAgain = queue.peekAgain.bind(queue);
     queue.peekAgain = (first) => {
-      this.#next = this.#ask(() => peekAgain(first));
+      this.#next = this.#nextTrapped(() => peekAgain(first));
       return this.#next;
     };
   }
 
-  #ask(queue: () => NextTurn | undefined): NextTurn | undefined {
+  #nextTrapped(queue: () => NextTurn | undefined): NextTurn | undefined {
     this.#settle();
     // Guards of deferred messages are evaluated here. Guards are code of the program, so they get the same protection as
     // turns.
@@ -193,6 +193,7 @@ export class KernelTap {
     return runTrapped(this.#trapped, queue);
   }
 
+  /** Notifies the listener, once after each committed turn, that the kernel has recorded it. */
   #settle(): void {
     if (!this.#unsettled) return;
     this.#unsettled = false;
@@ -234,7 +235,8 @@ export class KernelTap {
       return this.#firstTurn({ kind: "birth", incarnation: root.incarnation }, clock, () => birth(root, writer, clock));
     };
     executor.restart = (writer, clock, work) => {
-      // A record about the end of the last process may lie between.
+      // The last recovered turn is taken from the kernel, not from the clock: a record about how the last process ended
+      // may come before the restart turn.
       this.#listener.recovered(this.#kernel.durable);
       return this.#firstTurn({ kind: "restart" }, clock, () => restart(writer, clock, work));
     };
@@ -248,6 +250,7 @@ export class KernelTap {
     return result;
   }
 
+  /** Mirrors the keys that sleep on disk for the judges, and records which of them each turn loads. */
   #tapSleepers(): void {
     const { executor, state } = this.#kernel;
     const sleepers = executor.keyIndexes?.sleepers;
@@ -274,7 +277,8 @@ export class KernelTap {
 
   #ran(consumed: Consumed, clock: TurnClock, result: TurnResult, parked: TappedTurn["parked"]): void {
     if (consumed.kind === "call") this.#acknowledged.delete(consumed.request);
-    // A request without a key that has changed nothing: no other turn depends on it, and the next one has its number.
+    // This was a request without an idempotency key that has changed nothing. No other turn depends on it, and the next
+    // turn gets its number.
     if (result.kind === "read") return;
     assert(result.kind === "committed", "a failed turn is undone");
     this.#unsettled = true;

@@ -16,7 +16,7 @@ import type { SimulatedMachine } from "./simulated-machine.ts";
 import type { SimulatedProcess } from "./simulated-process.ts";
 import type { Timeline } from "../time/timeline.ts";
 
-/** The world, as far as these logs change it. */
+/** What these logs need of the simulated world. */
 export interface LoggedWorld {
   readonly timeline: Timeline;
   readonly machines: ReadonlyMap<string, SimulatedMachine>;
@@ -70,7 +70,10 @@ const startCodes: ReadonlySet<string> = new Set([
   "MK_VERSION_LOWER",
 ]);
 
-/** Whether a process may end with this error. While it starts, it also may when it cannot get the log. */
+/**
+ * Whether an error with this code is a legitimate end of a process with such a log. A running process may only lose the
+ * log to another one. A starting process may also fail to get it.
+ */
 export function endsForLog(code: string, hasStarted: boolean): boolean {
   return hasStarted ? code === "MK_LOG_TAKEN_OVER" : startCodes.has(code);
 }

@@ -1,4 +1,7 @@
-/** The crash note of a simulated node, which outlives its processes. Only the latest of them writes it. */
+/**
+ * The crash note of a simulated node. In it a process writes down what it is running, so that the next process knows
+ * what may have killed it. The note outlives the processes, and only the latest of them writes it.
+ */
 import type { CrashNote, Ending } from "../../kernel/contract/crash-note.ts";
 
 export class SimulatedCrashNote {

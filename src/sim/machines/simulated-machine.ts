@@ -87,6 +87,7 @@ export class SimulatedMachine {
   /** The last process that was asked to move. */
   #moving: SimulatedProcess | undefined;
   #death: Death | undefined;
+  /** For each of the next starts, the operation before which that process crashes. */
   #again: readonly number[] = [];
   /** There are no more faults: a process that dies now has a bug. */
   isHealed = false;
@@ -121,15 +122,15 @@ export class SimulatedMachine {
     const { logs } = this.#ports;
     this.process = this.#makeProcess();
     if (logs === undefined) this.#run(this.process);
-    else this.#own(this.process, logs);
+    else this.#startWhenOwner(this.process, logs);
   }
 
   /** Another machine starts the node as well, whatever has become of its process. */
   startElsewhere(logs: ReplicatedLogs): void {
-    if (!this.hasDeparted) this.#own(this.#makeProcess(), logs);
+    if (!this.hasDeparted) this.#startWhenOwner(this.#makeProcess(), logs);
   }
 
-  #own(process: SimulatedProcess, logs: ReplicatedLogs): void {
+  #startWhenOwner(process: SimulatedProcess, logs: ReplicatedLogs): void {
     const { timeline } = this.#ports;
     process.own(logs).then(
       () =>
@@ -262,7 +263,7 @@ export class SimulatedMachine {
     const { process } = this;
     if (process === undefined) return;
     process.isDead = true;
-    this.#bury(process, true);
+    this.#removeProcess(process, true);
   }
 
   #dies(process: SimulatedProcess): void {
@@ -280,7 +281,7 @@ export class SimulatedMachine {
           : `loses power: of ${this.disk.unsynced.length} unsynced operations is left: ${death.power}`,
       );
       if (death.power !== undefined) this.counts.powerLosses++;
-      this.#bury(process, death.power !== undefined);
+      this.#removeProcess(process, death.power !== undefined);
       this.disk =
         death.power === undefined
           ? this.disk.restart()
@@ -290,6 +291,10 @@ export class SimulatedMachine {
     });
   }
 
+  /**
+   * Handles a process that has stopped with an error. That is a violation unless a fault of its disk or log explains
+   * it.
+   */
   #stopped(process: SimulatedProcess, error: unknown): void {
     const code = error instanceof MaceKenError ? error.code : "";
     const forDisk = diskCodes.has(code) && (this.diskFaults.met || this.disk.capacityBytes < Infinity);
@@ -306,7 +311,7 @@ export class SimulatedMachine {
     this.#ports.timeline.after(0, undefined, () => {
       if (!this.#living.has(process)) return;
       this.#ports.timeline.note(this.name, why);
-      this.#bury(process, false);
+      this.#removeProcess(process, false);
       this.disk = this.disk.restart();
       this.#ports.timeline.after(downMs, undefined, () => this.start());
     });
@@ -321,7 +326,10 @@ export class SimulatedMachine {
     this.stop(process, downMs);
   }
 
-  /** An operator, or another process, has its process stop cleanly. The world must let promises go on between its events. */
+  /**
+   * Stops the process cleanly, as an operator or a successor would, and starts another one. This is asynchronous, so
+   * the world must let promises settle between its events.
+   */
   stop(process: SimulatedProcess, downMs?: number): void {
     if (!process.isReady) return;
     process.stop().then(
@@ -337,7 +345,7 @@ export class SimulatedMachine {
     );
   }
 
-  #bury(process: SimulatedProcess, withMachine: boolean): void {
+  #removeProcess(process: SimulatedProcess, withMachine: boolean): void {
     if (this.process === process) this.process = undefined;
     this.#living.delete(process);
     this.#ports.network.died(process.transport, withMachine);
@@ -349,7 +357,7 @@ export class SimulatedMachine {
     const { process } = this;
     if (process === undefined) return;
     process.isDead = true;
-    this.#bury(process, false);
+    this.#removeProcess(process, false);
     this.disk = this.disk.restart();
   }
 

@@ -134,8 +134,9 @@ export class SimulatedNetwork {
   }
 
   /**
-   * Whom a node knows and dials. `dials`: undefined for all others. Unless `areKeysKnown`, it has to learn the keys of
-   * the nodes that it dials. `parts`: those of its own node, which all dial each other.
+   * The configuration of a node's peers: whom it knows and dials. `dials` is undefined if it dials all others. Unless
+   * `areKeysKnown`, it has to learn the keys of the nodes that it dials. With `idlesFirst`, it dials only when it has a
+   * message to send. `parts` are the parts of its own node, which all dial each other.
    */
   peeringOf(
     node: string,
@@ -153,7 +154,7 @@ export class SimulatedNetwork {
     const dialled = dials === undefined ? listed : withParts(new Set(dials));
     const isGiven = (other: string): boolean => listed.has(other) && (areKeysKnown || !dialled.has(other));
     return {
-      // In a test it may come from the data of a node that starts later.
+      // The key is read lazily, because in a test it may come from the data of a node that starts later.
       get key() {
         return network.keyOf(node);
       },

@@ -101,7 +101,7 @@ export interface Tampering {
 /** The longest time for which a process that stops waits for its last turns. */
 const stopMs = 2_000;
 /** Before it stops, a part drains the requests that it has accepted or forwarded for at most this long. */
-const leaveMs = 1_000;
+const drainMs = 1_000;
 /** The time until the next round of the event loop. The network and the disk may act in between. */
 const roundMs = 0.005;
 /** The block cache is small, so that blocks are evicted in short runs too. */
@@ -153,7 +153,10 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     });
   }
 
-  /** Call it before each operation. Throws if the process dies here or is dead already. */
+  /**
+   * Marks a point at which the process may die. Call it before each operation. Throws if the process dies here or is
+   * dead already.
+   */
   boundary(): void {
     if (this.isDead) throw new SimulatedCrash("the process is dead");
     if (this.operations++ < this.dieAt) return;
@@ -162,6 +165,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     throw new SimulatedCrash("the process dies here");
   }
 
+  /** Simulates an effect that kills its process, which leaves the effect's name in the crash note. */
   #dieOf(effect: Attempt): void {
     this.#ports.crashNote.write(effect);
     this.dieAt = this.operations;
@@ -196,7 +200,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
 
   /** Comes before `start` if the log of the node is not on this machine. Rejects with what ends the process. */
   async own(logs: ReplicatedLogs): Promise<void> {
-    this.#takeDisk();
+    this.#attachDisk();
     const log = logs.open(this);
     this.#log = log;
     this.#loaded = await log.own(() => this.#loading());
@@ -224,7 +228,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     const { forwarding } = driver!;
     driver!.leave();
     kernel.stop();
-    const leavesAtMs = scheduler.nowMs() + leaveMs;
+    const leavesAtMs = scheduler.nowMs() + drainMs;
     while (
       forwarding !== undefined &&
       forwarding.size + kernel.view.waitingRequests > 0 &&
@@ -243,7 +247,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
   /** Throws SimulatedCrash, or any error that a start can throw. */
   start(): void {
     const { network } = this.#ports;
-    this.#takeDisk();
+    this.#attachDisk();
     const { scheduler } = this;
     const stepClock = this.#stepClock;
     const loaded = this.#loaded;
@@ -341,7 +345,11 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     return kernel;
   }
 
-  #takeDisk(): void {
+  /**
+   * Connects the disk's hooks to this process, so that operations take simulated time, may fail, and are points at
+   * which it may die.
+   */
+  #attachDisk(): void {
     const { disk, diskFaults, timeline } = this.#ports;
     disk.clock = () => this.#nowMs;
     disk.fault = (operation) => {

@@ -9,11 +9,13 @@ import type { LogSizes } from "./simulated-process.ts";
 import type { ClockSetting } from "../time/simulated-clock.ts";
 
 export interface WorldSettings {
+  /** For how long faults happen and clients make their calls. */
   readonly horizonMs: number;
   readonly linkLatencyMs: number;
   readonly linkJitterMs: number;
   readonly syncLeastMs: number;
   readonly syncMostMs: number;
+  /** How many bytes may be on their way in a connection before the writer has to wait. */
   readonly windowBytes: number;
   readonly log: LogSizes;
   readonly snapshots: SnapshotPolicy;
@@ -75,7 +77,10 @@ export function drawClock(choices: ChoiceSource): ClockSetting {
   };
 }
 
-/** Decides when the keys of one node fall asleep. Nothing is drawn for a node whose keys never sleep, so its seeds keep their course. */
+/**
+ * Decides when the keys of one node are moved to disk. Nothing is drawn for a node whose keys never sleep, so that its
+ * runs stay the same for each seed.
+ */
 export function sleepAtRandom(choices: ChoiceSource): () => boolean {
   let oneIn: number | undefined;
   return () => {

@@ -75,6 +75,7 @@ export class Timeline {
 const float = new Float64Array(1);
 const words = new Uint32Array(float.buffer);
 
+/** Of a long value, only this many bytes at each end are hashed. */
 const endBytes = 24;
 
 /**

@@ -48,8 +48,8 @@ export function installTraps(): () => void {
 }
 
 /**
- * Runs code that may run turns, with the traps in front until it returns. The traps may be missing, or a test runner may
- * have put its own clock in front of them.
+ * Runs code that may run turns, and makes sure that the globals are the traps until it returns. They may not be
+ * installed yet, or a test runner may have replaced them with its fake timers.
  */
 export function withTraps<T>(run: () => T): T {
   const areInFront =

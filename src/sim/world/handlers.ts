@@ -8,7 +8,10 @@ import type { AppDefinition } from "../../service/app.ts";
 import type { ServiceClass } from "../../service/messages.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 
-/** Calls that take a method to run in a later turn, up to the end of the statement, and the methods among their arguments. */
+/**
+ * `later` matches a call that takes a method to run in a later turn, up to the end of the statement. `passed` matches
+ * the methods among its arguments.
+ */
 const later = /\bturn\.(?:when|schedule|every|send)\([^;]*/g;
 const passed = /[(,]\s*this\.(#?[\w$]+)\s*(?=[,)])/g;
 

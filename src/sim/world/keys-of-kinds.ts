@@ -1,4 +1,9 @@
-/** Finds the keys of kinds in the states of nodes, for tests and for the properties of worlds. Only reads. */
+/**
+ * Finds the keys of kinds in the states of nodes, for tests and for the properties of worlds. Only reads.
+ *
+ * A *key* is one instance of a keyed service, and a *kind* is a declared class of keys, such as the tickets of an
+ * organisation. The *stored name* of a key is its name in the node's tables.
+ */
 import { isPathName, keyOfName } from "../../base/service-key.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { erasureOf } from "../../turn/state/erasures.ts";

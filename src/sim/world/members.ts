@@ -1,6 +1,6 @@
 /**
- * The members of a world: its nodes in one piece, and each part of the others. Simulator, model checker and tests run
- * members, and show nodes.
+ * The *members* of a world are what runs as one process: each node that is not sharded, and each part (shard) of the
+ * others. The simulator, the model checker and tests run members, but show whole nodes to clients and properties.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { nameOfPart, type NodePart } from "../../base/part.ts";
@@ -78,8 +78,8 @@ export function innerParts(members: ReadonlyMap<string, Member>): string[] {
 }
 
 /**
- * `kernels`: the stored parts of one node. A backup of a node at work copies them one after the other, so one may be ahead of
- * another. Errors: MK_PARTS_DIFFER.
+ * Throws MK_PARTS_DIFFER unless the stored parts of one node (`kernels`) agree on the messages between them. A backup
+ * of a running node copies the parts one after the other, so one may be ahead of another.
  */
 export function assertOneMoment(node: string, kernels: readonly KernelView[]): void {
   const isAhead = (one: KernelView, other: KernelView): boolean => {

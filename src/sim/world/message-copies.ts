@@ -17,10 +17,10 @@ export function valuesOf(bytes: Uint8Array): unknown[] {
 
 export function copyOfOutcome(outcome: Outcome<unknown>): Outcome<unknown> {
   const [copy] = valuesOf(bytesOf([outcome.ok ? outcome.value : outcome.error], "an outcome"));
-  // Dead letters quote it.
+  // The stack is kept, because dead letters quote it.
   if (!outcome.ok)
     Object.defineProperty(copy, "stack", { value: outcome.error.stack, writable: true, configurable: true });
-  // Messages do not carry it, but callers in the same process get it.
+  // Messages do not carry the remedy, but callers in the same process get it.
   if (outcome.error instanceof MaceKenError) Object.assign(copy as MaceKenError, { remedy: outcome.error.remedy });
   return outcomeFrom(byteOf(outcome), copy);
 }

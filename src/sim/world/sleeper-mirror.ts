@@ -2,6 +2,9 @@
  * The sleeping keys of a simulated node, for tests, properties and judges, which read a node as if all its keys were awake. They must not
  * read its disk, because that would change the course of the run, and the process may be dead. So the mirror follows the entries that
  * the kernel writes, and makes read-only objects from them on demand.
+ *
+ * A key *sleeps* when it was moved from memory into the node's *sorted files*, which are immutable tables of entries. A
+ * file counts from the turn that *lists* it in the node's state.
  */
 import type { KeyRange, SortedEntry } from "../../base/sorted-files.ts";
 import { completeGroup, watchGroup } from "../../heap/loading/group-reader.ts";
@@ -69,7 +72,9 @@ export class SleeperMirror {
     this.#unlisted.set(file, entries);
   }
 
-  /** Call it after each turn. A new file is listed in front. */
+  /**
+   * Applies the entries of the newest file once the state lists it, which it does at index 0. Call it after each turn.
+   */
   follow(): void {
     const newest = this.#state.sorted?.files[0]?.number ?? 0;
     for (const [key, value] of this.#unlisted.get(newest) ?? []) {

@@ -1,4 +1,7 @@
-/** Reads the tables of a simulated node together with what its sleeping keys have taken out of them. */
+/**
+ * Reads the tables of a simulated node as if all keys were in memory. A key that sleeps on disk takes its service,
+ * timers and calls out of these tables, so they are added from sleeper-mirror.ts.
+ */
 import { handlerOf } from "../../turn/running/turn-input.ts";
 import type { NodeState, TimerState } from "../../turn/state/node-state.ts";
 import { allServices, findService } from "../../turn/state/service-table.ts";
