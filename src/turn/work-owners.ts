@@ -81,6 +81,8 @@ export class WorkOwners {
     indexServiceNames(state);
     for (const [name, service] of servicesWithEnded(state)) this.#set(service, this.ofName(name));
     for (const [name, service] of servicesWithEnded(state)) this.#takeAllBelow(service, this.ofName(name), name);
+    // The keys that hold these objects are not known yet, so each may go to any part.
+    for (const object of state.sleep?.shared?.objects.values() ?? []) this.#share(object, "a sleeping key");
     this.#placeWork();
   }
 
@@ -254,6 +256,7 @@ export class WorkOwners {
   }
 }
 
+/** Stands in place of a part for an object that services of several parts use. */
 const several = -1;
 
 function* servicesWithEnded(state: NodeState): Iterable<[name: string, service: object]> {

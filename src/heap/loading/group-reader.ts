@@ -1,6 +1,6 @@
 /**
- * Makes new objects from the image of a group (images/group-image.ts). They have no marks, so the turn that stores them writes them
- * as new, and a recovery needs no image.
+ * Makes new objects from the *image of a group*, the serialised objects of a sleeping key (images/group-image.ts). They
+ * have no IDs in the heap yet, so the turn that stores them writes them as new, and a recovery needs no image.
  */
 import type { Reader } from "../../codec/reader.ts";
 import { isTracked, track } from "../changes/tracked-collections.ts";
@@ -16,7 +16,7 @@ import { ImageReader, isProgramConstant } from "./image-reader.ts";
 import { forgetLast } from "../changes/barrier.ts";
 import { OutdatedObjects, type PastCode } from "./outdated-objects.ts";
 
-/** The objects of an image as they were stored, without the program's constants. */
+/** The objects of an image as they were stored, without the program's constants and the shared objects. */
 export interface StoredGroup {
   readonly roots: readonly object[];
   readonly objects: readonly object[];
@@ -28,12 +28,20 @@ const maxKeptObjects = 1_000;
 
 export class GroupReader {
   readonly #heap: ImagedHeap;
-  /** All images give the same IDs, which the reader takes for IDs that are used again. */
+  readonly #findShared: ImageReader["findShared"];
+  /**
+   * One reader serves all images. Their IDs all count from 1, so it treats them as reused IDs and makes new objects.
+   */
   #images: ImageReader;
-  /** What is known about the shapes of each past. `current`: those whose objects need no change. */
+  /**
+   * A cache for each earlier version of the code under which keys went to sleep. `model` knows the fields that each
+   * shape misses, and `current` has the shapes whose objects need no change.
+   */
   readonly #pasts = new WeakMap<PastCode, { readonly model: OutdatedObjects; readonly current: Set<Shape> }>();
 
-  constructor(heap: ImagedHeap) {
+  /** `findShared` returns an object that images refer to by its number. */
+  constructor(heap: ImagedHeap, findShared: (number: number) => object | undefined) {
+    this.#findShared = findShared;
     this.#heap = heap;
     this.#images = new ImageReader(heap.shapes);
   }
@@ -58,6 +66,7 @@ export class GroupReader {
 
   #read(images: ImageReader, reader: Reader, decodes: string | undefined): StoredGroup {
     images.highestId = 0;
+    images.findShared = this.#findShared;
     images.patch(reader, 1);
     reader.expectEnd();
     const { loaded } = images;

@@ -85,7 +85,7 @@ export function isLetterOf(state: NodeState, id: number, peer: string): boolean 
 /** With `whole`, the arguments of the message are not shortened unless they are very large. */
 export function deadLetterReport(id: number, kernel: SleeperSource, whole = false): DeadLetterReport {
   const letter = kernel.state.dead.get(id)!;
-  return { ...reportOf(id, letter, whole), canRetry: canRetryLetter(kernel, letter) };
+  return { ...describeLetter(id, letter, whole), canRetry: canRetryLetter(kernel, letter) };
 }
 
 /** Also for a letter whose key sleeps. If that key cannot be read, the retry reports it. */
@@ -182,7 +182,12 @@ interface SomeInput {
   readonly isFinal?: true;
 }
 
-function reportOf(id: number, { at, input, error, attempts }: DeadLetter, whole: boolean): DeadLetterReport {
+/** The report without `canRetry`, for which a sleeping key would have to be read. */
+export function describeLetter(
+  id: number,
+  { at, input, error, attempts }: DeadLetter,
+  whole: boolean,
+): DeadLetterReport {
   const peer = peerOf(input);
   const { kind, service, method, node, payload, what: call } = input as SomeInput;
   const caller = callerOf(input);
@@ -240,7 +245,7 @@ function inputView(input: unknown, whole: boolean): View {
 function callerOf(input: unknown): "told" | "waits" | undefined {
   if (isHeldLetter(input)) return "waits";
   const { told, promise } = input as { readonly told?: true; readonly promise?: object };
-  // A held call that was cancelled since has ended, with an error for its caller.
+  // A failed async call whose caller no longer waits was cancelled, so that caller has got an error.
   return told === true || promise !== undefined ? "told" : undefined;
 }
 
