@@ -34,7 +34,8 @@ export function bytesText(bytes: number): string {
 export function timeText(time: string | number): string {
   const date = new Date(time);
   const clock = date.toLocaleTimeString("en-GB");
-  return date.toDateString() === new Date().toDateString() ? clock : `${date.toISOString().slice(0, 10)} ${clock}`;
+  // Swedish writes dates as in ISO 8601.
+  return date.toDateString() === new Date().toDateString() ? clock : `${date.toLocaleDateString("sv")} ${clock}`;
 }
 
 export function counted(count: number, one: string, many = `${one}s`): string {

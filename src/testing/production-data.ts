@@ -63,8 +63,8 @@ async function readData(path: string, incarnation: string): Promise<ProductionDa
     });
   const disk = new MemoryDisk();
   disk.makeDirectory(dataPath);
-  const { segments, snapshots, blocks, answers } = withLogErrors(() => listLogFiles(real, directory));
-  for (const { name } of [...segments, ...snapshots, ...blocks, ...answers]) {
+  const { segments, snapshots, blocks, answers, sorted } = withLogErrors(() => listLogFiles(real, directory));
+  for (const { name } of [...segments, ...snapshots, ...blocks, ...answers, ...sorted]) {
     const file = disk.create(`${dataPath}/${name}`);
     const bytes = readFileSync(join(directory, name));
     disk.write(file, 0, bytes, 0, bytes.length);

@@ -10,6 +10,7 @@ import { upkeepService } from "../base/service-key.ts";
 import { childrenOfObject } from "../heap/heap.ts";
 import { idOf, shapeIn } from "../heap/objects/mark.ts";
 import { isHeldLetter } from "./failures/held-calls.ts";
+import { keyToWake } from "./running/upkeep-messages.ts";
 import {
   type DeadLetter,
   DeferredState,
@@ -121,7 +122,7 @@ export class WorkOwners {
     const { input } = letter;
     const { promise } = input as LetterOwners;
     if (promise !== undefined && isHeldLetter(input)) return this.of(promise);
-    return this.ofName(keyToWake(input as LetterOwners) ?? nameOfLetter(letter));
+    return this.ofName(keyToWake(input as RequestMessage) ?? nameOfLetter(letter));
   }
 
   #ofCall(call: number): number | undefined {
@@ -269,16 +270,10 @@ export function isLeaving({ service }: { readonly service: string }): boolean {
   return service.includes("/");
 }
 
-/** The sleeping key that a message of the node to itself is to wake (keys/upkeep.ts); undefined for any other message. */
-function keyToWake({ service, method, args }: LetterOwners): string | undefined {
-  return service === upkeepService && method === "wake" ? (args?.[0] as string | undefined) : undefined;
-}
-
 /** The fields by which dead letters of the various kinds name their service. */
 interface LetterOwners {
   readonly service?: string;
   readonly method?: string;
-  readonly args?: readonly unknown[];
   readonly what?: string;
   readonly promise?: DurablePromise;
   readonly origin?: Origin;

@@ -16,6 +16,7 @@ import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { checkSortedFile } from "#maceken/log/reading/sorted-damage.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
+import { startSystem } from "#maceken/testing/testing.js";
 import { keptArchive, keptData, longText, nodeOptions, sorted1App } from "../fixtures/formats/sorted-1-app.ts";
 import { unpackData } from "../fixtures/releases.ts";
 
@@ -59,3 +60,11 @@ for (const [place, fill] of [
     const { timers, calls } = nodeInternals(node).kernel.view.state;
     assert.deepEqual([[...timers.values()].map(({ args }) => args), calls.size], [[["too late"]], 1]);
   });
+
+test("a test system starts from data with sleeping keys", async () => {
+  const data = mkdtempSync(join(root, "data-"));
+  unpackData(keptData, data);
+  const { name } = nodeOptions;
+  await using system: any = await startSystem({ [name]: sorted1App() as never }, { from: { [name]: data } });
+  assert.deepEqual(await system.client(`${name}/orders`)("woken").read(), ["first", "second"]);
+});

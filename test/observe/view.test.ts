@@ -138,6 +138,14 @@ test("paths lead through fields, private ones, Maps by key, arrays and Sets by p
   assert.match(at(""), /^\{\n? *auction: \{/);
 });
 
+test("a text that is no number does not lead to a Map's key 0, 0n or NaN", () => {
+  const state = stateWith({ odd: { map: new Map([0, 0n, NaN, 2n ** 60n].map((key) => [key, "found"])) } });
+  for (const key of ["typo", "", "1.5"])
+    assert.throws(() => inspectState(state, `odd.map["${key}"]`), { code: "MK_PATH_UNKNOWN" }, key);
+  for (const key of ["NaN", `${2n ** 60n}`])
+    assert.equal(printView(inspectState(state, `odd.map["${key}"]`).view), '"found"');
+});
+
 test("paths that lead nowhere say how far they came and what is there", () => {
   const state = stateWith({ bank: { accounts: new Map([["a", 1]]), limit: 5, total: 7n } });
   const cases: [string, RegExp][] = [

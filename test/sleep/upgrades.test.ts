@@ -62,6 +62,8 @@ describe("Fields", () => {
       "tags = [];",
       at(2, "tags = []; upgraded() { this.tags.push(this.id); }"),
     ],
+    ["a new one has an object with one property", /"o":\{"a":1\}/, "", "o = { a: 1 };"],
+    ["a new one has an array of holes", /"h":\[null,null\]/, "", "h = new Array(2);"],
     ["a new one is renamed", /"b":1\}/, "", "a = 1;", `static renamedFields = { a: "b" }; b = 2;`, "b = 3;"],
     ["a new one is removed, and read", /"log":\[1\]/, "", "a = 1;", "", at(2, "upgraded() { this.log.push(this.a); }")],
     ["a new one is replaced", /"b":\[1\]\}/, "", "a = 1;", "static renamedFields = { a: null }; b = [this.a];"],

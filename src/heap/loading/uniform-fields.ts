@@ -45,5 +45,6 @@ function isEmpty(value: unknown): boolean {
   if (typeof value !== "object" || value === null || isPersistent(value)) return false;
   const prototype = Object.getPrototypeOf(value) as unknown;
   if (prototype === Map.prototype || prototype === Set.prototype) return (value as Set<unknown>).size === 0;
-  return (prototype === Array.prototype || prototype === Object.prototype) && Reflect.ownKeys(value).length <= 1;
+  if (prototype === Object.prototype) return Reflect.ownKeys(value).length === 0;
+  return prototype === Array.prototype && (value as unknown[]).length === 0 && Reflect.ownKeys(value).length === 1;
 }

@@ -55,6 +55,12 @@ export class Past {
     await this.#thread?.terminate();
   }
 
+  /** A question that comes while the thread ends starts a new one. */
+  #endIdle(thread: Worker): void {
+    if (this.#thread === thread) this.#thread = undefined;
+    void thread.terminate();
+  }
+
   #start(): Worker {
     assertFreeMemory();
     const thread = new Worker(new URL("./past-thread.js", import.meta.url), {
@@ -68,11 +74,12 @@ export class Past {
       this.#waiting.delete(number);
       if (json !== undefined) asked?.resolve(json);
       else asked?.reject(new MaceKenError(error!.code as ErrorCode, error!.message, { remedy: error!.remedy }));
-      if (this.#waiting.size === 0) this.#idle = setTimeout(() => void thread.terminate(), idleMs).unref();
+      if (this.#waiting.size === 0) this.#idle = setTimeout(() => this.#endIdle(thread), idleMs).unref();
     });
     let why = "";
     thread.on("error", (error: Error) => (why = `: ${error.message}`));
     thread.on("exit", () => {
+      if (this.#thread !== thread) return;
       this.#thread = undefined;
       const error = new MaceKenError("MK_HELD_BACK", `the log could not be read beside the node${why}`, {
         remedy: "Use `maceken log` and `maceken inspect` with a backup.",

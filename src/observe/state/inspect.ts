@@ -259,18 +259,21 @@ function unquote(text: string, path: string): string {
   }
 }
 
+/** The keys of a Map that a step of a path may mean: a text, a number or a bigint. */
+function mapKeysFor(step: string | number): unknown[] {
+  const text = String(step);
+  const keys: unknown[] = [step, text];
+  if (text === "NaN" || (text.trim() !== "" && !Number.isNaN(Number(text)))) keys.push(Number(text));
+  if (/^-?\d+$/.test(text)) keys.push(BigInt(text));
+  return keys;
+}
+
 function child(value: unknown, key: string | number): { readonly value: unknown } | undefined {
   if (typeof value !== "object" || value === null) return undefined;
   if (value instanceof Map) {
     const map = value as Map<unknown, unknown>;
-    for (const candidate of [
-      key,
-      String(key),
-      Number(key),
-      BigInt(Number.isSafeInteger(Number(key)) ? Number(key) : 0),
-    ]) {
+    for (const candidate of mapKeysFor(key))
       if (Map.prototype.has.call(map, candidate)) return { value: Map.prototype.get.call(map, candidate) };
-    }
   }
   if (value instanceof Set && typeof key === "number") {
     const item = [...Set.prototype.values.call(value)][key];

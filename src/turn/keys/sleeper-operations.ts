@@ -53,8 +53,11 @@ const hashDigits = 6;
 
 function hashOf({ promise, call }: WaitingCall): string {
   const writer = new Writer(256);
-  if (call !== undefined) writer.string(JSON.stringify([call.what, call.since, call.origin]));
-  else {
+  if (call !== undefined) {
+    const { what, since, origin } = call;
+    // Dividing into parts changes the node from which a call has come, but not its number.
+    writer.string(JSON.stringify([what, since, origin.kind === "external" ? origin : origin.call]));
+  } else {
     const [outermost] = framesBelow(promise);
     // The end of the name of a frame's class changes with its code.
     writer.string(classOfInstance(outermost!)?.name.replace(/@.*/, "") ?? "");

@@ -90,6 +90,26 @@ test("calls between the sleeping keys of old parts go on, also with a new versio
   }
 });
 
+test("a call of a sleeper that was cancelled on the stopped node is cancelled in its new part", async (t) => {
+  const site = new Site(t);
+  let node = await startBank(site.at("one"));
+  t.after(() => node.stop());
+  await openAndAsk(node);
+  await allAsleep(node);
+  await node.stop();
+  const suspendedIn = async (data: string): Promise<string[]> =>
+    (await site.json("calls", "ls", data)).flatMap((call: { id: string }) =>
+      JSON.stringify(call).includes(".suspended") && !JSON.stringify(call).includes("awaitAnswers") ? call.id : [],
+    );
+  const calls = await suspendedIn("one");
+  assert.equal(calls.length, ids.length);
+  await site.json("calls", "cancel", "one", ...calls);
+  await site.json("restore", "one", "four", "--parts", "4");
+  node = await startBank(site.at("four"), { parts: 4 });
+  await until("the calls are cancelled", async () => (await suspendedIn("four")).length === 0);
+  await node.stop();
+});
+
 test("a damaged sorted file is refused before the target is touched", async (t) => {
   const site = new Site(t);
   const node = await startBank(site.at("one"));
