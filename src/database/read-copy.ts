@@ -1,9 +1,10 @@
 /** A copy of a node's log in PostgreSQL, for commands that only read. Making the copy blocks no writer. */
-import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { MaceKenError } from "../base/error.ts";
 import type { LockOwner } from "../log/disk/data-directory.ts";
+import { makeTemporaryDirectory } from "../log/disk/temporary-directory-node.ts";
 import { lockOwner } from "../log/disk/directory-lock-node.ts";
 import { hostName, processOf, withSession } from "./claim.ts";
 import { layOut, type OnFetched } from "./working-copy.ts";
@@ -60,7 +61,7 @@ async function copyUnless(
     if (row === undefined) throw new MaceKenError("MK_FILE_NOT_FOUND", `${url.shown} has no log of a node ${node}`);
     const own = await inUse(row["id"] as string, row["owner"] as string);
     if (own !== undefined) return { directory: own, remove() {} };
-    const directory = mkdtempSync(join(tmpdir(), `maceken-${node}-`));
+    const directory = makeTemporaryDirectory(tmpdir(), node);
     const remove = (): void => rmSync(directory, { recursive: true, force: true });
     try {
       await session.query(beginReading, [], queryTimeoutMs);
@@ -86,7 +87,7 @@ export function copiesAtOneInstant(
     await session.query(beginReading, [], queryTimeoutMs);
     const query = "SELECT FROM maceken_files WHERE node = ANY($1) AND name LIKE 'sorted-%' LIMIT 1";
     if ((await session.query(query, [nodes], queryTimeoutMs)).count === 0) return undefined;
-    const parent = mkdtempSync(join(tmpdir(), `maceken-${nodes[0]!}-`));
+    const parent = makeTemporaryDirectory(tmpdir(), nodes[0]!);
     const remove = (): void => rmSync(parent, { recursive: true, force: true });
     try {
       const directories = nodes.map((_, index) => join(parent, String(index)));

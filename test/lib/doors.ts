@@ -238,6 +238,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "sorted-splitter",
     "spilling-map",
     "sync-policy",
+    "temporary-directory-node",
     "turn-log",
     "verify",
     "whole-file",

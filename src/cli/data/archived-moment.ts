@@ -5,7 +5,7 @@
  * A *stretch* is a range of consecutive turns of one log in the archive (archive/stretches.ts). A node *grows* when it
  * gets more parts (shards). Its *incarnation* is the ID of its data, which a restore changes.
  */
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { openStore } from "../../archive/archive-location.ts";
@@ -24,6 +24,7 @@ import { nameOfPart } from "../../base/part.ts";
 import type { SortedFileId } from "../../base/sorted-files.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { readManifest } from "../../log/disk/data-directory.ts";
+import { makeTemporaryDirectory } from "../../log/disk/temporary-directory-node.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { readDirectory } from "../../observe/log/read-directory.ts";
@@ -94,7 +95,7 @@ export async function withArchived<T>(
   const parent = target === undefined ? tmpdir() : dirname(target);
   mkdirSync(parent, { recursive: true });
   // Only its owner may read the temporary directory, because it gets the node's key.
-  const below = mkdtempSync(join(parent, "maceken-restore-"));
+  const below = makeTemporaryDirectory(parent, "restore");
   const fetchPart = (index: number, isEarly: boolean): Promise<ArchivedMoment> =>
     fetchOne(store, all, nameOfPart(name, index), wanted, join(below, `part-${index}`), isEarly, index === 0);
   try {
@@ -194,7 +195,7 @@ async function readLastState<T>(
   parent: string,
   read: (kernel: KernelView) => T,
 ): Promise<T> {
-  const directory = mkdtempSync(join(parent, "maceken-restore-"));
+  const directory = makeTemporaryDirectory(parent, "restore");
   try {
     await fetchMoment(store, stretch, undefined, new NodeDisk(), directory);
     return read(readDirectory(directory).kernel.view);

@@ -3,14 +3,15 @@
  * and makes the logs of the new parts in a temporary directory (divide-logs.ts). A node that gets more parts keeps its
  * incarnation, the ID by which peers know its data, if no turn is lost (growth.ts).
  */
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join, resolve } from "node:path";
+import { dirname, resolve } from "node:path";
 import { minLagMs } from "../../archive/stretches.ts";
 import { isName } from "../../base/address.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { indexOfPart, nameOfPart } from "../../base/part.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { makeTemporaryDirectory } from "../../log/disk/temporary-directory-node.ts";
 import { requireIntactLog } from "../../observe/log/read-directory.ts";
 import type { CommandInput } from "../command/command.ts";
 import { LogDivider } from "./divide-logs.ts";
@@ -77,7 +78,7 @@ export async function planDivision(
 async function withTemporaryDirectory<T>(input: CommandInput, action: (directory: string) => Promise<T>): Promise<T> {
   const parent = input.values["log"] === undefined ? dirname(resolve(input.arguments["DIR"]!)) : tmpdir();
   mkdirSync(parent, { recursive: true });
-  const directory = mkdtempSync(join(parent, "maceken-restore-"));
+  const directory = makeTemporaryDirectory(parent, "restore");
   try {
     return await action(directory);
   } finally {

@@ -164,7 +164,7 @@ function ownerIn(name: string): LockOwner {
 }
 
 /** The process name space, within which process ids are valid. Systems without name spaces count as one. */
-function processSpace(): string {
+export function processSpace(): string {
   try {
     return /\d+/.exec(readlinkSync("/proc/self/ns/pid"))![0];
   } catch {
