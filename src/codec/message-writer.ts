@@ -8,6 +8,7 @@
  * primitive, a ref, `seen n`, or the announcement of a new container. Read by message-reader.ts.
  */
 import { MaceKenError } from "../base/error.ts";
+import { formatHandler, isPathName } from "../base/service-key.ts";
 import { Rejection } from "../base/rejection.ts";
 import { builtInOf, errorNumber, isDense, typedArrayNumber, viewLength } from "./built-in.ts";
 import { writeCodedError } from "./coded-error.ts";
@@ -127,7 +128,9 @@ const sendLess = "Send less at once, or what matters of it in another form.";
 
 /** Throws MK_VALUE_NOT_SENDABLE. `reason` says what is wrong with a value whose type could be sent. */
 function refuse(root: unknown, refused: unknown, name: string, reason?: Reason): never {
-  const { path, what } = describePath(root, refused, name, childrenSent);
+  // The name may begin with a handler of a key, such as `orgs.--acme.open: answer`.
+  const shown = isPathName(name) ? name.replace(/[^\s/]+(?=: )/, formatHandler) : name;
+  const { path, what } = describePath(root, refused, shown, childrenSent);
   const known = reason ?? refOfAnotherCopy(refused);
   const remedy = known?.remedy ?? (what.startsWith("an instance of") ? adviceForSent(refused) : undefined);
   throw new MaceKenError("MK_VALUE_NOT_SENDABLE", `${path} is ${known?.what ?? what}`, {

@@ -4,6 +4,7 @@
  * but operators' commands. heap-pressure.ts judges the running heap, and start-size.ts the next start. The guard frees
  * nothing itself.
  */
+import type { MaceKenError } from "../base/error.ts";
 import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { enoughMemory, type MemoryGauge, type MemoryVerdict } from "../kernel/contract/kernel-options.ts";
 import type { KernelView } from "../kernel/kernel-view.ts";
@@ -36,7 +37,7 @@ export interface MemoryGuardPorts {
   /** False for a node without a log, whose start loads nothing. */
   readonly isDurable: boolean;
   /** Returns the kernel. The guard is created before the kernel, and calls this only later. */
-  kernel(): Pick<KernelView, "memory" | "heap" | "sleep">;
+  kernel(): Pick<KernelView, "memory" | "heap" | "sleep" | "executor">;
   /** Called when paused work resumes, so that effects can start again. */
   onResume(): void;
   onNote(note: Note): void;
@@ -203,7 +204,16 @@ export class MemoryGuard implements MemoryGauge {
 
   #shortage(isCritical: boolean, waitsForSnapshot: boolean): string | undefined {
     const cause = this.#cause(waitsForSnapshot);
-    return cause !== undefined && isCritical ? `${cause}; timers, messages and effects wait too` : cause;
+    if (cause === undefined) return undefined;
+    const failure = this.#sweepFailure;
+    const whole = failure === undefined ? cause : `${cause}, and idle keys cannot move to disk: ${failure.message}`;
+    return isCritical ? `${whole}; timers, messages and effects wait too` : whole;
+  }
+
+  /** Why the last sweep has failed. That is then the cause of a shortage, and not the size of the heap. */
+  get #sweepFailure(): MaceKenError | undefined {
+    const kernel = this.#ports.kernel();
+    return kernel.sleep && kernel.executor.sleepers.store.failures.last.get("sweep");
   }
 
   #cause(waitsForSnapshot: boolean): string | undefined {
@@ -225,7 +235,10 @@ export class MemoryGuard implements MemoryGauge {
     const { shortage, isPaused } = this.#verdict;
     if (shortage !== undefined) {
       if (before.shortage !== undefined && !becameCritical) return undefined;
-      return { level: "error", code: "MK_HELD_BACK", message: `requests are refused (503): ${shortage}; ${remedy}` };
+      const message = `requests are refused (503): ${shortage}`;
+      const failure = this.#sweepFailure;
+      if (failure === undefined) return { level: "error", code: "MK_HELD_BACK", message: `${message}; ${remedy}` };
+      return { level: "error", code: "MK_HELD_BACK", message, fields: { remedy: failure.remedy } };
     }
     if (before.shortage !== undefined)
       return { level: "info", message: "there is enough memory again; requests are accepted" };

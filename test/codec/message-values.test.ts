@@ -241,3 +241,8 @@ describe("message values", () => {
     assert.equal(map.get(roundTrip(held) as typeof held), 1);
   });
 });
+
+it("a refused value names its key as people write it", () => {
+  const write = (): void => writeMessageValue(new Writer(64), { a: () => 1 }, "shops.--a.--orders.--5.get: answer");
+  assert.throws(write, { message: /^shops\/a\/orders\/5\.get: answer\.a is / });
+});

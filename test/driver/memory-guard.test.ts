@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { MaceKenError } from "#maceken/base/error.js";
 import { MemoryGuard } from "#maceken/driver/memory-guard.js";
 import { enoughMemory } from "#maceken/kernel/contract/kernel-options.js";
 import { memoryLimits } from "#maceken/node/process/memory-limits.js";
@@ -22,6 +23,7 @@ class Guarded {
   collections = 0;
   youngCollections = 0;
   resumes = 0;
+  sweepFailure: MaceKenError | undefined;
   readonly notes: string[] = [];
   readonly guard: MemoryGuard;
   readonly #memory: any = { verdict: enoughMemory, addedBytes: 0, snapshot: undefined };
@@ -59,7 +61,8 @@ class Guarded {
       },
       isDurable,
       kernel: () => ({
-        sleep: undefined,
+        sleep: this.sweepFailure && ({ sweeper: { sleptCount: 0 } } as any),
+        executor: { sleepers: { store: { failures: { last: new Map([["sweep", this.sweepFailure]]) } } } } as any,
         memory: this.#memory,
         heap: { growthBytes: this.growth * mebibyte, patchGapBytes: this.gaps * mebibyte } as any,
       }),
@@ -133,6 +136,13 @@ test("a growing state has requests refused first, and then all work paused, well
   node.pass(6_000);
   assert.equal(node.state, "runs");
   assert.match(node.notes.at(-1)!, /enough memory again/);
+});
+
+test("if keys cannot move to disk, a refusal names that as its cause, and not the size of the heap", () => {
+  const node = new Guarded({ isDurable: false });
+  node.sweepFailure = new MaceKenError("MK_LOG_WRITE_FAILED", "the disk is full");
+  node.turns(1, 1, () => node.state === "runs");
+  assert.match(node.notes[0]!, /^requests are refused .* idle keys cannot move to disk: the disk is full$/);
 });
 
 test("garbage causes no refusal, and memory that fills without turns does", () => {

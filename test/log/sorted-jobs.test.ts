@@ -157,7 +157,7 @@ test("a full disk fails a job with a remedy, and jobs leave room for the log", (
   const { usedBytes } = disk;
   disk.capacityBytes = usedBytes + 130_000;
   rig.perform(merge);
-  assert.match((rig.result() as MaceKenError).remedy, /Nothing is lost/);
+  assert.match((rig.result() as MaceKenError).remedy, /Nothing is lost.* 1 MiB that stay free for the log/);
   assert.equal(disk.usedBytes, usedBytes);
   disk.capacityBytes = Infinity;
   (disk as Disk).freeBytes = () => 12 * 8192;

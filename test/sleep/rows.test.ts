@@ -192,7 +192,7 @@ test("a key whose upgrade throws is missing from the lists until it is repaired,
   node.restart(depot(2, upgradeAllBut("2")));
   assert.deepEqual(node.read("a", "own", "new"), { rows: ["a 0 0", "a 1 0", "a 3 0", "a 4 0"], count: 4 });
   assert.deepEqual(node.read(undefined, "all", "open"), { rows: [], count: 0 });
-  assert.match(node.errors.join("\n"), /owners\/a\/items\/2 could not be upgraded.*missing from the list/);
+  assert.match(node.errors.join("\n"), /owners\/a\/items\/2 could not be upgraded.*missing from the list items\.own/);
   node.restart(depot(2, upgradeAllBut("none")));
   assert.equal(node.read("a", "own", "new").count, 5);
   assert.equal(node.read(undefined, "all", "open").count, 0);

@@ -193,9 +193,12 @@ export class SortedJobs {
    * Throws ENOSPC if less than the reserved space is free. A merge must leave twice as much, so that new files can be
    * written for longer.
    */
-  #requireSpace({ isMerge, path }: Job): void {
-    const freeBytes = this.#freeBytes();
-    if (freeBytes < (isMerge ? 2 : 1) * this.#options.reservedBytes()) throw new DiskError("ENOSPC", "write", path);
+  #requireSpace(job: Job): void {
+    if (this.#freeBytes() < this.#reservedBytesOf(job)) throw new DiskError("ENOSPC", "write", job.path);
+  }
+
+  #reservedBytesOf({ isMerge }: Job): number {
+    return (isMerge ? 2 : 1) * this.#options.reservedBytes();
   }
 
   #freeBytes(): number {
@@ -241,7 +244,7 @@ export class SortedJobs {
   }
 
   #fail(job: Job, error: DiskError): void {
-    this.#giveUp(job, jobFailure(job, error));
+    this.#giveUp(job, jobFailure(job, error, this.#reservedBytesOf(job)));
     this.#options.onGivenUp(error.code);
   }
 
@@ -267,7 +270,7 @@ export class SortedJobs {
   freeSpace(): void {
     for (const job of this.#jobs)
       if (job.isMerge && job.open !== undefined && job.size === undefined)
-        this.#giveUp(job, jobFailure(job, new DiskError("ENOSPC", "write", job.path)));
+        this.#giveUp(job, jobFailure(job, new DiskError("ENOSPC", "write", job.path), this.#reservedBytesOf(job)));
   }
 
   /** Gives up all jobs. From now on no file is touched, because the directory may pass to another process. */
@@ -306,12 +309,12 @@ export class SortedJobs {
   }
 }
 
-function jobFailure({ id, isMerge }: Job, error: DiskError): MaceKenError {
+function jobFailure({ id, isMerge }: Job, error: DiskError, reservedBytes: number): MaceKenError {
   if (error.code !== "ENOSPC" && error.code !== "EDQUOT") return logFailure(error);
   const what = isMerge ? `merging sorted files into ${sortedName(id.number)}` : `the new file ${sortedName(id.number)}`;
   return new MaceKenError("MK_LOG_WRITE_FAILED", `the disk has too little space for ${what} (${error.code})`, {
     details: { code: error.code, operation: error.operation, path: error.path },
     cause: error,
-    remedy: "Nothing is lost. Free some space, or enlarge the disk: it needs about three times the size of the data.",
+    remedy: `Nothing is lost. Free some space, or enlarge the disk: it needs about three times the size of the data, and ${Math.ceil(reservedBytes / mebibyte)} MiB that stay free for the log.`,
   });
 }

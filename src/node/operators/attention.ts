@@ -409,8 +409,9 @@ function failedLists({ state }: KernelView): Attention[] {
   return failed.slice(0, maxOfKind).map(([name]) => ({
     level: "warn",
     what: `The list ${name} is incomplete`,
-    why: "its function threw for some keys when the list was rebuilt, so their rows are missing",
-    remedy: "The node's notes name a key and have the stack. Repair the function; the next start rebuilds the list.",
+    why: "its last rebuild failed for some keys, so their rows are missing",
+    remedy:
+      "The node's notes say whether its function threw, or sleeping keys could not be read or upgraded. Repair that; the next start rebuilds the list.",
   }));
 }
 

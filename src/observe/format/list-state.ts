@@ -5,13 +5,13 @@ export interface ListState {
   readonly rebuilding?: string;
   /** The first part whose rows have not all reached part 0; absent if there is none. */
   readonly waitsForPart?: number;
-  /** The function threw for some keys during the last rebuild, so their rows are missing. */
+  /** The last rebuild failed for some keys, so their rows are missing. */
   readonly failed?: true;
 }
 
 /** Undefined for a list that is complete. */
 export function formatListState({ rebuilding, waitsForPart, failed }: ListState): string | undefined {
   if (rebuilding !== undefined) return `being rebuilt, because ${rebuilding}`;
-  if (failed === true) return "incomplete: its function threw for some keys";
+  if (failed === true) return "incomplete: its last rebuild failed for some keys";
   return waitsForPart === undefined ? undefined : `waiting for the rows of part ${waitsForPart}`;
 }

@@ -245,7 +245,7 @@ export function keyMetricsText({ kinds = [], lists = [], erasing = [] }: KeyFigu
     ],
     [
       "list_failed",
-      "1 if the function of the list threw during the last rebuild, so that rows are missing.",
+      "1 if the last rebuild of the list failed for some keys, so that rows are missing.",
       byList(({ failed }) => failed === true),
     ],
   ];

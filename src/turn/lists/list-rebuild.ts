@@ -58,7 +58,7 @@ export class ListRebuild {
       } else if (stored.source !== source) {
         touch(stored).source = source;
         this.#beginEdited(turn, list, "its function has changed");
-      } else if (stored.hasFailed === true) this.begin(turn, list, "its function threw during the last rebuild");
+      } else if (stored.hasFailed === true) this.begin(turn, list, "its last rebuild failed for some keys");
       planRequests(state, lists.get(list.id)!);
     }
   }

@@ -144,7 +144,10 @@ export class RebuildBatch {
     const { size } = this.#failures;
     const missing = size === 1 ? "This key is" : `This key and ${size - 1} more are`;
     if (first !== undefined)
-      this.#note(first.error, `${missing} missing from the list until the ${first.toRepair} is repaired`);
+      this.#note(
+        first.error,
+        `${missing} missing from the list ${this.#list.id} until the ${first.toRepair} is repaired`,
+      );
     if (this.#damage !== undefined)
       this.#note(this.#damage, `The rebuild of the list ${this.#list.id} has left out the keys that sleep there`);
   }
@@ -152,7 +155,9 @@ export class RebuildBatch {
   #note(error: MaceKenError, consequence: string): void {
     touch(this.#stored).hasFailed = true;
     const message = `${String(error)}. ${consequence}`;
-    this.#turn.outputs.note({ level: "error", message, fields: { stack: stackOf(error) } });
+    // Only the stack of a list's function shows code of the program.
+    const fields = error.code === "MK_LIST_FAILED" ? { stack: stackOf(error) } : { remedy: error.remedy };
+    this.#turn.outputs.note({ level: "error", message, fields });
   }
 }
 

@@ -42,7 +42,7 @@ export interface StoredList extends NumberedRows {
   readonly isGlobal: boolean;
   /** Given while the rows of some keys may be missing or outdated. */
   rebuild?: Rebuild;
-  /** The function threw for a key during the last rebuild, so the next start tries again. */
+  /** During the last rebuild the function threw, or a sleeper could not be read or upgraded, so the next start tries again. */
   hasFailed?: true;
   /** A rebuild has deleted the entries of a sleeper that could not wake, so a header may have rows that no longer count. */
   hasWithdrawnRows?: true;
