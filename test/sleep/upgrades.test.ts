@@ -45,10 +45,40 @@ function compare(
     });
 }
 
+const sharedItem = (body: string): Version => ({
+  before: `class Item { ${body} } const items = [new Item()];`,
+  order: "item = items[0];",
+});
+
+it("a start upgrades and checks the objects that sleeping keys share", () => {
+  const shop = new VersionedNode(sharedItem("a = 1;"), false);
+  shop.call("a", "make");
+  shop.sleeps = true;
+  shop.call("b", "make");
+  shop.node.settle();
+  assert.deepEqual([shop.state.keyed!.size, shop.state.sleep!.shared!.objects.size], [0, 1]);
+  assert.equal(shop.deploy("item = null;")?.code, "MK_CLASS_MISSING");
+  assert.equal(shop.deploy(sharedItem("a = 2; b = [this.a];")), undefined);
+  assert.deepEqual(shop.call("a", "show").item, { a: 1, b: [1] });
+});
+
 const item = (body: string, order = "", version = 1): Version => ({
   before: `class Item { ${body} }`,
   order: `item = new Item(7); ${order}`,
   version,
+});
+
+it("a volatile field that would fail a start fails the waking of its key too", () => {
+  const shop = new VersionedNode("since = volatile(() => this.turn.now());", true);
+  shop.call("a", "make");
+  shop.node.settle();
+  for (const method of ["show", "use"]) {
+    const outcome = shop.node.ask(`${orderName("a")}.${method}`);
+    shop.node.settle();
+    assert.match(outcome()!.error!.message, /orders\/a cannot wake: the function of a volatile field threw .*no turn/);
+  }
+  assert.equal(shop.deploy("since = volatile(() => 7);"), undefined);
+  assert.equal(shop.call("a", "use").since, 7);
 });
 
 describe("Fields", () => {

@@ -3,13 +3,13 @@
  * of it. The latest copies are kept, because a page asks the same question again and again.
  */
 import { whileReading } from "../../heap/changes/barrier.ts";
-import { completeGroup, type StoredGroup, watchGroup } from "../../heap/loading/group-reader.ts";
+import { type StoredGroup, watchGroup } from "../../heap/loading/group-reader.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { noteKeyed } from "../state/service-table.ts";
 import type { WakingPorts } from "./waking.ts";
-import { upgradeCopy } from "./woken-upgrade.ts";
+import { completeKey, upgradeCopy } from "./woken-upgrade.ts";
 
 /** The limit for the images of the kept copies. Their objects take a few times as much. */
 const maxImageBytes = 2 * 1024 * 1024;
@@ -39,7 +39,7 @@ export function copyBeforeUpgrade(sleepers: Sleepers, sleeper: Sleeper): object 
 function completeCopy({ name }: Sleeper, group: StoredGroup): object {
   const service = group.roots[0]!;
   noteKeyed(service, name);
-  completeGroup(group);
+  completeKey(name, group);
   watchGroup(group);
   return service;
 }

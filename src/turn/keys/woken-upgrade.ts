@@ -14,6 +14,7 @@ import { StandInRecord } from "../../heap/classes/class-registry.ts";
 import { completeGroup, type StoredGroup } from "../../heap/loading/group-reader.ts";
 import type { OutdatedObjects } from "../../heap/loading/outdated-objects.ts";
 import type { Shape } from "../../heap/objects/shapes.ts";
+import { currentTurn, setRunningTurn } from "../../service/turn-context.ts";
 import { findLostWorkOfKey, lostFrame } from "../failures/lost-work.ts";
 import { applyFates, fateOf, type FrameFate, isOutdated, resumeElsewhere } from "../failures/outdated-frames.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
@@ -48,8 +49,25 @@ export function upgradeWoken(turn: ActiveTurn, ports: WakingPorts, sleeper: Slee
   const outdated = ports.sleepers.findOutdated(sleeper, group);
   if (needsCode(turn.state, sleeper, group, outdated)) return new KeyUpgrade(turn, ports, sleeper, group).run(outdated);
   outdated?.bringUpToDate();
-  completeGroup(group);
+  completeKey(sleeper.name, group);
   ports.trial?.initialised?.();
+}
+
+/**
+ * Makes the volatile fields of a key. A start does that while no turn runs, so they do not get `this.turn` here either. Otherwise a program
+ * that uses it would pass its tests, in which all keys sleep, and then fail to start with a key that is awake.
+ */
+export function completeKey(name: string, group: StoredGroup): void {
+  const turn = currentTurn();
+  setRunningTurn(undefined);
+  try {
+    completeGroup(group);
+  } catch (error) {
+    if (error instanceof AssertionFailure) throw error;
+    throw describeFailure(name, error, "the function of a volatile field");
+  } finally {
+    setRunningTurn(turn);
+  }
 }
 
 class KeyUpgrade {
@@ -102,7 +120,7 @@ class KeyUpgrade {
     this.#ports.enter(service);
     applyFates(fates);
     outdated?.bringUpToDate();
-    completeGroup(this.#group);
+    completeKey(this.#name, this.#group);
     this.#ports.trial?.initialised?.();
     for (const { park } of lost) park(turn);
     const from = this.#era?.missed.get(shapes[objects.indexOf(service)]!.number)?.upgradeFrom;
