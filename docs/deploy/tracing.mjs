@@ -12,7 +12,8 @@
 //   effect        sendMail                 maceken.node, maceken.effect
 //
 // - Each span is below the one that caused it. A turn or effect that fails
-//   has error.type.
+//   has error.type. A turn that finds its key asleep is named "loading from
+//   disk", and runs again in a span of its own.
 // - With a service for each key, the names are "POST /{key}/place" and
 //   "*.place", and the key is in maceken.key. Requests for messages that do
 //   not exist share the route /{service}/{message}.

@@ -22,6 +22,8 @@ import {
 import { deskApp } from "../keys/desk.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { appOf, Counter, script, Scripted } from "../lib/services.ts";
+import { until } from "../lib/until.ts";
+import { nodeInternals } from "#maceken/node/node.js";
 import { app, type Messages, ref, Service, startNode } from "#maceken/index.js";
 
 const exporter = new InMemorySpanExporter();
@@ -265,4 +267,38 @@ test("spans and routes name the kind of a key, and its parameters are attributes
   await node.stop();
   const { attributes } = exporter.getFinishedSpans().find(({ name }) => name === "tickets.create")!;
   assert.deepEqual([attributes["maceken.key"], attributes["maceken.params"]], ["acme", ["acme", "1"]]);
+});
+
+test("a message that wakes its key has one span and one time under its name, and has not failed", async (t) => {
+  const mode = process.env["NODE_ENV"];
+  process.env["NODE_ENV"] = "development";
+  t.after(() => {
+    if (mode === undefined) delete process.env["NODE_ENV"];
+    else process.env["NODE_ENV"] = mode;
+  });
+  class Tally extends Service {
+    static readonly messages: Messages<Tally> = { add: true };
+    count = 0;
+    add(): void {
+      this.count++;
+    }
+  }
+  const tallies = app({ version: 1 }).keyed("tallies/:id", Tally);
+  await using node = await startNode({ app: tallies, name: "tallies", data: join(directory, "tallies"), onNote() {} });
+  const { kernel, watch } = nodeInternals(node);
+  await node.client("tallies")("a").add();
+  await until("the key sleeps", () => kernel.view.state.keyed!.size === 0);
+  exporter.reset();
+  await node.client("tallies")("a").add();
+  assert.deepEqual(
+    exporter.getFinishedSpans().map(({ name, status }) => [name, status.code]),
+    [
+      ["loading from disk", SpanStatusCode.UNSET],
+      ["tallies.add", SpanStatusCode.UNSET],
+    ],
+  );
+  assert.equal(
+    watch.times.of("tallies.add").counts.reduce((sum, count) => sum + count),
+    2,
+  );
 });

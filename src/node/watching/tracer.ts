@@ -10,6 +10,7 @@ import { MaceKenError, messageOf } from "../../base/error.ts";
 import { keyOfName } from "../../base/service-key.ts";
 import { joinTrace, maxTraceStateLength, splitTrace } from "../../protocol/message-traces.ts";
 import type { AppDefinition } from "../../service/app.ts";
+import { Unready } from "../../turn/running/postponing.ts";
 import type { TurnTracer } from "../../turn/running/turn-ports.ts";
 import { labelOf } from "./service-labels.ts";
 
@@ -92,7 +93,10 @@ export class Tracer implements TurnTracer {
     this.#turn = span;
     try {
       const result = this.#context.with(this.#trace.setSpan(root, span), turn);
-      if ("error" in result) this.#fail(span, result.error);
+      const isUnready = "error" in result && result.error instanceof Unready;
+      // Nothing has failed, and the input gets another span when it runs again.
+      if (isUnready) span.updateName("loading from disk");
+      else if ("error" in result) this.#fail(span, result.error);
       return result;
     } finally {
       this.#turn = undefined;

@@ -95,6 +95,13 @@ export class TurnStopwatch implements TurnWatch {
     this.#ofHandler = undefined;
   }
 
+  /** The time so far is added to that of the next turn. */
+  unready(): void {
+    if (!this.#running) return;
+    this.#running = false;
+    this.#watchdog?.ends();
+  }
+
   ends(): void {
     if (!this.#running) return;
     this.#running = false;
