@@ -279,13 +279,16 @@ test("a message that wakes its key has one span and one time under its name, and
   class Tally extends Service {
     static readonly messages: Messages<Tally> = { add: true };
     count = 0;
+    constructor(_id: string) {
+      super();
+    }
     add(): void {
       this.count++;
     }
   }
   const tallies = app({ version: 1 }).keyed("tallies/:id", Tally);
-  await using node = await startNode({ app: tallies, name: "tallies", data: join(directory, "tallies"), onNote() {} });
-  const { kernel, watch } = nodeInternals(node);
+  await using node = await startNode({ app: tallies, name: "tallies", data: join(directory, "tallies"), admin: at(), onNote() {} });
+  const { kernel } = nodeInternals(node);
   await node.client("tallies")("a").add();
   await until("the key sleeps", () => kernel.view.state.keyed!.size === 0);
   exporter.reset();
@@ -297,8 +300,6 @@ test("a message that wakes its key has one span and one time under its name, and
       ["tallies.add", SpanStatusCode.UNSET],
     ],
   );
-  assert.equal(
-    watch.times.of("tallies.add").counts.reduce((sum, count) => sum + count),
-    2,
-  );
+  const metrics = await (await fetch(`http://${at(node.address.admin!.port)}/metrics`)).text();
+  assert.match(metrics, /^maceken_turn_seconds_count\{handler="tallies.add"\} 2$/m);
 });

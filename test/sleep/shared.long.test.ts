@@ -43,6 +43,9 @@ class Ride extends Service {
   readonly tariffs = new Set([tariff]);
   used = 0;
 
+  constructor(_id: string) {
+    super();
+  }
   begin(): void {
     void this.drive();
   }

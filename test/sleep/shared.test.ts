@@ -25,7 +25,7 @@ const schema = z.object({ filter: z.object({ sizes: z.array(z.number()) }).defau
 let common: any;
 
 /** What ordinary programs keep in a field without thinking of sharing. */
-const values: Readonly<Record<string, () => unknown>> = {
+const values: Readonly<Record<string, () => any>> = {
   "a constant that is not frozen": () => Status.open,
   "a shallow copy of defaults": () => ({ ...defaults }),
   "a Date of a module": () => epoch,
@@ -46,8 +46,11 @@ class Holder extends Service {
     erase: true,
     show: { readOnly: true },
   };
-  value: any;
+  value: { count: number } | undefined;
 
+  constructor(_id: string) {
+    super();
+  }
   take(what: string): string {
     this.value = values[what]!();
     return this.show();
@@ -68,7 +71,7 @@ class Holder extends Service {
     return done;
   }
   add(): number {
-    return ++this.value.count;
+    return ++this.value!.count;
   }
   failLater(): void {
     this.value = { count: 0 };

@@ -68,10 +68,12 @@ class Lease {
 class Item extends Service {
   static readonly messages: Messages<Item> = { make: { creates: true } };
   static readonly lists = { all: list((item: Item) => ({ row: item.id })) };
-  id = "";
-  make(id: string) {
+  readonly id: string;
+  constructor(_actor: string, id: string) {
+    super();
     this.id = id;
   }
+  make() {}
 }
 
 const near = () => ref<Desk>("shop/desk");
@@ -202,7 +204,7 @@ class Actor extends Service<typeof effects> {
     this.ticks++;
   }
   private async pages() {
-    for (const id of ["1", "2"]) await ref(Item, this.id, id).make(id);
+    for (const id of ["1", "2"]) await ref(Item, this.id, id).make();
     for await (const rows of Item.lists.all().pages({ limit: 1 })) {
       await this.turn.sleep("1 s");
       this.log.push(rows);

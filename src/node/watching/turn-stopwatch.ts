@@ -53,6 +53,7 @@ export class TurnStopwatch implements TurnWatch {
   readonly #notes = new Map<string, (note: Note) => void>();
   readonly #known = new Map<string, Map<string, Histogram>>();
   #running = false;
+  #isUnready = false;
   #sinceMs = 0;
   #stepSinceMs = 0;
   #service = "";
@@ -95,11 +96,8 @@ export class TurnStopwatch implements TurnWatch {
     this.#ofHandler = undefined;
   }
 
-  /** The time so far is added to that of the next turn. */
   unready(): void {
-    if (!this.#running) return;
-    this.#running = false;
-    this.#watchdog?.ends();
+    this.#isUnready = this.#running;
   }
 
   ends(): void {
@@ -110,7 +108,8 @@ export class TurnStopwatch implements TurnWatch {
     const tookMs = nowMs - this.#sinceMs;
     this.#sinceMs = nowMs;
     this.#ofHandler ??= this.#timesOfHandler();
-    this.#ofHandler.add(tookMs);
+    if (this.#isUnready) this.#isUnready = false;
+    else this.#ofHandler.add(tookMs);
     if (tookMs > this.#slowTurnMs) this.#wasSlow(tookMs);
   }
 

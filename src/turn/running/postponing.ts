@@ -24,12 +24,14 @@ export class Unready {
 
 export interface PostponedTurn {
   postponed: MaceKenError | Unready | undefined;
+  readonly ports?: { readonly watch: { unready?(): void } | undefined };
 }
 
 /** Marks the turn, and returns what to throw. */
 export function waitUntilReady(turn: PostponedTurn, need: Need): Unready {
   const unready = new Unready(need);
   turn.postponed ??= unready;
+  turn.ports?.watch?.unready?.();
   return unready;
 }
 

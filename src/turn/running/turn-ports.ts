@@ -15,7 +15,7 @@ export interface TurnWatch {
   begins(service: string, method: string): void;
   /** There is no such message: the caller has made up the names that `begins` got. */
   unknown?(): void;
-  /** The turn was undone because its data are on disk, and its input runs again. It does not count as a run of its handler. */
+  /** The turn will be undone because its data are on disk, and its input runs again. It does not count as a run of its handler. */
   unready?(): void;
   /** The turn is over, however it ended. Also called for turns for which `begins` was not called. */
   ends(): void;
