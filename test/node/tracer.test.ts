@@ -287,7 +287,13 @@ test("a message that wakes its key has one span and one time under its name, and
     }
   }
   const tallies = app({ version: 1 }).keyed("tallies/:id", Tally);
-  await using node = await startNode({ app: tallies, name: "tallies", data: join(directory, "tallies"), admin: at(), onNote() {} });
+  await using node = await startNode({
+    app: tallies,
+    name: "tallies",
+    data: join(directory, "tallies"),
+    admin: at(),
+    onNote() {},
+  });
   const { kernel } = nodeInternals(node);
   await node.client("tallies")("a").add();
   await until("the key sleeps", () => kernel.view.state.keyed!.size === 0);
