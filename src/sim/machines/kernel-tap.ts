@@ -97,7 +97,8 @@ export class KernelTap {
   readonly #trapped: TrappedTurn;
   readonly #random: () => number;
   #randoms: number[] = [];
-  #loaded: string[] = [];
+  /** Earlier turns that have loaded no key share this array, so it is never changed. */
+  #loaded: readonly string[] = [];
   #mirror: SleeperMirror | undefined;
   #turnWallMs = 0;
   #next: NextTurn | undefined;
@@ -255,7 +256,7 @@ export class KernelTap {
     this.#mirror = new SleeperMirror(state, sleepers);
     const load = sleepers.load.bind(sleepers);
     sleepers.load = (sleeper, options) => {
-      if (this.#isRunning && options.decodes) this.#loaded.push(sleeper.name);
+      if (this.#isRunning && options.decodes) this.#loaded = [...this.#loaded, sleeper.name];
       return load(sleeper, options);
     };
   }
