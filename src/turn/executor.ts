@@ -48,6 +48,7 @@ import { mayHaveRun, withCertainty } from "./state/outcome-bytes.ts";
 import { callsAbove } from "./state/suspended-call.ts";
 import { publicError } from "./state/payload.ts";
 import { endObsoleteEffects } from "./failures/obsolete-effects.ts";
+import { losePeer } from "./failures/lost-peer.ts";
 import { refusedLetter } from "./failures/refused-letters.ts";
 import { ActiveTurn, activeTurn, type TurnHost } from "./running/active-turn.ts";
 import { findService, isNamed } from "./state/service-table.ts";
@@ -511,19 +512,7 @@ export class TurnExecutor {
 
   /** Inside a system turn: every call that waits for the peer gets MK_PEER_LOST. */
   losePeer(peer: string): void {
-    const turn = activeTurn("losing a peer");
-    const damaged = (error: MaceKenError): void => {
-      const what = `calls of sleeping keys to ${peer} may wait for ever, although it will not answer: ${error}`;
-      const remedy = "Repair the file, find the calls with `maceken calls ls DIR`, and cancel them.";
-      turn.outputs.note({ level: "error", message: what, fields: { remedy } });
-    };
-    for (const reply of [...this.replies.of(peer), ...this.sleepers.callsTo(peer, damaged)]) {
-      const error = new MaceKenError(
-        "MK_PEER_LOST",
-        `${peer} restarted with other data or was removed before it answered ${reply.what}`,
-      );
-      turn.addLocal({ call: reply.call, outcome: { ok: false, error } });
-    }
+    losePeer(activeTurn("losing a peer"), this.replies, this.sleepers, peer);
   }
 
   /** In a part, an outcome comes from the next hop. The program gets to see the node that it has called. */

@@ -106,13 +106,14 @@ export class InputRunner {
   }
 
   /**
-   * A handler that reads a list or a copy of a sleeper may be undone and run again, after it has changed its arguments. The heap undoes
-   * that for stored messages, and those of peers are decoded again. A request from outside is kept as it is, so the handler gets a copy.
+   * A handler that reads a list, runs on a copy of a sleeper, or erases a key with entries on disk may be undone and run again, after it has
+   * changed its arguments. The heap undoes that for stored messages, and those of peers are decoded again. A request from outside is kept as
+   * it is, so the handler gets a copy.
    */
   #withOwnArguments({ state }: ActiveTurn, request: RequestMessage): RequestMessage {
     if (request.origin.kind !== "external") return request;
     const { service, args } = request;
-    const mayRunAgain = state.lists !== undefined || (state.sleep !== undefined && !state.keyed?.has(service));
+    const mayRunAgain = state.lists !== undefined || (state.sorted !== undefined && !state.services.has(service));
     if (!mayRunAgain || args.every((value) => typeof value !== "object")) return request;
     return { ...request, args: ownCopy(args) };
   }
@@ -162,7 +163,7 @@ export class InputRunner {
   ): Rejection | MaceKenError | undefined {
     const keyed = this.#keyed;
     if (keyed !== undefined && isUpkeep(given)) {
-      runUpkeep(turn, keyed.indexes, given);
+      runUpkeep(turn, keyed.indexes, this.#replies, given);
       return undefined;
     }
     const request = keyed === undefined ? given : keyed.withStoredName(given);

@@ -9,6 +9,7 @@ import { partOfName } from "../base/part.ts";
 import { upkeepService } from "../base/service-key.ts";
 import { childrenOfObject } from "../heap/heap.ts";
 import { idOf, shapeIn } from "../heap/objects/mark.ts";
+import { keyToWake } from "./running/upkeep-messages.ts";
 import { isHeldLetter } from "./failures/held-calls.ts";
 import {
   type DeadLetter,
@@ -119,7 +120,7 @@ export class WorkOwners {
     const { input } = letter;
     const { promise } = input as LetterOwners;
     if (promise !== undefined && isHeldLetter(input)) return this.of(promise);
-    return this.ofName(keyToWake(input as LetterOwners) ?? nameOfLetter(letter));
+    return this.ofName(nameOfLetter(letter));
   }
 
   #ofCall(call: number): number | undefined {
@@ -264,11 +265,6 @@ function* servicesWithEnded(state: NodeState): Iterable<[name: string, service: 
 /** Whether part 0 is to pass the request on to another node. */
 export function isLeaving({ service }: { readonly service: string }): boolean {
   return service.includes("/");
-}
-
-/** The sleeping key that a message of the node to itself is to wake (keys/upkeep.ts); undefined for any other message. */
-function keyToWake({ service, method, args }: LetterOwners): string | undefined {
-  return service === upkeepService && method === "wake" ? (args?.[0] as string | undefined) : undefined;
 }
 
 /** The fields by which dead letters of the various kinds name their service. */

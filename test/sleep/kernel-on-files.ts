@@ -5,7 +5,7 @@ import type { Outcome } from "#maceken/base/rejection.js";
 import { NotCached, type SortedFileSize, type SortedRead, type SortedReader } from "#maceken/base/sorted-files.js";
 import type { KernelEffect, Note } from "#maceken/kernel/contract/kernel-effect.js";
 import type { ExternalRequest, KernelInput, Operation } from "#maceken/kernel/contract/kernel-input.js";
-import { type KernelLimits, noPeers } from "#maceken/kernel/contract/kernel-options.js";
+import { type KernelLimits, type MemoryVerdict, noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { listLogFiles } from "#maceken/log/disk/file-names.js";
@@ -53,7 +53,7 @@ export class KernelOnFiles {
   }
 
   /** Loses all but the records and the files. */
-  restart(app = this.#app): void {
+  restart(app = this.#app, { settles = true } = {}): void {
     this.#app = app;
     this.#inputs = [];
     this.#waitingForDisk = [];
@@ -73,7 +73,7 @@ export class KernelOnFiles {
     const loader = this.#records.length === 0 ? undefined : new KernelLoader(this.kernel);
     for (const bytes of this.#records) loader!.records(bytes);
     this.#perform(loader?.finish(this.#time) ?? this.kernel.birth(this.#time));
-    this.settle();
+    if (settles) this.settle();
   }
 
   #reader(): SortedReader {
@@ -126,6 +126,11 @@ export class KernelOnFiles {
     assert.equal(this.#answers.get(request)?.ok, true);
   }
 
+  setMemory(verdict: MemoryVerdict): void {
+    this.#inputs.push({ kind: "memory", verdict });
+    this.settle();
+  }
+
   /** Runs until nothing is left to do at this time. */
   settle(): void {
     if (!this.isDiskBusy) this.#inputs.push(...this.#waitingForDisk.splice(0));
@@ -151,6 +156,20 @@ export class KernelOnFiles {
 
   get fileNumbers(): number[] {
     return listLogFiles(this.disk, directory).sorted.map(({ number }) => number);
+  }
+
+  /** Merges all files, flips a bit in the first or last occurrence of the text, and restarts. Returns what repairs the file. */
+  damage(text: string, search: "indexOf" | "lastIndexOf" = "lastIndexOf"): () => void {
+    this.operate({ kind: "compact" });
+    const path = pathOf(this.fileNumbers[0]!);
+    const at = Buffer.from(this.disk.contents(path))[search](text);
+    assert.ok(at > 0);
+    const flip = (): void => {
+      this.disk.flipBit(path, 8 * at);
+      this.restart();
+    };
+    flip();
+    return flip;
   }
 
   /** Whether any sorted file contains the text. */

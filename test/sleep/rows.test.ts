@@ -9,7 +9,6 @@ import { app, type Bounds, type List, list, type Messages, Service } from "#mace
 import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { ScannedRows } from "#maceken/turn/lists/computed-rows.js";
-import { pathOf } from "../log/sorted-harness.ts";
 import {
   byPlace,
   byRank,
@@ -223,25 +222,11 @@ test("rows that are too many for an index are computed for each read", () => {
   assert.deepEqual([rows.count("b"), rows.first(2, "b1", "c"), rows.last(1, "a", "b5")], [6, ["b1", "b2"], ["b4"]]);
 });
 
-/** Flips a bit in the only file, where it has the text for the last time. Returns what repairs the file. */
-function damage(node: Depot, text: string): () => void {
-  node.operate({ kind: "compact" });
-  const path = pathOf(node.fileNumbers[0]!);
-  const at = Buffer.from(node.disk.contents(path)).lastIndexOf(text);
-  assert.ok(at > 0);
-  const flip = (): void => {
-    node.disk.flipBit(path, 8 * at);
-    node.restart();
-  };
-  flip();
-  return flip;
-}
-
 test("a rebuild goes on behind a damaged block of keys", () => {
   const node = depotWith(200);
   node.call(`${itemName("a", "150")}.set`, [{ tags: ["unique"], rank: 0 }]);
   node.restart(depot(2, { entry: (item) => byRank(item).filter(({ group }) => group[0] === "open") }));
-  damage(node, "unique");
+  node.damage("unique");
   node.restart(depot(3, { entry: byPlace, extra: "own" }));
   const { rows, count } = node.read("a", "extra", "open", { limit: 1_000 });
   assert.ok(count > 150 && count < 199 && rows.includes("0 a") && rows.includes("99 a"), `${count}`);
@@ -250,7 +235,7 @@ test("a rebuild goes on behind a damaged block of keys", () => {
 
 test("a damaged count fails its readers but no sweep, and is right again when the file is repaired", () => {
   const node = depotWith(200);
-  const repair = damage(node, "a 199 0");
+  const repair = node.damage("a 199 0");
   node.fill("a", -2, 0, "open");
   assert.equal(node.sleepingItems, 202);
   assert.throws(() => node.read(undefined, "all", "open"));

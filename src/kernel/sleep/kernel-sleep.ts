@@ -1,6 +1,6 @@
 /**
- * Sleeping keys, as the kernel sees them: it is told when to sweep and merge, which sleeping key's timer is next, and what to do for a
- * turn that was not ready. A kernel has this only once it needs sorted files. docs/internals/sleep.md describes the whole.
+ * The kernel's side of sleeping keys. It drives sweeps and merges, finds the next timer of a sleeping key, and wakes a key or prefetches
+ * for an input whose data are on disk. A kernel has this only once it needs sorted files. docs/internals/sleep.md describes the whole.
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
@@ -104,7 +104,10 @@ export class KernelSleep {
     return {
       kind: "system",
       what: `the key ${formatName(name)} wakes`,
-      run: () => this.#ports.executor.wake(name),
+      run: () => {
+        this.#ports.queue.beginSystemTurn();
+        this.#ports.executor.wake(name);
+      },
       committed: () => this.wokenCount++,
     };
   }

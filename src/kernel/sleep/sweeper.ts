@@ -14,6 +14,8 @@ import { StuckNotes } from "./stuck-notes.ts";
 const backoffMs = 5_000;
 /** A key with a timer that is due this soon stays awake, unless all keys are to sleep. */
 const soonMs = 5_000;
+/** The entry of a timer is rounded down to this. A key whose timer is due sooner would wake again at once. */
+const timerEntryMs = 1;
 /** A deleted entry gets its tombstone after this time at the latest, so that a merge can remove its data. */
 const maxDeletedMs = 3_600_000;
 /** Sizes are measured as a loader needs them. With their indexes, the orders of `npm run bench:sleep` take 1.7 times as much in a running node. */
@@ -142,7 +144,7 @@ export class HeapSweeper {
     return new FallingAsleep(heap, indexes, executor.replies, {
       keepBytes: awakeBytes / 2,
       enoughBytes: awakeBytes * 0.75,
-      dueBy: () => clock.now + (purpose === "all" ? 0 : soonMs),
+      dueBy: () => clock.now + (purpose === "all" ? timerEntryMs : soonMs),
       firstTimerEntry: this.#firstTimerEntry,
     });
   }
@@ -202,6 +204,7 @@ export class HeapSweeper {
     for (const listed of waiting) listed(failure);
     if (failure instanceof MaceKenError) {
       this.#noSweepBefore = clock.now + backoffMs;
+      this.#hasSweptForShortage = false;
       this.#ports.keyMemory.moveFailed(this.#noSweepBefore);
       const message = `a sorted file could not be written, so its data stay in memory: ${failure.message}`;
       this.#ports.note({ level: "error", code: failure.code, message, fields: { remedy: failure.remedy } });

@@ -83,7 +83,7 @@ export class TurnQueue {
   readonly #systemTurns = new Queue<{ readonly input: SystemInput; readonly operation: number | undefined }>();
   /** Stands for the lane of timers in the turn that wakes a key for its timer. That turn consumes nothing. */
   readonly #waking = makeLane("timers", false, { isEmpty: () => true, peek: () => undefined, take: () => {} });
-  /** The lane whose head `next` has looked at last. */
+  /** The lane of the input that is being admitted or run. */
   #current = this.#waking;
   readonly #channelLanes = new Map<Channel, Lane>();
   /**
@@ -275,6 +275,11 @@ export class TurnQueue {
     return this.mayWaitForRoom && this.#current.misses < maxMisses;
   }
 
+  /** A system turn never waits in a lane, also if it wakes a key for the input at the head of one. */
+  beginSystemTurn(): void {
+    this.#current = this.#laneOf.system;
+  }
+
   /** The input stays at the head of its lane until `resumeUnready`, so nothing overtakes it. */
   pauseUnready(lane: Lane, hasMissed: boolean): void {
     if (hasMissed) lane.misses++;
@@ -288,6 +293,7 @@ export class TurnQueue {
   /** The head of the lane after a key has woken for it. The input may now have to stay behind one that has failed. */
   peekAgain(next: NextTurn): NextTurn | undefined {
     if (next.input.kind === "system") return next;
+    this.#current = next.lane;
     const input = next.lane.peek();
     return input && { ...next, input };
   }
@@ -320,7 +326,7 @@ export class TurnQueue {
    */
   #nextOfSystem(): NextTurn | undefined {
     const first = this.#systemTurns.peek();
-    this.#current = this.#laneOf.system;
+    this.beginSystemTurn();
     return first && { lane: this.#laneOf.system, input: first.input, channel: undefined, operation: first.operation };
   }
 

@@ -27,6 +27,7 @@ export function formatTarget(handler: string): string {
 /** A request, such as `orgs/acme.open("printer")`. The rows that parts send each other are described, because their bytes are unreadable. */
 export function formatInvocation(handler: string, args: readonly unknown[]): string {
   if (!handler.startsWith(`${upkeepService}.`)) return `${formatTarget(handler)}(${formatValues(args)})`;
+  if (!/\.(rows|resend|begin|end)$/.test(handler)) return formatTarget(handler);
   const [list, , name] = args;
   if (handler.endsWith(".rows")) return `the rows of ${formatName(String(name))} in ${String(list)}`;
   if (handler.endsWith(".resend")) return `a request for all rows of ${String(list)}`;

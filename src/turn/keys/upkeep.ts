@@ -1,15 +1,18 @@
 /**
- * Background work on keys: erasures, rebuilds of lists and upgrades of sleeping keys, which are too large for one turn, and the rows that parts send each other. It is
- * driven by messages of the node to itself, so it is durable, takes turns with all other inputs, and needs nothing of the kernel.
+ * Background work on keys that is too large for one turn: erasures, rebuilds of lists, upgrades of sleeping keys, and failing their calls
+ * to a lost peer. The rows that parts send each other come the same way. The work is driven by messages of the node to itself, so it is
+ * durable, takes turns with all other inputs, and needs nothing of the kernel.
  *
  * Erasing and rebuilding each have their own message. So neither waits for the other, and a list function that crashes the process until its
  * message is a dead letter stops no erasure.
  */
 import { upkeepService } from "../../base/service-key.ts";
+import { failNextCalls, type PeerLoss } from "../failures/lost-peer.ts";
 import { type CopyMessage, receiveCopy } from "../lists/global-rows.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { sendUpkeep } from "../running/upkeep-messages.ts";
 import { nextErasure } from "../state/erasures.ts";
+import type { WaitingReplies } from "../running/waiting-replies.ts";
 import type { DeadLetter, RequestMessage } from "../state/node-state.ts";
 import { continueErasure } from "./erasing.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
@@ -20,7 +23,12 @@ export function isUpkeep({ service, sender }: RequestMessage): boolean {
   return service === upkeepService && sender.kind === "self";
 }
 
-export function runUpkeep(turn: ActiveTurn, indexes: KeyIndexes, { method, args }: RequestMessage): void {
+export function runUpkeep(
+  turn: ActiveTurn,
+  indexes: KeyIndexes,
+  replies: WaitingReplies,
+  { method, args }: RequestMessage,
+): void {
   if (method === "erase") {
     turn.ports.watch?.begins(upkeepService, method);
     continueErasure(turn, indexes);
@@ -36,6 +44,7 @@ export function runUpkeep(turn: ActiveTurn, indexes: KeyIndexes, { method, args 
   } else if (method === "wake") turn.keys!.wake(turn, args[0] as string);
   else if (method === "cancel") cancelCallOfKey(turn, ...(args as [string, string]));
   else if (method === "retry") retryLetterOfKey(turn, ...(args as [string, number, DeadLetter]));
+  else if (method === "losePeer") failNextCalls(turn, replies, indexes.sleepers, args as PeerLoss);
   else if (method === "resend") beginRebuild(turn, indexes, args[0] as string, "part 0 needs its rows");
   else receiveCopy(turn, indexes.sleepers.store, [method, ...args] as unknown as CopyMessage);
 }

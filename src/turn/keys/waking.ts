@@ -39,6 +39,8 @@ export interface WakingPorts {
 /** Returns the key's replies, which wait again once the turn has committed. */
 export function wakeKey(turn: ActiveTurn, ports: WakingPorts, sleeper: Sleeper): ReplyState[] {
   const group = restoreKey(turn, ports.sleepers, sleeper, { decodes: true });
+  const { outputs } = turn;
+  for (const root of group.roots) if (root instanceof TimerState) outputs.timers = appended(outputs.timers, root);
   ports.trial?.loaded(group);
   upgradeWoken(turn, ports, sleeper, group);
   return group.objects.filter((object) => object instanceof ReplyState);
@@ -63,20 +65,18 @@ export function restoreKey(
   rowsWake(turn.state, sleepers.store, sleeper.name, sleeper.rows);
   noteKeyed(service, sleeper.name);
   turn.state.keyed!.set(sleeper.name, service);
-  restoreWork(turn, sleepers.heap, group);
+  restoreWork(turn.state, sleepers.heap, group);
   return group;
 }
 
-function restoreWork({ state, outputs }: ActiveTurn, heap: Heap, { roots, objects }: StoredGroup): void {
+function restoreWork(state: NodeState, heap: Heap, { roots, objects }: StoredGroup): void {
   const [service, ...work] = roots;
   const adopt = (promise: unknown): void => {
     // A promise of a release before 0.4.0 stores no owner, and the one that the start has found is lost with the object.
     if (promise instanceof DurablePromise && promise.owner === undefined) promise.owner = service!;
   };
-  const timers = work.filter((each) => each instanceof TimerState);
-  for (const timer of timers) {
+  for (const timer of work.filter((each) => each instanceof TimerState)) {
     state.timers.set(timer.id, timer);
-    outputs.timers = appended(outputs.timers, timer);
     adopt(timer.service);
   }
   for (const each of work) if (each instanceof SuspendedCall) getOrCreateSuspended(state, heap).add(each);

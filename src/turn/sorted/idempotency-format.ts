@@ -5,7 +5,7 @@
  *   a NAME "\0" KEY   if the request was for the keyed service NAME: what erasing that service needs, so that it need not read `i`
  *   p GIVEN           if a user's page has drawn the key: KEY, which says whose it is (kernel/requests/page-keys.ts)
  *
- * KEY is the name in `state.keys`, and has no "\0". All three have one layout, so that merging and dividing treat them alike.
+ * KEY is the name in `state.keys`. NAME has no "\0". All three have one layout, so that merging and dividing treat them alike.
  */
 import type { KeyRange } from "../../base/sorted-files.ts";
 import { Reader } from "../../codec/reader.ts";
@@ -47,7 +47,7 @@ export function erasureEntryKey(name: string, key: string): string {
 }
 
 export function parseErasureEntryKey(entryKey: string): { readonly name: string; readonly key: string } {
-  const end = entryKey.lastIndexOf("\0");
+  const end = entryKey.indexOf("\0");
   return { name: entryKey.slice(1, end), key: entryKey.slice(end + 1) };
 }
 
