@@ -19,8 +19,9 @@ import {
   type Going,
 } from "../kernel-checking/campaign-run.ts";
 import { noCounts } from "../kernel-checking/run.ts";
+import { churn } from "../sleep/churn.ts";
 import type { Hunted } from "./hunted.ts";
-import { simulateParts, simulateReplicated, simulateShops } from "./whole-nodes.ts";
+import { simulateParts, simulateReplicated, simulateShops, simulateSleep } from "./whole-nodes.ts";
 
 Error.stackTraceLimit = 4;
 const [detector, budgetMs, budgetPoints, seed] = [
@@ -76,7 +77,10 @@ try {
   if (detector === "checker") check();
   else if (detector === "storms") storms(going);
   else if (detector === "parts") what = await simulateParts(seed, goOn, counts);
-  else what = await (detector === "whole nodes" ? simulateShops : simulateReplicated)(seed, goOn, counts);
+  else if (detector === "sleeping keys") {
+    churn(seed);
+    what = await simulateSleep(seed, goOn, counts);
+  } else what = await (detector === "whole nodes" ? simulateShops : simulateReplicated)(seed, goOn, counts);
 } catch (error) {
   what = error instanceof Found ? error.message : String((error as Error).stack);
 }

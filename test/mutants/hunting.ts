@@ -4,9 +4,9 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { copyWith } from "./copy.ts";
 import type { Hunted } from "./hunted.ts";
-import { type Mutant, ofParts, ofReplicatedLogs } from "./mutants.ts";
+import { type Mutant, ofParts, ofReplicatedLogs, ofSleep } from "./mutants.ts";
 
-export const detectors = ["checker", "storms", "whole nodes", "replicated logs", "parts"] as const;
+export const detectors = ["checker", "storms", "whole nodes", "replicated logs", "parts", "sleeping keys"] as const;
 export type Detector = (typeof detectors)[number];
 
 export type Hunt = Readonly<Partial<Record<Detector, Hunted>>>;
@@ -15,6 +15,7 @@ export type Hunt = Readonly<Partial<Record<Detector, Hunted>>>;
 function detectorsOf(mutant: Mutant | undefined): readonly Detector[] {
   if (mutant !== undefined && ofReplicatedLogs.includes(mutant)) return ["replicated logs"];
   if (mutant !== undefined && ofParts.includes(mutant)) return ["parts"];
+  if (mutant !== undefined && ofSleep.includes(mutant)) return ["sleeping keys"];
   return ["checker", "storms", "whole nodes"];
 }
 

@@ -1,6 +1,6 @@
 /**
  * Goal: faults in the kernel, its protocol, its turns and its log do not go unnoticed. Method: each of the seeded faults is put into a copy of the
- * built code and must be found by crash points, or in worlds with replicated logs. What is drawn by lot has one seed, with which all of them are
+ * built code and must be found by crash points, or in worlds with replicated logs, parts or sleeping keys. What is drawn by lot has one seed, with which all of them are
  * found (`npm run mutants` draws another). The code as it is must not be found wrong in the same way, with another seed each day: whatever that
  * finds is wrong.
  */

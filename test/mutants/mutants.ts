@@ -676,4 +676,56 @@ export const ofParts: readonly Mutant[] = [
   },
 ];
 
-export const mutants: readonly Mutant[] = [...protocol, ...kernel, ...turns, ...log, ...ofReplicatedLogs, ...ofParts];
+/** Only a node with sleeping keys runs this code. */
+export const ofSleep: readonly Mutant[] = [
+  {
+    name: "sorted-file-not-synced",
+    file: "log/writing/sorted-jobs.js",
+    invariant: "K8",
+    find: "this.#work.sync(file, (error) => {",
+    replace: "((_, done) => done(null))(file, (error) => {",
+    why: "a record lists a sorted file whose content a power loss can take",
+  },
+  {
+    name: "sorted-file-removed-early",
+    file: "kernel/sleep/sorted-file-list.js",
+    invariant: "K8",
+    find: "this.#ports.emitWhenDurable({",
+    replace: "this.#ports.emit({",
+    why: "the sources of a merge are removed before the turn that replaces them is durable",
+  },
+  {
+    name: "woken-key-still-asleep",
+    file: "turn/sorted/sleepers.js",
+    invariant: "K1",
+    find: "this.deleteEntries(sleeper.name, sleeper);",
+    replace: "",
+    why: "the entries of a key that has woken still count, so its old state can wake once more",
+  },
+  {
+    name: "used-key-falls-asleep",
+    file: "turn/keys/falling-asleep.js",
+    invariant: "K1",
+    find: "packed.filter((key) => this.#isUnchanged(key))",
+    replace: "packed",
+    why: "a key loses the turns that it has had while its file was written",
+  },
+  {
+    name: "tombstone-dropped-early",
+    file: "kernel/sleep/sorted-file-list.js",
+    invariant: "K1",
+    find: "const dropsTombstones = sources.at(-1) === this.#files.at(-1);",
+    replace: "const dropsTombstones = true;",
+    why: "a merge of newer files drops their tombstones, and deleted entries of older files come back",
+  },
+];
+
+export const mutants: readonly Mutant[] = [
+  ...protocol,
+  ...kernel,
+  ...turns,
+  ...log,
+  ...ofReplicatedLogs,
+  ...ofParts,
+  ...ofSleep,
+];

@@ -4,6 +4,7 @@ import type { InternalOptions } from "#maceken/sim/simulate.js";
 import type { Counts } from "../kernel-checking/run.ts";
 import { replicated } from "../sim/database/replicated-logs.ts";
 import { deployedRun } from "../sim/parts-runs.ts";
+import { sleepingWorld } from "../sleep/world.ts";
 import { shops, tellers } from "../sim/worlds.ts";
 
 /** What it found; empty when nothing. A seed is a run, a death of a process a crash. */
@@ -32,6 +33,8 @@ const search =
 
 export const simulateShops = search(shops(), { faultyMs: 2_000 });
 export const simulateReplicated = search(tellers(), replicated());
+
+export const simulateSleep = search(sleepingWorld(1), {});
 
 export const simulateParts: Search = async (first, goOn, counts) => {
   for (let seed = first; goOn(); seed++) {

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { app, list, type MaceKenError, type Messages, peer, Service } from "#maceken/index.js";
 import { countSleepers } from "#maceken/turn/keys/sleeper-work.js";
+import { churn } from "./churn.ts";
 import { KernelOnFiles } from "./kernel-on-files.ts";
 
 /** Called by handlers, so a turn that is undone may show too. */
@@ -191,6 +192,8 @@ describe("a peer that is lost", () => {
     for (const id of [0, 199, "desk"]) assert.ok(node.events.includes(`${id} MK_PEER_LOST`), `${id}`);
   });
 });
+
+test("keys that have ended stay away when newer files are merged without the oldest", () => churn(1));
 
 test("an erasure finds an idempotency key with any character", () => {
   const node = new Store();

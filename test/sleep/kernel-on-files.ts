@@ -39,6 +39,9 @@ export class KernelOnFiles {
   readonly #answers = new Map<number, Outcome<unknown>>();
   readonly #prefetching: SortedRead[] = [];
   readonly #prefetched = new Set<SortedRead>();
+  /** The numbers of the files that the state lists, by the last turn of each append that is not durable yet. */
+  readonly #listedAt = new Map<number, number[]>();
+  #durablyListed: number[] = [];
   #inputs: KernelInput[] = [];
   #waitingForDisk: KernelInput[] = [];
   #files!: SortedFiles;
@@ -138,8 +141,14 @@ export class KernelOnFiles {
       assert.ok(steps < 100_000, "the kernel comes to rest");
       const input = this.#inputs.shift()!;
       if (input.kind === "prefetched") for (const read of this.#prefetching.splice(0)) this.#prefetched.add(read);
+      if (input.kind === "durable") this.#becameDurable(input.turn);
       this.#perform(this.kernel.step(input, this.#time));
     }
+  }
+
+  #becameDurable(turn: number): void {
+    this.#durablyListed = this.#listedAt.get(turn)!;
+    this.#listedAt.delete(turn);
   }
 
   /** The kernel gets no input but its own alarms. */
@@ -185,6 +194,7 @@ export class KernelOnFiles {
     const { disk } = this;
     if (effect.kind === "append") {
       this.#records.push(effect.bytes.slice());
+      this.#listedAt.set(effect.turn, this.kernel.state.sorted?.files.map(({ number }) => number) ?? []);
       this.#inputs.push({ kind: "durable", turn: effect.turn });
     } else if (effect.kind === "answer") this.#answers.set(effect.request, effect.outcome);
     else if (effect.kind === "note") this.notes.push(effect.note);
@@ -207,6 +217,7 @@ export class KernelOnFiles {
     } else if (effect.kind === "keepSorted")
       for (const number of this.fileNumbers) {
         if (number > effect.last || effect.needed.has(number)) continue;
+        assert.ok(!this.#durablyListed.includes(number), "no file is removed that a recovery would need");
         this.#files.forget(number);
         disk.unlink(pathOf(number));
       }
