@@ -76,7 +76,7 @@ export interface KernelView {
 }
 
 export interface SleepersView
-  extends Pick<Sleepers, "count" | "find" | "callsTo" | "names" | "all" | "load" | "findOutdated"> {
+  extends Pick<Sleepers, "count" | "find" | "calls" | "names" | "all" | "load" | "findOutdated"> {
   readonly store: Pick<SortedStore, "isAvailable" | "get" | "scan"> & {
     readonly failures: Pick<SortedFailures, "counts" | "last">;
   };

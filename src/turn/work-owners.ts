@@ -273,7 +273,6 @@ export function isLeaving({ service }: { readonly service: string }): boolean {
 interface LetterOwners {
   readonly service?: string;
   readonly method?: string;
-  readonly args?: readonly unknown[];
   readonly what?: string;
   readonly promise?: DurablePromise;
   readonly origin?: Origin;

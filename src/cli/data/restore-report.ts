@@ -47,7 +47,7 @@ export function whatIsLost(kernel: KernelView, archived: ArchivedMoment | undefi
   const { state, channels } = kernel;
   const sleepingCalls = (peer: string): number => {
     let count = 0;
-    for (const _ of kernel.executor.sleepers.callsTo(peer)) count++;
+    for (const { node } of kernel.executor.sleepers.calls()) if (node === peer) count++;
     return count;
   };
   const peers = [...channels.all()].map(({ peer, incarnation, sent, executed, outbox }) => {

@@ -6,7 +6,7 @@ import { Shape } from "./shapes.ts";
 export const sleepingShape = new Shape(undefined as never, 0, { kind: "object" });
 
 export function writeToSleeper(object: object): MaceKenError {
-  const name = (Object.getPrototypeOf(object) as object | null)?.constructor?.name ?? "Object";
+  const name = (Object.getPrototypeOf(object) as object | null)?.constructor?.name || "Object";
   return new MaceKenError("MK_KEY_ASLEEP", `an object (${name}) was changed after its key had gone to sleep`, {
     details: { class: name, keys: Object.keys(object).slice(0, 8) },
   });

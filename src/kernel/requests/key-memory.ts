@@ -101,7 +101,7 @@ export class KeyMemory {
   // ---- moving
 
   /** Whether a sweep that tests ask for would move keys. Apps without a sleeping kind move them only when memory is short. */
-  get hasNews(): boolean {
+  get hasNewAnswers(): boolean {
     return this.#hasNewAnswers && this.#ports.options.app.hasSleepingKeys;
   }
 

@@ -126,8 +126,8 @@ export class HeapSweeper {
     const isShort = memory.verdict.shortage !== undefined;
     const isNewShortage = isShort && !this.#hasSweptForShortage;
     this.#hasSweptForShortage = isShort;
-    const hasNews = executor.keyIndexes?.recent.hasNews === true || keyMemory.hasNews;
-    if (isNewShortage || (hasNews && options.sleepsNow?.(!queue.hasReady) === true)) return "all";
+    const hasNewData = executor.keyIndexes?.recent.hasNewUse === true || keyMemory.hasNewAnswers;
+    if (isNewShortage || (hasNewData && options.sleepsNow?.(!queue.hasReady) === true)) return "all";
     if (memory.addedBytes >= this.#dueAtBytes) return "memory";
     if (keyMemory.isMoveDue) return "flush";
     return clock.now >= this.#deletedSince + maxDeletedMs ? "flush" : undefined;

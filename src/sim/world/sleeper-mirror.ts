@@ -5,7 +5,7 @@
  */
 import type { KeyRange, SortedEntry } from "../../base/sorted-files.ts";
 import { completeGroup, watchGroup } from "../../heap/loading/group-reader.ts";
-import { isForwardedEvent } from "../../turn/keys/open-answers.ts";
+import { workTablesOf } from "../../turn/keys/sleeper-work.ts";
 import { allRowEntries } from "../../turn/lists/row-entries.ts";
 import {
   allSleepers,
@@ -15,8 +15,8 @@ import {
   sleeperKey,
 } from "../../turn/sorted/sleeper-format.ts";
 import type { Sleepers } from "../../turn/sorted/sleepers.ts";
-import { type NodeState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
-import { SuspendedCall } from "../../turn/state/suspended-call.ts";
+import type { NodeState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
+import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
 
 export interface MirroredKey {
   readonly name: string;
@@ -108,13 +108,14 @@ export class SleeperMirror {
     if (outdated?.areUniform === true) outdated.bringUpToDate();
     completeGroup(group);
     watchGroup(group);
+    const work = workTablesOf(roots, objects);
     return {
       name,
       service: roots[0]!,
       rows: sleeper.rows,
-      timers: roots.filter((root) => root instanceof TimerState),
-      calls: [...roots.filter((root) => root instanceof ReplyState), ...objects.filter(isForwardedEvent)],
-      suspended: roots.filter((root) => root instanceof SuspendedCall),
+      timers: [...work.timers.values()],
+      calls: [...work.calls.values()],
+      suspended: [...work.suspended],
     };
   }
 }

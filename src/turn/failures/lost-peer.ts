@@ -7,16 +7,12 @@ import { upkeepService } from "../../base/service-key.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { sendUpkeep } from "../running/upkeep-messages.ts";
 import type { WaitingReplies } from "../running/waiting-replies.ts";
-import { allCalls, callEntryKey, callInKey, decodeTexts, sleeperTag } from "../sorted/sleeper-format.ts";
-import type { Sleepers } from "../sorted/sleepers.ts";
-import type { OnDamage } from "../sorted/sorted-store.ts";
-import type { ReplyState } from "../state/node-state.ts";
+import { sleeperTag } from "../sorted/sleeper-format.ts";
+import type { AwaitedCall, Sleepers } from "../sorted/sleepers.ts";
 import { withoutFinalMark } from "../state/final-calls.ts";
 
 /** A batch ends when it has read or failed this many calls of sleepers. */
 const maxBatch = { read: 1_000, failed: 100 } as const;
-
-type AwaitedCall = Pick<ReplyState, "call" | "node" | "what">;
 
 /** The calls up to `lastId` were made before the peer was lost. Those up to `after` have been failed. */
 export type PeerLoss = readonly [peer: string, lastId: number, after: number];
@@ -35,7 +31,7 @@ export function failNextCalls(turn: ActiveTurn, replies: WaitingReplies, sleeper
   const lost: AwaitedCall[] = [];
   let upTo = Infinity;
   let read = 0;
-  for (const asleep of sleepingCalls(sleepers, after, (error) => noteDamage(turn, peer, error))) {
+  for (const asleep of sleepers.calls(after, (error) => noteDamage(turn, peer, error))) {
     if (isLost(asleep)) lost.push(asleep);
     read++;
     if (read < maxBatch.read && lost.length < maxBatch.failed) continue;
@@ -48,13 +44,6 @@ export function failNextCalls(turn: ActiveTurn, replies: WaitingReplies, sleeper
     [...lost, ...awake].sort((a, b) => a.call - b.call),
   );
   if (upTo < Infinity) sendUpkeep(turn, "losePeer", [peer, lastId, upTo] satisfies PeerLoss);
-}
-
-function* sleepingCalls({ store }: Sleepers, after: number, damaged: OnDamage): Iterable<AwaitedCall> {
-  for (const [key, bytes] of store.scan({ ...allCalls, from: callEntryKey(after + 1) }, damaged)) {
-    const [, node, what] = decodeTexts(bytes);
-    yield { call: callInKey(key), node: node!, what: what! };
-  }
 }
 
 function failCalls(turn: ActiveTurn, calls: readonly AwaitedCall[]): void {

@@ -398,7 +398,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
       this.#noteUse(woken.name);
     }
     // In development, the key would sleep at once, and that turn would make the live query run and wake it again.
-    if (this.#followsLiveQuery && this.#sleeping.woken !== undefined) this.indexes.recent.hasNews = false;
+    if (this.#followsLiveQuery && this.#sleeping.woken !== undefined) this.indexes.recent.hasNewUse = false;
   }
 
   /** The turn is over, and what it did counts. */

@@ -5,7 +5,7 @@ export class RecentKeys {
   /** The keys that were used since a sweep began; undefined between sweeps. */
   #usedInSweep: Set<string> | undefined;
   /** Whether a key was used since the last sweep began. */
-  hasNews = false;
+  hasNewUse = false;
 
   get size(): number {
     return this.#names.size;
@@ -15,7 +15,7 @@ export class RecentKeys {
     this.#names.delete(name);
     this.#names.add(name);
     this.#usedInSweep?.add(name);
-    this.hasNews = true;
+    this.hasNewUse = true;
   }
 
   forget(name: string): void {
@@ -25,7 +25,7 @@ export class RecentKeys {
   /** Returns the names, the most recently used first. */
   beginSweep(): string[] {
     this.#usedInSweep = new Set();
-    this.hasNews = false;
+    this.hasNewUse = false;
     return [...this.#names].reverse();
   }
 

@@ -14,8 +14,8 @@ import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import { type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
 import { noteKeyed } from "../state/service-table.ts";
-import { getOrCreateSuspended, SuspendedCall } from "../state/suspended-call.ts";
-import { isForwardedEvent } from "./open-answers.ts";
+import { getOrCreateSuspended } from "../state/suspended-call.ts";
+import { workTablesOf } from "./sleeper-work.ts";
 import { upgradeWoken } from "./woken-upgrade.ts";
 
 /** Sees the objects of a key while it wakes. */
@@ -70,17 +70,18 @@ export function restoreKey(
 }
 
 function restoreWork(state: NodeState, heap: Heap, { roots, objects }: StoredGroup): void {
-  const [service, ...work] = roots;
+  const service = roots[0]!;
   const adopt = (promise: unknown): void => {
     // A promise of a release before 0.4.0 stores no owner, and the one that the start has found is lost with the object.
-    if (promise instanceof DurablePromise && promise.owner === undefined) promise.owner = service!;
+    if (promise instanceof DurablePromise && promise.owner === undefined) promise.owner = service;
   };
-  for (const timer of work.filter((each) => each instanceof TimerState)) {
+  const { timers, suspended, calls } = workTablesOf(roots, objects);
+  for (const timer of timers.values()) {
     state.timers.set(timer.id, timer);
     adopt(timer.service);
   }
-  for (const each of work) if (each instanceof SuspendedCall) getOrCreateSuspended(state, heap).add(each);
-  for (const reply of [...work.filter((each) => each instanceof ReplyState), ...objects.filter(isForwardedEvent)]) {
+  for (const call of suspended) getOrCreateSuspended(state, heap).add(call);
+  for (const reply of calls.values()) {
     state.calls.set(reply.call, reply);
     adopt(reply.promise);
   }

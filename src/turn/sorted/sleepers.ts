@@ -11,7 +11,7 @@ import { GroupReader, type StoredGroup } from "../../heap/loading/group-reader.t
 import type { OutdatedObjects, PastCode } from "../../heap/loading/outdated-objects.ts";
 import type { PostponedTurn } from "../running/postponing.ts";
 import type { SleepState } from "../state/key-tables.ts";
-import { type NodeState, TimerState } from "../state/node-state.ts";
+import { type NodeState, type ReplyState, TimerState } from "../state/node-state.ts";
 import { eraOf } from "./code-tags.ts";
 import {
   afterAllTimers,
@@ -33,6 +33,8 @@ import { restoreUnfinished } from "./idempotency-entries.ts";
 import { countHolder, keepShared } from "./shared-objects.ts";
 import { followShifts } from "./sleeping-timers.ts";
 import type { OnDamage, SortedStore } from "./sorted-store.ts";
+
+export type AwaitedCall = Pick<ReplyState, "call" | "node" | "what">;
 
 export class Sleepers {
   readonly store: SortedStore;
@@ -67,12 +69,7 @@ export class Sleepers {
 
   /** Whether the key sleeps. Never throws: if the files cannot be read, the turn that needs the key reports that. */
   mayHave(name: string): boolean {
-    try {
-      return this.find(name) !== undefined;
-    } catch (error) {
-      if (!(error instanceof MaceKenError)) throw error;
-      return true;
-    }
+    return mayExist(() => this.find(name));
   }
 
   #get(key: string, turn: PostponedTurn | undefined): Uint8Array | undefined {
@@ -98,20 +95,15 @@ export class Sleepers {
 
   /** Like `waiterOf`, but never throws. If the files cannot be read, the turn of the outcome reports that. */
   mayWaitFor(call: number): boolean {
-    try {
-      return this.waiterOf(call) !== undefined;
-    } catch (error) {
-      if (!(error instanceof MaceKenError)) throw error;
-      return true;
-    }
+    return mayExist(() => this.waiterOf(call));
   }
 
-  /** The calls to a peer whose outcomes sleeping keys wait for. `damaged`: see `SortedStore.scan`. */
-  *callsTo(peer: string, damaged?: OnDamage): Iterable<{ readonly call: number; readonly what: string }> {
+  /** The calls for whose outcomes sleeping keys wait, in the order of their numbers. `damaged`: see `SortedStore.scan`. */
+  *calls(after = 0, damaged?: OnDamage): Iterable<AwaitedCall> {
     if (this.count(sleeperTag.calls) === 0) return;
-    for (const [key, bytes] of this.store.scan(allCalls, damaged)) {
+    for (const [key, bytes] of this.store.scan({ ...allCalls, from: callEntryKey(after + 1) }, damaged)) {
       const [, node, what] = decodeTexts(bytes);
-      if (node === peer) yield { call: callInKey(key), what: what! };
+      yield { call: callInKey(key), node: node!, what: what! };
     }
   }
 
@@ -164,5 +156,15 @@ export class Sleepers {
       if (count === 0) counts.delete(tag);
       else counts.set(tag, count);
     }
+  }
+}
+
+/** An entry that cannot be read may exist. */
+function mayExist(read: () => unknown): boolean {
+  try {
+    return read() !== undefined;
+  } catch (error) {
+    if (!(error instanceof MaceKenError)) throw error;
+    return true;
   }
 }
