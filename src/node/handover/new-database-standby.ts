@@ -33,7 +33,7 @@ import { StartAgain, type Predecessor, type Successor, type TakenNode } from "./
  */
 const pauseFactor = 10;
 /** A standby whose state is younger than this is caught up. It sees several heartbeats of the owner in this time. */
-const closeMs = 2_000;
+const caughtUpMs = 2_000;
 /** After this time without an answer from the database, the operator is told. */
 const awayMs = 2_000;
 /** The owner is asked again only after this time, because it needs a while to stop. */
@@ -75,7 +75,7 @@ export class Standby implements Predecessor {
   #owner: string | undefined;
   /** Whether the owner is lost, and this process must not take over. */
   #isAbandoned = false;
-  /** Whether an owner has written anything since this process began to poll. */
+  /** Whether an owner has written anything (`hasStirred`) since this process began to poll. */
   #hasSeenOwner: boolean;
   /**
    * What is known of the log's closed segments. It stays valid, because a new owner begins a new segment and changes no
@@ -100,7 +100,10 @@ export class Standby implements Predecessor {
     this.#hasSeenOwner = options.hasSeenOwner === true;
   }
 
-  /** After the new start this process is still a standby, so it does not upgrade the data because of a crash. */
+  /**
+   * Returns the error that makes the start begin again. This process then remains a standby, so it does not upgrade the
+   * data because of a crash.
+   */
   #again(): StartAgain {
     return new StartAgain({ hasSeenOwner: this.#hasSeenOwner });
   }
@@ -404,7 +407,7 @@ export class Standby implements Predecessor {
 
   /** Whether this standby has caught up with the owner. */
   get isClose(): boolean {
-    return this.ageMs < closeMs;
+    return this.ageMs < caughtUpMs;
   }
 
   get isHealthyStandby(): boolean {
