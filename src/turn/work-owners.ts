@@ -9,8 +9,8 @@ import { partOfName } from "../base/part.ts";
 import { upkeepService } from "../base/service-key.ts";
 import { childrenOfObject } from "../heap/heap.ts";
 import { idOf, shapeIn } from "../heap/objects/mark.ts";
-import { isHeldLetter } from "./failures/held-calls.ts";
 import { keyToWake } from "./running/upkeep-messages.ts";
+import { isHeldLetter } from "./failures/held-calls.ts";
 import {
   type DeadLetter,
   DeferredState,
@@ -122,7 +122,7 @@ export class WorkOwners {
     const { input } = letter;
     const { promise } = input as LetterOwners;
     if (promise !== undefined && isHeldLetter(input)) return this.of(promise);
-    return this.ofName(keyToWake(input as RequestMessage) ?? nameOfLetter(letter));
+    return this.ofName(nameOfLetter(letter));
   }
 
   #ofCall(call: number): number | undefined {

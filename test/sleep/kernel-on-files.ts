@@ -5,7 +5,7 @@ import type { Outcome } from "#maceken/base/rejection.js";
 import { NotCached, type SortedFileSize, type SortedRead, type SortedReader } from "#maceken/base/sorted-files.js";
 import type { KernelEffect, Note } from "#maceken/kernel/contract/kernel-effect.js";
 import type { ExternalRequest, KernelInput, Operation } from "#maceken/kernel/contract/kernel-input.js";
-import { type KernelLimits, noPeers } from "#maceken/kernel/contract/kernel-options.js";
+import { type KernelLimits, type MemoryVerdict, noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { listLogFiles } from "#maceken/log/disk/file-names.js";
@@ -39,6 +39,9 @@ export class KernelOnFiles {
   readonly #answers = new Map<number, Outcome<unknown>>();
   readonly #prefetching: SortedRead[] = [];
   readonly #prefetched = new Set<SortedRead>();
+  /** The numbers of the files that the state lists, by the last turn of each append that is not durable yet. */
+  readonly #listedAt = new Map<number, number[]>();
+  #durablyListed: number[] = [];
   #inputs: KernelInput[] = [];
   #waitingForDisk: KernelInput[] = [];
   #files!: SortedFiles;
@@ -53,7 +56,7 @@ export class KernelOnFiles {
   }
 
   /** Loses all but the records and the files. */
-  restart(app = this.#app): void {
+  restart(app = this.#app, { settles = true } = {}): void {
     this.#app = app;
     this.#inputs = [];
     this.#waitingForDisk = [];
@@ -73,7 +76,7 @@ export class KernelOnFiles {
     const loader = this.#records.length === 0 ? undefined : new KernelLoader(this.kernel);
     for (const bytes of this.#records) loader!.records(bytes);
     this.#perform(loader?.finish(this.#time) ?? this.kernel.birth(this.#time));
-    this.settle();
+    if (settles) this.settle();
   }
 
   #reader(): SortedReader {
@@ -126,6 +129,11 @@ export class KernelOnFiles {
     assert.equal(this.#answers.get(request)?.ok, true);
   }
 
+  setMemory(verdict: MemoryVerdict): void {
+    this.#inputs.push({ kind: "memory", verdict });
+    this.settle();
+  }
+
   /** Runs until nothing is left to do at this time. */
   settle(): void {
     if (!this.isDiskBusy) this.#inputs.push(...this.#waitingForDisk.splice(0));
@@ -133,8 +141,14 @@ export class KernelOnFiles {
       assert.ok(steps < 100_000, "the kernel comes to rest");
       const input = this.#inputs.shift()!;
       if (input.kind === "prefetched") for (const read of this.#prefetching.splice(0)) this.#prefetched.add(read);
+      if (input.kind === "durable") this.#becameDurable(input.turn);
       this.#perform(this.kernel.step(input, this.#time));
     }
+  }
+
+  #becameDurable(turn: number): void {
+    this.#durablyListed = this.#listedAt.get(turn)!;
+    this.#listedAt.delete(turn);
   }
 
   /** The kernel gets no input but its own alarms. */
@@ -153,6 +167,20 @@ export class KernelOnFiles {
     return listLogFiles(this.disk, directory).sorted.map(({ number }) => number);
   }
 
+  /** Merges all files, flips a bit in the first or last occurrence of the text, and restarts. Returns what repairs the file. */
+  damage(text: string, search: "indexOf" | "lastIndexOf" = "lastIndexOf"): () => void {
+    this.operate({ kind: "compact" });
+    const path = pathOf(this.fileNumbers[0]!);
+    const at = Buffer.from(this.disk.contents(path))[search](text);
+    assert.ok(at > 0);
+    const flip = (): void => {
+      this.disk.flipBit(path, 8 * at);
+      this.restart();
+    };
+    flip();
+    return flip;
+  }
+
   /** Whether any sorted file contains the text. */
   filesContain(text: string): boolean {
     return this.fileNumbers.some((number) => Buffer.from(this.disk.contents(pathOf(number))).includes(text));
@@ -166,6 +194,7 @@ export class KernelOnFiles {
     const { disk } = this;
     if (effect.kind === "append") {
       this.#records.push(effect.bytes.slice());
+      this.#listedAt.set(effect.turn, this.kernel.state.sorted?.files.map(({ number }) => number) ?? []);
       this.#inputs.push({ kind: "durable", turn: effect.turn });
     } else if (effect.kind === "answer") this.#answers.set(effect.request, effect.outcome);
     else if (effect.kind === "note") this.notes.push(effect.note);
@@ -188,6 +217,7 @@ export class KernelOnFiles {
     } else if (effect.kind === "keepSorted")
       for (const number of this.fileNumbers) {
         if (number > effect.last || effect.needed.has(number)) continue;
+        assert.ok(!this.#durablyListed.includes(number), "no file is removed that a recovery would need");
         this.#files.forget(number);
         disk.unlink(pathOf(number));
       }
