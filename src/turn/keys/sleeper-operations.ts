@@ -56,7 +56,7 @@ function hashOf({ promise, call }: WaitingCall): string {
   if (call !== undefined) {
     const { what, since, origin } = call;
     // Dividing into parts changes the node from which a call has come, but not its number.
-    writer.string(JSON.stringify([what, since, origin.kind === "external" ? origin : origin.call]));
+    writer.string(JSON.stringify([what, since, origin?.kind === "external" ? origin : origin?.call]));
   } else {
     const [outermost] = framesBelow(promise);
     // The end of the name of a frame's class changes with its code.
