@@ -10,6 +10,9 @@ class Counter extends Service {
   static readonly messages: Messages<Counter> = { add: true, end: true };
   count = 0;
   note = "";
+  constructor(_id: string) {
+    super();
+  }
   add(note = "") {
     this.note = note;
     return ++this.count;

@@ -11,7 +11,7 @@ import { pointerAt } from "#maceken/log/sorted/file-cursor.js";
 import { pointerBytes } from "#maceken/log/sorted/file-format.js";
 import { SequentialFile } from "#maceken/log/sorted/sequential-file.js";
 import { sleepFigures } from "#maceken/observe/state/sleep-figures.js";
-import { directory, pathOf } from "../log/sorted-harness.ts";
+import { directory } from "../log/sorted-harness.ts";
 import { KernelOnFiles } from "./kernel-on-files.ts";
 
 const hourMs = 3_600_000;
@@ -74,23 +74,6 @@ class Alarms extends KernelOnFiles {
       for (const id of ids) this.ask(`${alarmName(owner, id)}.set`, [`secret ${owner}${id}`, hourMs + id]);
     this.settle();
     this.operate({ kind: "compact" });
-  }
-
-  /** Flips a bit in the oldest file, and restarts the node. Returns what repairs the file. */
-  damageAt(offset: number): () => void {
-    assert.ok(offset > 0);
-    const path = pathOf(this.fileNumbers[0]!);
-    const flip = (): void => {
-      this.disk.flipBit(path, 8 * offset);
-      this.restart();
-    };
-    flip();
-    return flip;
-  }
-
-  /** Damages the last block that has the text. */
-  damage(text: string): () => void {
-    return this.damageAt(Buffer.from(this.disk.contents(pathOf(this.fileNumbers[0]!))).lastIndexOf(text));
   }
 
   erase(owner: string): unknown {

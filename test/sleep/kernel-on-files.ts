@@ -170,11 +170,15 @@ export class KernelOnFiles {
   /** Merges all files, flips a bit in the first or last occurrence of the text, and restarts. Returns what repairs the file. */
   damage(text: string, search: "indexOf" | "lastIndexOf" = "lastIndexOf"): () => void {
     this.operate({ kind: "compact" });
+    return this.damageAt(Buffer.from(this.disk.contents(pathOf(this.fileNumbers[0]!)))[search](text));
+  }
+
+  /** Flips a bit in the oldest file, and restarts. Returns what repairs the file. */
+  damageAt(offset: number): () => void {
+    assert.ok(offset > 0);
     const path = pathOf(this.fileNumbers[0]!);
-    const at = Buffer.from(this.disk.contents(path))[search](text);
-    assert.ok(at > 0);
     const flip = (): void => {
-      this.disk.flipBit(path, 8 * at);
+      this.disk.flipBit(path, 8 * offset);
       this.restart();
     };
     flip();
