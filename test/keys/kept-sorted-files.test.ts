@@ -57,6 +57,8 @@ for (const [place, fill] of [
     assert.deepEqual(await order("keyed").read(), ["first"]);
     await order("waits").approve("Ann");
     assert.deepEqual(await order("waits").read(), ["first", "approved by Ann"]);
+    await order("changed").rename("paid");
+    assert.equal(await order("Ärger").planName(), "paid");
     const { timers, calls } = nodeInternals(node).kernel.view.state;
     assert.deepEqual([[...timers.values()].map(({ args }) => args), calls.size], [[["too late"]], 1]);
   });
