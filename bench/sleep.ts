@@ -21,7 +21,7 @@ const { keys, heap, steps, profile } = campaignOptions({
   about: "Measures a node whose orders sleep on disk. A million orders take some minutes and 3 GB of disk.",
   options: {
     keys: { default: 100_000, help: "the number of orders; also try 1000000" },
-    heap: { default: 160, help: "the node's --max-old-space-size" },
+    heap: { default: 128, help: "the node's --max-old-space-size" },
     steps: { default: 20_000, help: "the requests of each measurement" },
     profile: { default: false, help: "writes a .cpuprofile of the node's first process, which then is not killed" },
   },

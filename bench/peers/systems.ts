@@ -242,7 +242,7 @@ export const systems: readonly System[] = [
 ];
 
 /** The same as in `npm run bench:sleep`. */
-const heapMebibytes = 160;
+const heapMebibytes = 128;
 
 function plainBodyOf(args: readonly unknown[]): string {
   return args.length === 0 ? "" : JSON.stringify(args[0]);
