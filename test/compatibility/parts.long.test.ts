@@ -73,7 +73,7 @@ for (const release of releases()) {
       const program = `import { app, startNode } from "maceken";
 import { Line } from "./line.ts";
 const [part, data] = process.argv.slice(2);
-const node = await startNode({ app: app({ version: 1 }).keyed(() => new Line()), name: "lines", part, data });
+const node = await startNode({ app: app({ version: 1 }).keyed(() => new Line()), name: "lines", part, data, slowTurnMs: 0 });
 for (const key of ["ann", "eve"]) await node.client(key).state();
 setTimeout(() => console.log("idle for long enough"), 6_000);
 `;
