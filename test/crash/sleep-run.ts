@@ -33,6 +33,8 @@ export interface SleepRunResult {
   readonly kills: number;
   readonly killsInFileWrites: number;
   readonly maxWaitMs: number;
+  /** How often the node began to refuse requests, because waiting work had filled its memory. Clients repeat those requests. */
+  readonly overloads: number;
 }
 
 const clients = 32;
@@ -60,6 +62,7 @@ class SleepRun implements SleepRunResult {
   kills = 0;
   killsInFileWrites = 0;
   maxWaitMs = 0;
+  overloads = 0;
   readonly #options: SleepRunOptions;
   readonly #http: string;
   readonly #data: string;
@@ -84,7 +87,10 @@ class SleepRun implements SleepRunResult {
     const execArgv = [`--max-old-space-size=${this.#options.heapMiB}`, "--import", "maceken/register"];
     const program = fileURLToPath(new URL("sleep-node.ts", import.meta.url));
     const child = fork(program, [this.#data, this.#http, `${this.#version}`], { execArgv });
-    child.on("message", (error) => this.violations.push(`the node has reported ${String(error)}`));
+    child.on("message", (error: string) => {
+      if (error.startsWith("MK_HELD_BACK")) this.overloads++;
+      else this.violations.push(`the node has reported ${error}`);
+    });
     child.once("exit", (code, signal) => {
       if (signal !== "SIGKILL") this.violations.push(`the node has ended by itself (${signal ?? code})`);
     });

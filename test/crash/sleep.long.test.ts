@@ -11,5 +11,6 @@ test("a node with more keys than its heap holds loses nothing in kills and an up
   const { violations, ...figures } = await runWithSleepers(options);
   context.diagnostic(`seed ${seed} (MACEKEN_TEST_SEED repeats it): ${JSON.stringify(figures)}`);
   assert.deepEqual(violations, []);
+  assert.equal(figures.overloads, 0);
   assert.ok(figures.kills > 0);
 });
