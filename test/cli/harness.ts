@@ -3,7 +3,8 @@
  * through a link in its node_modules.
  */
 import { fork, spawn, type ChildProcess } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
@@ -81,9 +82,10 @@ export class Folder {
     symlinkSync(root, join(this.path, "node_modules/maceken"));
     this.write("package.json", '{ "name": "shop", "type": "module" }');
     this.write("bank.ts", bankApp);
-    after(() => {
+    after(async () => {
       for (const child of this.#children) child.kill("SIGKILL");
-      rmSync(this.path, { recursive: true, force: true, maxRetries: 5 });
+      // The parts of a killed parent may write for a moment longer. Unlike `rmSync`, `rm` lists the folder again when it retries.
+      await rm(this.path, { recursive: true, force: true, maxRetries: 10 });
     });
   }
 

@@ -24,7 +24,7 @@ import { keys as allKeys, Site } from "./restoring.ts";
 const keys = allKeys.filter((key) => !key.includes("@"));
 const desk = "peer/desk";
 const addresses = keys.map((key) => `accounts/${key}`);
-const keyMethods = ["later", "suspended", "guarded", "passBack"];
+const allKeyMethods = ["later", "suspended", "guarded", "passBack"];
 
 class KeyedDesk extends Desk {
   static override readonly messages: Messages<KeyedDesk> = {
@@ -94,10 +94,13 @@ interface Plan {
   grow(): Promise<{ keepsIncarnation: boolean; incarnation: string }>;
   readonly startPeer?: StartPeer;
   readonly app?: typeof keyedDesks;
+  /** What the peer calls in each key. */
+  readonly keyMethods?: string[];
 }
 
 async function assertOnlyDelay(t: TestContext, site: Site, plan: Plan): Promise<void> {
   const { from, before, to, after, startPeer = peerInProcess(site), app: desks = keyedDesks } = plan;
+  const { keyMethods = allKeyMethods } = plan;
   const [own, other] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string];
   const options = { listen: own, peers: { peer: other }, audit: "full" } as const;
   let node = await site.start(from, { ...options, parts: before }, desks);
@@ -196,7 +199,17 @@ for (const before of [1, 2])
       );
       return await growInPlace(site, "data", 8);
     };
-    await assertOnlyDelay(t, site, { from: "data", before, to: "data", after: 8, grow, app: sleepingDesks });
+    // A key with a deferred message stays awake.
+    const keyMethods = allKeyMethods.filter((method) => method !== "guarded");
+    await assertOnlyDelay(t, site, {
+      from: "data",
+      before,
+      to: "data",
+      after: 8,
+      grow,
+      app: sleepingDesks,
+      keyMethods,
+    });
   });
 
 test("with --retire a node grows into another directory, and the old one does not start any more", async (t) => {
