@@ -16,11 +16,16 @@ import { summarise } from "./lib/statistics.ts";
 import type { OrdersUsage } from "./nodes/orders.ts";
 import { content } from "./programs/orders.ts";
 
-const { keys, heap, steps, profile } = campaignOptions({
+const {
+  keys: maxKeys,
+  heap,
+  steps,
+  profile,
+} = campaignOptions({
   command: "npm run bench:sleep",
-  about: "Measures a node whose orders sleep on disk. A million orders take some minutes and 3 GB of disk.",
+  about: "Measures a node whose orders sleep on disk. Each million orders takes about twelve minutes and 2 GB of disk.",
   options: {
-    keys: { default: 100_000, help: "the number of orders; also try 1000000" },
+    keys: { default: 100_000, help: "the number of orders; the node is also measured at each power of ten on the way" },
     heap: { default: 128, help: "the node's --max-old-space-size" },
     steps: { default: 20_000, help: "the requests of each measurement" },
     profile: { default: false, help: "writes a .cpuprofile of the node's first process, which then is not killed" },
@@ -29,7 +34,8 @@ const { keys, heap, steps, profile } = campaignOptions({
 });
 
 const connections = 64;
-const kills = 3;
+const kills = 5;
+const firstSize = 100_000;
 const hourMs = 3_600_000;
 const mebibyte = 1024 * 1024;
 const data = mkdtempSync(fileURLToPath(new URL("../.maceken-sleep-", import.meta.url)));
@@ -62,15 +68,11 @@ async function usage(): Promise<OrdersUsage> {
 async function measure(
   what: string,
   method: string,
-  load: { readonly requests: number } & Record<string, unknown>,
+  load: { readonly requests: number; readonly keys: number } & Record<string, unknown>,
 ): Promise<void> {
   const before = await usage();
   const began = performance.now();
-  await client.call(
-    "drive",
-    { port, path: `/orders/{key}/${method}`, body: "[]", keys, connections, ...load },
-    10 * hourMs,
-  );
+  await client.call("drive", { port, path: `/orders/{key}/${method}`, body: "[]", connections, ...load }, 10 * hourMs);
   const seconds = (performance.now() - began) / 1_000;
   const after = await usage();
   const details = `${Math.round(load.requests / seconds)} a second, longest stall ${Math.round(after.maxStallMs)} ms`;
@@ -88,7 +90,7 @@ function dropFromPageCache(): boolean {
 }
 
 /** The kill comes in the middle of writes. */
-async function restartMs(): Promise<number> {
+async function restartMs(keys: number): Promise<number> {
   const load = { port, path: "/orders/{key}/toggle", body: "[]", keys, connections, isRandom: true, ms: hourMs };
   const writing = client.call("drive", load).catch(() => {});
   await pause(3_000 + Math.random() * 3_000);
@@ -102,30 +104,41 @@ async function restartMs(): Promise<number> {
   return performance.now() - began;
 }
 
-console.log(
-  `${keys} orders of ${JSON.stringify(content).length} bytes, a heap of ${heap} MiB, ${connections} connections`,
-);
-await measure("a new order", "place", { requests: keys, body: JSON.stringify([content]) });
-await node.call("pages", { count: 500, keys });
-const pages = await node.call<{ ms: number; total: number }>("pages", { count: 2_000, keys });
-assert.equal(pages.total, keys);
-print("a page of 25 with its count, node.client()", pages.ms, "ms");
-await measure("a read of an order chosen at random", "summary", { requests: steps, isRandom: true });
-await measure("a write to an order chosen at random", "toggle", { requests: steps, isRandom: true });
-if (dropFromPageCache())
-  await measure("the same with a cold page cache", "toggle", { requests: steps / 10, isRandom: true });
-await measure("a write to one of 100 orders, which stay awake", "toggle", { requests: steps, keys: 100 });
-const restarts: number[] = [];
-for (let i = 0; i < kills && !profile; i++) restarts.push(await restartMs());
-if (!profile)
-  print(
-    "kill -9 to the first answer, median",
-    summarise(restarts).median / 1_000,
-    `s (longest ${(Math.max(...restarts) / 1_000).toFixed(2)})`,
-  );
-await usage();
+/** Adds orders until the node has `keys` of them, and measures it at that size. */
+async function measureAt(keys: number, existing: number): Promise<void> {
+  console.log(`\n${keys} orders`);
+  peakBytes = 0;
+  maxStallMs = 0;
+  const body = JSON.stringify([content]);
+  await measure("a new order", "place", { requests: keys - existing, firstKey: existing, keys, body });
+  await node.call("pages", { count: 500, keys });
+  const pages = await node.call<{ ms: number; total: number }>("pages", { count: 2_000, keys });
+  assert.equal(pages.total, keys);
+  print("a page of 25 with its count, node.client()", pages.ms, "ms");
+  const atRandom = { requests: steps, keys, isRandom: true };
+  await measure("a read of an order chosen at random", "summary", atRandom);
+  await measure("a write to an order chosen at random", "toggle", atRandom);
+  if (dropFromPageCache())
+    await measure("the same with a cold page cache", "toggle", { ...atRandom, requests: steps / 10 });
+  await measure("a write to one of 100 orders, which stay awake", "toggle", { requests: steps, keys: 100 });
+  if (!profile) {
+    const restarts: number[] = [];
+    for (let i = 0; i < kills; i++) restarts.push((await restartMs(keys)) / 1_000);
+    const range = `${Math.min(...restarts).toFixed(2)} to ${Math.max(...restarts).toFixed(2)}`;
+    print("kill -9 to the first answer, median", summarise(restarts).median, `s (${range})`);
+  }
+  await usage();
+  print("peak memory of the process", peakBytes / mebibyte, "MiB");
+  print("longest stall", maxStallMs, "ms");
+  const sizes = files().map((file) => statSync(file, { throwIfNoEntry: false })?.size ?? 0);
+  print("the data directory", sizes.reduce((sum, size) => sum + size, 0) / mebibyte, "MiB");
+}
+
+console.log(`Orders of ${JSON.stringify(content).length} bytes, a heap of ${heap} MiB, ${connections} connections`);
+for (let existing = 0; existing < maxKeys; ) {
+  const keys = Math.min(Math.max(10 * existing, firstSize), maxKeys);
+  await measureAt(keys, existing);
+  existing = keys;
+}
 await node.stop();
 await client.stop();
-print("peak memory of the process", peakBytes / mebibyte, "MiB");
-print("longest stall", maxStallMs, "ms");
-print("the data directory", files().reduce((sum, file) => sum + statSync(file).size, 0) / mebibyte, "MiB");

@@ -87,6 +87,7 @@ obey({
     path,
     body = "[1]",
     keys = 1,
+    firstKey = 0,
     isRandom = false,
     names,
     connections,
@@ -96,6 +97,8 @@ obey({
     path: string;
     body?: string;
     keys?: number;
+    /** The names before this one are left out when the names are taken in turn. */
+    firstKey?: number;
     /** The names are chosen at random, and not in turn. */
     isRandom?: boolean;
     names?: readonly (readonly string[])[];
@@ -105,7 +108,7 @@ obey({
     load = new Load((lane) => {
       const own = names?.[lane];
       lastKey++;
-      const number = isRandom ? Math.floor(Math.random() * keys) : lastKey % keys;
+      const number = isRandom ? Math.floor(Math.random() * keys) : firstKey + (lastKey % (keys - firstKey));
       const name = own === undefined ? `key${number}` : own[lastKey % own.length]!;
       return lanes[lane]!.post(path.replace("{key}", name), `${process.pid}-${lastKey}`, body.replace("{key}", name));
     });

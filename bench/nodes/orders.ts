@@ -23,13 +23,13 @@ obey({
     delays.reset();
     return { processorMs: (userCPUTime + systemCPUTime) / 1_000, peakBytes: maxRSS * 1024, maxStallMs };
   },
-  /** Returns the mean time of a page at a random place, in ms, and the count of its group. */
+  /** Returns the mean time of a page at a random place, in ms, and the number of orders in the list. */
   async pages({ count, keys }: { count: number; keys: number }): Promise<{ ms: number; total: number }> {
     const reports = node.client("reports");
     const began = performance.now();
-    let total = 0;
-    for (let i = 0; i < count; i++) total = (await reports.page(Math.floor(Math.random() * keys))).total;
-    return { ms: (performance.now() - began) / count, total };
+    for (let i = 0; i < count; i++) await reports.page(Math.floor(Math.random() * keys));
+    const ms = (performance.now() - began) / count;
+    return { ms, total: await reports.orders() };
   },
   exit: () => node.stop(),
 });

@@ -57,11 +57,15 @@ export class Order extends Service {
 }
 
 export class Reports extends Service {
-  static readonly messages: Messages<Reports> = { page: { readOnly: true } };
+  static readonly messages: Messages<Reports> = { page: { readOnly: true }, orders: { readOnly: true } };
 
   page(below: number): { readonly rows: readonly object[]; readonly total: number } {
     const open = Order.lists.byStatus("open");
     return { rows: open.page({ reverse: true, below, limit: pageRows }).rows, total: open.count() };
+  }
+
+  orders(): number {
+    return Order.lists.byStatus("open").count() + Order.lists.byStatus("closed").count();
   }
 }
 
