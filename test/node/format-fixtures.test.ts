@@ -22,6 +22,12 @@ import { until } from "../lib/until.ts";
 const root = mkdtempSync(join(tmpdir(), "maceken-fixtures-"));
 after(() => rmSync(root, { recursive: true, force: true }));
 
+/** The idempotency keys of a fixture are as old as the fixture, and a node forgets keys after a day by default. */
+const keepAnswers = "36500 d";
+
+/** The timers of a fixture become due as it ages. */
+const withoutTimers = (log: readonly string[]): string[] => log.filter((line) => !line.startsWith("timer "));
+
 const copyOf = (release: Release): string =>
   unpackData(release.path("data"), mkdtempSync(join(root, `${release.version}-`)));
 
@@ -169,7 +175,13 @@ for (const release of releases()) {
   test(`data of ${release.version}: started by the program that wrote it, twice, over a snapshot of its own`, async () => {
     const data = copyOf(release);
     for (const run of [1, 2]) {
-      const node = await startNode({ app: everythingApp, name: "everything", data, peers: { peer: null } });
+      const node = await startNode({
+        app: everythingApp,
+        name: "everything",
+        data,
+        peers: { peer: null },
+        keepAnswers,
+      });
       const { submit, snapshot, kernel } = nodeInternals(node);
       const service = kernel.view.state.services.get("everything") as any;
       compare(service.values);
@@ -188,8 +200,9 @@ for (const release of releases()) {
         void ask("slow", [], "key that waits");
         await ask("open", []);
         // The directory's last run was not stopped cleanly, so its deferred messages come one by one.
-        for (let i = 0; i < 500 && service.log.length < 2; i++) await new Promise((next) => setTimeout(next, 5));
-        assert.deepEqual(service.log, ["later before", "later after"]);
+        for (let i = 0; i < 500 && withoutTimers(service.log).length < 2; i++)
+          await new Promise((next) => setTimeout(next, 5));
+        assert.deepEqual(withoutTimers(service.log), ["later before", "later after"]);
         await snapshot();
       }
       await node.stop();
@@ -206,6 +219,7 @@ for (const release of releases()) {
       app: everythingApp,
       name: "everything",
       data: copyOf(release),
+      keepAnswers,
       listen,
       peers: { peer: null, absent: null },
       insecurePlaintext: true,
@@ -229,7 +243,8 @@ for (const release of releases()) {
       "bob is done, 0 left",
       "bob screw, 0 left",
     ]);
-    assert.deepEqual((kernel.view.state.services.get("everything") as unknown as { log: string[] }).log, ["effect"]);
+    const everythingLog = (kernel.view.state.services.get("everything") as unknown as { log: string[] }).log;
+    assert.deepEqual(withoutTimers(everythingLog), ["effect"]);
 
     const shelf = new Recorder<string>();
     await using absent = await startNode({
@@ -262,7 +277,7 @@ for (const release of releases().filter(({ hasParts }) => hasParts))
       accept: "any",
     });
     const peers = { third: `127.0.0.1:${third.address.listen!.port}` };
-    await using node = await startNode({ ...common, name: "boxes", parts: 2, data, peers });
+    await using node = await startNode({ ...common, name: "boxes", parts: 2, data, peers, keepAnswers });
     assert.equal(await node.client("eve", { idempotencyKey: "first" }).put("apples"), 1);
     assert.equal(await node.client("eve", { idempotencyKey: "waits" }).ask("boxes/all", "kiwis"), "kiwis: 3");
     const lists = () => Promise.all([node.client("eve").list(), node.client("all").list(), third.client("all").list()]);
