@@ -132,7 +132,9 @@ describe("with the log in PostgreSQL", { skip: !isHere && "PostgreSQL is not ins
       t.after(() => own.remove());
       await own.run(gunzipSync(readFileSync(release.path("tables.sql.gz"))).toString());
       newest.env["DATABASE_URL"] = own.url;
-      const node = await newest.node("books.ts", "books", undefined, "--log", `${own.url}?copies=1`);
+      // The idempotency keys in these tables are as old as the release.
+      const flags = ["--log", `${own.url}?copies=1`, "--keep-answers", "36500d"];
+      const node = await newest.node("books.ts", "books", undefined, ...flags);
       const ask = async (method: string, args: unknown[], key?: string): Promise<unknown> =>
         (await node.post(`books/${method}`, args, key === undefined ? {} : { "idempotency-key": key })).body;
       // The effect's transaction had committed before its node was killed.
