@@ -18,6 +18,7 @@ import { content } from "./programs/orders.ts";
 
 const {
   keys: maxKeys,
+  data: keptData,
   heap,
   steps,
   profile,
@@ -26,6 +27,7 @@ const {
   about: "Measures a node whose orders sleep on disk. Each million orders takes about twelve minutes and 2 GB of disk.",
   options: {
     keys: { default: 100_000, help: "the number of orders; the node is also measured at each power of ten on the way" },
+    data: { default: "", help: "keeps the orders here; a later run adds to them", value: "DIRECTORY" },
     heap: { default: 128, help: "the node's --max-old-space-size" },
     steps: { default: 20_000, help: "the requests of each measurement" },
     profile: { default: false, help: "writes a .cpuprofile of the node's first process, which then is not killed" },
@@ -35,11 +37,12 @@ const {
 
 const connections = 64;
 const kills = 5;
-const firstSize = 100_000;
+/** Orders are added in batches of this size, so an interrupted run leaves only one batch incomplete. */
+const batchSize = 100_000;
 const hourMs = 3_600_000;
 const mebibyte = 1024 * 1024;
-const data = mkdtempSync(fileURLToPath(new URL("../.maceken-sleep-", import.meta.url)));
-process.on("exit", () => rmSync(data, { recursive: true, force: true, maxRetries: 5 }));
+const data = keptData || mkdtempSync(fileURLToPath(new URL("../.maceken-sleep-", import.meta.url)));
+if (keptData === "") process.on("exit", () => rmSync(data, { recursive: true, force: true, maxRetries: 5 }));
 for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(130));
 const port = await freePort();
 const client = await Child.start({ module: new URL("nodes/http-load.ts", import.meta.url) });
@@ -64,19 +67,19 @@ async function usage(): Promise<OrdersUsage> {
   return now;
 }
 
+type Batch = { readonly requests: number; readonly keys: number } & Record<string, unknown>;
+
 /** Prints the node's processor time for one request, which includes the sweeps, merges and snapshots that run meanwhile. */
-async function measure(
-  what: string,
-  method: string,
-  load: { readonly requests: number; readonly keys: number } & Record<string, unknown>,
-): Promise<void> {
+async function measure(what: string, method: string, ...batches: readonly Batch[]): Promise<void> {
   const before = await usage();
   const began = performance.now();
-  await client.call("drive", { port, path: `/orders/{key}/${method}`, body: "[]", connections, ...load }, 10 * hourMs);
+  for (const batch of batches)
+    await client.call("drive", { port, path: `/orders/{key}/${method}`, body: "[]", connections, ...batch }, hourMs);
   const seconds = (performance.now() - began) / 1_000;
   const after = await usage();
-  const details = `${Math.round(load.requests / seconds)} a second, longest stall ${Math.round(after.maxStallMs)} ms`;
-  print(what, (after.processorMs - before.processorMs) / load.requests, `ms of processor time (${details})`);
+  const requests = batches.reduce((sum, batch) => sum + batch.requests, 0);
+  const details = `${Math.round(requests / seconds)} a second, longest stall ${Math.round(after.maxStallMs)} ms`;
+  print(what, (after.processorMs - before.processorMs) / requests, `ms of processor time (${details})`);
 }
 
 function files(): string[] {
@@ -110,7 +113,12 @@ async function measureAt(keys: number, existing: number): Promise<void> {
   peakBytes = 0;
   maxStallMs = 0;
   const body = JSON.stringify([content]);
-  await measure("a new order", "place", { requests: keys - existing, firstKey: existing, keys, body });
+  const batches: Batch[] = [];
+  for (let firstKey = existing; firstKey < keys; firstKey += batchSize) {
+    const requests = Math.min(batchSize, keys - firstKey);
+    batches.push({ requests, firstKey, keys: firstKey + requests, body });
+  }
+  if (batches.length > 0) await measure("a new order", "place", ...batches);
   await node.call("pages", { count: 500, keys });
   const pages = await node.call<{ ms: number; total: number }>("pages", { count: 2_000, keys });
   assert.equal(pages.total, keys);
@@ -135,10 +143,13 @@ async function measureAt(keys: number, existing: number): Promise<void> {
 }
 
 console.log(`Orders of ${JSON.stringify(content).length} bytes, a heap of ${heap} MiB, ${connections} connections`);
-for (let existing = 0; existing < maxKeys; ) {
-  const keys = Math.min(Math.max(10 * existing, firstSize), maxKeys);
+const { total } = await node.call<{ total: number }>("pages", { count: 0, keys: 0 });
+let existing = total - (total % batchSize);
+do {
+  const nextPowerOfTen = 10 ** String(existing).length;
+  const keys = Math.min(Math.max(nextPowerOfTen, batchSize), maxKeys);
   await measureAt(keys, existing);
   existing = keys;
-}
+} while (existing < maxKeys);
 await node.stop();
 await client.stop();

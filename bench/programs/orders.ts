@@ -37,6 +37,7 @@ export class Order extends Service {
   }
 
   place(given: Content): void {
+    if (this.content !== undefined) return;
     this.content = given;
     if (this.number % 10 === 0) void this.turn.send(this.awaitPayment);
   }
