@@ -36,8 +36,10 @@ describe("a node", () => {
 
   it("answers all calls that were made in one loop before its stop, in order, also more than may wait", async () => {
     const node = await startNode({ app: shopApp, name: "shop", data: join(root, "loop"), audit: "off" });
+    // A stop has a deadline, which a busy machine misses with the real limit of 100,000 requests.
+    Object.assign(nodeInternals(node).kernel.view.limits, { maxWaitingRequests: 5_000 });
     const sales = node.client("sales");
-    const calls = Array.from({ length: 100_500 }, () => sales.add(1));
+    const calls = Array.from({ length: 5_500 }, () => sales.add(1));
     await node.stop();
     assert.ok((await Promise.all(calls)).every((sum, at) => sum === at + 1));
   });

@@ -328,10 +328,12 @@ export class RunningNode {
     kernel.stop();
     await this.http.close(1_000);
     const hasRunAll = (): boolean => kernel.view.waitingRequests === 0 || driver.failure !== undefined;
-    const waitingAtFirst = kernel.view.waitingRequests;
-    await waitUntil(hasRunAll, 5_000, 2);
     // A node that has worked off a quarter of its requests is only busy, and gets as long again.
-    if (kernel.view.waitingRequests < 0.75 * waitingAtFirst) await waitUntil(hasRunAll, 5_000, 2);
+    let waitingBefore: number;
+    do {
+      waitingBefore = kernel.view.waitingRequests;
+      await waitUntil(hasRunAll, 5_000, 2);
+    } while (kernel.view.waitingRequests < 0.75 * waitingBefore);
     // Other parts answer within this time, unless a call is suspended.
     await waitUntil(() => (driver.forwarding?.size ?? 0) === 0, 1_000, 2);
     driver.end();
