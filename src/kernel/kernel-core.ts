@@ -482,8 +482,7 @@ export class KernelCore implements KernelView {
 
   #runTurn(next: NextTurn): void {
     const { input, channel } = next;
-    // A record must say that an input was consumed, even if its turn changed nothing. Only a request from outside
-    // without a key may leave no trace.
+    // A record must say that an input was consumed, even if nothing changed, except for a request without a key.
     const mustRecord =
       input.kind !== "request" ||
       channel !== undefined ||
@@ -616,7 +615,7 @@ export class KernelCore implements KernelView {
       this.#finishRecord(result.lastId, outputs.messages, consumed, event);
       this.counters.records++;
       this.counters.sent += outputs.messages.length;
-      for (const { node } of outputs.messages) this.peers.warnUnknown(node);
+      if (outputs.messages.length > 0) for (const { node } of outputs.messages) this.peers.warnUnknown(node);
       if (outputs.hasOthers) this.queue.addOutputs(outputs);
     } else this.#abandonTurn();
     if (outputs.answers.length > 0 || outputs.hasOthers) this.#emitOutputs(outputs);
@@ -628,6 +627,7 @@ export class KernelCore implements KernelView {
       for (const request of this.#requests.recipients(answer))
         this.emitWhenDurable({ kind: "answer", request, outcome: answer.outcome });
     }
+    if (!outputs.hasOthers) return;
     for (const key of outputs.effectKeys) this.emitWhenDurable({ kind: "outside", key });
     for (const key of outputs.abandonedKeys) this.emitWhenDurable({ kind: "abandon", key });
     this.#noteOutputs(outputs);

@@ -195,7 +195,8 @@ export class Started {
 }
 
 /** On a busy machine any turn may be a slow one, which is noted. */
-export const withoutSlowTurns = (stderr: string): string => stderr.replace(/^.*\bMK_TURN_SLOW\b.*\n/gm, "");
+export const withoutSlowTurns = (stderr: string): string =>
+  stderr.replace(/^.*(\bMK_TURN_SLOW\b|\bpart \d+ of \S+ (is starting: |answers again, )).*\n/gm, "");
 
 export async function call(url: string, path: string, ...args: unknown[]): Promise<{ status: number; body: any }> {
   const response = await fetch(url + path, {

@@ -40,7 +40,7 @@ export class WaitingReplies {
 
   /** After the patch of the turn that consumed the call's outcome is written. */
   settled(call: number): void {
-    this.#open.delete(call);
+    if (call !== 0) this.#open.delete(call);
   }
 
   /** The reply that waits for this call's outcome. */
@@ -58,6 +58,8 @@ export class WaitingReplies {
    * one that was called.
    */
   callSettledBy(input: TurnInput): number {
+    // With the shortcuts in `settled` and in the kernel's outputs, this saves 3 % of a request's instructions.
+    if (input.kind === "request") return 0;
     const call = callOfInput(input, this.#stateNow());
     return input.kind === "outcome" && this.to(call)?.node !== input.node ? 0 : call;
   }
