@@ -48,7 +48,7 @@ export interface Failure {
 export type ForwardingView = Readonly<
   Pick<
     ForwardedRequests,
-    "size" | "awaitsAnswer" | "changes" | "isLeaving" | "otherPartOf" | "awayMs" | "contactWith" | "ticketSecretOf"
+    "size" | "awaitsAnswer" | "isLeaving" | "otherPartOf" | "awayMs" | "contactWith" | "ticketSecretOf"
   >
 >;
 

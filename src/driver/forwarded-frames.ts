@@ -13,6 +13,7 @@ import type { Caller, ExternalRequest, Repetition } from "../kernel/contract/ker
 import { frameType, forwardedFrame } from "../protocol/frame.ts";
 import type { AppDefinition } from "../service/app.ts";
 import type { AcceptsAnswer } from "../turn/running/turn-input.ts";
+import { LiveRead } from "../turn/state/live-reads.ts";
 import { byteOf, outcomeFrom } from "../turn/state/outcome-bytes.ts";
 
 export type OutsideRequest = Omit<ExternalRequest, "kind" | "request">;
@@ -30,7 +31,7 @@ export const forwardedKinds = {
   /** An operator's command, as JSON. */
   command: 3,
   answer: 4,
-  /** The sender's state has changed since it answered a live query. */
+  /** What this live query has read has changed. Version 0.3.0 sends 0, and takes any number, for all queries. */
   changed: 5,
   /** The sender has taken this many requests and commands on this connection, and takes no more. */
   leaving: 6,
@@ -41,6 +42,8 @@ export const forwardedKinds = {
    * indexes of the parts that it suspects follow. Version 0.3.0 ignores it.
    */
   heartbeat: 8,
+  /** The sender no longer wants to hear of changes for this live query. Version 0.3.0 ignores it. */
+  unwatch: 9,
 } as const;
 
 const flag = {
@@ -53,11 +56,13 @@ const flag = {
   caller: 64,
   trace: 128,
   effects: 256,
-  // No bytes follow these three, so a part of version 0.3.0 ignores them.
+  // No bytes follow the flags from here on, so a part of version 0.3.0 ignores them.
   mustBeKnown: 512,
   reportWaiting: 1024,
   /** The sender's app takes the service for the path of a kind. */
   path: 2048,
+  /** The sender reads the number in the frame `changed`, and sends `unwatch`. */
+  watches: 4096,
 } as const;
 
 /** Returns where the frame begins, for `endFrame`. */
@@ -83,7 +88,10 @@ export function writePing(writer: Writer): void {
 /** Errors: MK_VALUE_NOT_SENDABLE. */
 export function writeRequest(writer: Writer, request: OutsideRequest, app: AppDefinition): void {
   const { service, method, args, via, key, repetition, session, caller, mustRead, accepts, trace, effects } = request;
-  const kind = mustRead === "live" ? flag.live : (mustRead ? flag.read : 0) | (accepts === undefined ? 0 : flag.json);
+  const kind =
+    mustRead instanceof LiveRead
+      ? flag.live | flag.watches
+      : (mustRead ? flag.read : 0) | (accepts === undefined ? 0 : flag.json);
   writer.uint(
     kind |
       (via === "client" ? flag.client : 0) |
@@ -117,6 +125,8 @@ export interface ReceivedRequest {
    * reverse. The request must not run, because `authenticate` has allowed it for that other key.
    */
   readonly isAmbiguous: boolean;
+  /** Whether the sender tells the changes of its live queries apart. */
+  readonly watchesEach: boolean;
 }
 
 /** `acceptsJson` validates the answer of a request that came as JSON. Throws DecodeError. */
@@ -146,12 +156,13 @@ export function readRequest(
     session,
     caller,
     accepts: flags & flag.json ? acceptsJson : undefined,
-    mustRead: flags & flag.live ? "live" : (flags & flag.read) !== 0,
+    mustRead: flags & flag.live ? new LiveRead() : (flags & flag.read) !== 0,
     trace,
     context: undefined,
     effects,
   };
-  return { request, isAmbiguous: ((flags & flag.path) !== 0) !== isPathIn(app, service) };
+  const isAmbiguous = ((flags & flag.path) !== 0) !== isPathIn(app, service);
+  return { request, isAmbiguous, watchesEach: (flags & flag.watches) !== 0 };
 }
 
 function repetitionIn(flags: number): Repetition | undefined {

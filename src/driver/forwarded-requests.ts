@@ -16,6 +16,7 @@ import { Writer } from "../codec/writer.ts";
 import { type ExternalRequest, backpressureOutcome } from "../kernel/contract/kernel-input.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import { forwardedFrame } from "../protocol/frame.ts";
+import { LiveRead } from "../turn/state/live-reads.ts";
 import { unreadable } from "../turn/state/payload.ts";
 import { PartContact, readProcess, writeProcess } from "./part-contact.ts";
 import {
@@ -29,6 +30,7 @@ import {
   writePing,
   writeRequest,
 } from "./forwarded-frames.ts";
+import { ForwardedWatches } from "./forwarded-watches.ts";
 import type { PartPorts, Scheduled, Scheduler } from "./ports.ts";
 
 /** The timeout after which requests stop waiting for a part that is away. */
@@ -54,7 +56,7 @@ export interface ForwardingPorts extends PartPorts {
   take(request: ExternalRequest): void;
   /** Called with the outcome of a request that this part has forwarded. */
   answered(request: number, outcome: Outcome<unknown>): void;
-  /** Called when `changes` has risen. */
+  /** Called when live queries of this part have been notified. */
   changed(): void;
   /** Called when `flush` has something to write. */
   wantsFlush(): void;
@@ -91,11 +93,7 @@ interface Link {
   line: Line | undefined;
   awaySinceMs: number;
   absenceTimer: Scheduled | undefined;
-  /**
-   * The oldest turn whose state a live query of the other part has read. The part is notified when a later turn is
-   * durable.
-   */
-  shownTurn: number;
+  readonly watches: ForwardedWatches;
   /**
    * The secret with which the other part signs the tickets of live queries. It is empty until the part has connected.
    */
@@ -117,8 +115,6 @@ interface Line {
 }
 
 export class ForwardedRequests {
-  /** Counts the possible changes of other parts, so that live queries know when to run again. */
-  changes = 0;
   readonly #part: NodePart;
   readonly #ports: ForwardingPorts;
   readonly #links: readonly Link[];
@@ -127,8 +123,6 @@ export class ForwardedRequests {
   readonly #recoveredTurn: number;
   #waiting = 0;
   #isLeaving = false;
-  /** Whether any link has a finite `shownTurn`. */
-  #isWatched = false;
 
   constructor(part: NodePart, ports: ForwardingPorts) {
     this.#part = part;
@@ -143,7 +137,10 @@ export class ForwardedRequests {
       line: undefined,
       awaySinceMs: ports.scheduler.nowMs(),
       absenceTimer: undefined,
-      shownTurn: Infinity,
+      watches: new ForwardedWatches((kind, number) => {
+        const { line } = this.#links[index]!;
+        if (line !== undefined) this.#sendControl(line, kind, number);
+      }),
       ticketSecret: "",
     }));
   }
@@ -196,6 +193,7 @@ export class ForwardedRequests {
     const waiting: Waiting = { asked, sequence: unsent };
     link.waiting.set(number, waiting);
     this.#waiting++;
+    if (typeof asked !== "string" && asked.mustRead instanceof LiveRead) link.watches.ask(number, asked.mustRead);
     const { maxWaitingRequests } = this.#ports.kernel.view.limits;
     // Each part keeps its share, so that the requests for one that hangs do not crowd out those for the others.
     if (this.#waiting > maxWaitingRequests && link.waiting.size > maxWaitingRequests / this.#part.count)
@@ -297,28 +295,18 @@ export class ForwardedRequests {
     const { link } = line;
     const { kernel, acceptsJson } = this.#ports;
     const { app } = kernel.view.options;
-    const { request, isAmbiguous } = readRequest(reader, -(number * maxParts + link.index), acceptsJson, app);
+    const ownNumber = -(number * maxParts + link.index);
+    const { request, isAmbiguous, watchesEach } = readRequest(reader, ownNumber, acceptsJson, app);
     // The other part runs a version of the app with other named services or kinds.
     if (isAmbiguous || this.otherPartOf(request.service) !== undefined)
       return this.#sendAnswer(line, number, backpressureOutcome(request, "the parts of the node are being upgraded"));
-    if (request.mustRead === "live") {
-      link.shownTurn = Math.min(link.shownTurn, kernel.view.executed);
-      this.#isWatched = true;
-    }
+    if (request.mustRead instanceof LiveRead) link.watches.serve(number, request.mustRead, watchesEach);
     this.#ports.take(request);
   }
 
-  /** Called when turns have become durable. A part is notified once, and then runs its live queries again. */
+  /** Called when turns have become durable. Tells the other parts which of their live queries have to run again. */
   becameDurable(): void {
-    if (!this.#isWatched) return;
-    this.#isWatched = false;
-    for (const link of this.#links) {
-      if (link.shownTurn < this.#ports.kernel.view.durable) {
-        link.shownTurn = Infinity;
-        if (link.line !== undefined) this.#sendControl(link.line, forwardedKinds.changed);
-      }
-      this.#isWatched ||= link.shownTurn !== Infinity;
-    }
+    for (const { watches } of this.#links) watches.sendChanges();
   }
 
   // ---- connections
@@ -344,6 +332,7 @@ export class ForwardedRequests {
     const { link, phase } = line;
     this.#lines.delete(connection);
     link.line = undefined;
+    link.watches.stopServing();
     if (phase === "greeting") return;
     link.contact.lost(phase === "ready" ? "away" : "left");
     if (phase === "ready") link.awaySinceMs = this.#ports.scheduler.nowMs();
@@ -406,7 +395,10 @@ export class ForwardedRequests {
           (error) => this.#settle(link, number, { ok: false, error: unreadable("the answer", error) }),
         );
       case forwardedKinds.changed:
-        return this.#changed();
+        link.watches.heardChange(number);
+        return this.#ports.changed();
+      case forwardedKinds.unwatch:
+        return link.watches.heardUnwatch(number);
       case forwardedKinds.leaving:
         line.phase = "leaving";
         link.contact.lost("left");
@@ -429,11 +421,7 @@ export class ForwardedRequests {
       if (waiting.sequence === unsent) this.#send(line, number, waiting);
       // A process in between, which this part has not met, may have had the answer.
       else if (recoveredTurn > link.leftAtTurn) this.#lose(link, number);
-    this.#changed();
-  }
-
-  #changed(): void {
-    this.changes++;
+    link.watches.heardChange();
     this.#ports.changed();
   }
 

@@ -12,10 +12,13 @@ import type { Kernel } from "./kernel.ts";
 import { coreOf, type KernelCore } from "./kernel-core.ts";
 import type { KernelLoader } from "./kernel-loader.ts";
 import { isPostponed } from "../turn/running/postponing.ts";
+import { LiveRead } from "../turn/state/live-reads.ts";
+import { StandbyChanges } from "./standby-changes.ts";
 
 export class StandbyReads {
   readonly #kernel: KernelCore;
   readonly #loader: KernelLoader;
+  readonly #changes: StandbyChanges;
   readonly #writer = new Writer();
   /** The turn up to which volatile fields are up to date. */
   #turn = 0;
@@ -25,6 +28,8 @@ export class StandbyReads {
     const kernel = coreOf(given);
     this.#kernel = kernel;
     this.#loader = loader;
+    this.#changes = new StandbyChanges(kernel.executor.liveReads, () => loader.state);
+    loader.watch(this.#changes);
   }
 
   /**
@@ -46,6 +51,7 @@ export class StandbyReads {
       const origin = { kind: "external", request: 0, key: null } as const;
       const message = { service, method, args, origin, sender };
       const result = this.#run({ kind: "request", request: message, accepts, mustRead: request.mustRead || true }, now);
+      if (request.mustRead instanceof LiveRead) this.#changes.subscribeToContent(request.mustRead, service);
       // The program may have caught the error, and answered as if there were no such data.
       if (executor.sorted.failures.counts.read > failedReads) return undefined;
       if (result.kind === "failed") return isPostponed(result.error) ? undefined : failureOutcome(result.error);

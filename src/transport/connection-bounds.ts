@@ -10,7 +10,8 @@ export interface ConnectionBounds {
   readonly peers: number;
 }
 
-const maxConnections = 10_000;
+const maxHttpConnections = 22_500;
+const maxPeerConnections = 10_000;
 const minConnections = 8;
 /** File descriptors kept for the node itself. Without connections it has about 40 open. */
 const ownFiles = 64;
@@ -18,8 +19,8 @@ const ownFiles = 64;
 /** Divides the descriptors that the node does not need itself: three quarters for HTTP, one quarter for peers. */
 export function boundsFor(openFiles: number): ConnectionBounds {
   const quarters = (count: number): number =>
-    Math.min(maxConnections, Math.max(minConnections, Math.floor(((openFiles - ownFiles) * count) / 4)));
-  return { http: quarters(3), peers: quarters(1) };
+    Math.max(minConnections, Math.floor(((openFiles - ownFiles) * count) / 4));
+  return { http: Math.min(maxHttpConnections, quarters(3)), peers: Math.min(maxPeerConnections, quarters(1)) };
 }
 
 let bounds: ConnectionBounds | undefined;

@@ -44,6 +44,8 @@ import { mustWait } from "./running/postponing.ts";
 import { runBirth, runRestart, type RestartWork } from "./birth-and-restart.ts";
 import { type TimerState, type NodeState, raiseFormat, type RequestMessage } from "./state/node-state.ts";
 import { isFinalCall } from "./state/final-calls.ts";
+import { LiveRead, LiveReads } from "./state/live-reads.ts";
+import { publishServices } from "./live-topics.ts";
 import { mayHaveRun, withCertainty } from "./state/outcome-bytes.ts";
 import { callsAbove } from "./state/suspended-call.ts";
 import { publicError } from "./state/payload.ts";
@@ -110,6 +112,7 @@ export class TurnExecutor {
   /** Undefined if the app has no keyed services. */
   readonly #keyed: KeyedServices | undefined;
   readonly replies = new WaitingReplies(() => this.state);
+  readonly liveReads = new LiveReads();
   readonly sorted: SortedStore;
   #sleepersWithoutApp: Sleepers | undefined;
   /** Whether all that turns change is undone when they end: the state belongs to another process. */
@@ -130,6 +133,7 @@ export class TurnExecutor {
       effectNames: new Set(Object.keys(app.effects)),
       routes: ports.part && new Routes(ports.part, app),
       keys: this.#keyed,
+      liveReads: this.liveReads,
       isWaitedFor: (call) =>
         this.replies.to(call) !== undefined || (this.state.sleep !== undefined && this.sleepers.mayWaitFor(call)),
     };
@@ -205,7 +209,7 @@ export class TurnExecutor {
     const { tracer } = this.#ports;
     if (tracer === undefined || input.kind === "system" || input.kind === "unusable")
       return this.#run(input, writer, clock, options);
-    if (input.kind === "request" && input.mustRead === "live") return this.#run(input, writer, clock, options);
+    if (input.kind === "request" && input.mustRead instanceof LiveRead) return this.#run(input, writer, clock, options);
     const cause = traceOfInput(input, this.state, this.replies.to(this.replies.callSettledBy(input)));
     return tracer.run(this.#tracedName(input), cause, () => this.#run(input, writer, clock, options));
   }
@@ -564,6 +568,7 @@ export class TurnExecutor {
     this.replies.settled(settledCall);
     turn.finishSends(this.replies.sent);
     this.#keyed?.didCommit(this.replies);
+    if (this.liveReads.isActive) publishServices(turn);
     this.#noteEnd();
     return { kind: "committed", outputs: turn.outputs, lastId: turn.lastId };
   }

@@ -25,6 +25,7 @@ import { hasFailed, keepFailedEffect } from "./failures/failed-effects.ts";
 import type { KeyedServices } from "./keys/keyed-services.ts";
 import { eraseInput } from "./keys/erasing.ts";
 import { ownerOfInput } from "./keys/key-work.ts";
+import { subscribeToService } from "./live-topics.ts";
 import { mustWait } from "./running/postponing.ts";
 import { isUpkeep, runUpkeep } from "./keys/upkeep.ts";
 import {
@@ -37,6 +38,7 @@ import {
   type Origin,
 } from "./state/node-state.ts";
 import { isFinalCall } from "./state/final-calls.ts";
+import { LiveRead } from "./state/live-reads.ts";
 import { mayHaveRun } from "./state/outcome-bytes.ts";
 import { getOrCreateSuspended, SuspendedCall } from "./state/suspended-call.ts";
 import { TimedPromise } from "./state/timed-promises.ts";
@@ -84,6 +86,7 @@ export class InputRunner {
       case "request":
         turn.accepts = input.accepts;
         turn.mustRead = input.mustRead ?? false;
+        if (turn.mustRead instanceof LiveRead) subscribeToService(turn, turn.mustRead, input.request.service);
         return this.#request(turn, this.#withOwnArguments(turn, consume(turn, input, settledCall)!));
       case "deferred":
         return this.#request(turn, consume(turn, input, settledCall)!, input.id);
@@ -99,6 +102,7 @@ export class InputRunner {
         return this.#fire(turn, timer);
       }
       case "system":
+        turn.isHousekeeping = true;
         return void input.run();
       case "unusable":
         return undefined;
@@ -214,7 +218,7 @@ export class InputRunner {
     dispatched: Exclude<Dispatch, { kind: "run" }>,
     deferredId: number | undefined,
   ): MaceKenError | undefined {
-    if (turn.mustRead !== "live")
+    if (!(turn.mustRead instanceof LiveRead))
       return dispatched.kind === "drop" ? undefined : this.#defer(turn, request, deferredId);
     return "isLocked" in dispatched
       ? new MaceKenError("MK_HELD_BACK", `${formatRequest(request)} waits for an exclusive call`)

@@ -131,6 +131,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "idempotency-entries",
     "idempotency-format",
     "kept-answers",
+    "live-reads",
     "key-indexes",
     "key-tables",
     "key-work",

@@ -6,8 +6,8 @@ import { boundsFor, connectionBounds } from "#maceken/transport/connection-bound
 
 test("connections leave a node its own file descriptors, whatever the limit", () => {
   for (const [openFiles, http, peers] of [
-    [Infinity, 10_000, 10_000],
-    [1_048_576, 10_000, 10_000],
+    [Infinity, 22_500, 10_000],
+    [1_048_576, 22_500, 10_000],
     [4096, 3024, 1008],
     [1024, 720, 240],
     [64, 8, 8],

@@ -4,6 +4,7 @@
  * effects, requests from outside, system turns. Each kind has a lane, and so has each peer (lanes.ts). An input stays
  * where it is until its turn has consumed it (K3, K4, K9). This file runs no turns and changes no state of the heap.
  */
+import { LiveRead } from "../../turn/state/live-reads.ts";
 import { Queue } from "../../base/queue.ts";
 import { messageOf } from "../../base/error.ts";
 import type { NodePart } from "../../base/part.ts";
@@ -501,7 +502,7 @@ export class TurnQueue {
 
   /** Whether this is a request from outside that may wait until its key or list is ready. A live query is asked again anyway. */
   mayPostponeRequest({ lane, input }: NextTurn): boolean {
-    if (lane.retries || input.kind !== "request" || input.mustRead === "live") return false;
+    if (lane.retries || input.kind !== "request" || input.mustRead instanceof LiveRead) return false;
     return !this.#ports.requests.isStopping && this.#postponed.mayWait(lane, this.#ports.now());
   }
 

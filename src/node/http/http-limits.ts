@@ -43,6 +43,21 @@ export interface HttpLimits {
   readonly maxLiveQuestions: number;
 }
 
+/** A node takes this many connections in any heap, and half as many listeners. More need a larger heap. */
+const baseConnections = 10_000;
+/** A listener with one query takes about a quarter of this (`npm run bench:streams`). */
+const heapBytesPerListener = 48 * 1024;
+/** So many connections are always left for calls, if the process may open them. */
+const connectionsForCalls = 2_500;
+
+const { http } = connectionBounds();
+const maxListeners = Math.floor(
+  Math.max(
+    Math.min(http, baseConnections) / 2,
+    Math.min(http - connectionsForCalls, memoryLimits().heapBytes / heapBytesPerListener),
+  ),
+);
+
 export const defaultHttpLimits: HttpLimits = {
   maxBodyBytes: 16 * 1024 * 1024,
   maxParsedBytes: memoryLimits().parsedBytes,
@@ -53,7 +68,7 @@ export const defaultHttpLimits: HttpLimits = {
   headTimeoutMs: 10_000,
   requestTimeoutMs: 30_000,
   keepAliveMs: 620_000,
-  maxConnections: connectionBounds().http,
-  maxListeners: Math.floor(connectionBounds().http / 2),
-  maxLiveQuestions: 20_000,
+  maxConnections: Math.min(http, Math.max(baseConnections, maxListeners + connectionsForCalls)),
+  maxListeners,
+  maxLiveQuestions: Math.max(20_000, 4 * maxListeners),
 };

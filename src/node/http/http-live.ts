@@ -3,7 +3,8 @@
  * between the HTTP edge (http-edge.ts) and node/live/. That folder is loaded with the first of these requests:
  *
  * - `GET /SERVICE/METHOD` that accepts only events: the answers to one query.
- * - The same GET that accepts a ticket: the right to name this query in the next request.
+ * - The same GET that accepts a ticket: the right to name this query in the next request. With arguments that are too
+ *   long for a URL, it is a POST.
  * - `POST /-/live` that accepts only events: the answers to all queries of a page.
  */
 import type { Outcome } from "../../base/rejection.ts";
@@ -21,7 +22,7 @@ const eventStream = "text/event-stream";
 export const ticketType = "application/vnd.maceken.ticket+json";
 
 export function isLiveQuestion({ method, headers: { accept } }: HttpExchange): boolean {
-  return method === "GET" && (accept === eventStream || accept === ticketType);
+  return accept === ticketType ? method === "GET" || method === "POST" : accept === eventStream && method === "GET";
 }
 
 /** A keyed service may have this path too, but its callers do not accept events. */
@@ -68,7 +69,7 @@ export interface LiveNode {
   turn(): number;
   /** The last turn that a request sees if it is submitted now. */
   executed(): number;
-  /** `changed` is called when turns have become durable. */
+  /** `changed` is called after turns have run or become durable, and when another part has reported a change. */
   watch(changed: (() => void) | undefined): void;
   /** The file with the node's private key, which all its processes have. */
   readonly keyFile?: string;
@@ -81,8 +82,6 @@ export interface LiveNode {
  */
 export interface LiveParts {
   readonly index: number;
-  /** Rises whenever another part may have a new answer. */
-  changes(): number;
   /** Why there are no answers from this service now. */
   whyUnavailable(service: string): string | undefined;
   /** The secret with which a part signs tickets; empty if it is not known. */
@@ -115,7 +114,7 @@ export interface LiveEdge {
 
 export interface LiveHandler {
   readonly figures: LiveFigures;
-  /** Handles the GET of one live query, whose caller is already authenticated. */
+  /** Handles the request for one live query or its ticket, whose caller is already authenticated. */
   question(exchange: HttpExchange, target: Target, caller: Caller | undefined): void;
   /** `identify` is undefined if the app does not authenticate. */
   page(exchange: HttpExchange, identify: Identify | undefined): void;

@@ -1,12 +1,12 @@
 /**
- * One stream of server-sent events: its live queries, the answers that its client has, and the format of the events.
- * Each answer is complete, so under backpressure a slow client gets nothing until it has read, and then only the latest
- * answers.
+ * One stream of server-sent events: its live queries, and the answers that its client has. Events are not queued: under
+ * backpressure a slow client gets nothing until it has read, and then only the latest answers.
  */
 import { performance } from "node:perf_hooks";
 import type { AnswerStream, HttpExchange } from "../http/http-exchange.ts";
 import { eventHeaders, retryField } from "../http/http-live.ts";
 import type { LiveAnswer } from "./live-answer.ts";
+import { deltaNews, heartbeatEvent, pageEvent, singleEvent, unchangedNews, wholeNews } from "./live-events.ts";
 import type { LiveMemory } from "./live-memory.ts";
 import type { UserQuestion, Subscription, LiveQuestions, QuestionListener } from "./live-questions.ts";
 
@@ -21,6 +21,10 @@ const heartbeatMs = 10_000;
 const pollMs = 10_000;
 /** How long a standby waits for a turn that the client knows. After a restore it may never come. */
 const catchUpMs = 5_000;
+/** The lifetime of a stream with a query that only another process can answer. The next request may reach that process. */
+const misroutedMs = 500;
+/** The lifetime of a stream with a query that was beyond a limit of the node. There may be room for it then. */
+const overLimitMs = 5_000;
 
 export interface ListenRequest {
   /**
@@ -28,9 +32,11 @@ export interface ListenRequest {
    * such event.
    */
   readonly kind: "single" | "page" | "poll";
+  /** Whether the client reads deltas, and outages of single queries. Pages of version 0.3.0 do not. */
+  readonly takesDeltas: boolean;
   /**
-   * The queries, each with the version of the answer that the client has. A query that `authenticate` has refused has
-   * its answer instead.
+   * The queries, each with the version of the answer that the client has. A query that was refused has its answer
+   * instead.
    */
   readonly questions: readonly {
     readonly subscription: Subscription | LiveAnswer;
@@ -50,112 +56,142 @@ export interface ListenerPorts {
   onEnd(listener: LiveListener): void;
 }
 
-/** One query of this stream, with the version of the answer that the client has. */
+/** One query of this stream, with what the client has. */
 interface Watch {
-  readonly asked: Pick<UserQuestion, "answer" | "run" | "turn">;
+  readonly position: number;
+  /** The query, or the answer with which it was refused. */
+  readonly source: UserQuestion | LiveAnswer;
   version: string | undefined;
-  /** Whether an event of this request has named the query. */
-  isSent: boolean;
+  /** The answer of that version, if the next one can be a delta from it. */
+  base: LiveAnswer | undefined;
+  /** The version that this request has sent or confirmed last. Undefined before the first, and empty for an outage. */
+  toldVersion: string | undefined;
 }
 
 export class LiveListener implements QuestionListener {
+  readonly takesDeltas: boolean;
+  readonly asked: UserQuestion[] = [];
   readonly #ports: ListenerPorts;
   readonly #kind: ListenRequest["kind"];
   readonly #exchange: HttpExchange;
   readonly #stream: AnswerStream | undefined;
-  readonly #asked: UserQuestion[] = [];
   readonly #watches: Watch[];
   /** Runs of queries are numbered. Those up to this number began before the request came, so their answers may be stale. */
   readonly #lastRun: number;
   readonly #sinceMs = performance.now();
-  readonly #untilMs: number;
   readonly #shownTurn: number | undefined;
+  #untilMs: number;
   #minTurn: number;
-  #unsentQueries: number;
+  #untoldQueries: number;
   #sentMs = this.#sinceMs;
   #unreadBytes = 0;
   #waitsForMemory = false;
   #isOver = false;
 
-  constructor(exchange: HttpExchange, { kind, questions, turn, shownTurn }: ListenRequest, ports: ListenerPorts) {
+  constructor(exchange: HttpExchange, request: ListenRequest, ports: ListenerPorts) {
+    const { kind, questions } = request;
+    this.takesDeltas = request.takesDeltas;
     this.#ports = ports;
     this.#kind = kind;
     this.#exchange = exchange;
     this.#lastRun = ports.questions.runs;
-    this.#shownTurn = shownTurn;
-    this.#minTurn = turn;
-    this.#untilMs = this.#sinceMs + (kind === "poll" ? pollMs : lifeMs());
-    this.#unsentQueries = questions.length;
-    this.#watches = questions.map(({ subscription, version }) => {
-      if ("text" in subscription)
-        return { asked: { answer: subscription, run: Infinity, turn: Infinity }, version, isSent: false };
-      const asked = ports.questions.add(subscription, this);
-      this.#asked.push(asked);
-      return { asked, version, isSent: false };
+    this.#shownTurn = request.shownTurn;
+    this.#minTurn = request.turn;
+    const isOverLimit = questions.some(({ subscription }) => "text" in subscription && subscription.version === "");
+    this.#untilMs = this.#sinceMs + (isOverLimit ? overLimitMs : kind === "poll" ? pollMs : lifeMs());
+    this.#untoldQueries = questions.length;
+    this.#watches = questions.map(({ subscription, version }, position) => {
+      const source = "text" in subscription ? subscription : ports.questions.add(subscription, this);
+      if (!("text" in source)) this.asked.push(source);
+      return { position, source, version, base: undefined, toldVersion: undefined };
     });
-    if (this.#asked.length < questions.length) this.#sendSoon();
+    if (this.#watches.some((watch) => this.#currentAnswer(watch) !== undefined)) this.#sendSoon();
     if (kind === "poll") return;
     this.#stream = exchange.stream(eventHeaders, { drained: () => this.#drained(), closed: () => this.end() });
-    this.#write(kind === "single" ? `${retryField}\n` : ":\n\n");
+    this.#write(kind === "single" ? `${retryField}\n` : heartbeatEvent);
   }
 
-  get services(): string[] {
-    return this.#asked.map(({ question }) => question.subscription.service);
+  onAnswer(isChanged: boolean): void {
+    if (isChanged || this.#untoldQueries > 0) this.#sendSoon();
   }
 
-  onAnswer(_: UserQuestion, isChanged: boolean): void {
-    if (isChanged || this.#unsentQueries > 0) this.#sendSoon();
+  onMisrouted(): void {
+    if (this.takesDeltas) this.#untilMs = Math.min(this.#untilMs, this.#sinceMs + misroutedMs);
+    else this.end();
   }
 
   #sendSoon(): void {
-    if (!this.#isOver && this.#unreadBytes === 0) this.#ports.questions.quick.add(this.#send, this.#unsentQueries > 0);
+    if (!this.#isOver && this.#unreadBytes === 0) this.#ports.questions.quick.add(this.#send, this.#untoldQueries > 0);
   }
 
-  #isCurrent({ asked }: Watch): boolean {
-    return asked.run > this.#lastRun && asked.turn >= this.#minTurn;
+  /** What the client should have for this query. Undefined while that is not known. */
+  #currentAnswer({ source }: Watch): LiveAnswer | undefined {
+    if ("text" in source) return source;
+    if (source.outage !== undefined && this.takesDeltas) return source.outage;
+    const { run } = source;
+    const isCurrent = run !== undefined && run.number > this.#lastRun;
+    return isCurrent && this.#ports.questions.turnOf(run) >= this.#minTurn ? source.answer : undefined;
   }
 
   readonly #send = (): void => {
     if (this.#unreadBytes > 0) return;
-    if (this.#kind === "poll" && !this.#watches.every((watch) => this.#isCurrent(watch))) return;
-    const news = this.#unsentAnswers();
-    if (news.length === 0 && this.#kind !== "poll") return;
-    this.#waitsForMemory = !this.#fits(news);
+    if (this.#kind === "poll" && this.#watches.some((watch) => this.#currentAnswer(watch) === undefined)) return;
+    const untold = this.#untold();
+    if (untold.length === 0 && this.#kind !== "poll") return;
+    this.#waitsForMemory = !this.#fits(untold);
     if (this.#waitsForMemory) return this.#ports.onShortage();
     if (this.#kind === "poll") return this.end();
-    this.#write(this.#kind === "single" ? singleEvent(news[0]!) : this.#pageEvent(news));
-    for (const watch of news) {
-      watch.version = watch.asked.answer!.version;
-      if (!watch.isSent) this.#unsentQueries--;
-      watch.isSent = true;
-    }
+    const event = this.#eventFor(untold);
+    for (const [watch, answer] of untold) this.#noteTold(watch, answer);
+    this.#write(event);
   };
 
-  #fits(news: readonly Watch[]): boolean {
-    return this.#ports.memory.hasRoom(
-      news.reduce((sum, { asked, version }) => sum + lengthOf(asked.answer!, version), 0),
-    );
-  }
-
-  #unsentAnswers(): Watch[] {
-    return this.#watches.filter(
-      (watch) => this.#isCurrent(watch) && (!watch.isSent || watch.version !== watch.asked.answer!.version),
-    );
-  }
-
-  /**
-   * Formats `[turn, [position, version, status, value or error], …]`, with the position alone if the client has the
-   * answer. All answers that the client has now have seen `turn`, which is 0 while some are missing.
-   */
-  #pageEvent(news: readonly Watch[]): string {
-    let turn = Number.MAX_SAFE_INTEGER;
-    for (const watch of this.#watches) turn = Math.min(turn, this.#isCurrent(watch) ? watch.asked.turn : 0);
-    let event = `data: [${this.#asked.length === 0 || turn === 0 ? 0 : (this.#shownTurn ?? turn)}`;
-    for (const watch of news) {
-      const { version, status, text } = watch.asked.answer!;
-      event += `,[${this.#watches.indexOf(watch)}${version === watch.version ? "" : `,"${version}",${status},${text}`}]`;
+  #untold(): [Watch, LiveAnswer][] {
+    const untold: [Watch, LiveAnswer][] = [];
+    for (const watch of this.#watches) {
+      const answer = this.#currentAnswer(watch);
+      if (answer !== undefined && answer.version !== watch.toldVersion) untold.push([watch, answer]);
     }
-    return `${event}]\n\n`;
+    return untold;
+  }
+
+  #noteTold(watch: Watch, answer: LiveAnswer): void {
+    if (watch.toldVersion === undefined) this.#untoldQueries--;
+    watch.toldVersion = answer.version;
+    watch.base = this.takesDeltas && answer.status === 200 ? answer : undefined;
+    if (answer.version !== "") watch.version = answer.version;
+  }
+
+  #fits(untold: readonly [Watch, LiveAnswer][]): boolean {
+    let bytes = 0;
+    for (const [watch, { version, text }] of untold) if (version !== watch.version) bytes += text.length;
+    return this.#ports.memory.hasRoom(bytes);
+  }
+
+  #eventFor(untold: readonly [Watch, LiveAnswer][]): string {
+    if (this.#kind === "single") {
+      const [watch, answer] = untold[0]!;
+      return answer.version === watch.version ? heartbeatEvent : singleEvent(this.#seenTurn(), answer);
+    }
+    const news = untold.map(([{ position, version, base }, answer]) => {
+      if (answer.version === version) return unchangedNews(position);
+      if (this.takesDeltas && answer.status === 200) return deltaNews(position, answer, base);
+      return wholeNews(position, answer);
+    });
+    const turn = this.#seenTurn();
+    return pageEvent(turn === 0 ? 0 : (this.#shownTurn ?? turn), news);
+  }
+
+  /** The turn that all answers have seen; 0 while some are missing, or if there are only refusals. */
+  #seenTurn(): number {
+    let turn = Infinity;
+    for (const watch of this.#watches) {
+      const answer = this.#currentAnswer(watch);
+      if (answer === undefined) return 0;
+      if ("text" in watch.source || answer.version === "") continue;
+      turn = Math.min(turn, this.#ports.questions.turnOf(watch.source.run!));
+    }
+    return turn === Infinity ? 0 : turn;
   }
 
   #write(text: string): void {
@@ -176,15 +212,22 @@ export class LiveListener implements QuestionListener {
   check(nowMs: number, isShort: boolean): void {
     const isBehind = this.#unreadBytes > 0;
     if (nowMs > this.#untilMs || (isShort && isBehind && nowMs - this.#sentMs > 2_000)) return this.end();
+    // A client that does not read must not keep old answers in memory.
+    if (isBehind) for (const watch of this.#watches) watch.base = undefined;
     if (!isBehind && this.#stream !== undefined && nowMs - this.#sentMs > heartbeatMs)
-      this.#ports.questions.quick.add(this.#heartbeat, true);
+      this.#ports.questions.background.add(this.#heartbeat, true);
     const givesUp = this.#minTurn > 0 && nowMs - this.#sinceMs > catchUpMs;
     if (givesUp) this.#minTurn = 0;
     if (givesUp || this.#waitsForMemory) this.#sendSoon();
   }
 
+  /** Whether it waits until this standby has a turn that the client knows. */
+  get isCatchingUp(): boolean {
+    return this.#minTurn > 0 && this.#untoldQueries > 0 && !this.#isOver;
+  }
+
   readonly #heartbeat = (): void => {
-    if (this.#unreadBytes === 0) this.#write(":\n\n");
+    if (this.#unreadBytes === 0) this.#write(heartbeatEvent);
   };
 
   /** Ends the request. The client reconnects. */
@@ -194,25 +237,14 @@ export class LiveListener implements QuestionListener {
     const { questions, onEnd } = this.#ports;
     if (this.#stream !== undefined) this.#stream.end();
     else {
-      const news = this.#unsentAnswers();
-      const body = this.#fits(news) ? this.#pageEvent(news) : "";
+      const untold = this.#untold();
+      const body = this.#fits(untold) ? this.#eventFor(untold) : "";
       this.#exchange.answer({ status: 200, headers: eventHeaders, body });
     }
     this.#drained();
     questions.quick.delete(this.#send);
-    questions.quick.delete(this.#heartbeat);
-    for (const asked of this.#asked) questions.remove(asked, this);
+    questions.background.delete(this.#heartbeat);
+    for (const asked of this.asked) questions.remove(asked, this);
     onEnd(this);
   }
-}
-
-function lengthOf({ version, text }: LiveAnswer, known: string | undefined): number {
-  return version === known ? 0 : text.length;
-}
-
-/** The id is the turn and the version. An EventSource sends it when it asks again. */
-function singleEvent({ asked, version: known }: Watch): string {
-  const { version, status, text } = asked.answer!;
-  if (version === known) return ":\n\n";
-  return `id: ${asked.turn} ${version}\n${status === 200 ? "" : "event: refused\n"}data: ${text}\n\n`;
 }

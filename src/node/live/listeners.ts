@@ -1,6 +1,6 @@
 /**
  * The listeners of a node, which are the open requests for live queries: limits their number, runs their queries again
- * after durable turns, and ends their requests.
+ * after changes, and ends their requests.
  */
 import { performance } from "node:perf_hooks";
 import { enterEmptyContext } from "../../base/async-context.ts";
@@ -12,12 +12,15 @@ import { rareNotes } from "../../observe/format/rare-notes.ts";
 import type { HttpExchange } from "../http/http-exchange.ts";
 import { type LiveEdge, orComeAgain } from "../http/http-live.ts";
 import { LiveListener, type ListenRequest, type ListenerPorts } from "./listener.ts";
+import { outageOf } from "./live-answer.ts";
 import { LiveMemory } from "./live-memory.ts";
 import { LiveQuestions, type Subscription } from "./live-questions.ts";
 import { onEndingSignal } from "./ending-signals.ts";
 
-/** The debounce interval: all queries run again at most once in this time. */
+/** The debounce interval: changed queries run again at most once in this time. */
 const betweenRoundsMs = 10;
+/** Beyond their share, quick queries may be granted this fraction of the time, for the services that have changed. */
+const maxGrantedShare = 0.5;
 /** The poll interval. A standby gets no notification of new turns. */
 const tickMs = 50;
 /**
@@ -40,8 +43,9 @@ export class Listeners {
   readonly #ports: ListenerPorts;
   readonly #noteFull: (note: Note) => void;
   #timer: NodeJS.Timeout | undefined;
-  /** The durable turn when all queries were last asked. */
-  #round = { turn: 0, atMs: 0 };
+  readonly #catchingUp = new Set<LiveListener>();
+  /** When changed queries were last asked. */
+  #roundMs = 0;
   #checked = { turn: 0, atMs: 0 };
   #answeredMs = 0;
   #isRefreshDue = false;
@@ -64,20 +68,21 @@ export class Listeners {
         this.#isShortOfMemory = true;
       },
       onEnd: (listener) => {
+        this.#catchingUp.delete(listener);
         if (this.#open.delete(listener) && this.#open.size === 0) this.#stopWatching();
       },
     };
   }
 
   get figures(): LiveFigures {
-    const { size, runs, slowRuns, quick, slow } = this.#questions;
+    const { size, runs, slowRuns, quick, slow, background } = this.#questions;
     return {
       listeners: this.#open.size,
       questions: size,
       runs,
       slowRuns,
       turnedAway: this.#turnedAway,
-      spentMs: quick.spentMs + slow.spentMs,
+      spentMs: quick.spentMs + slow.spentMs + background.spentMs,
       bytes: this.#queryMemory.usedBytes + this.#ports.memory.usedBytes,
     };
   }
@@ -91,46 +96,69 @@ export class Listeners {
       );
       return exchange.answer({ ...answer, headers: [...headers, "connection", "close"] });
     }
-    const subscriptions = listening.questions.flatMap(({ subscription }) =>
-      "text" in subscription ? [] : [subscription],
-    );
-    const unavailableReason = this.#whyUnavailable(subscriptions.map(({ service }) => service));
-    if (unavailableReason !== undefined) throw new MaceKenError("MK_HELD_BACK", unavailableReason);
-    this.#requireCapacity(subscriptions);
+    const questions = this.#admit(listening);
     // The timers that start here serve all listeners, so they must not keep the async context of the first.
     enterEmptyContext(() => {
       if (this.#open.size === 0) this.#startWatching();
-      this.#open.add(new LiveListener(exchange, listening, this.#ports));
+      const listener = new LiveListener(exchange, { ...listening, questions }, this.#ports);
+      this.#open.add(listener);
+      if (listener.isCatchingUp) this.#catchingUp.add(listener);
+      if (listener.takesDeltas) this.#checkParts(listener);
     });
   }
 
-  /** Why one of these services cannot answer although this process can: the service's part is unreachable. */
-  #whyUnavailable(services: readonly string[]): string | undefined {
-    const { parts } = this.#edge.node;
-    return services
-      .map((service) => parts?.whyUnavailable(service))
-      .find((unavailableReason) => unavailableReason !== undefined);
-  }
-
-  /** Rises whenever an answer may have changed. */
-  #version(): number {
-    const { node } = this.#edge;
-    return node.turn() + (node.parts?.changes() ?? 0);
-  }
-
-  #requireCapacity(subscriptions: readonly Subscription[]): void {
+  /**
+   * Replaces the queries that are beyond a limit by outages. Errors: MK_HELD_BACK if no query is left, and for any query
+   * without an answer if the client cannot be told which one it is.
+   */
+  #admit({ questions, takesDeltas }: ListenRequest): ListenRequest["questions"] {
     const { maxListeners, maxLiveQuestions } = this.#edge.limits;
-    const added = this.#questions.countNew(subscriptions);
-    let why: string;
-    if (this.#open.size >= maxListeners) why = `${maxListeners} clients listen to live questions, which is the limit`;
-    else if (this.#questions.size + added > maxLiveQuestions)
-      why = `clients would listen to more than ${maxLiveQuestions} different live questions, which is the limit`;
-    else if (added > 0 && !this.#queryMemory.hasRoom(0))
-      why = "live questions use all the memory that is reserved for them";
-    else return;
+    if (this.#open.size >= maxListeners)
+      throw this.#turnAway(`${maxListeners} clients listen to live questions, which is the limit`);
+    const hasMemory = this.#queryMemory.hasRoom(0);
+    let room = hasMemory ? maxLiveQuestions - this.#questions.size : 0;
+    let refusal: MaceKenError | undefined;
+    const admitted = questions.map((question) => {
+      const { subscription, version } = question;
+      if ("text" in subscription) return question;
+      const unavailable = takesDeltas ? undefined : this.#errorOfPart(subscription);
+      if (unavailable !== undefined) throw unavailable;
+      if (this.#questions.has(subscription)) return question;
+      room--;
+      if (room >= 0) return question;
+      refusal ??= this.#turnAway(
+        hasMemory
+          ? `clients would listen to more than ${maxLiveQuestions} different live questions, which is the limit`
+          : "live questions use all the memory that is reserved for them",
+      );
+      return { subscription: outageOf(this.#edge.answerOf({ ok: false, error: refusal })), version };
+    });
+    const isAnyLeft = admitted.some(({ subscription }) => !("text" in subscription));
+    if (refusal !== undefined && !(takesDeltas && isAnyLeft)) throw refusal;
+    return admitted;
+  }
+
+  #turnAway(why: string): MaceKenError {
     this.#turnedAway++;
     this.#noteFull({ level: "warn", code: "MK_HELD_BACK", message: `a listener was turned away: ${why}` });
-    throw new MaceKenError("MK_HELD_BACK", why);
+    return new MaceKenError("MK_HELD_BACK", why);
+  }
+
+  /** Undefined unless the part that has the service is unreachable. */
+  #errorOfPart({ service }: Subscription): MaceKenError | undefined {
+    const why = this.#edge.node.parts?.whyUnavailable(service);
+    return why === undefined ? undefined : new MaceKenError("MK_HELD_BACK", why);
+  }
+
+  /** Begins the outages of queries whose parts are unreachable, and asks again those whose parts may be back. */
+  #checkParts(listener: LiveListener): void {
+    if (this.#edge.node.parts === undefined) return;
+    for (const asked of listener.asked) {
+      const error = this.#errorOfPart(asked.question.subscription);
+      if (error !== undefined && !listener.takesDeltas) return listener.end();
+      if (error !== undefined) this.#questions.setOutage(asked, error);
+      else if (asked.outage !== undefined) this.#questions.ask(asked);
+    }
   }
 
   endAll(): void {
@@ -140,7 +168,6 @@ export class Listeners {
   #startWatching(): void {
     const { node } = this.#edge;
     this.#answeredMs = performance.now();
-    this.#round = { turn: this.#version(), atMs: 0 };
     this.#checked = { turn: node.turn(), atMs: this.#answeredMs };
     this.#timer = setInterval(() => this.#tick(), tickMs).unref();
     node.watch(() => this.#isRefreshDue || this.#refresh());
@@ -156,14 +183,14 @@ export class Listeners {
     this.#edge.node.watch(undefined);
   }
 
-  /** Asks all queries again if the node has changed, after the work that waits. */
+  /** Asks the queries again whose data have changed, or sets a timer for that. */
   #refresh(): void {
-    const turn = this.#version();
-    if (turn === this.#round.turn) return;
+    if (!this.#questions.hasChanged) return;
     const nowMs = performance.now();
-    if (nowMs - this.#round.atMs >= betweenRoundsMs) {
-      this.#round = { turn, atMs: nowMs };
-      this.#questions.quick.add(this.#askAll);
+    const sinceMs = nowMs - this.#roundMs;
+    if (sinceMs >= betweenRoundsMs) {
+      this.#roundMs = nowMs;
+      this.#questions.askChanged(sinceMs * maxGrantedShare);
       return;
     }
     this.#isRefreshDue = true;
@@ -173,24 +200,25 @@ export class Listeners {
     }, betweenRoundsMs).unref();
   }
 
-  readonly #askAll = (): void => this.#questions.askAll();
-
   #tick(): void {
     const nowMs = performance.now();
     if (!this.#isRefreshDue) this.#refresh();
     if (this.#edge.unavailableReason() === undefined) {
       this.#answeredMs = nowMs;
       this.#questions.askRefused();
+      this.#questions.refreshOld(nowMs);
     } else if (nowMs - this.#answeredMs > unavailableTimeoutMs) this.endAll();
+    // An answer that the new turns have not changed catches up without another run.
+    for (const listener of this.#catchingUp)
+      if (listener.isCatchingUp) listener.onAnswer(false);
+      else this.#catchingUp.delete(listener);
     if (nowMs - this.#checked.atMs < checkMs) return;
     const turn = this.#edge.node.turn();
     this.#questions.quick.share = shareAt((1000 * Math.abs(turn - this.#checked.turn)) / (nowMs - this.#checked.atMs));
     this.#checked = { turn, atMs: nowMs };
     const isShort = this.#isShortOfMemory;
     this.#isShortOfMemory = false;
-    const hasParts = this.#edge.node.parts !== undefined;
-    for (const listener of this.#open)
-      if (hasParts && this.#whyUnavailable(listener.services) !== undefined) listener.end();
-      else listener.check(nowMs, isShort);
+    for (const listener of this.#open) this.#checkParts(listener);
+    for (const listener of this.#open) listener.check(nowMs, isShort);
   }
 }

@@ -20,3 +20,8 @@ export function liveAnswer({ status, body }: HttpAnswer, before?: LiveAnswer): L
   if (before?.status === status && before.text === text) return before;
   return { status, text, version: createHash("sha256").update(`${status}${text}`).digest("base64url").slice(0, 16) };
 }
+
+/** Says why a query has no answer for now. It has no version, because a page keeps its last answer beside it. */
+export function outageOf({ status, body }: HttpAnswer): LiveAnswer {
+  return { status, text: body as string, version: "" };
+}

@@ -1,6 +1,6 @@
 /**
- * Live queries: read-only messages that run again whenever the node has changed. The kernel holds an answer back until
- * the state that it has read is durable (K2). One run serves all users of a query, unless the handler reads its sender.
+ * Live queries: read-only messages that run again when what they have read has changed (turn/state/live-reads.ts). The
+ * kernel holds an answer back until the state that it has read is durable (K2). One run serves all users of a query, unless the handler reads its sender.
  * Slow queries have their own share of the time, so they delay neither turns nor quick queries for long. Sends nothing.
  *
  * In the names, a *question* is such a query, and a *listener* is an open request that waits for its answers.
@@ -11,11 +11,12 @@ import type { Outcome } from "../../base/rejection.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Caller } from "../../kernel/contract/kernel-input.ts";
 import { rareNotes } from "../../observe/format/rare-notes.ts";
+import { LiveRead } from "../../turn/state/live-reads.ts";
 import type { LiveNode } from "../http/http-live.ts";
 import { statusOf } from "../http/http-errors.ts";
 import { decodeArgumentValues, encodeArgumentValues } from "../http/http-protocol.ts";
 import type { Target } from "../http/http-request.ts";
-import { liveAnswer, type AnswerOf, type LiveAnswer } from "./live-answer.ts";
+import { liveAnswer, outageOf, type AnswerOf, type LiveAnswer } from "./live-answer.ts";
 import type { LiveMemory } from "./live-memory.ts";
 import { TokenBucketQueue, type ThrottledJob } from "./token-bucket-queue.ts";
 
@@ -24,6 +25,17 @@ const slowMs = 20;
 const suspectMs = 60_000;
 /** Each failure of a handler is noted, so a failed run is charged this time, which throttles the query. */
 const failureMs = 100;
+/** An answer may also depend on the clock or on a module's variable. So a query whose last run is this old runs again. */
+const refreshMs = 10_000;
+/** The same for a query whose last refresh has found another answer. */
+const volatileRefreshMs = 1_000;
+/** Listeners are told of a query that has got 503 for this long. */
+const outageAfterMs = 2_000;
+/**
+ * The time that the quick queue gets for each service that has changed. That pays for one run and its event, so the
+ * token bucket throttles only the fan-out of a change to many queries and listeners.
+ */
+const grantPerServiceMs = 0.25;
 
 export interface Subscription extends Target {
   /** The arguments as JSON. Each run gets its own copy of them and of the user, because a handler may change both. */
@@ -33,9 +45,9 @@ export interface Subscription extends Target {
 
 export interface QuestionListener {
   /** Called after each run of the query. */
-  onAnswer(asked: UserQuestion, isChanged: boolean): void;
-  /** Ends the request, so that its client connects again. */
-  end(): void;
+  onAnswer(isChanged: boolean): void;
+  /** Called when only another process of the node can answer the query. */
+  onMisrouted(): void;
 }
 
 /** A message with its arguments. */
@@ -59,9 +71,14 @@ export interface UserQuestion {
   readonly listeners: Set<QuestionListener>;
   readonly job: ThrottledJob;
   answer: KeptAnswer | undefined;
-  /** The number of the run that gave the answer, and the last turn that this run has certainly seen. */
-  run: number;
-  turn: number;
+  /** The run that gave the answer. It may be that of another user. */
+  run: Run | undefined;
+  /** What this user's last run has read. */
+  read: LiveRead | undefined;
+  /** Why the answer may be out of date. */
+  outage: LiveAnswer | undefined;
+  /** Since when its runs get 503. */
+  refusedSinceMs: number | undefined;
   isRunning: boolean;
   /** Whether the query must run again when the present run is over. */
   isWanted: boolean;
@@ -69,9 +86,13 @@ export interface UserQuestion {
 
 type KeptAnswer = LiveAnswer & { holders?: number };
 
-interface Run {
+export interface Run {
   readonly number: number;
+  /** The last turn that the run has certainly seen. */
   readonly turn: number;
+  readonly read: LiveRead;
+  /** Whether nothing but its age has caused the run. */
+  readonly isRefresh: boolean;
   isPersonal: boolean;
   tookMs: number;
 }
@@ -89,6 +110,8 @@ export interface QuestionsOptions {
 export class LiveQuestions {
   readonly quick = new TokenBucketQueue(0.2, 50);
   readonly slow = new TokenBucketQueue(0.1, slowMs);
+  /** For refreshes and heartbeats, so that many idle listeners take no time from those whose answers change. */
+  readonly background = new TokenBucketQueue(0.05, slowMs);
   /** Different queries, counted for each user. */
   size = 0;
   runs = 0;
@@ -99,14 +122,24 @@ export class LiveQuestions {
   readonly #slowMessages = new Map<string, { atMs: number; readonly note: (note: Note) => void }>();
   /** The queries that got 503, and are retried at the next tick. */
   readonly #refused = new Set<UserQuestion>();
+  /** The queries whose data have changed since their last runs. */
+  readonly #changed = new Set<UserQuestion>();
+  /** When queries are refreshed, the earliest first. Each interval has its own map, which keeps that order. */
+  readonly #refreshes = new Map<UserQuestion, number>();
+  readonly #volatileRefreshes = new Map<UserQuestion, number>();
 
   constructor(options: QuestionsOptions) {
     this.#options = options;
   }
 
-  /** Counts the subscriptions that have no listener yet. */
-  countNew(subscriptions: readonly Subscription[]): number {
-    return subscriptions.filter((each) => this.#questions.get(keyOf(each))?.users.has(userOf(each)) !== true).length;
+  /** Whether somebody listens to this query as the same user. */
+  has(subscription: Subscription): boolean {
+    return this.#questions.get(keyOf(subscription))?.users.has(userOf(subscription)) === true;
+  }
+
+  /** The last turn that the answer of this run shows. It rises as long as nothing changes what the run has read. */
+  turnOf({ turn, read }: Run): number {
+    return read.isWatching ? Math.max(turn, this.#options.node.turn()) : turn;
   }
 
   /** The query is asked soon, also if it has an answer: that may be from before the listener's last write. */
@@ -132,8 +165,10 @@ export class LiveQuestions {
       listeners: new Set(),
       job: (work) => this.#run(asked, work),
       answer: undefined,
-      run: 0,
-      turn: 0,
+      run: undefined,
+      read: undefined,
+      outage: undefined,
+      refusedSinceMs: undefined,
       isRunning: false,
       isWanted: false,
     };
@@ -155,14 +190,33 @@ export class LiveQuestions {
     const [other] = question.users.values();
     if (other === undefined) this.#questions.delete(question.key);
     // The run of the removed user may have been meant to serve all users.
-    else if (!question.isPersonal && asked === first) this.ask(other, true);
+    else if (!question.isPersonal && (asked === first || asked.read !== undefined)) this.ask(other, true);
   }
 
-  askAll(): void {
-    for (const { users, isPersonal } of this.#questions.values())
-      for (const asked of users.values()) {
-        this.ask(asked);
-        if (!isPersonal) break;
+  get hasChanged(): boolean {
+    return this.#changed.size > 0;
+  }
+
+  /** `maxGrantMs` limits the time that the quick queue gets beyond its share. */
+  askChanged(maxGrantMs: number): void {
+    const services = new Set<string>();
+    for (const asked of this.#changed) {
+      services.add(asked.question.subscription.service);
+      this.ask(asked);
+    }
+    this.#changed.clear();
+    this.quick.grant(Math.min(maxGrantMs, services.size * grantPerServiceMs));
+  }
+
+  refreshOld(nowMs: number): void {
+    for (const refreshes of [this.#volatileRefreshes, this.#refreshes])
+      for (const [asked, dueMs] of refreshes) {
+        if (dueMs > nowMs) break;
+        refreshes.delete(asked);
+        // Another user's run may serve this one by now.
+        const isRunner = asked.question.isPersonal || asked === asked.question.users.values().next().value;
+        if (isRunner) this.background.add(asked.job);
+        else this.ask(asked);
       }
   }
 
@@ -179,10 +233,23 @@ export class LiveQuestions {
     else this.#queueFor(question).add(asked.job, isUrgent);
   }
 
+  /** Cancels all that would start a run. */
   #cancel(asked: UserQuestion): void {
     this.quick.delete(asked.job);
     this.slow.delete(asked.job);
+    this.background.delete(asked.job);
     this.#refused.delete(asked);
+    this.#changed.delete(asked);
+    this.#refreshes.delete(asked);
+    this.#volatileRefreshes.delete(asked);
+    asked.read?.cancel();
+  }
+
+  /** Tells the listeners why the query has no answer for now. Its next answer ends the outage. */
+  setOutage(asked: UserQuestion, error: unknown): void {
+    if (asked.outage !== undefined) return;
+    asked.outage = outageOf(this.#options.answerOf({ ok: false, error: error as MaceKenError }));
+    for (const listener of asked.listeners) listener.onAnswer(true);
   }
 
   #queueFor({ slowRuns, name }: Question): TokenBucketQueue {
@@ -196,12 +263,17 @@ export class LiveQuestions {
   #run(asked: UserQuestion, work: TokenBucketQueue): void {
     const { question } = asked;
     // The query's message has turned out to be slow while the job was queued.
-    if (work === this.quick && this.#queueFor(question) === this.slow) return this.ask(asked, asked.run === 0);
+    if (work !== this.slow && this.#queueFor(question) === this.slow) return this.ask(asked, asked.run === undefined);
+    const isRefresh = work === this.background && asked.read?.isWatching === true;
     this.#cancel(asked);
     asked.isRunning = true;
     const { node } = this.#options;
     const { service, method, args } = question.subscription;
-    const run: Run = { number: ++this.runs, turn: node.executed(), isPersonal: true, tookMs: 0 };
+    const read = new LiveRead(() => this.#changed.add(asked));
+    asked.read = read;
+    const run: Run = { number: ++this.runs, turn: node.executed(), read, isRefresh, isPersonal: true, tookMs: 0 };
+    // A change must not wait for the end of a refresh.
+    const finishing = work === this.background ? this.quick : work;
     const beginMs = performance.now();
     node.read(
       {
@@ -210,14 +282,14 @@ export class LiveQuestions {
         args: JSON.parse(args) as unknown[],
         caller: asked.user === "" ? undefined : (decodeArgumentValues(Buffer.from(asked.user, "latin1"))[0] as Caller),
         via: "http",
-        mustRead: "live",
+        mustRead: read,
         accepts: (_, sawSender) => {
           run.isPersonal = sawSender;
           return undefined;
         },
       },
       // The answer is processed in a later job, so that answers to writes go first.
-      (outcome) => work.add(() => this.#finish(asked, run, outcome, work), true),
+      (outcome) => finishing.add(() => this.#finish(asked, run, outcome, finishing), true),
     );
     run.tookMs = performance.now() - beginMs;
     // Mark the message as slow now, before another query of it starts in the quick queue.
@@ -228,25 +300,35 @@ export class LiveQuestions {
     const { question, isWanted } = asked;
     asked.isRunning = asked.isWanted = false;
     if (asked.listeners.size === 0) return;
-    if (!outcome.ok && statusOf(outcome.error) === 503) return this.#postpone(asked);
+    if (!outcome.ok && statusOf(outcome.error) === 503) return this.#postpone(asked, outcome.error);
+    asked.refusedSinceMs = undefined;
     const beginMs = performance.now();
     const answer = this.#answerTo(asked, outcome);
     const textMs = performance.now() - beginMs;
     if (textMs > slowMs) this.#markSlow(question.name, textMs, work);
     this.#recordRunTime(question, run.tookMs + textMs, answer.status === 500);
+    const isVolatile = run.isRefresh && answer !== asked.answer;
+    if (isVolatile) this.#volatileRefreshes.set(asked, beginMs + volatileRefreshMs);
+    else this.#refreshes.set(asked, beginMs + refreshMs);
     const wasPersonal = question.isPersonal;
     question.isPersonal = run.isPersonal || !outcome.ok;
-    for (const each of question.isPersonal ? [asked] : question.users.values()) this.#give(each, answer, run);
+    for (const each of servedBy(asked)) this.#give(each, answer, run);
     if (question.isPersonal && !wasPersonal)
-      for (const other of question.users.values()) if (other !== asked) this.ask(other, other.run === 0);
+      for (const other of question.users.values()) if (other !== asked) this.ask(other, other.run === undefined);
     if (isWanted) this.ask(asked, true);
   }
 
   /** The node is overloaded or in a handover, or the service is locked, or a list is not ready. Listeners keep their last answers. */
-  #postpone(asked: UserQuestion): void {
+  #postpone(asked: UserQuestion, error: unknown): void {
+    asked.read!.cancel();
     this.#refused.add(asked);
-    // The next connection of each client may reach the owner.
-    if (this.#options.needsOwner()) for (const listener of [...asked.listeners]) listener.end();
+    asked.refusedSinceMs ??= performance.now();
+    const needsOwner = this.#options.needsOwner();
+    if (!needsOwner && performance.now() - asked.refusedSinceMs < outageAfterMs) return;
+    for (const each of [...servedBy(asked)]) {
+      this.setOutage(each, error);
+      if (needsOwner) for (const listener of [...each.listeners]) listener.onMisrouted();
+    }
   }
 
   #answerTo({ answer: before, question }: UserQuestion, outcome: Outcome<unknown>): LiveAnswer {
@@ -261,13 +343,14 @@ export class LiveQuestions {
     return liveAnswer(answerOf({ ok: false, error }), before);
   }
 
-  #give(asked: UserQuestion, answer: LiveAnswer, { number, turn }: Run): void {
-    if (number < asked.run) return;
-    const isChanged = asked.answer?.version !== answer.version;
-    if (isChanged) this.#keep(asked, answer);
-    asked.run = number;
-    asked.turn = turn;
-    for (const listener of asked.listeners) listener.onAnswer(asked, isChanged);
+  #give(asked: UserQuestion, answer: LiveAnswer, run: Run): void {
+    if (run.number < (asked.run?.number ?? 0)) return;
+    const isNew = asked.answer?.version !== answer.version;
+    const isChanged = isNew || asked.outage !== undefined;
+    if (isNew) this.#keep(asked, answer);
+    asked.run = run;
+    asked.outage = undefined;
+    for (const listener of asked.listeners) listener.onAnswer(isChanged);
   }
 
   /** An answer that many users share counts once. */
@@ -314,6 +397,11 @@ export class LiveQuestions {
       fields: { handler: name, ms, remedy: "Let it answer with less, or keep its result in a field." },
     });
   }
+}
+
+/** The users who get the answer of this user's runs. */
+function servedBy(asked: UserQuestion): Iterable<UserQuestion> {
+  return asked.question.isPersonal ? [asked] : asked.question.users.values();
 }
 
 function keyOf({ service, method, args }: Subscription): string {

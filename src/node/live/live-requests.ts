@@ -51,17 +51,19 @@ export class LiveRequests implements LiveHandler {
   }
 
   question(exchange: HttpExchange, { service, method }: Target, caller: Caller | undefined): void {
-    const { limits } = this.#edge;
+    const giveTicket = (args: readonly unknown[]): void => {
+      const headers = ["content-type", "application/json", "cache-control", "no-store"];
+      const body = JSON.stringify(this.#tickets.for({ service, method, args: JSON.stringify(args) }));
+      exchange.answer(withUserTag({ status: 200, headers, body }, caller));
+    };
     try {
-      const question = { service, method, args: JSON.stringify(queriedArguments(exchange.url, limits.maxDepth)) };
       this.#requireReady();
-      if (exchange.headers.accept === ticketType) {
-        const headers = ["content-type", "application/json", "cache-control", "no-store"];
-        const body = JSON.stringify(this.#tickets.for(question));
-        return exchange.answer(withUserTag({ status: 200, headers, body }, caller));
-      }
+      if (exchange.method === "POST") return this.#edge.readList(exchange, maxBodyBytes, giveTicket);
+      const args = queriedArguments(exchange.url, this.#edge.limits.maxDepth);
+      if (exchange.headers.accept === ticketType) return giveTicket(args);
       const [turn, version] = (lastEventId(exchange) ?? "").split(" ");
-      this.#begin(exchange, "single", [{ subscription: { ...question, caller }, version }], Number(turn));
+      const questions = [{ subscription: { service, method, args: JSON.stringify(args), caller }, version }];
+      this.#begin(exchange, { kind: "single", takesDeltas: false, questions, turn: Number(turn) });
     } catch (error) {
       exchange.answer(orComeAgain(exchange, this.#edge.refusal(error)));
     }
@@ -80,7 +82,8 @@ export class LiveRequests implements LiveHandler {
       const checked = list.map((each) => this.#checked(each));
       const questions = await Promise.all(checked.map((each) => this.#identified(each, identify)));
       this.#requireReady();
-      this.#begin(exchange, query.has("poll") ? "poll" : "page", questions, Number(query.get("turn")));
+      const kind = query.has("poll") ? "poll" : "page";
+      this.#begin(exchange, { kind, takesDeltas: query.has("deltas"), questions, turn: Number(query.get("turn")) });
     };
     edge.readList(exchange, maxBodyBytes, (list) => {
       listen(list).catch((error: unknown) => exchange.answer(edge.refusal(error)));
@@ -121,16 +124,11 @@ export class LiveRequests implements LiveHandler {
   }
 
   /** `turn` is the latest turn that the client knows. Only a standby can be behind it. */
-  #begin(
-    exchange: HttpExchange,
-    kind: ListenRequest["kind"],
-    questions: ListenRequest["questions"],
-    turn: number,
-  ): void {
-    const known = Number.isSafeInteger(turn) && turn > 0 ? turn : 0;
+  #begin(exchange: HttpExchange, request: ListenRequest): void {
+    const known = Number.isSafeInteger(request.turn) && request.turn > 0 ? request.turn : 0;
     if (this.#edge.node.parts !== undefined)
-      this.#listeners.add(exchange, { kind, questions, turn: 0, shownTurn: known || 1 });
-    else this.#listeners.add(exchange, { kind, questions, turn: this.#edge.isStandby() ? known : 0 });
+      this.#listeners.add(exchange, { ...request, turn: 0, shownTurn: known || 1 });
+    else this.#listeners.add(exchange, { ...request, turn: this.#edge.isStandby() ? known : 0 });
   }
 }
 

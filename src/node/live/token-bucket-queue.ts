@@ -48,6 +48,12 @@ export class TokenBucketQueue {
     this.#savedMs -= ms;
   }
 
+  /** Adds time beyond the share, up to the limit for saved time. */
+  grant(ms: number): void {
+    this.#save();
+    this.#savedMs = Math.min(this.#burstMs, this.#savedMs + ms);
+  }
+
   #save(): void {
     const nowMs = performance.now();
     if (this.#savedMs < this.#burstMs)

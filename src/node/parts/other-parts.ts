@@ -143,10 +143,6 @@ export class OtherParts implements PartPorts, LiveParts {
     return this.part.index;
   }
 
-  changes(): number {
-    return this.#own().driver.forwarding?.changes ?? 0;
-  }
-
   whyUnavailable(service: string): string | undefined {
     const { forwarding } = this.#own().driver;
     const index = forwarding?.otherPartOf(service);

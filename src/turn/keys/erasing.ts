@@ -18,6 +18,7 @@ import { batchCost, costOfKey } from "../lists/batches.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { erasureOf, nextErasure } from "../state/erasures.ts";
 import { removeLetter } from "../state/dead-letters.ts";
+import { topics } from "../state/live-reads.ts";
 import {
   DeferredState,
   type LocalMessage,
@@ -45,6 +46,7 @@ const objectsPerEntry = 4;
 
 /** At the end of the turn that has called `erase()`. */
 export function beginErasure(turn: ActiveTurn, indexes: KeyIndexes, root: string): void {
+  turn.liveReads.publish(topics.below(root));
   new KeyErasure(turn, indexes, root, root).run();
   if (eraseBatch(turn, indexes, root)) return;
   const { state } = turn;

@@ -24,6 +24,7 @@ import { validateService } from "../running/service-check.ts";
 import type { NewService, Owned, TurnKeys } from "../running/turn-keys.ts";
 import type { AwakeServices } from "../running/turn-ports.ts";
 import { erasureOf, formatErasure, isBeingErased } from "../state/erasures.ts";
+import { LiveRead } from "../state/live-reads.ts";
 import type { NodeState, RequestMessage, TimerState } from "../state/node-state.ts";
 import { indexServiceNames, isNamed, lastNameOf, nameOfService, noteKeyed } from "../state/service-table.ts";
 import { ContentCopy, hasNewObjects } from "./content-copy.ts";
@@ -64,9 +65,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
   #newborn: Newborn | undefined;
   /** The service that is used for the first time since the restart. */
   #restarted: object | undefined;
-  /** Whether the turn before this one was a live query. */
-  #followsLiveQuery = false;
-  /** A live query runs again after every change of the node, so it does not count as a use of its key. */
+  /** A live query does not count as a use of its key, so listening keeps no key awake. */
   #isLiveQuery = false;
   #ended: Set<object> | undefined;
   #erased: Set<string> | undefined;
@@ -141,7 +140,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
       requireCreating(this.typeOf(name)!, request);
       throw postponeTurn(turn, formatErasure(turn.state, erasure));
     }
-    this.#isLiveQuery = turn.mustRead === "live";
+    this.#isLiveQuery = turn.mustRead instanceof LiveRead;
     const known = turn.state.keyed!.get(name);
     if (known === undefined) return this.#readCopy(turn, request) ?? this.#make(turn, request);
     if (!this.indexes.isLive) noteKeyed(known, name);
@@ -397,8 +396,6 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
       for (const reply of woken.replies) replies.loaded(reply);
       this.#noteUse(woken.name);
     }
-    // In development, the key would sleep at once, and that turn would make the live query run and wake it again.
-    if (this.#followsLiveQuery && this.#sleeping.woken !== undefined) this.indexes.recent.hasNewUse = false;
   }
 
   /** The turn is over, and what it did counts. */
@@ -418,7 +415,6 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     this.#unowned = undefined;
     this.#newborn = undefined;
     this.#restarted = undefined;
-    this.#followsLiveQuery = this.#isLiveQuery;
     this.#isLiveQuery = false;
     this.#ended = undefined;
     this.#erased = undefined;

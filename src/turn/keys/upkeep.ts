@@ -12,6 +12,7 @@ import { type CopyMessage, receiveCopy } from "../lists/global-rows.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { sendUpkeep } from "../running/upkeep-messages.ts";
 import { nextErasure } from "../state/erasures.ts";
+import { topics } from "../state/live-reads.ts";
 import type { WaitingReplies } from "../running/waiting-replies.ts";
 import type { DeadLetter, RequestMessage } from "../state/node-state.ts";
 import { continueErasure } from "./erasing.ts";
@@ -29,12 +30,14 @@ export function runUpkeep(
   replies: WaitingReplies,
   { method, args }: RequestMessage,
 ): void {
+  turn.isHousekeeping = true;
   if (method === "erase") {
     turn.ports.watch?.begins(upkeepService, method);
     continueErasure(turn, indexes);
     scheduleErasure(turn, indexes);
   } else if (method === "rebuild") {
     indexes.lists.rebuild.step(turn);
+    turn.liveReads.publish(topics.lists);
     scheduleRebuild(turn, indexes);
   } else if (method === "upgrade") {
     for (const name of indexes.pass.step(turn)) sendUpkeep(turn, "upgradeKey", [name]);

@@ -13,8 +13,10 @@ import { touch } from "../../heap/changes/barrier.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import type { SortedStore } from "../sorted/sorted-store.ts";
 import type { ListCopy, StoredList, StoredRows } from "../state/key-tables.ts";
+import { topics } from "../state/live-reads.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { takeCopiedRows } from "./copies-on-disk.ts";
+import { publishRows } from "./live-rows.ts";
 import { newTable } from "./row-entries.ts";
 
 /** What another part says to part 0 about the list `id`. */
@@ -57,6 +59,7 @@ export function receiveCopy(turn: ActiveTurn, store: SortedStore, message: CopyM
   if (method === "end") {
     touch(copy).isComplete = true;
     outputs.endsPostponement = true;
+    turn.liveReads.publish(topics.lists);
     return;
   }
   const [, , , name, rows] = message;
@@ -70,6 +73,7 @@ export function receiveCopy(turn: ActiveTurn, store: SortedStore, message: CopyM
     requestRows(turn, id, part);
     return;
   }
+  publishRows(turn, id, copy.rows.get(name), rows);
   if (rows === undefined) copy.rows.delete(name);
   else copy.rows.set(name, rows);
 }

@@ -12,6 +12,7 @@ import { activeTurn } from "../running/active-turn.ts";
 import { startSleep } from "../running/turn-facade.ts";
 import { listsOf, type RowSource } from "../running/turn-keys.ts";
 import { countRows, cursorOf, type Range, rangeAfter, rangeOf, readPage } from "./list-pages.ts";
+import { noteRowsRead } from "./live-rows.ts";
 
 export class ListGroup implements Group<unknown, unknown> {
   readonly list: string;
@@ -27,12 +28,15 @@ export class ListGroup implements Group<unknown, unknown> {
   }
 
   count(): number {
-    return countRows(sourcesOf(this), this.group);
+    const count = countRows(sourcesOf(this), this.group);
+    noteRowsRead(activeTurn("a list"), this.list, this.group);
+    return count;
   }
 
   page(bounds?: Bounds<unknown>): { rows: unknown[]; next?: string } {
     const range = rangeOf(this.list, bounds);
-    const { rows, last } = readPage(sourcesOf(this), this.group, range);
+    const { rows, last, read } = readPage(sourcesOf(this), this.group, range);
+    noteRowsRead(activeTurn("a list"), this.list, this.group, read);
     return last === undefined ? { rows } : { rows, next: cursorOf(last) };
   }
 

@@ -4,6 +4,7 @@ import { Rejection } from "../../base/rejection.ts";
 import { escapeText, unescapeText } from "../../base/service-key.ts";
 import type { Bounds } from "../../service/list.ts";
 import type { RowSource } from "../running/turn-keys.ts";
+import type { RowRange } from "../state/live-reads.ts";
 import { afterAll } from "../state/sorted-texts.ts";
 import { encodeOrder, positionOfRow, valueOfRow } from "./row-format.ts";
 import { endOfSequence, terminator } from "./sortable.ts";
@@ -23,6 +24,8 @@ interface Page {
   readonly rows: unknown[];
   /** The position of the last row, if more rows follow. */
   readonly last: string | undefined;
+  /** Only changes of rows in this range can change the page. */
+  readonly read: RowRange;
 }
 
 /** `id`: of the list. Errors: MK_USAGE, and a Rejection for a cursor that no page has returned. */
@@ -78,7 +81,8 @@ export function readPage(sources: readonly RowSource[], group: string, { from, b
     else if (found.length > limit) end = found[limit]!;
   }
   const rows = found.slice(0, limit).map((row) => valueOfRow(row, group));
-  return { rows, last: found.length > limit ? positionOfRow(found[limit - 1]!, group) : undefined };
+  const last = found.length > limit ? positionOfRow(found[limit - 1]!, group) : undefined;
+  return { rows, last, read: { first: start, last: end } };
 }
 
 function merged(rows: string[], reverse: boolean): string[] {

@@ -14,6 +14,7 @@ import type { NumberedRows, RowTable, StoredList, StoredRows } from "../state/ke
 import type { NodeState } from "../state/node-state.ts";
 import type { TableWatcher } from "../state/table-watcher.ts";
 import { replicateRows } from "./global-rows.ts";
+import { publishRows } from "./live-rows.ts";
 import { RowCounts } from "./row-counts.ts";
 import { areSameRows, type ListedKey } from "./row-format.ts";
 import { RowIndex } from "./row-index.ts";
@@ -97,6 +98,7 @@ export class StoredLists {
   write(turn: ActiveTurn, { id }: DeclaredList, name: string, rows: StoredRows | undefined, resends = false): void {
     const list = storedList(turn.state, id);
     const isChanged = !areSameRows(list.rows.get(name), rows);
+    if (isChanged) publishRows(turn, id, list.rows.get(name), rows);
     if (isChanged && rows === undefined) list.rows.delete(name);
     else if (isChanged) list.rows.set(name, rows!);
     if (isChanged || (resends && rows !== undefined)) replicateRows(turn, id, list, name, rows);

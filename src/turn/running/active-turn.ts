@@ -56,6 +56,7 @@ import {
   outcomePayload,
   shortError,
 } from "../state/payload.ts";
+import type { LiveReads } from "../state/live-reads.ts";
 import { mayHaveRun } from "../state/outcome-bytes.ts";
 import { isNamed, lastNameOf, nameOfService } from "../state/service-table.ts";
 import type { Timetable } from "../state/timetable.ts";
@@ -126,6 +127,7 @@ export interface TurnHost {
   readonly routes: Routes | undefined;
   /** Undefined if the app has no keyed services. */
   readonly keys: TurnKeys<ActiveTurn> | undefined;
+  readonly liveReads: LiveReads;
   /** Whether something on this node waits for the call's outcome: a continuation, a forward, or a stored reply. */
   isWaitedFor(call: number): boolean;
 }
@@ -170,6 +172,8 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   unacceptable: MaceKenError | undefined;
   /** The input keeps its place if the turn fails, and comes again. False for starts, commands and new requests. */
   comesAgain = false;
+  /** The turn is the node's own work, such as a sweep or an operator's command, and not the handling of a service's input. */
+  isHousekeeping = false;
   #effectIndex = 0;
   /** The timers with a name that this turn has set, by service. */
   #namedTimers: Map<object, readonly TimerState[]> | undefined;
@@ -208,6 +212,10 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   /** Made on first use: only suspended calls that were made with `finalCall` need it (clean-calls.ts). */
   get cleanCalls(): CleanCalls {
     return (this.#cleanCalls ??= new CleanCalls(this, this.#host.heap));
+  }
+
+  get liveReads(): LiveReads {
+    return this.#host.liveReads;
   }
 
   nextId(): number {

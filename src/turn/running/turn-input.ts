@@ -24,6 +24,7 @@ import {
 } from "../state/node-state.ts";
 import type { RefusedShare } from "../state/dead-letters.ts";
 import { isFinalCall } from "../state/final-calls.ts";
+import type { LiveRead } from "../state/live-reads.ts";
 import type { Payload } from "../state/payload.ts";
 import { nameOfService } from "../state/service-table.ts";
 import { whoWaitsFor } from "./who-waits.ts";
@@ -44,10 +45,10 @@ export interface SystemInput {
 }
 
 /**
- * True for a request that may only read: other messages are refused. "live": it will be asked again and again, so it is
+ * True for a request that may only read: other messages are refused. A live query is asked again and again, so it is
  * refused where another would be stored to wait, and it is not traced.
  */
-export type MustRead = boolean | "live";
+export type MustRead = boolean | LiveRead;
 
 export type TurnInput =
   | {

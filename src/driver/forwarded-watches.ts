@@ -1,0 +1,72 @@
+/**
+ * The live queries that two parts have forwarded to each other (forwarded-requests.ts), by the numbers of their
+ * requests. The part that has run a query watches what it has read, and sends one frame when that changes.
+ */
+import type { LiveRead } from "../turn/state/live-reads.ts";
+import { forwardedKinds } from "./forwarded-frames.ts";
+
+/** In a frame `changed`, this number stands for all queries. */
+const allQueries = 0;
+
+export class ForwardedWatches {
+  /** The queries that this part has asked. */
+  readonly #asked = new Map<number, LiveRead>();
+  /** The queries that this part has run for the other, on the present connection. */
+  readonly #served = new Map<number, LiveRead>();
+  /** The served queries whose change the other part has not been told. */
+  readonly #changed = new Set<number>();
+  readonly #send: (kind: number, number: number) => void;
+
+  /** `send` drops the frame if there is no connection. */
+  constructor(send: (kind: number, number: number) => void) {
+    this.#send = send;
+  }
+
+  // ---- this part asks
+
+  ask(number: number, read: LiveRead): void {
+    this.#asked.set(number, read);
+    read.release = () => {
+      if (this.#asked.delete(number)) this.#send(forwardedKinds.unwatch, number);
+    };
+  }
+
+  /** Without a number, all queries are notified. */
+  heardChange(number = allQueries): void {
+    for (const each of number === allQueries ? [...this.#asked.keys()] : [number]) {
+      const read = this.#asked.get(each);
+      this.#asked.delete(each);
+      read?.notify();
+    }
+  }
+
+  // ---- this part is asked
+
+  /** Unless `watchesEach`, the other part runs all its queries again after any change. */
+  serve(number: number, read: LiveRead, watchesEach: boolean): void {
+    this.#served.set(number, read);
+    read.onChange = () => {
+      this.#served.delete(number);
+      this.#changed.add(watchesEach ? number : allQueries);
+    };
+  }
+
+  heardUnwatch(number: number): void {
+    this.#served.get(number)?.cancel();
+    this.#served.delete(number);
+  }
+
+  sendChanges(): void {
+    if (this.#changed.size === 0) return;
+    for (const number of this.#changed) this.#send(forwardedKinds.changed, number);
+    if (this.#changed.has(allQueries)) this.stopServing();
+    this.#changed.clear();
+  }
+
+  /** Call it when the connection has ended. The other part asks again on the next one. */
+  stopServing(): void {
+    for (const read of this.#served.values()) read.cancel();
+    this.#served.clear();
+    this.#changed.clear();
+  }
+}
