@@ -7,6 +7,7 @@ const entries = {
   "maceken/browser": "../dist/browser/browser.js",
   "maceken/check": "../dist/check/check.js",
   "maceken/postgres": "../dist/postgres/postgres.js",
+  "maceken/react": "../dist/browser/react.js",
   "maceken/runtime": "../dist/node/runtime.js",
   "maceken/services": "../dist/library/services.js",
   "maceken/sim": "../dist/sim/sim.js",

@@ -162,6 +162,7 @@ const order = [
   "/check",
   "/services",
   "/browser",
+  "/react",
   "/postgres",
   "/register",
   "/runtime",

@@ -86,7 +86,7 @@ export interface LiveState<R> {
 
 /**
  * A query whose answer is kept up to date while somebody listens. `for await` gives the latest answer whenever there is a new one, and throws
- * a CallError if the query is refused. In React: `useSyncExternalStore(live.subscribe, live.now, live.now)`.
+ * a CallError if the query is refused. In React, pass it to `useLive` of `maceken/react`.
  * @example
  * const show = (balance: Live<number>) =>
  *   balance.subscribe(() => console.log(balance.now().value));

@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
-import { parseSync } from "oxc-parser";
+import { type ParseResult, parseSync } from "oxc-parser";
 import { MaceKenError } from "../base/error.ts";
 import { buildUrl } from "../base/package-location-node.ts";
 import { compileForBundler } from "./compile-for-bundler.ts";
@@ -26,6 +26,12 @@ interface LoaderContext {
  */
 const layerFile = fileURLToPath(new URL("bundle/next-layer.cjs", buildUrl));
 
+/**
+ * `maceken/react` is imported by its path too. Outside of the bundle it would load the project's React, while Next.js
+ * renders with a copy of its own.
+ */
+const hookFile = fileURLToPath(new URL("bundle/react.js", buildUrl));
+
 const importsMaceken = /\b(?:from|import)\s*["']maceken(?!\/browser)["'/]/;
 const declaresState =
   /\bimport\s*\{[^}]*\b(?:Service|app|durable|persistent|volatile)\b[^}]*\}\s*from\s*["']maceken["']/;
@@ -39,10 +45,11 @@ function errorWithoutStack(message: string): Error {
 }
 
 /** Called for each module of the server. */
-export default function load(this: LoaderContext, source: string, map?: unknown): void {
+export default function load(this: LoaderContext, given: string, map?: unknown): void {
   if (!isDependency(layerFile)) return this.callback(errorWithoutStack(linkedMessage));
   const filename = this.resourcePath;
-  const layerModule = `./${relative(dirname(filename), layerFile).replaceAll("\\", "/")}`;
+  const source = withBundledHook(filename, given);
+  const layerModule = specifierOf(layerFile, filename);
   const isForMaceken = declaresState.test(source);
   try {
     // Files with JSX are left to Next.js, whose transforms would no longer see it after this compiler.
@@ -70,9 +77,29 @@ export default function load(this: LoaderContext, source: string, map?: unknown)
  * `import` of it is under way.
  */
 function withFirstImport(filename: string, source: string, module: string): string {
-  const { body } = parseSync(filename, source, /\.[cm]?ts$/.test(filename) ? {} : { lang: "tsx" }).program;
+  const { body } = parse(filename, source).program;
   const at = afterDirectives(body as unknown as Node[], 0);
   return `${source.slice(0, at)};import ${JSON.stringify(module)};${source.slice(at)}`;
+}
+
+/** Replaces `maceken/react` by the path of its file, in `import` and `export … from`. */
+function withBundledHook(filename: string, source: string): string {
+  if (!source.includes("maceken/react")) return source;
+  const path = JSON.stringify(specifierOf(hookFile, filename));
+  let code = source;
+  for (const statement of parse(filename, source).program.body.toReversed()) {
+    const from = "source" in statement ? statement.source : undefined;
+    if (from?.value === "maceken/react") code = code.slice(0, from.start) + path + code.slice(from.end);
+  }
+  return code;
+}
+
+function specifierOf(file: string, importer: string): string {
+  return `./${relative(dirname(importer), file).replaceAll("\\", "/")}`;
+}
+
+function parse(filename: string, source: string): ParseResult {
+  return parseSync(filename, source, /\.[cm]?ts$/.test(filename) ? {} : { lang: "tsx" });
 }
 
 const forReact = new Map<string, boolean>();

@@ -75,6 +75,7 @@ describe("the examples in docstrings and on the pages of error codes", () => {
       "vite",
       "vitest",
       "zod",
+      "react",
       "decimal.js",
     ];
     installedProject(project, packInto(project), packages);

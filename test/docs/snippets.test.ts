@@ -44,10 +44,17 @@ before(() => {
     "esbuild",
     "vite",
     "vitest",
+    "react",
+    "@types/react",
+    "ai",
+    "@ai-sdk",
   ]);
   // The README shows one file of a new project, which imports these.
   for (const file of ["order.ts", "stock.ts"])
     writeFiles(project, { [join(folderOf("README.md"), file)]: readDocument(`create-maceken/template/${file}`) });
+  // The page on React uses the app of the page on live answers.
+  const orders = modules(readDocument("docs/guide/live-pages.md")).get("orders.ts")!;
+  writeFiles(project, { [join(folderOf("docs/guide/react.md"), "orders.ts")]: orders.text });
   const wrong = modules(
     'text\n```ts\n// wrong.ts\nimport { Service } from "maceken";\nexport const n: number = Service.name;\n```\n',
   );
@@ -56,7 +63,7 @@ before(() => {
   );
   writeFiles(project, Object.fromEntries(files));
   const names = files.map(([file]) => file);
-  ({ output } = typeCheck(project, names, { types: ["node"], allowImportingTsExtensions: true }));
+  ({ output } = typeCheck(project, names, { types: ["node"], allowImportingTsExtensions: true, jsx: "react-jsx" }));
 });
 after(() => removeDirectory(project));
 
@@ -78,6 +85,7 @@ test("a block that is wrong is found, and nothing else is wrong", () => {
 /** Code that does not run here, by what it needs. Tests of its own run it. */
 const elsewhere = [
   /from "(?:esbuild|vite|vitest\/config|jest)"/, // test/builds/
+  /from "maceken\/react"/, // test/browser/react.test.ts
   /from "pg"/, // test/postgres/
   /:8080|\.listen\(/, // a port: test/pack/, recipes.test.ts
   /from "node:test"/, // test/pack/, testing.test.ts, test/cli/simulate.long.test.ts
@@ -86,7 +94,7 @@ const elsewhere = [
 test("it runs", async () => {
   const all = written.flatMap(({ name, blocks }) => [...blocks].map(([file, { text }]) => ({ name, file, text })));
   const here = all.filter(({ text }) => !elsewhere.some((needed) => needed.test(text)));
-  assert.ok(all.length - here.length <= 13, "more and more code does not run here");
+  assert.ok(all.length - here.length <= 14, "more and more code does not run here");
   const failures: string[] = [];
   for (const { name, file } of here)
     await runModule(join(project, folderOf(name), file)).catch((error: unknown) =>

@@ -176,6 +176,7 @@ const order = [
   "maceken/services",
   "maceken/postgres",
   "maceken/browser",
+  "maceken/react",
 ];
 
 function importsFor(body: string, entries: readonly Entry[]): string {

@@ -42,8 +42,8 @@ export function codeBlocks(markdown: string): CodeBlock[] {
 /** TypeScript blocks by the name in their first line, `// bank.ts`; those without one are numbered. */
 export function modules(markdown: string): Map<string, CodeBlock> {
   const found = new Map<string, CodeBlock>();
-  for (const block of codeBlocks(markdown).filter(({ language }) => language === "ts" || language === "typescript")) {
-    found.set(/^\/\/ ([\w.-]+\.ts)\n/.exec(block.text)?.[1] ?? `block-${found.size + 1}.ts`, block);
+  for (const block of codeBlocks(markdown).filter(({ language }) => /^(?:tsx?|typescript)$/.test(language))) {
+    found.set(/^\/\/ ([\w.-]+\.tsx?)\n/.exec(block.text)?.[1] ?? `block-${found.size + 1}.ts`, block);
   }
   return found;
 }

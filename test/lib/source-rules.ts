@@ -72,6 +72,8 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "oxc-parser": ["compile"],
   "oxc-transform": ["compile"],
   "pure-rand": ["sim"],
+  // An optional peer dependency, which only `maceken/react` loads.
+  react: ["browser"],
   "sorted-btree": ["turn"],
   uplot: ["dashboard"],
 };

@@ -80,6 +80,19 @@ test("the runtime is loaded first, behind directives, and no function of the pre
   assert.match(action, /^"use server";\s*import \S+ from ".*next-layer\.cjs";function \$w\(.*const \{n:\$n\}=/);
 });
 
+test("the hook is imported by its path, so that it gets the React of Next.js, and text that names it stays", async () => {
+  const text = `export const text = 'import { useLive } from "maceken/react"';`;
+  for (const [file, statement] of [
+    ["a.tsx", 'import { useLive } from "maceken/react"; export default <p>é</p>;'],
+    ["hooks.ts", "/* é */ export { useLive } from 'maceken/react';"],
+    ["all.js", 'export * from "maceken/react";'],
+  ] as const) {
+    const code = await loaded(file, `${text}\n${statement}`);
+    assert.match(code, / from "\.\/\S*\/bundle\/react\.js";/, file);
+    assert.equal(code.split("maceken/react").length, 2, file);
+  }
+});
+
 test("a service that does not compile, and a package that is only linked, are reported with a remedy", async () => {
   await assert.rejects(
     loaded("shop.ts", 'import { Service } from "maceken";\nclass {'),

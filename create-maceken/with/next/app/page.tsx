@@ -1,18 +1,18 @@
 "use client";
-import { browserClient, type Live } from "maceken/browser";
-import { useState, useSyncExternalStore, type ReactNode } from "react";
+import { browserClient } from "maceken/browser";
+import { useLive } from "maceken/react";
+import { useState, type ReactNode } from "react";
 import type { default as shop, Item } from "../shop.ts"; // types, no code
 
 // `next dev` reloads the page when its server is back. With `keep`, orders that still wait are sent after that.
 const api = browserClient<typeof shop>("/api", { keep: "shop" });
 const ann = api.customers("ann");
-const useLive = <R,>(live: Live<R>) => useSyncExternalStore(live.subscribe, live.now, live.now);
 
 export default function Page() {
   const [cursor, setCursor] = useState<string>(); // undefined for the first page of the list
   // Each live answer is kept up to date by the node, also after a restart.
-  const { value: latest, isFresh, error } = useLive(ann.latest.live(cursor));
-  const { value: apples } = useLive(api.stock.left.live("apples"));
+  const { value: latest, error } = useLive(ann.latest.live(cursor), { keepPrevious: true });
+  const { value: apples, isFresh } = useLive(api.stock.left.live("apples"));
   const { value: pears } = useLive(api.stock.left.live("pears"));
   const [waiting, setWaiting] = useState(0);
   const [problem, setProblem] = useState("");

@@ -1,20 +1,15 @@
 "use client";
 import { browserClient } from "maceken/browser";
-import { useState, useSyncExternalStore } from "react";
+import { useLive } from "maceken/react";
+import { useState } from "react";
 import type { default as shop, Order } from "../lib/shop"; // types, no code
 import { cancel } from "./actions";
 
 export function Orders({ first }: { first: Order[] }) {
   // Not in the module, where it would keep one user's answers for the next.
-  const [{ api, mine }] = useState(() => {
-    const api = browserClient<typeof shop>("/api/shop");
-    return { api, mine: api.orders.mine.live() };
-  });
-  const {
-    value: orders = first,
-    error,
-    isFresh,
-  } = useSyncExternalStore(mine.subscribe, mine.now, mine.now);
+  const [api] = useState(() => browserClient<typeof shop>("/api/shop"));
+  const mine = useLive(api.orders.mine.live(), { initial: first });
+  const { value: orders = [], error, isFresh } = mine;
   const [problem, setProblem] = useState<string>();
   const place = (item: string) =>
     api.orders.place(item).catch(({ message }: Error) => setProblem(message));
