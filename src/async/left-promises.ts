@@ -2,6 +2,7 @@
  * Promises that a function stopped waiting for in this turn, before they were settled: it was cancelled, or it timed
  * out. turn/failures/obsolete-effects.ts checks whether anybody still needs them.
  */
+import { none } from "../base/short-list.ts";
 import { turnCount } from "../heap/changes/barrier.ts";
 import type { DurablePromise } from "./durable-promise.ts";
 
@@ -15,5 +16,5 @@ export function leave(promise: DurablePromise): void {
 }
 
 export function leftPromises(): readonly DurablePromise[] {
-  return turn === turnCount() ? left : [];
+  return turn === turnCount() ? left : none;
 }

@@ -412,11 +412,11 @@ export class Driver {
       }
       case "outside":
         runIn(effect.context, () =>
-          this.#node.effects.run(effect.key, effect.name, effect.args, effect.givenKey, effect.trace),
+          this.#node.effects.run(effect.key, effect.name, effect.args, effect.givenKey, effect.trace, effect),
         );
         break;
       case "abandon":
-        this.#node.effects.abandon?.(effect.key);
+        this.#node.effects.abandon?.(effect.key, effect.isConsumed);
         break;
       case "alarm":
         this.#setAlarm(effect.afterMs);

@@ -50,7 +50,7 @@ import {
   parkingOfPoison,
   retryOf,
 } from "./waiting/parking.ts";
-import { EffectStarts } from "./waiting/effect-starts.ts";
+import { abandonmentOf, EffectStarts } from "./waiting/effect-starts.ts";
 import { MemoryUse } from "./waiting/memory-use.ts";
 import { Peers } from "./peers/peers.ts";
 import { TurnQueue, type NextTurn } from "./waiting/turn-queue.ts";
@@ -70,7 +70,7 @@ import { countDeath } from "./start/count-death.ts";
 /** An output of a turn to the outside, other than a message to a peer. */
 type Output =
   | Extract<KernelEffect, { kind: "answer" | "keepSorted" }>
-  | { readonly kind: "outside" | "abandon"; readonly key: string };
+  | { readonly kind: "outside" | "abandon"; readonly key: string; readonly isConsumed?: boolean };
 
 /** Returns the implementation behind a `Kernel` that another room has passed in. */
 export function coreOf(kernel: { readonly view: KernelView }): KernelCore {
@@ -629,7 +629,7 @@ export class KernelCore implements KernelView {
     }
     if (!outputs.hasOthers) return;
     for (const key of outputs.effectKeys) this.emitWhenDurable({ kind: "outside", key });
-    for (const key of outputs.abandonedKeys) this.emitWhenDurable({ kind: "abandon", key });
+    for (const key of outputs.abandonedKeys) this.emitWhenDurable(abandonmentOf(key, outputs));
     this.#noteOutputs(outputs);
   }
 

@@ -17,14 +17,14 @@ import type { EffectContext } from "./turn-context.ts";
  *   concurrency: 4,
  * };
  */
-export interface EffectOptions {
+export interface EffectOptions<Args extends readonly unknown[] = any[]> {
   /** How often it is tried before its outcome is MK_OUTSIDE_FAILED. Default 5; Infinity for no limit. */
   readonly tries?: number | undefined;
   /** The pause after the first try. It doubles with each further one. Default: 100 ms, 500 ms, 2 s, then 10 s. */
   readonly retryDelayMs?: Duration | undefined;
   /** What the pause doubles to. Default 10 s. */
   readonly maxRetryDelayMs?: Duration | undefined;
-  /** The limit for one try: then `signal` is aborted, and the try has failed. Default: none. */
+  /** The limit for one try: then `signal` is aborted, and the try has failed. In an async generator, it is the limit for each value. Default: none. */
   readonly timeoutMs?: Duration | undefined;
   /**
    * How many of this effect run at once. Default 16.
@@ -38,6 +38,16 @@ export interface EffectOptions {
    * @example effect(async (_, item: string) => (await fetch(`https://prices.example/${item}`)).text(), { spacingMs: 200 });
    */
   readonly spacingMs?: Duration | undefined;
+  /**
+   * A queue for each key, such as a customer: at most `concurrency` calls with the same key run at once, and the keys take turns within the
+   * effect's own `concurrency`. `key` gets the effect's arguments. Each process counts for itself. Default: one queue for all calls.
+   * @example
+   * effect(async (_, org: string, file: string) => `${org} has ${file}`, {
+   *   concurrency: 50,
+   *   perKey: { key: (org) => org, concurrency: 2 },
+   * });
+   */
+  readonly perKey?: { readonly key: (...args: Args) => string; readonly concurrency: number } | undefined;
 }
 
 export interface EffectPolicy extends EffectHooks {
@@ -48,6 +58,9 @@ export interface EffectPolicy extends EffectHooks {
   /** Infinity for no limit. */
   readonly timeoutMs: number;
   readonly spacingMs: number;
+  readonly perKey?: EffectOptions["perKey"];
+  /** The effect is an async generator. */
+  readonly yields: boolean;
   /** The backoff after this many failed tries, in ms. */
   backoffAfter(tries: number): number;
   /** An error whose stack says where the effect was made. */
@@ -76,11 +89,14 @@ const defaultPolicy: EffectPolicy = {
   isLimited: false,
   timeoutMs: Infinity,
   spacingMs: 0,
+  yields: false,
   backoffAfter: (tries) => defaultBackoffMs[tries - 1] ?? 10_000 * 2 ** (tries - defaultBackoffMs.length - 1),
 };
 
+const defaultYieldingPolicy: EffectPolicy = { ...defaultPolicy, yields: true };
+
 /** The longest delay that the platform's timers take. With a longer one they fire at once. */
-const maxTimerMs = 2 ** 31 - 1;
+export const maxTimerMs = 2 ** 31 - 1;
 
 /** The policies of the effects that any copy of maceken in this process has made. */
 const policies = sharedState("effects", () => new WeakMap<object, EffectPolicy>());
@@ -104,16 +120,22 @@ export function withFunction<F extends object>(made: F, run: object): F {
 
 /** The policy of one of the app's effects. */
 export function policyOf(effect: object | undefined): EffectPolicy {
-  return (effect && policies.get(effect)) ?? defaultPolicy;
+  return (effect && policies.get(effect)) ?? (isAsyncGenerator(effect) ? defaultYieldingPolicy : defaultPolicy);
 }
 
-/** Whether an effect was made by `effect`. Only such effects end when nobody waits for them any more. */
+function isAsyncGenerator(run: object | undefined): boolean {
+  return (
+    (run as { readonly [Symbol.toStringTag]?: string } | undefined)?.[Symbol.toStringTag] === "AsyncGeneratorFunction"
+  );
+}
+
+/** Whether an effect was made by `effect`, or is an async generator. Only such effects end when nobody waits for them any more. */
 export function hasPolicy(made: object | undefined): boolean {
-  return made !== undefined && policies.has(made);
+  return made !== undefined && (policies.has(made) || isAsyncGenerator(made));
 }
 
 /** `never[]` in the constraint, because `unknown[]` would make `subject = "Hello"` unknown. */
-type BehindContext<F> = F extends (context: EffectContext, ...args: infer A) => unknown ? A : never;
+type BehindContext<F> = F extends (context: EffectContext<any>, ...args: infer A) => unknown ? A : never;
 
 /**
  * An effect with ordinary parameters, behind the context, and with a policy of its own. When the call that waits for it is cancelled or has
@@ -122,7 +144,9 @@ type BehindContext<F> = F extends (context: EffectContext, ...args: infer A) => 
  * Throws MK_USAGE if an option is invalid.
  *
  * Each try gets its own copy of the arguments, and the result is copied too, so an effect may change both. `signal` is also aborted when the
- * node stops.
+ * node stops. If the effect throws an error with the property `retryAfterMs`, its next try waits at least that long.
+ *
+ * An `async function*` yields values, which a handler takes with `for await`.
  * @example
  * const effects = {
  *   sendMail: effect(
@@ -132,13 +156,17 @@ type BehindContext<F> = F extends (context: EffectContext, ...args: infer A) => 
  *   ),
  * };
  */
-export function effect<F extends (context: EffectContext, ...args: never[]) => unknown>(
+export function effect<F extends (context: EffectContext<any>, ...args: never[]) => unknown>(
   run: F,
-  options: EffectOptions = {},
+  options: EffectOptions<BehindContext<F>> = {},
 ): (args: BehindContext<F>, context: EffectContext) => ReturnType<F> {
   const made = (args: BehindContext<F>, context: EffectContext): ReturnType<F> =>
     run(context, ...args) as ReturnType<F>;
-  policies.set(made, { ...validatePolicy(options), defined: new Error() });
+  policies.set(made, {
+    ...validatePolicy(options as EffectOptions),
+    yields: isAsyncGenerator(run),
+    defined: new Error(),
+  });
   return withFunction(made, run);
 }
 
@@ -146,9 +174,8 @@ export function effect<F extends (context: EffectContext, ...args: never[]) => u
 export function withPolicyOf<F extends object>(effect: object | undefined, made: F): F {
   const run = effect && wrappedFunctionOf(effect);
   if (run !== undefined) withFunction(made, run);
-  const policy = effect === undefined ? undefined : policies.get(effect);
-  if (policy === undefined) return made;
-  const { judge: _, forget: __, ...rest } = policy;
+  if (!hasPolicy(effect)) return made;
+  const { judge: _, forget: __, ...rest } = policyOf(effect);
   policies.set(made, rest);
   return made;
 }
@@ -159,7 +186,7 @@ export function hookEffect<F extends object>(made: F, hooks: EffectHooks): F {
   return made;
 }
 
-function validatePolicy(options: EffectOptions): EffectPolicy {
+function validatePolicy(options: EffectOptions): Omit<EffectPolicy, "yields"> {
   const { tries, concurrency, timeoutMs, spacingMs, retryDelayMs, maxRetryDelayMs } = options;
   const firstMs = validateDuration("retryDelayMs", retryDelayMs);
   const maxMs = Math.min(validateDuration("maxRetryDelayMs", maxRetryDelayMs) ?? 10_000, maxTimerMs);
@@ -169,9 +196,19 @@ function validatePolicy(options: EffectOptions): EffectPolicy {
     isLimited: concurrency !== undefined,
     timeoutMs: validateDuration("timeoutMs", timeoutMs) ?? defaultPolicy.timeoutMs,
     spacingMs: validateDuration("spacingMs", spacingMs) ?? defaultPolicy.spacingMs,
+    perKey: validatePerKey(options.perKey),
     backoffAfter: (failed) =>
       Math.min(firstMs === undefined ? defaultPolicy.backoffAfter(failed) : firstMs * 2 ** (failed - 1), maxMs),
   };
+}
+
+function validatePerKey(given: EffectOptions["perKey"]): EffectOptions["perKey"] {
+  if (given === undefined) return undefined;
+  const concurrency = validateCount("perKey.concurrency", given?.concurrency);
+  if (typeof given?.key === "function" && concurrency !== undefined) return { key: given.key, concurrency };
+  throw new MaceKenError("MK_USAGE", "`perKey` of an effect needs a function `key` and a number `concurrency`", {
+    remedy: "Write perKey: { key: (customer) => customer, concurrency: 2 }.",
+  });
 }
 
 function validateCount(name: string, given: number | undefined): number | undefined {

@@ -57,7 +57,7 @@ type PlatformAbortSignal = typeof globalThis extends { AbortSignal: { prototype:
   : { readonly aborted: boolean };
 
 /**
- * What an effect gets besides its arguments.
+ * What an effect gets besides its arguments. `Value` is what the effect yields, if it is an async generator.
  * @example
  * const effects = {
  *   pay: async ([cents]: [number], { idempotencyKey, signal }: EffectContext) =>
@@ -69,13 +69,36 @@ type PlatformAbortSignal = typeof globalThis extends { AbortSignal: { prototype:
  *     }).then(() => cents),
  * };
  */
-export interface EffectContext {
+export interface EffectContext<Value = unknown> {
   /** The same at each try of this effect, also after a crash, and different for every other effect. Pass it to the service that you call. */
   readonly idempotencyKey: string;
   /** Aborted when the time limit of a try is over, or nobody waits for the effect any more. Pass it to `fetch`. */
   readonly signal: PlatformAbortSignal;
   /** The name that the app gives the effect. Always there when a node runs it. */
   readonly effect?: string;
+  /**
+   * Whether an earlier try may have begun, in this process or in one before it. If it is false, none has. Use it for work that must not
+   * happen twice and has no idempotency key. Always there when a node runs the effect.
+   * @example
+   * effect(async ({ mayHaveRun }, to: string) => {
+   *   if (mayHaveRun) throw new Rejection("the fax may have been sent");
+   *   await fetch(`https://fax.example/${to}`, { method: "POST" });
+   * });
+   */
+  readonly mayHaveRun?: boolean;
+  /**
+   * In an async generator: the last value of earlier tries, also of those before a crash. The loop has got it, or gets it before any value
+   * of this try. Undefined if there is none. Go on behind it, or yield a value that tells the loop to start again. If there is one and the
+   * try yields without having read it, the loop ends with MK_OUTSIDE_FAILED.
+   * @example
+   * effect(async function* ({ last = 0 }: EffectContext<number>, to: number) {
+   *   for (let page = last + 1; page <= to; page++) {
+   *     await fetch(`https://search.example/index/${page}`);
+   *     yield page;
+   *   }
+   * });
+   */
+  readonly last?: Value | undefined;
 }
 
 // biome-ignore lint: `any` lets each effect declare its own tuple.
@@ -83,13 +106,25 @@ export interface EffectContext {
  * The effects of an app, by name.
  * @group Supporting types
  */
-export type Outside = { readonly [name: string]: (args: any, context: EffectContext) => unknown };
-export type EffectArgs<F> = F extends (args: infer A, context: EffectContext) => unknown
+export type Outside = { readonly [name: string]: (args: any, context: EffectContext<any>) => unknown };
+export type EffectArgs<F> = F extends (args: infer A, context: EffectContext<any>) => unknown
   ? A extends readonly unknown[]
     ? A
     : never
   : never;
 export type EffectResult<F> = F extends (...args: any[]) => infer R ? Awaited<R> : never;
+/** The type of the values that an effect yields, in a tuple; undefined for other effects, also if their result is `any` or `never`. */
+export type Yielded<F> = F extends (...args: any[]) => infer R
+  ? unknown extends R
+    ? undefined
+    : [R] extends [never]
+      ? undefined
+      : [R] extends [AsyncGenerator<infer Value, any, any>]
+        ? [Value]
+        : undefined
+  : undefined;
+type YieldingName<O> = { [K in keyof O]: Yielded<O[K]> extends [unknown] ? K : never }[keyof O];
+type EffectAnswer<F> = Yielded<F> extends [infer Value] ? AsyncIterable<Value> : Reply<EffectResult<F>>;
 
 /**
  * A caller that the program has authenticated: a name, or an object with an `id`. Idempotency keys belong to that name or `id`.
@@ -293,6 +328,26 @@ export interface Turn<O extends Outside, U = unknown> {
    * this.turn.cancel(delivery, "the customer has changed her mind");
    */
   cancel(call: Promise<unknown>, why?: string): void;
+  /**
+   * Runs an effect that is an async generator. Take its values with `for await`: they come in order, each once, and the loop goes on after a
+   * crash. Leaving the loop ends the effect. If every try fails, the loop throws MK_OUTSIDE_FAILED after the values that came before.
+   * @example
+   * const effects = {
+   *   count: effect(async function* ({ last = 0 }: EffectContext<number>) {
+   *     for (let next = last + 1; next <= 3; next++) yield next;
+   *   }),
+   * };
+   * class Progress extends Service<typeof effects> {
+   *   done = 0;
+   *   async run() {
+   *     for await (const count of this.turn.outside("count")) this.done = count;
+   *   }
+   * }
+   */
+  outside<K extends YieldingName<O> & keyof O & string>(
+    effect: K | { readonly effect: K; readonly idempotencyKey?: string | undefined },
+    ...args: EffectArgs<O[K]>
+  ): EffectAnswer<O[K]>;
   /**
    * Runs an effect of the app outside of the node, once this turn is on disk. It runs at least once: after a failure or a crash it is tried again with the same
    * idempotency key. If every try fails, the reply throws MK_OUTSIDE_FAILED.

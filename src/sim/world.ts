@@ -8,6 +8,9 @@
  */
 import type { Outcome } from "../base/rejection.ts";
 import { span } from "../base/span.ts";
+import type { YieldPosition } from "../turn/state/yielded-values.ts";
+import type { OutcomesOfTry } from "./world/yielded-outcomes.ts";
+import { ChosenOutcomes } from "./world/chosen-outcomes.ts";
 import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { between, type ChoiceSource } from "./time/choices.ts";
 import { FaultInjection } from "./faults/fault-injection.ts";
@@ -16,7 +19,6 @@ import { handlersOf } from "./world/handlers.ts";
 import { innerParts, kindOfCall, type Member, membersOf, memberWith, namesOfParts } from "./world/members.ts";
 import { InvariantWatch } from "./judges/invariants.ts";
 import { LiveView } from "./judges/live-view.ts";
-import { copyOfOutcome } from "./world/message-copies.ts";
 import { SimulatedCrash } from "./machines/memory-disk.ts";
 import {
   hasPeriodicTimers,
@@ -127,7 +129,7 @@ export class World {
   readonly #properties: PropertyWatch;
   /** Nodes may connect lazily only if all dial each other, because whichever has a message first must be able to dial. */
   readonly #allDialAll: boolean;
-  readonly #effectOutcomes = new Map<string, Outcome<unknown>>();
+  readonly #effectOutcomes = new ChosenOutcomes((count) => this.timeline.choices.choose(count, "effect"));
   readonly #circling: CirclingMessages;
   /** By node. */
   readonly #lists = new Map<string, ListWatch>();
@@ -253,7 +255,7 @@ export class World {
           ran: this.#options.seen?.ran,
           areChannelsIntact: () => !this.#isBackInTime,
         }),
-      runEffect: (process, key, effect, args) => this.#runEffect(process, key, effect, args),
+      runEffect: (process, key, effect, args, _, { position }) => this.#runEffect(process, key, effect, args, position),
       ended: (process) => {
         for (const client of this.clients) client.processEnded(process);
       },
@@ -301,8 +303,13 @@ export class World {
     this.timeline.note(node, `${level}: ${code === undefined ? "" : `${code} `}${message}`);
   }
 
-  /** An effect has the same outcome at each try, just as it has the same key (K10). */
-  #runEffect(process: SimulatedProcess, key: string, name: string, args: readonly unknown[]): void {
+  #runEffect(
+    process: SimulatedProcess,
+    key: string,
+    name: string,
+    args: readonly unknown[],
+    position: YieldPosition | undefined,
+  ): void {
     const turn = Number(key.split(".").at(-2));
     const machine = this.machines.get(process.name)!;
     if (turn > machine.durable)
@@ -310,22 +317,17 @@ export class World {
         "K2 nothing leaves before it is durable",
         `${process.name} runs effect ${name} of turn ${turn}, and only ${machine.durable} is durable`,
       );
-    let outcome = this.#effectOutcomes.get(key);
-    if (outcome === undefined) {
-      let outcomes: readonly Outcome<unknown>[];
-      try {
-        outcomes = this.#definition.outcomesOf(name, args);
-      } catch (error) {
-        // The error is the world's, and must not count as a failure of the running node.
-        this.#thrown ??= { error };
-        return;
-      }
-      outcome = outcomes[this.timeline.choices.choose(outcomes.length, "effect")]!;
-      this.#effectOutcomes.set(key, outcome);
+    let outcome: Outcome<unknown>;
+    try {
+      const outcomesOf: OutcomesOfTry = (context) => this.#definition.outcomesOf(name, args, context);
+      outcome = this.#effectOutcomes.of(key, name, position, outcomesOf);
+    } catch (error) {
+      // The error is the world's, and must not count as a failure of the running node.
+      this.#thrown ??= { error };
+      return;
     }
-    const copy = copyOfOutcome(outcome);
     const ms = this.#slownessMs(machine) + between(this.timeline.choices, 0, effectMs, "effect time");
-    this.timeline.after(ms, process, () => process.driver!.step({ kind: "effectDone", key, outcome: copy }, true));
+    this.timeline.after(ms, process, () => process.driver!.step({ kind: "effectDone", key, outcome }, true));
   }
 
   /** An extra delay for some effects. Without it, no timeout on an effect would ever expire. */

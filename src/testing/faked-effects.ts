@@ -6,18 +6,23 @@
 import { MaceKenError } from "../base/error.ts";
 import { clearTimeout } from "../base/timers-node.ts";
 import type { Outcome } from "../base/rejection.ts";
-import { type EffectTimers, OutsideEffects } from "../node/effects/outside-effects.ts";
+import type { EarlierTries } from "../kernel/contract/kernel-effect.ts";
+import { EffectMistake, type EffectTimers } from "../node/effects/effect-try.ts";
+import { OutsideEffects } from "../node/effects/outside-effects.ts";
 import type { EffectProgress } from "../observe/state/effects.ts";
-import { withPolicyOf } from "../service/effect.ts";
+import { policyOf, withPolicyOf } from "../service/effect.ts";
 import type { AppDefinition } from "../service/app.ts";
 import type { Outside } from "../service/turn-context.ts";
-import { copyOfOutcome } from "../sim/world/message-copies.ts";
+import { ChosenOutcomes } from "../sim/world/chosen-outcomes.ts";
+import type { WorldDefinition } from "../sim/world/world-definition.ts";
 import type { SimulatedProcess } from "../sim/machines/simulated-process.ts";
 import type { Timeline } from "../sim/time/timeline.ts";
 import { startStallTimer } from "./stall-timer.ts";
 
 /** The fakes of a node, by effect. */
-export type NodeFakes = Readonly<Record<string, ((...args: readonly unknown[]) => unknown) | undefined>>;
+export type NodeFakes = Readonly<Record<string, Fake | readonly unknown[] | undefined>>;
+
+type Fake = (...args: readonly unknown[]) => unknown;
 
 export interface FakePorts {
   readonly node: string;
@@ -32,7 +37,7 @@ export interface FakePorts {
    * The outcomes that a world (a declared model, sim/world/) gives to an effect without a fake, one of which is chosen.
    * Undefined without a world.
    */
-  readonly outcomesOf: ((effect: string, args: readonly unknown[]) => readonly Outcome<unknown>[]) | undefined;
+  readonly outcomesOf: WorldDefinition["outcomesOf"] | undefined;
 }
 
 export class FakedEffects {
@@ -44,10 +49,7 @@ export class FakedEffects {
   /** The effects whose fakes have not answered for long. */
   readonly hanging = new Map<object, string>();
   #effects: Outside = {};
-  /**
-   * The chosen outcomes by idempotency key, so that an effect has the same outcome when it runs again after a crash.
-   */
-  readonly #chosen = new Map<string, Outcome<unknown>>();
+  readonly #chosen = new ChosenOutcomes((count) => this.#ports.timeline.choices.choose(count, "effect"));
 
   constructor(fakes: NodeFakes, ports: FakePorts) {
     this.#fakes = fakes;
@@ -61,14 +63,19 @@ export class FakedEffects {
   /** The app, with fakes instead of its effects. */
   appWithFakes(app: AppDefinition): AppDefinition {
     const names = new Set([...Object.keys(app.effects), ...Object.keys(this.#fakes)]);
-    const faked = [...names].map((name) => [name, withPolicyOf(app.effects[name], this.#fakeOf(name))] as const);
+    const faked = [...names].map(
+      (name) =>
+        [name, withPolicyOf(app.effects[name], this.#fakeOf(name, policyOf(app.effects[name]).yields))] as const,
+    );
     this.#effects = Object.fromEntries(faked);
     return app.outside(this.#effects);
   }
 
-  #fakeOf(name: string): Outside[string] {
-    return (args: readonly unknown[]) => {
+  #fakeOf(name: string, yields: boolean): Outside[string] {
+    return (args: readonly unknown[], context) => {
       const fake = this.#fakes[name];
+      if (yields && Array.isArray(fake)) return this.#watchValues(name, () => fake);
+      if (yields && typeof fake === "function") return this.#watchValues(name, () => fake.call(context, ...args));
       if (typeof fake === "function") return this.#watch(name, () => fake(...args));
       const { node, fail } = this.#ports;
       fail(
@@ -76,11 +83,26 @@ export class FakedEffects {
           remedy: `Write startSystem(apps, { effects: { ${node}: { ${name}: (…) => … } } }).`,
         }),
       );
-      return new Promise(() => {});
+      const never = new Promise(() => {});
+      return yields ? [never] : never;
     };
   }
 
-  async #watch(name: string, run: () => unknown): Promise<unknown> {
+  /** A fake that yields is at work only until each value, and not while it waits for the loop. */
+  async *#watchValues(name: string, make: () => unknown): AsyncGenerator<unknown> {
+    const values = valuesOfFake(name, make);
+    try {
+      for (;;) {
+        const { done, value } = await this.#watch(name, () => values.next());
+        if (done === true) return;
+        yield value;
+      }
+    } finally {
+      await this.#watch(name, () => values.return(undefined));
+    }
+  }
+
+  async #watch<T>(name: string, run: () => T | Promise<T>): Promise<T> {
     const work = {};
     this.#busy.add(work);
     // If the fake hangs, simulated time goes on without it.
@@ -99,11 +121,19 @@ export class FakedEffects {
     }
   }
 
-  run(process: SimulatedProcess, key: string, name: string, args: readonly unknown[], givenKey?: string): void {
+  run(
+    process: SimulatedProcess,
+    key: string,
+    name: string,
+    args: readonly unknown[],
+    givenKey: string | undefined,
+    earlier: EarlierTries,
+  ): void {
     const { outcomesOf, fail } = this.#ports;
     if (outcomesOf !== undefined && this.#fakes[name] === undefined) {
       try {
-        return this.#done(process, key, this.#choose(key, outcomesOf(name, args)));
+        const outcome = this.#chosen.of(key, name, earlier.position, (context) => outcomesOf(name, args, context));
+        return this.#done(process, key, outcome);
       } catch (error) {
         return fail(error);
       }
@@ -113,17 +143,8 @@ export class FakedEffects {
       runner = this.#runnerOf(process);
       this.#runners.set(process, runner);
     }
-    runner.run(key, name, args, givenKey);
+    runner.run(key, name, args, givenKey, undefined, earlier);
     this.#ports.yield();
-  }
-
-  #choose(key: string, outcomes: readonly Outcome<unknown>[]): Outcome<unknown> {
-    let chosen = this.#chosen.get(key);
-    if (chosen === undefined) {
-      chosen = outcomes[this.#ports.timeline.choices.choose(outcomes.length, "effect")]!;
-      this.#chosen.set(key, chosen);
-    }
-    return copyOfOutcome(chosen);
   }
 
   #done(process: SimulatedProcess, key: string, outcome: Outcome<unknown>): void {
@@ -159,6 +180,13 @@ export class FakedEffects {
       },
       now: nowMs,
     };
-    return new OutsideEffects(this.#effects, done, () => {}, { timers });
+    return new OutsideEffects(this.#effects, done, () => {}, { timers, runsFakes: true });
   }
+}
+
+async function* valuesOfFake(name: string, make: () => unknown): AsyncGenerator<unknown> {
+  const made = await make();
+  if (typeof made !== "object" || made === null || !(Symbol.asyncIterator in made || Symbol.iterator in made))
+    throw new EffectMistake(`${name} yields, so its fake must be an array or a generator, or return one`);
+  yield* made as AsyncIterable<unknown>;
 }

@@ -105,7 +105,7 @@ export class PartUnderTest {
       wake: () => progress.wake(),
       yield: () => progress.yield(),
       fail: (error) => progress.fail(error),
-      outcomesOf: world && ((effect, args) => world.outcomesOf(effect, args)),
+      outcomesOf: world && ((effect, args, context) => world.outcomesOf(effect, args, context)),
     });
     this.#given = app;
     this.#app = this.effects.appWithFakes(app);
@@ -173,7 +173,7 @@ export class PartUnderTest {
         },
         settled: () => system.settled(),
       }),
-      runEffect: (process, key, effect, args, givenKey) => this.effects.run(process, key, effect, args, givenKey),
+      runEffect: (...request) => this.effects.run(...request),
       abandonEffect: (process, key) => this.effects.abandon(process, key),
       ended: (process) => {
         this.calls.lost(process);

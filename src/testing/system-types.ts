@@ -6,7 +6,7 @@ import type { App, NamedOf, OutsideOf, UserOf } from "../service/app.ts";
 import type { PlatformRequest, PlatformResponse } from "../service/http-options.ts";
 import type { ByKey, KindNames, ServiceIn } from "../service/kind-types.ts";
 import type { Client, MethodName } from "../service/messages.ts";
-import type { EffectArgs, EffectResult } from "../service/turn-context.ts";
+import type { EffectArgs, EffectContext, Yielded, EffectResult } from "../service/turn-context.ts";
 
 export type AnyApp = App<any, any, any, any>;
 /** The apps of a system, by the names of their nodes. */
@@ -52,8 +52,13 @@ type EffectsOfEach<S> = { [K in keyof S]: OutsideOf<S[K]> }[keyof S];
 type EffectsOf<S> = Together<EffectsOfEach<S> | EffectsOfEach<NamedOf<S>> | EffectsOfEach<Pick<S, KindsOf<S>>>>;
 /** A fake has the effect's own parameters and no context, so `expect(fake).toHaveBeenCalledWith("ann", "Welcome")` reads well. */
 export type Fakes<O> = {
-  readonly [K in keyof O]?: (...args: EffectArgs<O[K]>) => EffectResult<O[K]> | Promise<EffectResult<O[K]>>;
+  readonly [K in keyof O]?: Yielded<O[K]> extends [infer Value]
+    ? YieldingFake<EffectArgs<O[K]>, Value>
+    : (...args: EffectArgs<O[K]>) => EffectResult<O[K]> | Promise<EffectResult<O[K]>>;
 };
+type YieldingFake<Args extends readonly unknown[], Value> =
+  | readonly Value[]
+  | ((this: EffectContext<Value>, ...args: Args) => AsyncIterable<Value> | Iterable<Value> | Promise<Iterable<Value>>);
 
 /**
  * What a system begins with: fakes for effects, data, time and seed.
@@ -64,6 +69,9 @@ export interface SystemOptions<A> {
   /**
    * What stands for effects, by node: the real ones never run. If a service uses an effect that has no fake, the test fails. Fakes get the effect's
    * own arguments, and are tried again as the effect would be, with the system's time.
+   *
+   * The fake of an effect that yields is an array of its values, a function that returns one, or a generator. A later try skips as many
+   * values as earlier tries have yielded, unless the fake reads `this.last`.
    * @example
    * const mails: string[] = [];
    * await startSystem(

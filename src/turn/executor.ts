@@ -4,6 +4,7 @@
  * the handler did are one patch. K9 and K10: a timer, effect or key is taken from its table in the same turn that acts on
  * it. The kernel decides about retries, and when outputs leave.
  */
+import { leftPromises } from "../async/left-promises.ts";
 import { hasAsyncWork, hasReadyJobs } from "../async/ready-jobs.ts";
 import { keepUnusedValues } from "../async/unused-values.ts";
 import { outermost } from "../async/suspended-calls.ts";
@@ -17,6 +18,7 @@ import { touch } from "../heap/changes/barrier.ts";
 import type { Heap } from "../heap/heap.ts";
 import { requireNothingShared } from "../heap/objects/shared-prototypes.ts";
 import type { AppDefinition } from "../service/app.ts";
+import { policyOf } from "../service/effect.ts";
 import type { ServiceClass } from "../service/messages.ts";
 import { setRunningTurn, type Sender } from "../service/turn-context.ts";
 import { AspectWatcher } from "./running/aspects.ts";
@@ -130,7 +132,7 @@ export class TurnExecutor {
     this.#host = {
       ports,
       heap,
-      effectNames: new Set(Object.keys(app.effects)),
+      effectYields: new Map(Object.entries(app.effects).map(([name, effect]) => [name, policyOf(effect).yields])),
       routes: ports.part && new Routes(ports.part, app),
       keys: this.#keyed,
       liveReads: this.liveReads,
@@ -311,7 +313,7 @@ export class TurnExecutor {
       if (turn.postponed !== undefined) throw turn.postponed;
       if (turn.unacceptable !== undefined) return this.#refused(turn, input, turn.unacceptable, writer, clock, options);
       if (this.#keyed?.keepNewborn(turn) === false) return this.#withoutBirth(turn, input, writer, clock, options);
-      if (this.state.effects.size > 0) endObsoleteEffects(turn, this.#app.effects);
+      if (leftPromises().length > 0) endObsoleteEffects(turn, this.#app.effects);
       turn.settleSends();
       this.#keyed?.finish(turn);
       return this.#commit(turn, writer, options.mustRecord, settledCall);
@@ -567,6 +569,7 @@ export class TurnExecutor {
     this.#heap.commit(writer, raiseFormat);
     this.replies.settled(settledCall);
     turn.finishSends(this.replies.sent);
+    if (turn.outputs.droppedCalls.length > 0) this.replies.dropped(turn.outputs.droppedCalls);
     this.#keyed?.didCommit(this.replies);
     if (this.liveReads.isActive) publishServices(turn);
     this.#noteEnd();

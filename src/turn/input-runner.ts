@@ -42,6 +42,7 @@ import { LiveRead } from "./state/live-reads.ts";
 import { mayHaveRun } from "./state/outcome-bytes.ts";
 import { getOrCreateSuspended, SuspendedCall } from "./state/suspended-call.ts";
 import { TimedPromise } from "./state/timed-promises.ts";
+import type { Batch } from "./state/yielded-values.ts";
 import { callOfInput, outcomeOf, serviceName, type TurnInput } from "./running/turn-input.ts";
 import type { WaitingReplies } from "./running/waiting-replies.ts";
 import type { TurnPorts } from "./running/turn-ports.ts";
@@ -145,9 +146,12 @@ export class InputRunner {
     // The program gets a copy of an effect's outcome, because the turn may change it, then fail, and be retried with the same input.
     const outcome = input.kind === "effect" ? ownCopy(input.outcome) : outcomeOf(input, turn.state);
     const reply = this.#replies.to(settledCall);
-    const failed = input.kind === "effect" && hasFailed(outcome) ? turn.state.effects.get(input.key) : undefined;
+    const effect = input.kind === "effect" ? turn.state.effects.get(input.key) : undefined;
+    const failed = effect !== undefined && hasFailed(outcome) ? effect : undefined;
     const holds = failed !== undefined && this.#rules.holdsFailure(input);
-    consume(turn, input, settledCall);
+    const isBatch = effect?.yielded !== undefined && outcome.ok;
+    if (isBatch && reply === undefined) noteUnread(turn, effect);
+    consume(turn, input, settledCall, isBatch && reply !== undefined && !(outcome.value as Batch).isLast);
     // An effect that has crashed the process again and again becomes a dead letter, even if the program handles its failure.
     const isKept = !holds && failed !== undefined && input.kind === "effect" && input.isDeadly === true;
     if (isKept) keepFailedEffect(turn, failed, outcome.error!);
@@ -362,7 +366,9 @@ export class InputRunner {
     }
     if (reply.promise !== undefined) {
       this.#keyed?.enterWaiting(turn, reply.promise);
-      turn.work.resume(reply.promise, outcome, holds);
+      // The reply of a call that was held is a new one, so only the promise still leads to the reader.
+      const reader = (reply.promise.source as Partial<ReplyState> | null)?.reader;
+      turn.work.resume(reply.promise, reader?.receive(outcome) ?? outcome, holds);
       return undefined;
     }
     if (reply.forward !== null) {
@@ -418,6 +424,14 @@ export class InputRunner {
     } else refuseThenable(result.value, `${name}.${method}`);
     return undefined;
   }
+}
+
+function noteUnread({ outputs }: ActiveTurn, { name }: EffectState): void {
+  outputs.note({
+    level: "warn",
+    message: `effect ${name} is ended, because no loop takes its values`,
+    fields: { remedy: "An effect that yields runs only as far as `for await` takes its values." },
+  });
 }
 
 /** Whether the node has sent the request to itself, also from one part to another. */

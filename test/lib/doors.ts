@@ -180,6 +180,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "upkeep-messages",
     "who-waits",
     "work-owners",
+    "yielded-values",
   ],
   protocol: [
     "channel",
@@ -361,6 +362,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "directory-owner",
     "document",
     "effect-commands",
+    "effect-try",
     "find-client",
     "handle-channel",
     "http-edge",
@@ -401,6 +403,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
   sim: [
     "busy-handlers",
     "choices",
+    "chosen-outcomes",
     "closure",
     "format-values",
     "handlers",

@@ -6,6 +6,7 @@ import { type Outcome, Rejection } from "../../base/rejection.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { ServiceClass } from "../../service/messages.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
+import { policyOf } from "../../service/effect.ts";
 import { entryOf } from "../../turn/running/dispatch.ts";
 import { type Parameter, parameterWithSchema, usersOf, valuesOfParameter } from "./parameters.ts";
 import { hasChoice, isKnown, unknownShape, unsupportedIn, type ValueShape } from "./shapes.ts";
@@ -69,7 +70,9 @@ export class Operations {
         for (const method of sources.calledMethods(target.type.name)) called.push({ caller: target.type, method });
         for (const method of Object.keys(target.type.messages ?? {})) this.#addMessage(target, method, sources);
       }
-      for (const effect of Object.keys(app.effects)) this.#addEffect(effect, sources.result(effect));
+      for (const [name, effect] of Object.entries(app.effects))
+        if (policyOf(effect).yields) this.#addYieldingEffect(name, sources.result(name));
+        else this.#addEffect(name, sources.result(name));
     }
     // The syntax tree does not tell the receiver of a call. The names of built-in methods and of the caller's own messages
     // probably belong to an ordinary object, such as a Map.
@@ -154,6 +157,19 @@ export class Operations {
     // One result is enough if the program has nothing to branch on.
     this.results.set(name, results.slice(0, hasChoice(shape) ? maxResults : 1));
     this.#noteUnsupported(what, shape);
+  }
+
+  /** Each result is a list of two values, so that other calls can come between them. */
+  #addYieldingEffect(name: string, shape: ValueShape): void {
+    const what = `the values of the effect ${name}`;
+    const item = shape.kind === "array" ? shape.item : unknownShape;
+    const values = valuesOfShape(item, "result", noHints).filter((value) => value !== undefined);
+    const results = values
+      .slice(0, hasChoice(item) ? maxResults : 1)
+      .map((value, at) => [value, values[at + 1] ?? values[0]]);
+    this.results.set(name, results.length === 0 ? [[]] : results);
+    if (results.length === 0) this.#leftOut.set(what, "they have no type that can be read, so it yields none");
+    else this.#noteUnsupported(what, item);
   }
 
   #noteUnsupported(what: string, shape: ValueShape): void {

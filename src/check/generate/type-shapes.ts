@@ -126,12 +126,20 @@ export class TypeShapes {
   /** The shape of what a function returns. */
   ofResult(owner: Node, depth = 0): ValueShape {
     if (owner["returnType"]) return this.ofType(owner["returnType"], depth);
+    if (owner["generator"] === true) return { kind: "array", item: this.#ofYields(owner, depth) };
     if (owner["body"].type !== "BlockStatement") return this.#ofExpression(owner["body"], owner, depth);
     const returned: Node[] = subtreeOf(owner["body"], isFunction).flatMap((each) =>
       each.type === "ReturnStatement" ? (each["argument"] ?? []) : [],
     );
     if (returned.length === 0) return choiceOf(undefined);
     return unionOf(returned.map((each) => this.#ofExpression(each, owner, depth)));
+  }
+
+  #ofYields(owner: Node, depth: number): ValueShape {
+    const yields = subtreeOf(owner["body"], isFunction).filter(({ type }) => type === "YieldExpression");
+    const shapeOf = (each: Node): ValueShape =>
+      each["delegate"] === true ? unreadExpression : this.#ofExpression(each["argument"], owner, depth);
+    return unionOf(yields.map(shapeOf));
   }
 
   /** `owner` is the function that contains the expression. */
@@ -190,6 +198,9 @@ function builtInShape(name: string, first: ValueShape, second: ValueShape): Valu
   switch (name) {
     case "Array":
     case "ReadonlyArray":
+    // A world gives the values of an effect that yields as an array.
+    case "AsyncGenerator":
+    case "AsyncIterable":
       return { kind: "array", item: first };
     case "Readonly":
     case "Promise":

@@ -28,6 +28,7 @@ import {
   getOrCreateHistory,
   labelsOfRoot,
   NodeState,
+  EffectState,
   ReplyState,
   TimerState,
 } from "../../turn/state/node-state.ts";
@@ -129,6 +130,8 @@ export class LoadedNode {
   #hasVolatiles = false;
   /** The largest id in use among timers, messages of the node to itself, deferred requests and dead letters. */
   #lastId = 0;
+  /** The effects that yield. They keep their numbers and keys from batch to batch, also while they are in no table. */
+  #yielding: readonly EffectState[] = none;
   /** Numbers of the calls that may still be answered. */
   readonly #calls = new Set<number>();
   /** The calls whose answer something in the node waits for. */
@@ -282,6 +285,7 @@ export class LoadedNode {
     this.#heldTimers = [];
     this.#unanswered = undefined;
     this.#lastId = 0;
+    this.#yielding = none;
     let hasOpaque = false;
     for (const { cell, opaque, timers } of moment.images) {
       const { object } = cell;
@@ -296,7 +300,10 @@ export class LoadedNode {
       }
       // A timer that has fired keeps its id too, because the program may still cancel it.
       else if (object instanceof TimerState) this.#lastId = Math.max(this.#lastId, object.id);
-      else if (isLocalOrigin(object)) calls.add(withoutFinalMark(object.call));
+      else if (object instanceof EffectState && object.yielded !== undefined) {
+        calls.add(object.call);
+        this.#yielding = [...this.#yielding, object];
+      } else if (isLocalOrigin(object)) calls.add(withoutFinalMark(object.call));
     }
     for (const message of state.local.values()) if ("call" in message) calls.add(withoutFinalMark(message.call));
     // The number of an effect's call stays in use even if nothing waits for it, because its outcome must not answer
@@ -385,7 +392,7 @@ export class LoadedNode {
     const fired = input.kind === "timer" ? this.#timerIds.indexOf(input.id) : -1;
     this.#passTime(input.kind === "timer" ? state.timers.get(input.id) : undefined, laterMs);
     const settled = callOfInput(input, state);
-    this.#calls.delete(settled);
+    if (!this.#yielding.some(({ call }) => call === settled)) this.#calls.delete(settled);
     this.#freeUnanswered(input);
     const clock = { now: this.#now, turnNumber: this.#freeTurnNumber(), lastId: this.#lastId };
     let result: TurnResult = this.#runTrapped(handler, clock.now, () =>
@@ -552,9 +559,14 @@ export class LoadedNode {
   /** Returns a turn number that no pending effect has, because the key of an effect contains the number of its turn. */
   #freeTurnNumber(): number {
     let last = 1;
-    for (const key of this.state.effects.keys()) last = Math.max(last, Number(key.split(".").at(-2)));
+    for (const { key } of this.#yielding) last = Math.max(last, turnOfEffect(key));
+    for (const key of this.state.effects.keys()) last = Math.max(last, turnOfEffect(key));
     return last + 1;
   }
+}
+
+function turnOfEffect(key: string): number {
+  return Number(key.split(".").at(-2));
 }
 
 export function hasRestartHook(service: object): boolean {

@@ -8,6 +8,8 @@ import { formatOutcome, formatReceived, formatInvocation, formatTarget } from ".
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { DeferredRequests } from "../../turn/running/deferred-requests.ts";
 import { handlerOf, messageInput, requestOf, type TurnInput } from "../../turn/running/turn-input.ts";
+import type { EffectState } from "../../turn/state/node-state.ts";
+import type { Batch } from "../../turn/state/yielded-values.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 import type { LoadedNode } from "./loaded-node.ts";
 import { valuesOf, bytesOf, copyOfOutcome } from "../../sim/world/message-copies.ts";
@@ -41,7 +43,8 @@ export class EventTable {
   }
 }
 
-export type EffectOutcomes = (name: string, args: readonly unknown[]) => readonly Outcome<unknown>[];
+/** What may come next from an effect: its outcome, or a batch of its values. */
+export type EffectOutcomes = (effect: EffectState) => readonly Outcome<unknown>[];
 
 export function readyDeferred({ state }: LoadedNode): TurnInput | undefined {
   if (state.deferred.size === 0) return undefined;
@@ -133,6 +136,17 @@ export function subjectOfEvent(event: NodeEvent, node: LoadedNode): EventSubject
   };
 }
 
+function formatEffectEvent(handler: string, { name, yielded }: EffectState, outcome: Outcome<unknown>): string {
+  const isWaitedFor = handler !== "an outcome";
+  if (yielded === undefined || !outcome.ok) {
+    const text = formatOutcome(outcome);
+    return isWaitedFor ? `${handler} gets ${text} from an effect` : `the effect ${name} ends with ${text}`;
+  }
+  const { values } = outcome.value as Batch;
+  const text = values.length === 0 ? "no more values" : formatOutcome({ ok: true, value: values[0] });
+  return isWaitedFor ? `${handler} gets ${text} from the effect ${name}` : `the effect ${name} yields ${text}`;
+}
+
 /** The event for people to read, such as `bank.transfer("ann", 5) from auction`. */
 export function formatNodeEvent(event: NodeEvent, node: LoadedNode): string {
   const input = inputOf(event, node);
@@ -146,9 +160,7 @@ export function formatNodeEvent(event: NodeEvent, node: LoadedNode): string {
     case "timer":
       return `${handler} by its timer`;
     case "effect":
-      if (handler === "an outcome")
-        return `the effect ${[...node.state.effects.values()][event.place]!.name} ends with ${formatOutcome(event.outcome)}`;
-      return `${handler} gets ${formatOutcome(event.outcome)} from an effect`;
+      return formatEffectEvent(handler, [...node.state.effects.values()][event.place]!, event.outcome);
     case "deferred":
       return `${handler}, deferred before`;
     case "lost":

@@ -250,6 +250,7 @@ export const otherCoverage: {
     maxRetryDelayMs: "unseen",
     concurrency: "explored",
     spacingMs: "unseen",
+    perKey: "explored",
   },
   app: { version: "unseen", removed: "unseen", missingMethods: "unseen", retired: "unseen", failure: "explored" },
   world: {

@@ -25,6 +25,7 @@ import type { StoredNode } from "../node/stored-node.ts";
 import { swapsOf } from "./swaps.ts";
 import { Symmetry } from "./symmetry.ts";
 import type { TurnEffect, SharedTables } from "../node/turn-table.ts";
+import { nextOutcomes } from "../../sim/world/chosen-outcomes.ts";
 import { ModelNode, ownSource, ownSourceCount, type Agenda, type Birth } from "./model-node.ts";
 import { ModelClients } from "./model-clients.ts";
 import { StateLayout } from "./state-layout.ts";
@@ -194,7 +195,7 @@ export class AppModel implements Model {
       events: this.events,
       chance,
       nodeNumber: (name) => names.indexOf(name),
-      outcomesOf: (name, args) => definition.outcomesOf(name, args),
+      outcomesOf: (effect) => nextOutcomes(definition, effect),
       isDeclared: (name) => Object.hasOwn(definition.effects, name),
       maxRestarts: crashes,
     };

@@ -127,9 +127,10 @@ export class ModelNode {
       add({ kind: "timer", place: position }, `t ${position}`, source, periodic);
     }
     let position = 0;
-    for (const { name, args, call } of state.effects.values()) {
-      const outcomes = this.#shared.outcomesOf(name, args);
-      if (outcomes.every(({ ok }) => ok)) this.#noteSuccess(number, { name, args, call });
+    for (const effect of state.effects.values()) {
+      const { name, args, call, yielded = 0 } = effect;
+      const outcomes = this.#shared.outcomesOf(effect);
+      if (yielded === 0 && outcomes.every(({ ok }) => ok)) this.#noteSuccess(number, { name, args, call });
       for (const outcome of outcomes) {
         const key = `e ${position} ${this.#shared.clients.outcomeNumber(outcome)}`;
         add(

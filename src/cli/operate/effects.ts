@@ -20,6 +20,7 @@ export const command: CommandSpec = {
   summary: "list, retry, drop or pause effects",
   description: [
     "`ls` lists the effects that wait, run or have failed at every try; not those whose failure the program has been told of.",
+    "For an effect that yields, it shows the last value. Such an effect is not listed while the body of its loop waits.",
     "`retry` tries an effect again at once, as often as the first time and with the same idempotency key. `drop` gives it up:",
     "the call that waits for it gets an error. It may have happened all the same. Both need either IDs, --effect or --all.",
     "`pause` holds back all effects of a name, over restarts and upgrades, until `resume`: while a mail provider is down, for",
@@ -135,9 +136,10 @@ function isMeant(action: "retry" | "drop"): (effect: EffectReport) => boolean {
 }
 
 function listText(effects: readonly InPart<EffectReport>[]): string {
+  const hasLast = effects.some(({ last }) => last !== undefined);
   return table(
-    ["ID", "EFFECT", "SERVICE", "STATE", "SINCE", "TRIES", "NEXT TRY", "KEY", "ERROR"],
-    effects.map(({ what, service, state, paused, since, tries, nextTry, key, error, ...numbered }) => [
+    ["ID", "EFFECT", "SERVICE", "STATE", "SINCE", "TRIES", "NEXT TRY", "KEY", ...(hasLast ? ["LAST"] : []), "ERROR"],
+    effects.map(({ what, service, state, paused, since, tries, nextTry, key, last, error, ...numbered }) => [
       idText(numbered),
       formatNames(what),
       formatName(service ?? "-"),
@@ -146,6 +148,7 @@ function listText(effects: readonly InPart<EffectReport>[]): string {
       tries ?? "-",
       nextTry ?? "-",
       key,
+      ...(hasLast ? [last ?? "-"] : []),
       formatNames(error ?? "-"),
     ]),
   );

@@ -6,6 +6,7 @@
 import type { AsyncContext } from "../../base/async-context.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { SortedEntry, SortedFileId, SortedMerge, SortedRead } from "../../base/sorted-files.ts";
+import type { YieldPosition } from "../../turn/state/yielded-values.ts";
 
 export type KernelEffect =
   /**
@@ -65,7 +66,7 @@ export type KernelEffect =
    * Run an outside effect, a function of the program: at least once, with the same key at each try, and in this
    * context. `givenKey`: the program's own key.
    */
-  | {
+  | (EarlierTries & {
       readonly kind: "outside";
       readonly key: string;
       readonly name: string;
@@ -73,14 +74,22 @@ export type KernelEffect =
       readonly givenKey?: string;
       readonly trace?: string;
       readonly context?: AsyncContext;
-    }
-  /** Nobody waits for this effect any more, because its outcome is durable or not wanted: end it if it still runs. */
-  | { readonly kind: "abandon"; readonly key: string }
+    })
+  /** Nobody waits for this effect any more: end it if it still runs. `isConsumed`: a durable turn has taken its outcome. */
+  | { readonly kind: "abandon"; readonly key: string; readonly isConsumed: boolean }
   /** Send a `tick` no later than this many ms from now. */
   | { readonly kind: "alarm"; readonly afterMs: number }
   /** Turns are ready to run: send a `tick` as soon as other inputs have had their chance. */
   | { readonly kind: "again" }
   | { readonly kind: "note"; readonly note: Note };
+
+/** What the state knows about the earlier tries of an outside effect. */
+export interface EarlierTries {
+  /** A try may have begun before, in this process or another. */
+  readonly mayHaveRun?: true;
+  /** Only for an effect that yields, which may be running already: its loop asks for the values behind this position. */
+  readonly position?: YieldPosition;
+}
 
 /** A message for people and metrics. Nothing depends on it. */
 export interface Note {

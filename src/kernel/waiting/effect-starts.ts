@@ -6,6 +6,8 @@
 import { contextOf } from "../../base/async-context.ts";
 import { Queue } from "../../base/queue.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
+import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
+import { yieldPositionOf } from "../../turn/state/yielded-values.ts";
 import { runOf } from "../contract/crash-note.ts";
 import type { KernelEffect, Note } from "../contract/kernel-effect.ts";
 import type { KernelCounters, KernelLimits, KernelOptions } from "../contract/kernel-options.ts";
@@ -28,6 +30,11 @@ export interface EffectStartPorts {
   note(note: Note): void;
 }
 
+/** What the driver is told about an effect that a turn with these outputs has ended. */
+export function abandonmentOf(key: string, outputs: TurnOutputs): KernelEffect & { readonly kind: "abandon" } {
+  return { kind: "abandon", key, isConsumed: key === outputs.consumedEffect };
+}
+
 export class EffectStarts {
   readonly #kernel: EffectStartPorts;
   readonly #emit: (effect: KernelEffect) => void;
@@ -35,6 +42,8 @@ export class EffectStarts {
   /** The backlog waits until this turn is durable. */
   #waitsFor = 0;
   #startedInStep = 0;
+  /** How many effects at the front of the backlog were found at the start, so that another process may have run them. */
+  #restoredCount = 0;
 
   constructor(kernel: EffectStartPorts, emit: (effect: KernelEffect) => void) {
     this.#kernel = kernel;
@@ -47,6 +56,7 @@ export class EffectStarts {
   restore(turn: number): void {
     this.#waitsFor = turn;
     for (const key of this.#kernel.state.effects.keys()) this.#backlog.push(key);
+    this.#restoredCount = this.#backlog.length;
   }
 
   /** Starts or queues an effect whose turn has become durable. */
@@ -68,6 +78,8 @@ export class EffectStarts {
   }
 
   #start(key: string): void {
+    const isRestored = this.#restoredCount > 0;
+    if (isRestored) this.#restoredCount--;
     const { state, ledger, limits, counters, options, queue } = this.#kernel;
     const effect = state.effects.get(key);
     if (effect === undefined) return;
@@ -81,11 +93,15 @@ export class EffectStarts {
       this.#kernel.note(poisonNote(attempt, deaths));
       return queue.addEffectOutcome(key, poisonEffect(attempt, deaths, options.crashNote?.found), true);
     }
+    const position = yieldPositionOf(effect);
+    const mayHaveRun = isRestored || effect.wasTried === true || (position !== undefined && position.count > 0);
     this.#emit({
       kind: "outside",
       key,
       name,
       args,
+      ...(mayHaveRun ? { mayHaveRun } : {}),
+      ...(position === undefined ? {} : { position }),
       ...(givenKey === undefined ? {} : { givenKey }),
       ...(trace === undefined ? {} : { trace }),
       ...(context === undefined ? {} : { context }),

@@ -1,11 +1,12 @@
 /**
  * Notes about effects that fail, one for each failed try. During an outage, such as a database that is down, all
- * waiting effects are retried without limit, so those notes are rate-limited.
+ * waiting effects are retried without limit, so those notes are rate-limited. Also notes about abandoned effects and deadlocks.
  */
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { rareNotes } from "../../observe/format/rare-notes.ts";
-import type { EffectPorts, FailedTry } from "./outside-effects.ts";
+import { maxUnreadMs } from "./batch-sender.ts";
+import type { Abandonment, EffectPorts, FailedTry } from "./outside-effects.ts";
 
 export function effectNotes(onNote: (note: Note) => void): FailedTry {
   /** By effect and cause, so that a new cause is noted at once. */
@@ -31,6 +32,23 @@ export function effectNotes(onNote: (note: Note) => void): FailedTry {
       ...(remedy === undefined ? {} : { fields: { remedy } }),
     });
   };
+}
+
+const abandonments: Readonly<Record<Abandonment, string>> = {
+  call: "was abandoned while it ran: it may have happened, but no handler gets its result",
+  loop: "was ended while it ran, because its loop has ended",
+  unread: `was ended, because its loop has taken no value for ${maxUnreadMs / 1_000} s; it runs again if the loop goes on`,
+};
+
+/** The note has the idempotency key, with which an operator can ask the other system what has happened. */
+export function abandonmentNotes(onNote: (note: Note) => void): NonNullable<EffectPorts["abandoned"]> {
+  return (effect, idempotencyKey, what) =>
+    onNote({
+      // Leaving a loop is the usual way to end an effect that yields.
+      level: what === "call" ? "warn" : "info",
+      message: `effect ${effect} with the key ${idempotencyKey} ${abandonments[what]}`,
+      fields: { effect, idempotencyKey },
+    });
 }
 
 /**

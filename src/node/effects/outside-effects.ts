@@ -2,12 +2,13 @@
  * Runs effects: each at least once, in no particular order, and with the same idempotency key for each try (K10). Each
  * effect of the app has its own concurrency limit, so one that hangs blocks no other. An effect that throws or times
  * out is retried with backoff, up to a limit; after that its outcome is an error. Results must be values that a message
- * can carry.
+ * can carry. The values of an effect that yields go through batch-sender.ts.
  *
  * An *outage* is a failure that the effect's policy blames on an unavailable resource, such as a database. It does not count as a try.
  */
 import { performance } from "node:perf_hooks";
 import { type AsyncContext, currentContext, enterContext } from "../../base/async-context.ts";
+import { type Duration, millisecondsOf } from "../../base/duration.ts";
 import { callsIn, MaceKenError, messageOf, withoutFalseCalls } from "../../base/error.ts";
 import { Histograms } from "../../base/histogram.ts";
 import { Rejection, type Outcome } from "../../base/rejection.ts";
@@ -16,22 +17,17 @@ import { ownCopy } from "../../heap/own-copy.ts";
 import type { EffectProgress } from "../../observe/state/effects.ts";
 import type { TryCounts } from "../../observe/state/metrics.ts";
 import { programStack } from "../../observe/format/program-frames.ts";
-import { type EffectPolicy, hasPolicy, policyOf } from "../../service/effect.ts";
-import type { Outside, EffectContext } from "../../service/turn-context.ts";
+import { type EffectPolicy, hasPolicy, maxTimerMs, policyOf } from "../../service/effect.ts";
+import type { Outside } from "../../service/turn-context.ts";
 import { copyValue } from "../../turn/state/payload.ts";
+import type { YieldPosition } from "../../turn/state/yielded-values.ts";
+import type { EarlierTries } from "../../kernel/contract/kernel-effect.ts";
+import { BatchSender } from "./batch-sender.ts";
 import { runInEffectContext } from "./effect-context.ts";
 import { EffectSlots } from "./effect-slots.ts";
+import { EffectMistake, type EffectTimers, Try } from "./effect-try.ts";
 import type { EffectWatch } from "./effect-watch.ts";
 import type { Watchdog } from "../watching/watchdog.ts";
-
-/** The clock and timers for timeouts and backoff. */
-export interface EffectTimers {
-  /** With `keepsAlive`, the timer keeps the process from ending. */
-  after(ms: number, action: () => void, keepsAlive?: boolean): object;
-  cancel(timer: object | undefined): void;
-  /** Milliseconds since 1970. */
-  now(): number;
-}
 
 /** Runs an effect as a part of a trace (TurnTracer). `cause`: the trace of the turn that asked for it. */
 export interface EffectTracer {
@@ -49,7 +45,17 @@ export interface EffectPorts {
   isPaused?(name: string): boolean;
   /** Called on a deadlock: all slots of an effect are taken by tries that wait for each other through these effects. */
   circle?(names: readonly string[], concurrency: number): void;
+  /** Called for an effect that has run, or was running, when nobody wanted its outcome any more. */
+  abandoned?(name: string, idempotencyKey: string, what: Abandonment): void;
+  /** The effects are the fakes of a test. Their values do not wait for time to pass, and they need not read `last`. */
+  readonly runsFakes?: boolean;
 }
+
+/** What has happened to an abandoned effect: its call or its loop has ended, or its loop has asked for nothing for long. */
+export type Abandonment = "call" | "loop" | "unread";
+
+/** An effect that yields causes at most twenty turns a second, unless its batches are full. */
+const gatherMs = 50;
 
 const nodeTimers: EffectTimers = {
   after(ms, action, keepsAlive = false) {
@@ -76,6 +82,11 @@ interface Run {
   readonly idempotencyKey: string;
   readonly trace: string | undefined;
   readonly context: AsyncContext | undefined;
+  /** Its key for `perKey`; empty without that option. */
+  queueKey: string;
+  /** Undefined unless the effect yields. */
+  batches: BatchSender | undefined;
+  mayHaveRun: boolean;
   tries: number;
   /** Why the last try failed, and where in the program. */
   error: string | undefined;
@@ -88,48 +99,6 @@ interface Run {
   pause: { readonly timer: object; readonly until: number } | undefined;
   isAbandoned: boolean;
   isQueued: boolean;
-}
-
-/** One call of an effect's function, which can be ended from outside. */
-class Try {
-  /** Created when the function first reads its signal, because a controller takes a tenth of the time of a whole effect. */
-  #controller: AbortController | undefined;
-  #ended: { readonly why: unknown } | undefined;
-  #reject: ((why: unknown) => void) | undefined;
-
-  contextOf(idempotencyKey: string, effect: string): EffectContext {
-    const self = this;
-    let signal: AbortSignal | undefined;
-    return {
-      idempotencyKey,
-      get signal() {
-        return (signal ??= self.#makeSignal());
-      },
-      set signal(other) {
-        signal = other;
-      },
-      effect,
-    };
-  }
-
-  #makeSignal(): AbortSignal {
-    this.#controller = new AbortController();
-    if (this.#ended !== undefined) this.#controller.abort(this.#ended.why);
-    return this.#controller.signal;
-  }
-
-  untilEnded(call: () => unknown): Promise<unknown> {
-    return new Promise((resolve, reject) => {
-      this.#reject = reject;
-      Promise.resolve(call()).then(resolve, reject);
-    });
-  }
-
-  end(why?: MaceKenError): void {
-    this.#ended ??= { why };
-    this.#reject?.(why ?? new MaceKenError("MK_CANCELLED", "the node has stopped"));
-    this.#controller?.abort(why);
-  }
 }
 
 /** One effect of the app. */
@@ -152,6 +121,8 @@ export class OutsideEffects {
   readonly #kinds = new Map<string, Kind>();
   /** Keys of unfinished effects: recovery may request an effect again that is already running. */
   readonly #known = new Map<string, Run>();
+  /** The runs that have ended, until the node has consumed or dropped their outcomes. */
+  readonly #unconsumed = new Map<string, Pick<Run, "name" | "idempotencyKey">>();
   /** The callbacks to run once an outcome is durable, by key. Only for effects that ask for one. */
   readonly #forget = new Map<string, () => void>();
   readonly #timers: EffectTimers;
@@ -174,8 +145,16 @@ export class OutsideEffects {
     this.#failedTry = failedTry;
   }
 
-  run(key: string, name: string, args: readonly unknown[], givenKey = key, trace?: string): void {
-    if (this.#known.has(key)) return;
+  run(
+    key: string,
+    name: string,
+    args: readonly unknown[],
+    givenKey = key,
+    trace?: string,
+    { mayHaveRun, position }: EarlierTries = {},
+  ): void {
+    const known = this.#known.get(key);
+    if (known !== undefined) return position && known.batches?.ask(position);
     const run: Run = {
       key,
       name,
@@ -183,6 +162,9 @@ export class OutsideEffects {
       idempotencyKey: givenKey,
       trace,
       context: currentContext(),
+      queueKey: "",
+      batches: undefined,
+      mayHaveRun: mayHaveRun === true,
       tries: 0,
       error: undefined,
       stack: undefined,
@@ -192,21 +174,52 @@ export class OutsideEffects {
       isAbandoned: false,
       isQueued: false,
     };
+    if (position !== undefined) run.batches = this.#senderFor(run, position);
     this.#known.set(key, run);
+    try {
+      run.queueKey = queueKeyOf(this.#kindOf(name).slots.policy, args);
+    } catch (error) {
+      run.tries++;
+      this.#failedTry(name, run.tries, error, undefined);
+      return this.#settle(run, { ok: false, error: failed(run, error) });
+    }
     this.#queue(run);
   }
 
-  /** Call it when the outcome is durable, or is no longer needed. */
-  abandon(key: string): void {
+  #senderFor(run: Run, position: YieldPosition): BatchSender {
+    const isTest = this.#ports.runsFakes === true;
+    return new BatchSender(run.name, position, {
+      timers: this.#timers,
+      gatherMs: isTest ? 0 : gatherMs,
+      skipsRepeated: isTest,
+      send: (outcome, isLast) => {
+        if (isLast) this.#known.delete(run.key);
+        // The generator calls this, and the turn must not run in its async context.
+        enterContext(run.context, () => this.#done(run.key, outcome));
+      },
+      unread: () => this.#abort(run, "unread"),
+    });
+  }
+
+  /** Call it when the outcome is no longer needed. `isConsumed`: that is because a durable turn has taken it. */
+  abandon(key: string, isConsumed = false): void {
     this.#forget.get(key)?.();
     this.#forget.delete(key);
+    const ended = this.#unconsumed.get(key);
+    this.#unconsumed.delete(key);
+    if (ended !== undefined && !isConsumed) this.#ports.abandoned?.(ended.name, ended.idempotencyKey, "call");
     const run = this.#known.get(key);
-    if (run === undefined) return;
-    this.#known.delete(key);
+    if (run !== undefined) this.#abort(run, run.batches === undefined ? "call" : "loop");
+  }
+
+  #abort(run: Run, what: Abandonment): void {
+    this.#known.delete(run.key);
     run.isAbandoned = true;
     this.#timers.cancel(run.pause?.timer);
+    if (run.current !== undefined) this.#ports.abandoned?.(run.name, run.idempotencyKey, what);
     const why = new MaceKenError("MK_CANCELLED", `nobody waits for the effect ${run.name} any more`);
     enterContext(run.context, () => run.current?.end(why));
+    run.batches?.close();
   }
 
   /** Undefined for an effect that is not under way. */
@@ -250,9 +263,10 @@ export class OutsideEffects {
   stop(): void {
     this.#isStopped = true;
     this.#stopped.abort();
-    for (const { current, pause, context } of this.#known.values()) {
+    for (const { current, pause, context, batches } of this.#known.values()) {
       this.#timers.cancel(pause?.timer);
       enterContext(context, () => current?.end());
+      batches?.close();
     }
     for (const { slots } of this.#kinds.values()) {
       slots.clear();
@@ -273,7 +287,7 @@ export class OutsideEffects {
         start: (run) => enterContext(run.context, () => this.#runInSlot(run, slots.policy)),
         isStopped: () => this.#isStopped || this.#isPaused(name),
         after: (ms, action) => this.#timers.after(ms, action),
-        stuck: (run) => this.#ports.circle?.(this.#circleOf(run), slots.policy.concurrency),
+        stuck: (run, concurrency) => this.#ports.circle?.(this.#circleOf(run), concurrency),
       });
       kind = { slots, observed: this.#ports.above === undefined ? 0 : observedTries };
       this.#kinds.set(name, kind);
@@ -310,6 +324,7 @@ export class OutsideEffects {
     try {
       const value = await this.#call(run, policy.timeoutMs);
       hasEnded = true;
+      if (isGenerator(value)) throw new EffectMistake(unexpectedGenerator(policy));
       const outcome = { ok: true, value: copyValue(value, `the result of ${run.name}`) } as const;
       took("ok");
       if (this.#isStopped || run.isAbandoned) return;
@@ -335,11 +350,12 @@ export class OutsideEffects {
       // If the function has returned, its work is done, and another try would do it twice.
       const isFinal =
         hasEnded ||
+        error instanceof EffectMistake ||
         verdict === "final" ||
         run.tries >= policy.tries ||
         (error instanceof MaceKenError && error.code === "MK_VALUE_NOT_SENDABLE");
       if (isFinal) this.#settle(run, { ok: false, error: failed(run, error) });
-      else this.#pause(run, policy.backoffAfter(run.tries));
+      else this.#pause(run, Math.max(policy.backoffAfter(run.tries), retryAfterMsOf(error)));
     }
   }
 
@@ -362,17 +378,19 @@ export class OutsideEffects {
     const { tracer, watch, watchdog } = this.#ports;
     const effect = this.#effects[name];
     if (effect === undefined) throw new MaceKenError("MK_EFFECT_UNKNOWN", `the app has no effect ${name}`);
-    const current = new Try();
+    const { batches, mayHaveRun } = of;
+    const current = new Try(name, timeoutMs, this.#timers);
     of.current = current;
-    const isLate = (): void =>
-      current.end(new MaceKenError("MK_TIMED_OUT", `the effect ${name} took longer than ${timeoutMs} ms`));
-    const timer = timeoutMs === Infinity ? undefined : this.#timers.after(timeoutMs, isLate, true);
+    of.mayHaveRun = true;
+    current.restartLimit();
     const context = hasPolicy(effect)
-      ? current.contextOf(idempotencyKey, name)
-      : { idempotencyKey, signal: this.#stopped.signal, effect: name };
+      ? current.contextOf(idempotencyKey, mayHaveRun)
+      : { idempotencyKey, signal: this.#stopped.signal, effect: name, mayHaveRun };
+    if (batches !== undefined) current.offerLast(context, batches.last);
     watchdog?.effectBegins();
     try {
-      const run = (): unknown => effect(ownCopy(args), context);
+      const begin = (): unknown => effect(ownCopy(args), context);
+      const run = batches === undefined ? begin : () => batches.takeFrom(begin(), current);
       const call = (): Promise<unknown> => current.untilEnded(watch === undefined ? run : () => watch.call(of, run));
       const traced = (): Promise<unknown> => (tracer === undefined ? call() : tracer.effect(name, trace, call));
       const kind = this.#kindOf(name);
@@ -381,7 +399,7 @@ export class OutsideEffects {
       return await runInEffectContext(of.key, this.#ports.above!(of.key), traced, () => (kind.observed = Infinity));
     } finally {
       watchdog?.effectEnds();
-      this.#timers.cancel(timer);
+      current.suspendLimit();
       of.current = undefined;
     }
   }
@@ -393,9 +411,41 @@ export class OutsideEffects {
 
   #settle(run: Run, outcome: Outcome<unknown>): void {
     this.#count(run, outcome.ok || outcome.error instanceof Rejection ? "ok" : "failed");
+    if (run.batches !== undefined) return run.batches.end(outcome);
     this.#known.delete(run.key);
+    this.#unconsumed.set(run.key, { name: run.name, idempotencyKey: run.idempotencyKey });
     this.#done(run.key, outcome);
   }
+}
+
+function queueKeyOf({ perKey }: EffectPolicy, args: readonly unknown[]): string {
+  if (perKey === undefined) return "";
+  let key: unknown;
+  try {
+    key = perKey.key(...ownCopy(args));
+  } catch (error) {
+    throw new EffectMistake(`its \`perKey.key\` has thrown: ${messageOf(error)}`);
+  }
+  if (typeof key !== "string") throw new EffectMistake(`its \`perKey.key\` has returned ${typeof key}, not a string`);
+  return key;
+}
+
+/** The least pause that an error asks for. It is 0 if the error has none, or one that is no length of time. */
+function retryAfterMsOf(error: unknown): number {
+  const given = (error as { readonly retryAfterMs?: Duration } | null | undefined)?.retryAfterMs;
+  const ms = typeof given === "number" || typeof given === "string" ? millisecondsOf(given) : 0;
+  return ms > 0 ? Math.min(ms, maxTimerMs) : 0;
+}
+
+function isGenerator(value: unknown): boolean {
+  const tag = (value as { readonly [Symbol.toStringTag]?: unknown } | null | undefined)?.[Symbol.toStringTag];
+  return tag === "AsyncGenerator" || tag === "Generator";
+}
+
+function unexpectedGenerator({ yields }: EffectPolicy): string {
+  return yields
+    ? "it is an async generator now, but an earlier version of the program has asked for one result"
+    : "it has returned a generator. To yield values, the effect's own function must be an `async function*`, which may use `yield*`";
 }
 
 /** The error has the stack of the last try, because the node's own frames are of no use to the program. */

@@ -32,6 +32,10 @@ export interface EffectReport {
   readonly error?: string;
   /** The lines of that error's stack. Absent if none is known. */
   readonly stack?: readonly string[];
+  /** Only for an effect that yields: how many values its loop has received. */
+  readonly yielded?: number;
+  /** The last of those values, shortened. Another try would go on behind it. */
+  readonly last?: string;
   /** The dead letter that holds a failed effect. */
   readonly letter?: number;
 }
@@ -92,7 +96,7 @@ export function effectReport(
   { state, ledger }: EffectTables,
   progress?: EffectProgress,
 ): EffectReport {
-  const { call: id, name, args, service = null, at, key, givenKey = key } = effect;
+  const { call: id, name, args, service = null, at, key, givenKey = key, yielded, last } = effect;
   const about = {
     id,
     effect: name,
@@ -100,6 +104,8 @@ export function effectReport(
     service,
     since: at === undefined ? null : new Date(at).toISOString(),
     key: givenKey,
+    ...(yielded === undefined ? {} : { yielded }),
+    ...(last === undefined ? {} : { last: formatValueList([last]) }),
   };
   if (letter !== undefined) {
     const { input, error, attempts } = state.dead.get(letter)!;

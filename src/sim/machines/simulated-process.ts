@@ -11,7 +11,7 @@ import type { Scheduled, Scheduler } from "../../driver/ports.ts";
 import { SpaceWatch } from "../../driver/space-watch.ts";
 import { runningHeap } from "../../heap/changes/barrier.ts";
 import { type Attempt, type CrashNote, runOf } from "../../kernel/contract/crash-note.ts";
-import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { EarlierTries, Note } from "../../kernel/contract/kernel-effect.ts";
 import type { KernelLimits, Peering } from "../../kernel/contract/kernel-options.ts";
 import { Kernel } from "../../kernel/kernel.ts";
 import type { KnownSegments } from "../../log/format/scan.ts";
@@ -65,6 +65,7 @@ export interface SimulatedNode {
     name: string,
     args: readonly unknown[],
     givenKey: string | undefined,
+    earlier: EarlierTries,
   ): void;
   /** Nobody waits for the effect any more. */
   abandonEffect?(process: SimulatedProcess, key: string): void;
@@ -283,10 +284,17 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
       sorted: this.#sorted,
       transport: this.transport,
       effects: {
-        run: (key: string, effect: string, args: readonly unknown[], givenKey?: string) => {
+        run: (
+          key: string,
+          effect: string,
+          args: readonly unknown[],
+          givenKey?: string,
+          _trace?: string,
+          earlier: EarlierTries = {},
+        ) => {
           this.boundary();
           if (this.#ports.tampering?.isDeadly?.(effect, args) === true) this.#dieOf(runOf({ key, name: effect }));
-          this.#ports.runEffect(this, key, effect, args, givenKey);
+          this.#ports.runEffect(this, key, effect, args, givenKey, earlier);
         },
         abandon: (key: string) => this.#ports.abandonEffect?.(this, key),
       },

@@ -12,6 +12,7 @@ import type { IfKnown } from "../../service/kind-types.ts";
 import type { MethodName } from "../../service/messages.ts";
 import type { SequentialModel } from "./linearizability.ts";
 import { type DeclaredNode, type Member, mistakeInParts } from "./members.ts";
+import type { DeclaredTry } from "./yielded-outcomes.ts";
 import { invalidWorld, namedProperty, namedReader, runDeclared } from "./world-mistakes.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 
@@ -324,8 +325,13 @@ export interface WorldOptions {
   /**
    * The possible outcomes of each effect. The model checker tries them all; the simulator chooses one at
    * random. Default: success with undefined.
+   *
+   * For an effect that yields, each success has the list of its values. After each value a second try may begin, which may fail.
+   * If the function reads `this.last`, it gives the values of that try. If not, the try goes on with the next value.
    */
-  readonly effects?: Readonly<Record<string, (...args: readonly never[]) => readonly Outcome<unknown>[]>> | undefined;
+  readonly effects?:
+    | Readonly<Record<string, (this: any, ...args: readonly never[]) => readonly Outcome<unknown>[]>>
+    | undefined;
   /**
    * For the model checker: states in which this does not hold are checked, but nothing is explored from them. This
    * limits a world that would grow for ever. If it cuts a run, that is a gap, and the properties hold within the constraint.
@@ -455,10 +461,10 @@ export class WorldDefinition {
     return this.#resolveCall(client, next.value);
   }
 
-  /** The possible outcomes of an effect: one at least. Errors: MK_WORLD_INVALID. */
-  outcomesOf(effect: string, args: readonly unknown[]): readonly Outcome<unknown>[] {
+  /** The possible outcomes of a try of an effect: one at least. Its function still finds the other effects in `this`. Errors: MK_WORLD_INVALID. */
+  outcomesOf(effect: string, args: readonly unknown[], context: DeclaredTry = {}): readonly Outcome<unknown>[] {
     const outcomes: unknown = runDeclared(`the effect ${effect}`, () =>
-      this.effects[effect]?.(...(ownCopy(args) as never[])),
+      this.effects[effect]?.apply(Object.setPrototypeOf(context, this.effects), ownCopy(args) as never[]),
     );
     if (outcomes === undefined) return [{ ok: true, value: undefined }];
     const isOutcome = (each: unknown): boolean => typeof each === "object" && each !== null && "ok" in each;

@@ -33,6 +33,7 @@ export function triesOf(error: unknown): number {
 
 /** In a system turn: queues the effect again, with its old idempotency key. */
 export function runEffectAgain({ state, outputs }: ActiveTurn, effect: EffectState): void {
+  touch(effect).wasTried = true;
   state.effects.set(effect.key, effect);
   outputs.effectKeys = appended(outputs.effectKeys, effect.key);
 }

@@ -7,7 +7,6 @@ import { leftPromises } from "../../async/left-promises.ts";
 import { noteHandled } from "../../async/ready-jobs.ts";
 import { childrenOf } from "../../async/suspended-calls.ts";
 import { MaceKenError } from "../../base/error.ts";
-import { appended } from "../../base/short-list.ts";
 import { hasPolicy } from "../../service/effect.ts";
 import type { Outside } from "../../service/turn-context.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
@@ -33,18 +32,20 @@ function drop(turn: ActiveTurn, effects: Outside, promise: DurablePromise, dropp
   dropped.add(promise);
   const { source } = promise;
   if (source instanceof ReplyState) {
-    if (source.what.startsWith("outside ")) end(turn, effects, promise, source.call);
+    if (source.reader !== undefined) source.reader.return();
+    else if (source.what.startsWith("outside ")) end(turn, effects, promise, source.call);
   } else if (source !== null)
     for (const child of childrenOf(source)) if (child !== null) drop(turn, effects, child, dropped);
 }
 
 function end({ state, outputs }: ActiveTurn, effects: Outside, promise: DurablePromise, call: number): void {
-  for (const { key, name, call: effectCall } of state.effects.values()) {
-    if (effectCall !== call) continue;
+  for (const effect of state.effects.values()) {
+    if (effect.call !== call) continue;
+    const { key, name } = effect;
     if (!hasPolicy(effects[name])) return;
     state.effects.delete(key);
     state.calls.delete(call);
-    outputs.abandonedKeys = appended(outputs.abandonedKeys, key);
+    outputs.dropEffect(effect);
     settle(
       promise,
       false,

@@ -35,6 +35,7 @@ import { erasureRangeBelow, erasureRangeOf } from "../sorted/idempotency-format.
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { OnDamage } from "../sorted/sorted-store.ts";
 import { eraseAnswers, eraseAnswersOnDisk } from "./erased-answers.ts";
+import { YieldedValues } from "../state/yielded-values.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { senderWithin } from "./key-work.ts";
 import { objectsOfKey, openAnswersAmong } from "./open-answers.ts";
@@ -209,6 +210,7 @@ class KeyErasure {
   #refuseOpenAnswers(service: object, suspended: readonly SuspendedCall[]): void {
     const objects = objectsOfKey(this.#state, this.#indexes.work, this.#name, service);
     this.#entries += Math.ceil(objects.size / objectsPerEntry);
+    for (const object of objects) if (object instanceof YieldedValues) this.#abortUnasked(object);
     const answers = openAnswersAmong(objects, service);
     if (answers.length === 0) return;
     // A handler may defer its reply and then wait. Its caller gets one answer.
@@ -217,6 +219,13 @@ class KeyErasure {
       if (!(answer instanceof DeferredState)) this.#drop(answer.call, answer);
       else if (!origins.has(answer.origin)) answer.reject(this.#failure());
     }
+  }
+
+  /** An effect that yields is in no table while the body of its loop waits, but its generator may be running. */
+  #abortUnasked({ effect }: YieldedValues): void {
+    if (effect === null || this.#state.effects.has(effect.key)) return;
+    const { outputs } = this.#turn;
+    outputs.abandonedKeys = appended(outputs.abandonedKeys, effect.key);
   }
 
   #abortEffects(): void {

@@ -40,6 +40,7 @@ import {
   type RequestMessage,
   withTrace,
   type Origin,
+  type PendingEffect,
   type StateTurn,
 } from "../state/node-state.ts";
 import type { AcceptsAnswer, MustRead } from "./turn-input.ts";
@@ -60,6 +61,7 @@ import type { LiveReads } from "../state/live-reads.ts";
 import { mayHaveRun } from "../state/outcome-bytes.ts";
 import { isNamed, lastNameOf, nameOfService } from "../state/service-table.ts";
 import type { Timetable } from "../state/timetable.ts";
+import { YieldedValues } from "../state/yielded-values.ts";
 import type { Routes } from "./routes.ts";
 import { TurnFacade, WatchedFacade } from "./turn-facade.ts";
 import { TurnOutputs, type OutgoingMessage } from "./turn-outputs.ts";
@@ -105,11 +107,6 @@ const latestDate = 8.64e15;
  */
 const maxWithContext = 10_000;
 
-interface PendingEffect {
-  readonly state: EffectState;
-  readonly reply: ReplyState;
-}
-
 /**
  * The running turn, with the members that only `turn/` may use. The cast is safe: no other class is ever set as the
  * running turn.
@@ -122,7 +119,8 @@ export function activeTurn(what: string): ActiveTurn {
 export interface TurnHost {
   readonly ports: TurnPorts;
   readonly heap: Heap;
-  readonly effectNames: ReadonlySet<string>;
+  /** For each effect of the app, whether it yields. */
+  readonly effectYields: ReadonlyMap<string, boolean>;
   /** Undefined in a node in one piece. */
   readonly routes: Routes | undefined;
   /** Undefined if the app has no keyed services. */
@@ -390,7 +388,8 @@ export class ActiveTurn implements RunningTurn, StateTurn {
 
   outside(service: object, name: string, args: readonly unknown[], givenKey?: string): Reply<unknown> {
     requireWritingTurn("asked for an effect");
-    if (!this.#host.effectNames.has(name)) throw new MaceKenError("MK_EFFECT_UNKNOWN", `the app has no effect ${name}`);
+    const yields = this.#host.effectYields.get(name);
+    if (yields === undefined) throw new MaceKenError("MK_EFFECT_UNKNOWN", `the app has no effect ${name}`);
     const copy = copyArguments(args, `outside ${name}`);
     const reply = this.#traced(new ReplyState(this.#nextCall(this.ports.nodeName), "", `outside ${name}`));
     const key = `${this.state.incarnation}.${this.turnNumber}.${++this.#effectIndex}`;
@@ -400,7 +399,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     if (givenKey !== undefined) state.givenKey = givenKey;
     if (this.state.effects.size < maxWithContext) keepContext(state, contextToKeep());
     this.effects = appended(this.effects, { state, reply });
-    return reply as unknown as Reply<unknown>;
+    return (yields ? new YieldedValues(state, reply) : reply) as unknown as Reply<unknown>;
   }
 
   startTimer(

@@ -12,8 +12,14 @@ import type { TurnInput } from "./turn-input.ts";
 
 /**
  * Removes the input from its table, whether its handler runs or it is parked. Returns the request, if the input is one.
+ * `goesOn`: the input is a batch of an effect that yields, and its loop may ask for more.
  */
-export function consume(turn: ActiveTurn, input: TurnInput, settledCall: number): RequestMessage | undefined {
+export function consume(
+  turn: ActiveTurn,
+  input: TurnInput,
+  settledCall: number,
+  goesOn = false,
+): RequestMessage | undefined {
   const { state } = turn;
   if (settledCall !== 0) state.calls.delete(settledCall);
   switch (input.kind) {
@@ -35,8 +41,8 @@ export function consume(turn: ActiveTurn, input: TurnInput, settledCall: number)
       consumeTimer(turn, input.id);
       return undefined;
     case "effect":
-      state.effects.delete(input.key);
-      turn.outputs.abandonedKeys = appended(turn.outputs.abandonedKeys, input.key);
+      if (state.effects.delete(input.key)) turn.outputs.consumedEffect = input.key;
+      if (!goesOn) turn.outputs.abandonedKeys = appended(turn.outputs.abandonedKeys, input.key);
       return undefined;
     case "outcome":
     case "system":

@@ -4,7 +4,7 @@
  */
 import type { Outcome } from "../../base/rejection.ts";
 import { appended, none } from "../../base/short-list.ts";
-import type { TimerState } from "../state/node-state.ts";
+import type { EffectState, TimerState } from "../state/node-state.ts";
 
 export interface OutgoingMessage {
   readonly node: string;
@@ -41,12 +41,22 @@ export class TurnOutputs {
   effectKeys: readonly string[] = none;
   /** The keys of the effects that are over: this turn has consumed their outcome, or has abandoned them. */
   abandonedKeys: readonly string[] = none;
+  /** The one among them whose outcome this turn has consumed. */
+  consumedEffect: string | undefined;
+  /** The calls of the effects that the program no longer waits for. */
+  droppedCalls: readonly number[] = none;
   notes: readonly TurnNote[] = none;
   /** An erasure or the rebuild of some rows is over, so postponed inputs may run now (postponing.ts). */
   endsPostponement = false;
 
   note(note: TurnNote): void {
     this.notes = appended(this.notes, note);
+  }
+
+  /** Call it when the effect and its reply have left the tables without an outcome. */
+  dropEffect({ key, call }: EffectState): void {
+    this.abandonedKeys = appended(this.abandonedKeys, key);
+    this.droppedCalls = appended(this.droppedCalls, call);
   }
 
   /** Most turns have only messages and answers. */

@@ -43,6 +43,11 @@ export class WaitingReplies {
     if (call !== 0) this.#open.delete(call);
   }
 
+  /** After the patch of the turn that gave up these calls is written. */
+  dropped(calls: readonly number[]): void {
+    for (const call of calls) this.#open.delete(call);
+  }
+
   /** The reply that waits for this call's outcome. */
   to(call: number): ReplyState | undefined {
     return this.#open.get(call) ?? this.#stateNow().calls.get(call);

@@ -204,7 +204,9 @@ export class ReplyState {
   /** What the call was, for people. */
   readonly what: string;
   /** The promise that stands for the reply where it is awaited. Absent before. */
-  declare promise?: DurablePromise;
+  declare promise?: DurablePromise | undefined;
+  /** The iterator that takes the outcomes of an effect that yields (yielded-values.ts). Absent in other replies. */
+  declare reader?: BatchReader;
   /** The trace of the turn that made the call (TurnTracer). Absent unless the program is traced. */
   declare trace?: string;
 
@@ -227,6 +229,12 @@ export class ReplyState {
     return this.promise ?? turnOf("awaiting a reply").awaitReply(this);
   }
 
+  [Symbol.asyncIterator](): never {
+    throw new MaceKenError("MK_USAGE", `\`for await\` was given the reply to ${this.what}, which has one value`, {
+      remedy: "Await the reply. Only an effect whose own function is an `async function*` has values for a loop.",
+    });
+  }
+
   // biome-ignore lint: `then` is what await looks for; it must say what to write instead.
   then(): never {
     throw new MaceKenError(
@@ -234,6 +242,11 @@ export class ReplyState {
       `the reply to ${this.what} was awaited in code that cannot be suspended`,
     );
   }
+}
+
+export interface BatchReader {
+  receive(outcome: Outcome<unknown>): Outcome<unknown>;
+  return(): unknown;
 }
 
 /** The run-time form of an event: a reply that the program settles itself. */
@@ -373,6 +386,12 @@ export class EffectState {
   declare givenKey?: string;
   /** The trace of the turn that asked for the effect. */
   declare trace?: string;
+  /** An operator has retried the effect after it had failed. Absent if not. */
+  declare wasTried?: true;
+  /** Only in an effect that yields: how many values its loop has received, the last of them, and the `plan` of its batch. */
+  declare yielded?: number;
+  declare last?: unknown;
+  declare plan?: unknown;
 
   constructor(key: string, name: string, args: readonly unknown[], call: number) {
     this.key = key;
@@ -380,6 +399,12 @@ export class EffectState {
     this.args = args;
     this.call = call;
   }
+}
+
+/** An effect that the running turn has asked for. It enters the table at the end of the turn. */
+export interface PendingEffect {
+  readonly state: EffectState;
+  readonly reply: ReplyState;
 }
 
 /** An idempotency key: what it is bound to, and the answer once there is one. */
@@ -480,12 +505,14 @@ export function declareTables(heap: Heap, state: NodeState): void {
 export interface StateTurn {
   readonly state: NodeState;
   readonly work: { ended(call: SuspendedCall, ok: boolean, value: unknown): void };
+  readonly outputs: { dropEffect(effect: EffectState): void };
+  effects: readonly PendingEffect[];
   awaitReply(reply: ReplyState): DurablePromise;
   settleDeferred(deferred: DeferredState, outcome: Outcome<unknown>): void;
   settleEvent(event: EventState, outcome: Outcome<unknown>): void;
 }
 
-function turnOf(what: string): StateTurn {
+export function turnOf(what: string): StateTurn {
   return runningTurn(what) as unknown as StateTurn;
 }
 
