@@ -153,6 +153,27 @@ test("work that is cancelled, or takes too long, gives back what it holds", asyn
   assert.equal(system.read("a/rides").freeCars, 1);
 });
 
+test("a stop during the charge ends the booking at once, and the receipt is still recorded", async () => {
+  let isDown = true;
+  const charge = (cents: number): string => {
+    if (isDown) throw new Error("status 503");
+    return `paid ${cents}`;
+  };
+  await using system = await startSystem({ a: await appOf("cancel/trips") }, { effects: { a: { charge } } });
+  const trip = system.client("a/trip");
+  const stopped = assert.rejects(trip.book(500), { message: "stopped" });
+  await system.advance(50);
+  await trip.stop();
+  await stopped;
+  system.crash("a");
+  isDown = false;
+  await system.advance("1 min");
+  const booked = trip.book(700);
+  await system.advance("2 min");
+  assert.equal(await booked, "booked");
+  assert.deepEqual([...system.read("a/trip").receipts], ["paid 500", "paid 700"]);
+});
+
 class Stock extends Service {
   static readonly messages: Messages<Stock> = { reserve: true, release: true };
   readonly reserved = new Set<string>();

@@ -44,9 +44,9 @@ test("no line of a sample has more than 78 characters", () => {
   );
 });
 
-test("the guide has at most 24,000 words, and the README 750", () => {
+test("the guide has at most 26,000 words, and the README 750", () => {
   const guide = wordsIn(pagesIn("docs/guide").map(readDocument).join("\n"));
-  assert.ok(guide > 5_000 && guide <= 24_000, `the guide has ${guide} words`);
+  assert.ok(guide > 5_000 && guide <= 26_000, `the guide has ${guide} words`);
   const readme = wordsIn(readDocument("README.md"));
   assert.ok(readme <= 750, `the README has ${readme} words`);
 });

@@ -37,9 +37,15 @@ export class Reader extends Service<typeof effects> {
   };
   /** The value at which `bug` and `held` throw. */
   static bugAt = 0;
+  readonly id: string;
   got: number[] = [];
   call: Promise<unknown> | undefined;
   stream: AsyncIterable<number> | undefined;
+
+  constructor(id: string) {
+    super();
+    this.id = id;
+  }
 
   async all(to: number): Promise<number[]> {
     for await (const value of this.turn.outside("count", to)) this.got.push(value);
