@@ -6,7 +6,7 @@ import { frameworks, makeProject } from "./project.js";
 const help = `npm create maceken FOLDER [-- --with ${frameworks.join("|")}]
 
 Makes a project with a small shop and a live page in FOLDER, which must be new or empty. Default: shop
-With --with, the services run in a web server of that framework.`;
+With --with, the services run in a web server of that framework. --with agent makes a chat with a model and tools instead.`;
 
 /** Undefined if the command line is not understood. */
 function read() {

@@ -6,8 +6,8 @@ import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, renameSy
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** Each has a folder in with/, which adds to with/shared. */
-export const frameworks = ["next", "express", "hono"];
+/** Each has a folder in with/. Those of web frameworks add to the shop in with/shared; `agent` is a chat instead. */
+export const frameworks = ["next", "express", "hono", "agent"];
 
 /**
  * Makes a project in the folder `given`, and returns the exit code. `program` is the path with which this process was started. `framework` is one of
@@ -32,8 +32,10 @@ export function makeProject(given, program, framework) {
       .replace(/[^a-z0-9.-]+/g, "-")
       .replace(/^[.-]+/, "") || manifest.name;
   if (source !== undefined) manifest.dependencies.maceken = source;
-  // npm would only link a folder, and Next.js cannot leave a linked package out of its bundles.
-  if (framework === "next" && source?.startsWith("file:") && !/\.t(?:gz|ar|ar\.gz)$/.test(source))
+  // npm would only link a folder. Next.js cannot leave a linked package out of its bundles, and a linked
+  // `maceken/react` would load a second React.
+  const usesReact = "react" in manifest.dependencies;
+  if (usesReact && source?.startsWith("file:") && !/\.t(?:gz|ar|ar\.gz)$/.test(source))
     writeFileSync(join(folder, ".npmrc"), "install-links=true\n");
   writeFileSync(join(folder, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
 
@@ -56,10 +58,13 @@ function copyFiles(here, folder, framework) {
   if (framework === undefined) copy("template");
   else {
     for (const name of ["gitignore", "tsconfig.json"]) copy(`template/${name}`, name);
-    for (const name of ["shared", framework]) copy(`with/${name}`);
+    if (framework === "agent") copy("with/shared/dev.js", "dev.js");
+    else copy("with/shared");
+    copy(`with/${framework}`);
   }
   // npm leaves files called .gitignore out of packages.
   renameSync(join(folder, "gitignore"), join(folder, ".gitignore"));
+  if (framework === "agent") return appendFileSync(join(folder, ".gitignore"), ".env\n");
   if (framework === "next") {
     appendFileSync(join(folder, ".gitignore"), ".next/\nnext-env.d.ts\n*.tsbuildinfo\n");
     return copy("page/page.css", "app/page.css");

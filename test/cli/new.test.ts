@@ -86,6 +86,7 @@ test("`npm create` takes a framework in each way that npm passes it on, and refu
     [["--with=hono", "shop"], undefined, "hono"],
     [["shop", "express"], "true", "express"],
     [["shop"], "hono", "hono"],
+    [["shop", "--with", "agent"], undefined, "ai"],
     [["shop", "--with", "../template"], undefined, undefined],
     [["shop", "--with"], undefined, undefined],
     [["shop"], "true", undefined],
@@ -102,6 +103,8 @@ test("`npm create` takes a framework in each way that npm passes it on, and refu
     if (dependency === undefined) continue;
     const { dependencies } = JSON.parse(readFileSync(join(cwd, "shop/package.json"), "utf8")) as Manifest;
     assert.ok(dependency in dependencies && dependencies.maceken.startsWith("file:"));
-    assert.equal(existsSync(join(cwd, "shop/.npmrc")), dependency === "next");
+    assert.equal(existsSync(join(cwd, "shop/.npmrc")), "react" in dependencies);
+    // The key of the model's provider goes into that file.
+    assert.equal(/^\.env$/m.test(readFileSync(join(cwd, "shop/.gitignore"), "utf8")), dependency === "ai");
   }
 });

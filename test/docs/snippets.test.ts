@@ -46,8 +46,6 @@ before(() => {
     "vitest",
     "react",
     "@types/react",
-    "ai",
-    "@ai-sdk",
   ]);
   // The README shows one file of a new project, which imports these.
   for (const file of ["order.ts", "stock.ts"])

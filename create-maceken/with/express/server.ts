@@ -6,7 +6,7 @@ import shop from "./shop.ts";
 const node = await startNode({ app: shop, name: "shop", data: process.env["SHOP_DATA"] ?? "data" });
 const server = express();
 // For the page's button, under `npm run dev`.
-if (process.env["SHOP_MAY_BE_KILLED"]) server.delete("/api", () => void process.kill(process.pid, "SIGKILL"));
+if (process.env["MAY_BE_KILLED"]) server.delete("/api", () => void process.kill(process.pid, "SIGKILL"));
 server.use(node.middleware); // POST /api/customers/ann/place, and all other messages
 
 server.use(express.static("public"));

@@ -8,7 +8,7 @@ import shop from "./shop.ts";
 const node = await startNode({ app: shop, name: "shop", data: process.env["SHOP_DATA"] ?? "data" });
 const server = new Hono();
 // For the page's button, under `npm run dev`.
-if (process.env["SHOP_MAY_BE_KILLED"]) server.delete("/api", (c) => c.json(process.kill(process.pid, "SIGKILL")));
+if (process.env["MAY_BE_KILLED"]) server.delete("/api", (c) => c.json(process.kill(process.pid, "SIGKILL")));
 server.all("/api/*", (c) => node.fetch(c.req.raw, c)); // POST /api/customers/ann/place, and all other messages
 
 server.use(serveStatic({ root: "public" }));

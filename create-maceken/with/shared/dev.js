@@ -11,7 +11,7 @@ let timer;
 function start() {
   server = spawn(process.execPath, args.slice(watches ? 1 : 0), {
     stdio: "inherit",
-    env: { ...process.env, SHOP_MAY_BE_KILLED: "1" },
+    env: { ...process.env, MAY_BE_KILLED: "1" },
   });
   server.once("exit", (code, signal) => {
     const wasSaved = server.killed;
@@ -27,7 +27,7 @@ function start() {
 
 if (watches)
   watch(".", (_, name) => {
-    if (!name?.endsWith(".ts")) return;
+    if (!/\.tsx?$|^\.env$/.test(name ?? "")) return;
     clearTimeout(timer);
     timer = setTimeout(() => (server === undefined ? start() : server.kill()), 50);
   });

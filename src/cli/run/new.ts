@@ -11,8 +11,8 @@ export const command: CommandSpec = {
     with: {
       type: "string",
       value: "FRAMEWORK",
-      choices: ["next", "express", "hono"],
-      help: "run the services in a web server of this framework",
+      choices: ["next", "express", "hono", "agent"],
+      help: "run the shop in a web server of this framework; agent makes a chat with a model and tools instead",
     },
   },
   example: "maceken new shop",

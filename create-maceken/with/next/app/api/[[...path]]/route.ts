@@ -6,6 +6,6 @@ export { handle as GET, handle as POST };
 
 // For the page's button, under `npm run dev`.
 export function DELETE(): Response {
-  if (process.env.SHOP_MAY_BE_KILLED) process.kill(process.pid, "SIGKILL");
+  if (process.env.MAY_BE_KILLED) process.kill(process.pid, "SIGKILL");
   return new Response(null, { status: 405 });
 }

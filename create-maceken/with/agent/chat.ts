@@ -1,0 +1,208 @@
+// The agent: a service for each user and each chat. Its loop is ordinary code, which continues after a crash.
+import type { ModelMessage } from "ai";
+import { app, list, Rejection, Service, type Deferred, type Messages } from "maceken";
+import { z } from "zod";
+import { modelLabel, think, type Reply } from "./model.ts";
+import { needsApproval, toolEffects, type ToolCall } from "./tools.ts";
+
+const effects = { think, ...toolEffects };
+
+/** How often the model is asked for one message of the user. */
+const maxSteps = 10;
+/** The model gets about this many of the latest messages. */
+const maxHistory = 60;
+/** A chat is in memory as a whole, so it must not grow for ever. */
+const maxEntries = 1_000;
+
+/** What the page shows. The model gets `history` instead. */
+export type Entry = TextEntry | ToolEntry;
+interface TextEntry {
+  readonly type: "user" | "assistant" | "notice";
+  text: string;
+}
+export interface ToolEntry {
+  readonly type: "tool";
+  readonly call: ToolCall;
+  state: "asking" | "running" | "done" | "failed" | "skipped";
+  result: string;
+}
+
+const count = z.number().int().min(1).max(1_000);
+
+// One service for each user: users/ann.
+export class User extends Service {
+  static readonly messages: Messages<User> = { home: { args: [count], readOnly: true } };
+  readonly name: string;
+
+  constructor(name: string) {
+    super();
+    this.name = name;
+  }
+
+  home(limit: number) {
+    const { rows, next } = Chat.lists.latest().page({ reverse: true, limit });
+    return { chats: rows, hasMore: next !== undefined, model: modelLabel() };
+  }
+}
+
+// One service for each chat, below its user: users/ann/chats/ID. An idle chat sleeps on disk when memory gets short.
+export class Chat extends Service<typeof effects> {
+  static readonly messages: Messages<Chat> = {
+    say: { args: [z.string().trim().min(1).max(20_000)], creates: true },
+    decide: { args: [z.number().int(), z.boolean()] },
+    stop: true,
+    remove: true,
+    view: { args: [count], readOnly: true },
+  };
+  static readonly lists = {
+    latest: list(({ id, title, saidAt, approval }: Chat) => ({
+      order: saidAt,
+      row: { id, title, isAsking: approval !== undefined },
+    })),
+  };
+  readonly user: string;
+  readonly id: string;
+  readonly entries: Entry[] = [];
+  readonly history: ModelMessage[] = [];
+  title = "";
+  saidAt = 0;
+  state: "idle" | "answering" | "stopping" = "idle";
+  /** The model call that is under way. */
+  thinking: Promise<Reply> | undefined;
+  /** The user's decision about the last entry, while the agent waits for it. */
+  approval: Deferred<boolean> | undefined;
+
+  constructor(user: string, id: string) {
+    super();
+    this.user = user;
+    this.id = id;
+  }
+
+  say(text: string): void {
+    if (this.state !== "idle") throw new Rejection("Wait for the answer, or stop it.");
+    if (this.entries.length >= maxEntries) throw new Rejection("This chat is full. Start a new one.");
+    this.title ||= text.slice(0, 80);
+    this.saidAt = this.turn.now();
+    this.entries.push({ type: "user", text });
+    this.history.push({ role: "user", content: text });
+    this.trimHistory();
+    this.state = "answering";
+    void this.answer(); // the caller does not wait for it; the page sees it in `view`
+  }
+
+  /** `position` names the entry, so that a late click cannot approve the next call. */
+  decide(position: number, isApproved: boolean): void {
+    if (this.approval === undefined || position !== this.entries.length - 1)
+      throw new Rejection("That has been decided already.");
+    this.approval.resolve(isApproved);
+  }
+
+  /** Cancels the model, but never a tool: a refund that has begun must end, and the model must learn its result. */
+  stop(): void {
+    if (this.state !== "answering") return;
+    this.state = "stopping";
+    if (this.thinking !== undefined) this.turn.cancel(this.thinking, "the user has pressed Stop");
+    this.approval?.resolve(false);
+  }
+
+  remove(): void {
+    // Erasing would abandon a running tool.
+    if (this.state !== "idle") throw new Rejection("Stop the answer first.");
+    this.turn.erase();
+  }
+
+  /** This runs for every few tokens, so it returns only the last entries. The page receives only what has changed. */
+  view(limit: number) {
+    const first = Math.max(0, this.entries.length - limit);
+    return { state: this.state, first, entries: this.entries.slice(first) };
+  }
+
+  private async answer(): Promise<void> {
+    let isFinished = false;
+    for (let step = 0; step < maxSteps && !isFinished && this.state === "answering"; step++)
+      isFinished = await this.step();
+    if (this.state === "stopping") this.notify("Stopped.");
+    else if (!isFinished) this.notify(`Stopped after ${maxSteps} steps.`);
+    this.state = "idle";
+  }
+
+  /** Asks the model once, and runs the tools that it calls. Returns whether the answer is finished. */
+  private async step(): Promise<boolean> {
+    const entry: TextEntry = { type: "assistant", text: "" };
+    this.entries.push(entry);
+    let reply: Reply;
+    try {
+      this.thinking = this.think(entry);
+      reply = await this.thinking;
+    } catch (error) {
+      if (entry.text !== "") this.history.push({ role: "assistant", content: entry.text });
+      if (this.state !== "stopping") this.notify(`The model has failed: ${(error as Error).message}`);
+      return true;
+    } finally {
+      this.thinking = undefined;
+    }
+    this.history.push(...reply.messages);
+    // Every call gets a result, also after Stop. Providers refuse a history in which one is missing.
+    for (const call of reply.calls) {
+      const { toolCallId, toolName } = call;
+      const { state, result } = await this.useTool(call);
+      const output = { type: state === "done" ? "text" : "error-text", value: result } as const;
+      this.history.push({ role: "tool", content: [{ type: "tool-result", toolCallId, toolName, output }] });
+    }
+    // The SDK's own result for an invalid call also needs another step.
+    return reply.calls.length === 0 && reply.messages.at(-1)?.role !== "tool";
+  }
+
+  private async think(entry: TextEntry): Promise<Reply> {
+    for await (const part of this.turn.outside("think", this.user, this.history)) {
+      if (part.type === "reply") return part;
+      if (part.type === "again") entry.text = "";
+      else entry.text += part.text; // on disk before any page sees it
+    }
+    throw new Error("it has sent no reply");
+  }
+
+  private async useTool(call: ToolCall): Promise<ToolEntry> {
+    const entry: ToolEntry = { type: "tool", call, state: "asking", result: "" };
+    this.entries.push(entry);
+    let isApproved = !needsApproval.has(call.toolName);
+    if (!isApproved && this.state === "answering") {
+      const approval = this.turn.event<boolean>();
+      this.approval = approval;
+      isApproved = await approval; // for a second or a month
+      this.approval = undefined;
+    }
+    if (!isApproved || this.state === "stopping") {
+      entry.state = "skipped";
+      entry.result = `Not run: the user has ${this.state === "stopping" ? "stopped the answer" : "declined"}.`;
+      return entry;
+    }
+    entry.state = "running";
+    try {
+      // The SDK has checked the input against the schema of this tool.
+      entry.result = await this.turn.outside(call.toolName, call.input as never);
+      entry.state = "done";
+    } catch (error) {
+      entry.result = (error as Error).message;
+      entry.state = "failed";
+    }
+    return entry;
+  }
+
+  private notify(text: string): void {
+    this.entries.push({ type: "notice", text });
+  }
+
+  /** Cuts before a message of the user, so that no tool call loses its result. */
+  private trimHistory(): void {
+    const oldest = this.history.length - maxHistory;
+    const start = this.history.findIndex(({ role }, at) => at >= oldest && role === "user");
+    this.history.splice(0, start);
+  }
+}
+
+export default app({ version: 1 })
+  .keyed("users/:user", User)
+  .keyed("users/:user/chats/:id", Chat)
+  .outside(effects)
+  .http({ basePath: "/api" });

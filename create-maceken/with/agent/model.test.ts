@@ -1,0 +1,108 @@
+// The real effect and the SDK, in a real node. MODEL_URL leads to a stand-in on this machine, so no provider is called.
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import type { RequestListener } from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { startNode } from "maceken";
+import app from "./chat.ts";
+import { listenOnLoopback, standInModel, type Answer } from "./stand-in-model.ts";
+
+const data = mkdtempSync(join(tmpdir(), "chat-"));
+const node = await startNode({ app, name: "chat", data, onNote() {} });
+after(async () => {
+  await node.stop();
+  rmSync(data, { recursive: true });
+});
+
+const answers = (answer: Answer): RequestListener => standInModel(() => answer, async () => {});
+const fails = (status: number, headers = {}): RequestListener => (_request, response) =>
+  response.writeHead(status, headers).end('{"error":{"message":"no"}}');
+/** Sends one word, and then calls `then`. */
+const begins = (then: RequestListener): RequestListener => (request, response) => {
+  response.write(`data: {"choices":[{"delta":{"content":"Half"}}]}\n\n`, () => then(request, response));
+};
+
+let chats = 0;
+
+/** Starts a chat with a provider that handles each request with the next listener. */
+async function chatWith(...listeners: RequestListener[]) {
+  const url = await listenOnLoopback((request, response) => listeners.shift()!(request, response));
+  process.env["MODEL_URL"] = `${url.replace("//", "//my%2Fkey@")}?model=my-model`;
+  const chat = node.client("chats")("ann", String(++chats));
+  await chat.say("Hello");
+  /** The entries after the user's message, once the answer has ended or shows this text. */
+  async function shown(text?: string): Promise<string[]> {
+    for (; ; await sleep(10)) {
+      const { state, entries } = await chat.view(10);
+      const texts = entries.map((entry) => (entry.type === "tool" ? entry.result : entry.text));
+      if (state === "idle" || texts.includes(text!)) return texts.slice(1).filter(Boolean);
+    }
+  }
+  return { chat, shown };
+}
+
+test("MODEL_URL names the provider, the key and the model, and the page does not learn the key", async () => {
+  const { shown } = await chatWith((request, response) => {
+    const echo = standInModel(({ model }) => ({ text: `${request.url} ${request.headers.authorization} ${model}` }));
+    echo(request, response);
+  });
+  assert.deepEqual(await shown(), ["/v1/chat/completions Bearer my/key my-model"]);
+  assert.match((await node.client("users")("ann").home(1)).model!, /^my-model at 127\.0\.0\.1:\d+$/);
+});
+
+for (const end of ["destroy", "end"] as const)
+  test(`an answer that breaks off (${end}) is replaced by the next one`, async () => {
+    const mayBreak = new EventTarget();
+    const { shown } = await chatWith(
+      begins((_request, response) => mayBreak.addEventListener("now", () => response[end]())),
+      answers({ text: "A whole answer." }),
+    );
+    assert.deepEqual(await shown("Half"), ["Half"]);
+    mayBreak.dispatchEvent(new Event("now"));
+    assert.deepEqual(await shown(), ["A whole answer."]);
+  });
+
+test("Stop closes the connection to the provider, and keeps the text so far", async () => {
+  let isClosed = false;
+  const { chat, shown } = await chatWith(begins((_request, response) => response.on("close", () => (isClosed = true))));
+  await shown("Half");
+  await chat.stop();
+  assert.deepEqual(await shown(), ["Half", "Stopped."]);
+  while (!isClosed) await sleep(10);
+});
+
+test("a rate limit is waited out", async () => {
+  const startMs = performance.now();
+  const { shown } = await chatWith(fails(429, { "retry-after": "2" }), answers({ text: "At last." }));
+  assert.deepEqual(await shown(), ["At last."]);
+  assert.ok(performance.now() - startMs > 1_900);
+});
+
+test("a wrong key is reported at once, and the chat goes on", async () => {
+  const { chat, shown } = await chatWith(fails(401), answers({ text: "Better." }));
+  assert.deepEqual(await shown(), ["The model has failed: status 401: no"]);
+  await chat.say("Once more");
+  assert.equal((await shown()).at(-1), "Better.");
+});
+
+test("an empty reply to the result of a tool ends the answer", async () => {
+  const { shown } = await chatWith(
+    answers({ text: "", call: { name: "findOrder", input: { order: 17 } } }),
+    answers({ text: "" }),
+    answers({ text: "Nobody has asked for this." }),
+  );
+  assert.deepEqual(await shown(), ["Order 17: a teapot for 2400 cents, which arrived broken."]);
+});
+
+test("a tool call with invalid input does not run, and the model may correct it", async () => {
+  const { shown } = await chatWith(
+    answers({ text: "", call: { name: "findOrder", input: { order: "the last" } } }),
+    answers({ text: "", call: { name: "noSuchTool", input: {} } }),
+    answers({ text: "", call: { name: "findOrder", input: { order: 17 } } }),
+    answers({ text: "Found." }),
+  );
+  assert.deepEqual(await shown(), ["Order 17: a teapot for 2400 cents, which arrived broken.", "Found."]);
+});
