@@ -82,6 +82,11 @@ export interface LiveState<R> {
   readonly error: CallError | undefined;
   /** False while the node is unreachable, or there is no subscriber: `value` may be old. */
   readonly isFresh: boolean;
+  /**
+   * Why the answer is not fresh, if something has failed: a lost connection, a rate limit, a part that is away, or a limit of the node. The
+   * page keeps `value` and tries again by itself.
+   */
+  readonly outage?: CallError | undefined;
 }
 
 /**
@@ -144,7 +149,7 @@ export interface BrowserOptions {
    * New calls stop waiting for a kept one when that has waited at the node for 10 seconds. A kept call that was refused for its login is given up
    * if a newer call that may be of the same user runs first.
    *
-   * Calls older than 20 hours are given up, because the node forgets their keys after a day: do not shorten `keepAnswers`.
+   * Where the browser blocks site data, calls are sent without being stored. Calls older than 20 hours are given up, because the node forgets their keys after a day: do not shorten `keepAnswers`.
    */
   readonly keep?: string | (() => string | undefined) | undefined;
   /**

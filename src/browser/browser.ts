@@ -30,7 +30,7 @@ const onLogin = new WeakMap<object, () => void>();
  * carries every value, adds 18 KB, and has no live answers.
  *
  * Live answers have these limits:
- * - A dead connection is noticed within 25 seconds. An answer that depends only on the time changes within a minute.
+ * - A dead connection is noticed within 25 seconds. An answer that depends only on the time changes within about 10 seconds.
  * - A handler's Rejection replaces the answer at once. `authenticate` is asked again within a minute, and a guard of the path within two.
  * - HTTP/1.1 has six connections for all windows. Four visible windows keep one open, and others ask about once a second. Without HTTPS,
  *   except on localhost, only the window with the focus keeps one. Hidden windows pause. Each `EventSource` takes a connection too.
@@ -48,6 +48,7 @@ export function browserClient<A, C = never>(url: string, options: BrowserOptions
   const calls = pageCalls(requests, options, listening.shown);
   const messagesOf = (service: string, params?: readonly string[], target?: object): object =>
     byName((method) => {
+      if (isHook(method)) return undefined;
       const message = { service, ...(params && { params }), method };
       return Object.assign((...args: unknown[]) => calls.call(message, args), {
         live: (...args: unknown[]) => listening.question(message, args),
@@ -55,6 +56,7 @@ export function browserClient<A, C = never>(url: string, options: BrowserOptions
     }, target);
   // Only types tell a kind from a service, so each name can be used as both.
   const api = byName((name) => {
+    if (isHook(name)) return messagesOf(name);
     const ofKey = (...params: unknown[]): object =>
       // React's `useState` and its setter call a function that they are given. A service must come out of that unchanged.
       params.length > 1 || /string|number/.test(typeof params[0]) ? messagesOf(name, params as string[]) : service;
@@ -89,10 +91,12 @@ function withoutProperties(target: object): object {
   return Object.setPrototypeOf(target, null);
 }
 
-/** An object that has every name, but is no promise. `target` caches what `make` returns. */
-function byName(make: (name: string) => object, target = Object.create(null)): object {
+/** `await` and `JSON.stringify` call a function with such a name. So it can name a key, but neither a kind nor a message. */
+const isHook = (name: string): boolean => name === "then" || name === "toJSON";
+
+/** An object that has every name. `target` caches what `make` returns. */
+function byName(make: (name: string) => object | undefined, target = Object.create(null)): object {
   return new Proxy(target, {
-    get: (made, name) =>
-      typeof name === "symbol" || name === "then" || name === "toJSON" ? undefined : (made[name] ??= make(name)),
+    get: (made, name) => (typeof name === "symbol" ? undefined : (made[name] ??= make(name))),
   });
 }

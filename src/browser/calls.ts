@@ -6,7 +6,7 @@ import { deliver, forProgram, maxAgeMs } from "./delivery.ts";
 import { keptCalls, type KeptCalls, type StoredCall } from "./kept-calls.ts";
 import { shareLoginChanges, visibleCookies } from "./login.ts";
 import type { Message } from "./message-path.ts";
-import { page } from "./page.ts";
+import { hasStorage } from "./page.ts";
 import { ticketHeaders, type Requests } from "./requests.ts";
 
 export interface PageCalls {
@@ -26,7 +26,7 @@ export function pageCalls(requests: Requests, options: BrowserOptions, shown: (t
   let made = 0;
 
   const openKept = (): void => {
-    const name = page.document && (typeof keep === "function" ? keep() : keep);
+    const name = hasStorage() && (typeof keep === "function" ? keep() : keep);
     if (name && !keptByName.has(name)) keptByName.set(name, keptCalls(name, requests, deadlineMs, onKept, shown));
     currentKept = name ? keptByName.get(name) : undefined;
     currentKept?.open();

@@ -1,24 +1,56 @@
 /**
- * The one stream of server-sent events on which a page gets the answers to all its live queries
- * (node/http/http-live.ts). The page reconnects when the node ends the stream, when it fails or misses its heartbeats,
- * and when the queries change. A page that cannot keep a stream open polls.
+ * The state machine behind a page's live queries. All of them share one request (node/http/http-live.ts), which is a
+ * stream of events, or a poll if the page cannot keep a stream open. The page makes a new request when the node ends
+ * the old one, when that fails or misses its heartbeats, and when the queries change. A query that has no ticket or is
+ * beyond a limit is left out, and the others go on.
  */
 import { copiedArguments } from "./arguments.ts";
-import { CallError } from "./call-error.ts";
-import { messagePath } from "./message-path.ts";
+import type { CallError } from "./call-error.ts";
+import { type PageEvent, readEvents, withStreamSlot } from "./event-stream.ts";
+import { withinLimits } from "./page-limits.ts";
 import { page } from "./page.ts";
 import { questionOf, type WatchedQuery } from "./question.ts";
-import { isFinal, backoffMs, ticketHeaders, type Requests } from "./requests.ts";
+import { asCallError, backoffMs, listenHeaders, isFinal, type Requests } from "./requests.ts";
+import { ageOf, ticketsOf } from "./tickets.ts";
+
+/** Nothing is requested: there are no subscribers, or the page is hidden or has been left. */
+const idle = 0;
+/** The page waits for the tickets of its queries. */
+const admitting = 1;
+/** The request has been sent. */
+const connecting = 2;
+/** The response has begun, but some queries have had no news. */
+const loading = 3;
+/** The response has brought news of each query in the request. */
+const current = 4;
+/** The page waits before its next poll or stream, or until any query has a ticket. */
+const pausing = 5;
+/** The request has failed, and the page waits before it tries again. */
+const backingOff = 6;
+
+type State =
+  | typeof idle
+  | typeof admitting
+  | typeof connecting
+  | typeof loading
+  | typeof current
+  | typeof pausing
+  | typeof backingOff;
 
 /** The heartbeat timeout. The node sends something every 10 s. */
 const silentMs = 25_000;
-/**
- * The node starts its response at once. If nothing arrives for this long, a proxy is probably buffering it, and the
- * page polls.
- */
-const collectedMs = 4_000;
-/** A browser has six connections to a server with HTTP/1.1, for all its windows. Two are left for calls. */
-const maxStreams = 4;
+/** The node starts its response at once. If nothing arrives for this long, a proxy is probably buffering it. */
+const bufferedMs = 4_000;
+/** The page stops waiting for the remaining tickets when none has arrived for this long. */
+const stragglerMs = 1_000;
+/** While tickets are still arriving, a stream lasts this long before their queries join it. */
+const joinMs = 5_000;
+/** A stream lasts at least 48 s. The tickets for the next one are requested this long after its start. */
+const renewalMs = 35_000;
+/** Younger tickets are not renewed. */
+const renewableMs = 30_000;
+/** A refused query is tried again after this time, because the user may have logged in since. */
+const refusedMs = 5_000;
 
 export interface PageListening {
   question(...asked: WatchedQuery["asked"]): WatchedQuery;
@@ -28,173 +60,224 @@ export interface PageListening {
   forget(): void;
 }
 
-type News = [position: number, version?: string, status?: number, answer?: never];
-
-/** A query in the list that the page sends. A key is its kind followed by its parameters. */
-function entryOf({ asked: [{ service, params, method }, args], ticket, version }: WatchedQuery): unknown[] {
-  return [params ? [service, ...params] : service, method, args, ticket, version];
-}
-
 export function listeningOf(requests: Requests): PageListening {
   const known = new Map<string, WatchedQuery>();
+  /** The queries with subscribers. */
   const active = new Set<WatchedQuery>();
+  /** Those of them that are within the limits. */
+  let wanted: WatchedQuery[] = [];
+  /** Those of them that are in the latest request. */
+  let asked: WatchedQuery[] = [];
   /** Calls whose turns the answers have not seen. */
   const waiting = new Map<() => void, number>();
-  /**
-   * Aborts the present request. Undefined while there are no active queries. An abort with the reason `restart`
-   * reconnects without backoff.
-   */
-  let stop: AbortController | undefined;
+  let state: State = idle;
+  /** Aborts the present request. */
+  let attempt = new AbortController();
+  /** The page itself has ended the present attempt, so the next one begins without a pause. */
+  let isRestarting = false;
+  let failures = 0;
+  let connectedMs = 0;
+  /** When a ticket or a chunk of the response has last arrived, or the wait for one has begun. */
+  let heardMs = 0;
+  let timeoutMs = silentMs;
+  let pollsUntilMs = 0;
+  /** The page is in the back/forward cache, where an open request would keep its connection. */
+  let hasLeft = false;
   /** The latest turn that the page has heard of. A standby that is behind it waits. */
   let latest = 0;
   /** A node in parts has no turns to compare. The page makes up a number, which the next request gets back. */
   let madeUp = 1;
-  /** The present request has brought an answer to each query. */
-  let isComplete = false;
-  let pollsUntilMs = 0;
+  /** Makes `admit` check again whether it can go on. */
+  let notifyAdmit = (_?: unknown): void => {};
 
+  const isOpen = (): boolean => state === connecting || state === loading || state === current;
+
+  /** Ends the present request or pause, and begins with the present queries. */
   const restart = (): void => {
-    // Queries that are added together are asked together.
-    if (!stop) queueMicrotask(run);
-    stop ??= new AbortController();
-    stop.abort(restart);
+    if (state === idle) {
+      state = admitting;
+      // Queries that are added together are asked together.
+      queueMicrotask(run);
+    }
+    isRestarting = true;
+    attempt.abort();
+    notifyAdmit();
     requests.wake();
   };
 
-  // The node sends no event if a call has changed no answer. So a call that still waits after 50 ms causes a reconnect,
-  // whose first event names the turn.
-  const hurry = (): unknown => waiting.size && setTimeout(() => waiting.size && isComplete && restart(), 50);
+  // ---- tickets
+
+  const tickets = ticketsOf(requests, {
+    // Under a rate limit, the request for answers goes first.
+    mayRetry: () => state !== connecting && state !== backingOff,
+    onOutcome(question, error) {
+      const isServed = asked.includes(question) && state !== backingOff && tickets.of(question);
+      if (!active.has(question)) return notifyAdmit();
+      if (isFinal(error)) {
+        question.refuse(error);
+        if (isOpen() && asked.includes(question)) restart();
+      } else if (error && !isServed) question.interrupt(error);
+      if (state === admitting) heardMs = Date.now();
+      notifyAdmit();
+      joinLateQueries();
+    },
+  });
+
+  const joinLateQueries = (): void => {
+    if (state === admitting || state === connecting || state === backingOff) return;
+    const isLate = wanted.some((question) => tickets.of(question) && !asked.includes(question));
+    const awaitsMore = tickets.isAsking() || tickets.isRetrying();
+    if (isLate && (!awaitsMore || ageOf(connectedMs) > joinMs)) restart();
+  };
+
+  /** Chooses the queries of the next request. */
+  const admit = async (): Promise<void> => {
+    state = admitting;
+    heardMs = Date.now();
+    wanted = withinLimits(active);
+    tickets.request(wanted, renewableMs, 0);
+    const lacksTicket = (): boolean => !wanted.every(tickets.of);
+    while (lacksTicket() && tickets.isAsking() && ageOf(heardMs) < stragglerMs && !isRestarting)
+      await new Promise((resolve) => (notifyAdmit = resolve));
+    asked = wanted.filter(tickets.of);
+    for (const question of wanted) {
+      const { error, outage } = question.now();
+      if (!asked.includes(question) && !error) question.interrupt(outage);
+    }
+  };
+
+  // ---- calls that wait for their turns
 
   const release = (turn: number): void => waiting.forEach((needed, done) => turn >= needed && done());
 
-  const refuse = (question: WatchedQuery, error: CallError): void => {
-    question.version = undefined;
-    question.set({ value: undefined, error, isFresh: true });
+  // The node sends no event if a call has changed no answer. So a call that still waits after 50 ms causes a new
+  // request, whose first event names the turn.
+  const hurry = (): void => {
+    if (waiting.size === 0) return;
+    setTimeout(() => {
+      if (waiting.size > 0 && (state === current || state === pausing)) restart();
+    }, 50);
   };
 
-  /** Returns the queries that have a ticket. */
-  const admitted = async (signal: AbortSignal): Promise<WatchedQuery[]> => {
-    const ask = async (question: WatchedQuery): Promise<WatchedQuery[]> => {
-      const [message, args] = question.asked;
-      try {
-        if (Math.abs(Date.now() - question.ticketMs) > 30_000) {
-          const path = `${messagePath(message)}?args=${encodeURIComponent(JSON.stringify(args))}`;
-          const response = await requests.send(path, ticketHeaders, signal);
-          question.ticket = (await response.json()) as string;
-          question.ticketMs = Date.now();
-        }
-        return [question];
-      } catch (error) {
-        if (!isFinal(error)) throw error;
-        refuse(question, error);
-        return [];
-      }
-    };
-    return (await Promise.all([...active].map(ask))).flat();
+  // ---- the request
+
+  /** A query in the list that the page sends. A key is its kind followed by its parameters. */
+  const entryOf = (question: WatchedQuery): unknown[] => {
+    const [{ service, params, method }, args] = question.asked;
+    return [params ? [service, ...params] : service, method, args, tickets.of(question), question.version];
   };
 
-  const onMessage = (asked: readonly WatchedQuery[], [turn, ...news]: [number, ...News[]]): void => {
-    for (const [position, version, status, answer] of news) {
-      const question = asked[position]!;
-      if (status === 200) question.set({ value: answer, error: undefined });
-      else if (status) refuse(question, new CallError(status, answer!));
-      if (status) question.version = version;
-      question.set({ isFresh: true });
+  /** `unheard` has the positions of the queries that have had no news in this request. */
+  const onEvent = ([turn, ...news]: PageEvent, unheard: Set<number>): void => {
+    for (const [position, ...ofQuestion] of news) {
+      asked[position]!.hear(...ofQuestion);
+      unheard.delete(position);
     }
-    isComplete = turn > 0;
-    if (isComplete) latest = turn;
-    // Waiting calls are released last, so that they resolve after the listeners have been called.
-    release(turn);
+    if (turn > 0) latest = turn;
+    if (unheard.size > 0) return;
+    state = current;
+    failures = 0;
+    // Calls are released last, so that they resolve after the subscribers have been called. There is no turn if no
+    // query has an answer.
+    release(turn || Infinity);
     hurry();
   };
 
+  /** Returns how long to pause. */
+  const onFailure = (error: CallError): number => {
+    state = backingOff;
+    const isRefused: boolean = isFinal(error);
+    // Status 400 is for a ticket that the node does not accept.
+    for (const question of asked.filter((each) => active.has(each)))
+      if (isRefused && error.status !== 400) question.refuse(error);
+      else question.interrupt(error);
+    if (isRefused) tickets.clear();
+    return backoffMs(failures++, error);
+  };
+
   /** Makes one request, and reads its events. Returns how long to pause after it. */
-  const listen = async (mine: AbortController, isStream: boolean): Promise<number> => {
-    let lastReceivedMs = Date.now();
-    let timeoutMs = silentMs;
-    let untilMs = Infinity;
-    // The timeouts use the wall clock, which also runs while the machine sleeps.
-    const watch = setInterval(() => {
-      if (Math.abs(Date.now() - lastReceivedMs) > timeoutMs) {
-        if (timeoutMs === collectedMs) pollsUntilMs = Date.now() + 60_000;
-        mine.abort();
-      } else if (Date.now() > untilMs) mine.abort(restart);
-    }, 1_000);
+  const listen = async (isStream: boolean): Promise<number> => {
+    const { signal } = attempt;
+    const unheard = new Set(asked.keys());
+    state = connecting;
+    connectedMs = Date.now();
+    heardMs = connectedMs;
+    timeoutMs = isStream ? bufferedMs : silentMs;
     try {
-      const asked = await admitted(mine.signal);
-      // Refused queries are tried again, because the user may have logged in since.
-      if (asked.length === 0) {
-        release(Infinity);
-        return 5_000;
-      }
-      lastReceivedMs = Date.now();
-      if (asked.length < active.size) untilMs = lastReceivedMs + 5_000;
-      if (isStream) timeoutMs = collectedMs;
-      const response = await requests.send(
-        `-/live?turn=${Math.max(latest, ...waiting.values())}${isStream ? "" : "&poll"}`,
-        { accept: "text/event-stream" },
-        mine.signal,
-        asked.map(entryOf),
-      );
-      const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
-      for (let rest = ""; ; ) {
-        const { value: piece } = await reader.read();
-        if (piece === undefined || mine.signal.aborted) break;
-        lastReceivedMs = Date.now();
+      const path = `-/live?turn=${Math.max(latest, ...waiting.values())}&deltas${isStream ? "" : "&poll"}`;
+      const response = await requests.send(path, listenHeaders, signal, asked.map(entryOf));
+      state = loading;
+      await readEvents(response, signal, (events) => {
+        heardMs = Date.now();
         timeoutMs = silentMs;
-        const lines = (rest + piece).split("\n");
-        rest = lines.pop()!;
-        for (const line of lines) if (line.startsWith("data: ")) onMessage(asked, JSON.parse(line.slice(6)));
-      }
-      if (!isComplete) throw new Error("the stream ended early");
-      return isStream ? 20 : 700;
-    } finally {
-      clearInterval(watch);
+        for (const event of events) onEvent(event, unheard);
+      });
+      signal.throwIfAborted();
+      if (unheard.size === asked.length) throw "the response has ended without an answer";
+      // One query may take longer than the request lasts.
+      for (const position of unheard) asked[position]!.interrupt();
+      state = pausing;
+      return isStream && unheard.size === 0 ? 20 : 700;
+    } catch (error) {
+      // An event that could not be read leaves the response open.
+      attempt.abort();
+      return isRestarting ? 0 : onFailure(asCallError(error));
     }
   };
 
-  /** Opens a stream if one of the Web Locks that limit the streams of all windows is free, and otherwise polls. */
-  const streamOrPoll = (mine: AbortController, position = 0): Promise<number> => {
-    const locks = page.document && page.navigator.locks;
-    const mayStream = Date.now() > pollsUntilMs && position < maxStreams;
-    if (!locks || !mayStream) return listen(mine, mayStream && page.document?.hasFocus() !== false);
-    return locks.request(`maceken ${position}`, { ifAvailable: true }, (lock) =>
-      lock ? listen(mine, true) : streamOrPoll(mine, position + 1),
-    );
+  /** Runs once a second, except in the state `idle`. */
+  const tick = (): void => {
+    if (isOpen() && ageOf(heardMs) > timeoutMs) {
+      if (timeoutMs === bufferedMs) pollsUntilMs = Date.now() + 60_000;
+      attempt.abort("the connection is silent");
+    }
+    if (isOpen()) tickets.request(wanted, ageOf(connectedMs) > renewalMs ? renewableMs : Infinity, refusedMs);
+    notifyAdmit();
+    joinLateQueries();
   };
 
   const run = async (): Promise<void> => {
-    for (let tries = 0; active.size > 0 && !page.document?.hidden; ) {
-      const mine = new AbortController();
-      stop = mine;
-      if (isComplete) tries = 0;
-      isComplete = false;
-      let ms: number;
-      try {
-        ms = await streamOrPoll(mine);
-      } catch (error) {
-        if (mine.signal.reason === restart) continue;
-        for (const question of active) {
-          question.ticketMs = 0;
-          // Status 400 is for a ticket that is too old.
-          if (isFinal(error) && error.status !== 400) refuse(question, error);
-          else question.set({ isFresh: false });
-        }
-        ms = backoffMs(isComplete ? 0 : tries++);
+    const ticker = setInterval(tick, 1_000);
+    while (active.size > 0 && !hasLeft && !page.document?.hidden) {
+      attempt = new AbortController();
+      isRestarting = false;
+      await admit();
+      if (isRestarting) continue;
+      let pauseMs = refusedMs;
+      if (asked.length > 0) pauseMs = await (Date.now() < pollsUntilMs ? listen(false) : withStreamSlot(listen));
+      else {
+        state = pausing;
+        connectedMs = 0;
+        if (!tickets.isAsking()) release(Infinity);
       }
-      if (mine.signal.reason !== restart) await requests.pause(ms);
+      if (!isRestarting) await requests.pause(pauseMs);
     }
-    stop = undefined;
-    for (const question of active) question.set({ isFresh: false });
+    clearInterval(ticker);
+    state = idle;
+    suspend();
+    requests.wake();
     release(Infinity);
   };
 
-  for (const event of ["online", "visibilitychange"])
-    page.addEventListener?.(event, () => void setTimeout(restart, page.document?.hidden ? 10_000 : 0));
+  const suspend = (): void => {
+    tickets.clear();
+    for (const question of active) question.interrupt();
+  };
+
+  const resume = (): void => void setTimeout(restart, page.document?.hidden ? 10_000 : 0);
+  for (const event of ["online", "visibilitychange"]) page.addEventListener?.(event, resume);
+  for (const event of ["pagehide", "pageshow"])
+    page.addEventListener?.(event, () => {
+      // The first `pageshow` comes after the page has loaded.
+      if (hasLeft === (event === "pagehide")) return;
+      hasLeft = !hasLeft;
+      suspend();
+      restart();
+    });
 
   const listened = (question: WatchedQuery, isOn: boolean): void => {
     if (isOn) active.add(question);
-    else if (active.delete(question)) question.set({ isFresh: false });
+    else if (active.delete(question)) question.interrupt();
     restart();
   };
 
@@ -214,7 +297,7 @@ export function listeningOf(requests: Requests): PageListening {
       return known.get(key)!;
     },
     shown: (turn) =>
-      stop &&
+      state !== idle &&
       new Promise<void>((resolve) => {
         const done = (): void => {
           waiting.delete(done);
@@ -224,16 +307,13 @@ export function listeningOf(requests: Requests): PageListening {
         const timer = setTimeout(done, 5_000);
         if (turn < 0) madeUp = Math.max(madeUp, latest) + 1;
         waiting.set(done, turn < 0 ? madeUp : turn);
-        if (isComplete) release(latest);
+        if (state === current) release(latest);
         else requests.wake();
         hurry();
       }),
     forget() {
-      for (const question of [...known.values(), ...active]) {
-        question.ticketMs = 0;
-        question.version = undefined;
-        question.set({ value: undefined, error: undefined, isFresh: false });
-      }
+      tickets.clear();
+      for (const question of [...known.values(), ...active]) question.forget();
       restart();
     },
   };

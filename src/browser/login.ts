@@ -25,10 +25,14 @@ function notifyClients(): void {
 export function shareLoginChanges(changed: () => void): () => void {
   if (!page.document || !page.BroadcastChannel) return changed;
   clients.add(changed);
-  channel ??= new page.BroadcastChannel("maceken login");
-  channel.onmessage = notifyClients;
+  try {
+    channel ??= new page.BroadcastChannel("maceken login");
+    channel.onmessage = notifyClients;
+  } catch {
+    // A browser that blocks site data may refuse the channel. Only this window is notified then.
+  }
   return () => {
-    channel!.postMessage(0);
+    channel?.postMessage(0);
     notifyClients();
   };
 }

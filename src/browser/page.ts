@@ -18,3 +18,12 @@ export interface WindowChannel {
 }
 
 export const page = globalThis as unknown as Page;
+
+/** False outside of a browser, and where the browser blocks site data. */
+export function hasStorage(): boolean {
+  try {
+    return !!page.document && !!page.localStorage;
+  } catch {
+    return false;
+  }
+}

@@ -1,20 +1,25 @@
 /** A live query as the page's code sees it: its state, and its subscribers. */
 import type { Live, LiveState } from "./browser-types.ts";
-import type { CallError } from "./call-error.ts";
+import { CallError } from "./call-error.ts";
 import type { Message } from "./message-path.ts";
+
+/** New text, or a copy from the JSON text of the previous answer (node/live/text-delta.ts). */
+type DeltaPiece = string | [start: number, length: number];
+
+/** What an event says about one query (node/live/live-events.ts). It is empty if the page's answer is up to date. */
+export type News = [version?: string, status?: number, answer?: unknown, pieces?: DeltaPiece[]];
 
 export interface WatchedQuery extends Live<unknown> {
   readonly asked: readonly [message: Message, args: readonly unknown[]];
   /** The version of the answer that the page has. */
   version?: string | undefined;
-  /**
-   * The node's proof that a request for this query has recently passed the proxies that guard its path
-   * (node/live/tickets.ts).
-   */
-  ticket?: string;
-  /** When the page got the ticket. */
-  ticketMs: number;
-  set(changes: Partial<LiveState<unknown>>): void;
+  hear(...news: News): void;
+  /** Replaces the answer by an error that did not come with an event. */
+  refuse(error: CallError): void;
+  /** Marks the answer as possibly old. `outage` is the reason, if something has failed. */
+  interrupt(outage?: CallError): void;
+  /** Drops the answer. */
+  forget(): void;
 }
 
 /**
@@ -28,9 +33,19 @@ export function questionOf(
 ): WatchedQuery {
   const listeners = new Set<() => void>();
   let state: LiveState<unknown> = { value: undefined, error: refusal, isFresh: !!refusal };
+  /** The last value as JSON. The program may have changed the value itself. */
+  let text = "";
+
+  const set = (value: unknown, error: CallError | undefined, isFresh: boolean, outage?: CallError): void => {
+    const isSameAnswer = value === state.value && error === state.error;
+    // Each try makes a new error, but an outage that goes on is no change.
+    if (refusal || (isSameAnswer && isFresh === state.isFresh && outage?.message === state.outage?.message)) return;
+    state = { value, error, isFresh, ...(outage && { outage }) };
+    for (const listener of listeners) listener();
+  };
+
   const question: WatchedQuery = {
     asked,
-    ticketMs: 0,
     now: () => state,
     subscribe(changed) {
       // Subscribers run in a microtask, so that an error in one harms neither the others nor the connection.
@@ -41,10 +56,29 @@ export function questionOf(
         if (listeners.delete(listener) && listeners.size === 0) listened(question, false);
       };
     },
-    set(changes) {
-      if (refusal || Object.entries(changes).every(([name, value]) => state[name as "value"] === value)) return;
-      state = { ...state, ...changes };
-      for (const listener of listeners) listener();
+    hear(version, status, answer, pieces) {
+      if (!status) return set(state.value, state.error, true);
+      if (!version) return question.interrupt(new CallError(status, answer as never));
+      if (status === 200) {
+        const texts = pieces?.map((piece) =>
+          typeof piece === "string" ? piece : text.slice(piece[0], piece[0] + piece[1]),
+        );
+        // A node of version 0.3.0 sends the value, and the next node may send a delta from it.
+        text = texts?.join("") ?? JSON.stringify(answer);
+        // If the text is damaged, the next request gets the whole answer.
+        question.version = undefined;
+        set(JSON.parse(text), undefined, true);
+      } else set(undefined, new CallError(status, answer as never), true);
+      question.version = version;
+    },
+    refuse(error) {
+      question.version = undefined;
+      set(undefined, error, true);
+    },
+    interrupt: (outage) => set(state.value, state.error, false, outage),
+    forget() {
+      question.version = undefined;
+      set(undefined, undefined, false);
     },
     async *[Symbol.asyncIterator]() {
       let wake = (_?: unknown): void => {};

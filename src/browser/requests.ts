@@ -19,13 +19,21 @@ export interface Requests {
    * for any status but success, and the errors of `fetch`.
    */
   send(path: string, headers: object, signal: AbortSignal, body?: unknown, given?: GivenHeaders): Promise<Response>;
-  /** Resolves after about this time, or with the next `wake`. */
+  /** Resolves after this time, or with the next `wake`. */
   pause(ms: number): Promise<void>;
   wake(): void;
 }
 
 /** These headers ask for a live query's ticket instead of its answer (node/live/tickets.ts). */
 export const ticketHeaders = { accept: "application/vnd.maceken.ticket+json" };
+
+export const listenHeaders = { accept: "text/event-stream" };
+
+/** The errors with the status 404 or 429 after which a request is repeated, each with the least pause before that. */
+const retryAfterMs = new WeakMap<object, number>();
+
+const errorIn = (response: Response) =>
+  response.json().catch(() => null) as Promise<{ code?: string; remedy?: string } | null>;
 
 export function requestsTo(base: string, options: BrowserOptions): Requests {
   const url = base.replace(/[\s/]+$/, "");
@@ -38,19 +46,30 @@ export function requestsTo(base: string, options: BrowserOptions): Requests {
       redirect: "manual",
       headers: {
         ...(given ?? (typeof ofProgram === "function" ? await ofProgram() : ofProgram)),
-        ...headers,
         "content-type": "application/json",
+        ...headers,
       },
       ...(body ? { method: "POST", body: JSON.stringify(body) } : {}),
     });
   const userIn = (response: Response): string | null => response.headers.get("maceken-user");
+  /** Whether the latest probe has reached the node. */
+  let isNodeThere = false;
+  let probing: Promise<void> | undefined;
+  /** Nodes of all versions refuse an empty list of live queries with an error of their own. */
+  const probe = async (signal: AbortSignal): Promise<void> => {
+    const response = await fetchFrom("-/live", listenHeaders, signal, []).catch(() => undefined);
+    const told = response && (await errorIn(response));
+    isNodeThere = told?.code === "MK_HTTP_BAD_REQUEST";
+    probing = undefined;
+  };
   const requests: Requests = {
     url,
     login: {},
     askHeaders: typeof ofProgram === "function" ? async () => ofProgram() : undefined,
-    async send(path, ...rest) {
+    async send(path, headers, signal, ...rest) {
       const { login } = requests;
-      const answered = fetchFrom(path, ...rest);
+      const wasNodeThere = isNodeThere;
+      const answered = fetchFrom(path, headers, signal, ...rest);
       login.nextUser = answered.then(userIn, () => undefined);
       const response = await answered;
       const user = userIn(response);
@@ -61,10 +80,19 @@ export function requestsTo(base: string, options: BrowserOptions): Requests {
       if (user && user !== login.user && login === requests.login) requests.login = { user };
       if (response.ok) return response;
       const status = response.status || 401;
-      const told = (await response.json().catch(() => null)) as { code?: string; remedy?: string } | null;
+      const told = await errorIn(response);
       const isSaid = response.headers.get("maceken-certainly-did-not-run") === "true";
       const isRefused = told?.remedy ? refusalOfNode.test(`${status}${told.code}`) : refusalOfProxy.test(`${status}`);
-      throw new CallError(status, told, isSaid || isRefused);
+      const error = new CallError(status, told, isSaid || isRefused);
+      if (status === 429) retryAfterMs.set(error, 1_000 * Number(response.headers.get("retry-after")) || 0);
+      // A proxy answers 404 while it has no route to the node, and a framework does for a message that the node does
+      // not have. It is the latter if the node was there before and after the request.
+      if (status === 404 && !told?.remedy) {
+        probing ??= probe(signal);
+        await probing;
+        if (!wasNodeThere || !isNodeThere) retryAfterMs.set(error, 0);
+      }
+      throw error;
     },
     pause: (ms) =>
       new Promise((resolve) => {
@@ -73,8 +101,7 @@ export function requestsTo(base: string, options: BrowserOptions): Requests {
           clearTimeout(timer);
           resolve();
         };
-        // Jitter keeps pages from retrying together.
-        const timer = setTimeout(end, ms * (0.5 + Math.random()));
+        const timer = setTimeout(end, ms);
         paused.add(end);
       }),
     wake() {
@@ -91,9 +118,17 @@ export function requestsTo(base: string, options: BrowserOptions): Requests {
 const refusalOfNode = /^(40[0145]MK_(UNAUTH|HTTP)|41[35]MK_|422MK_KEY)/;
 const refusalOfProxy = /^4(0[01345]|1[345]|29|31)/;
 
-export const backoffMs = (tries: number): number => Math.min(3_000, 100 * 1.5 ** tries);
+/** Exponential backoff, with jitter that keeps pages from retrying together. The `Retry-After` of a 429 is added, up to a minute. */
+export const backoffMs = (tries: number, error?: CallError): number =>
+  Math.min(3_000, 100 * 1.5 ** tries) * (0.5 + Math.random()) + Math.min(60_000, retryAfterMs.get(error!) ?? 0);
 
 /** Whether the same request would fail again. Only the node's own errors have a remedy, and an app may give a Rejection any status. */
 export const isFinal = (error: unknown): error is CallError =>
   error instanceof CallError &&
-  (error.remedy ? !/^(408|503)MK_/.test(error.status + error.code) : !/^5|408|429/.test(`${error.status}`));
+  (error.remedy
+    ? !/^(408|503)MK_/.test(error.status + error.code)
+    : !/^[05]|408/.test(`${error.status}`) && !retryAfterMs.has(error));
+
+/** Turns an error of `fetch`, or of reading a response, into MK_CLIENT_UNREACHABLE. */
+export const asCallError = (error: unknown): CallError =>
+  error instanceof CallError ? error : new CallError(0, { message: `${error}` });

@@ -103,7 +103,7 @@ test("an error says whether any try of the call may have run", async (t) => {
   assert.equal(await inWords(desk.place("")), "REJECTED");
   user.login = "ann0";
   assert.equal(await inWords(desk.place("tea")), "MK_UNAUTHENTICATED not run");
-  const ofProxy = { 403: "MK_UNAUTHENTICATED not run", 404: `${unreachable} not run`, 502: unreachable };
+  const ofProxy = { 403: "MK_UNAUTHENTICATED not run", 405: `${unreachable} not run`, 502: unreachable };
   for (const [status, outcome] of Object.entries(ofProxy)) {
     front.fault = Number(status);
     assert.equal(await inWords(desk.place("tea")), outcome);

@@ -10,6 +10,7 @@ import type { HttpLimits } from "#maceken/node/http/http-limits.js";
 import { LiveRequests } from "#maceken/node/live/live-requests.js";
 import { FetchExchange } from "#maceken/node/server/fetch-exchange.js";
 import { startHttpServer } from "#maceken/node/server/http-server.js";
+import type { LiveRead } from "#maceken/turn/state/live-reads.js";
 import { connect } from "node:net";
 import { until } from "../lib/until.ts";
 import { events, hears, listened, run, shows } from "./live-harness.ts";
@@ -35,14 +36,26 @@ test("slow questions get a tenth of the time, however many there are, and are no
 
 /** Each question is answered with as many bytes as its argument says, and the turn. */
 async function smallEdge(t: TestContext, limits: Partial<HttpLimits>) {
-  const node = { turn: 1, lack: undefined as string | undefined };
+  const reads = new Set<LiveRead>();
+  const node = {
+    turn: 1,
+    lack: undefined as string | undefined,
+    write(): void {
+      node.turn++;
+      for (const read of reads) read.notify();
+      reads.clear();
+    },
+  };
   const edge = new HttpEdge({
     limits,
     submit: (_, answered) => answered({ ok: true, value: "written" }),
     notReady: () => node.lack,
     kindOf: () => "reads",
     live: {
-      read: ({ args }, answered) => answered({ ok: true, value: `turn ${node.turn}.`.padEnd(args[0] as number) }),
+      read({ args, mustRead }, answered) {
+        reads.add(mustRead as LiveRead);
+        answered({ ok: true, value: `turn ${node.turn}.`.padEnd(args[0] as number) });
+      },
       turn: () => node.turn,
       executed: () => node.turn,
       watch() {},
@@ -74,6 +87,16 @@ test("listeners and different questions are limited, and a listener that leaves 
   assert.equal(edge.liveFigures!.turnedAway, 2);
 });
 
+test("a page's question beyond the node's limit has an outage, and its others go on", async (t) => {
+  const { node, port } = await smallEdge(t, { maxLiveQuestions: 1 });
+  const api: any = browserClient(`http://127.0.0.1:${port}`);
+  const [first, second] = [listened(t, api.a.b.live(1)), listened(t, api.a.b.live(2))];
+  await until("the outage", () => /more than 1 different live questions/.test(`${second.now().outage}`));
+  node.write();
+  await shows(first, "turn 2.");
+  assert.deepEqual([second.now().outage?.code, second.now().isFresh], ["MK_HELD_BACK", false]);
+});
+
 const megabyte = 1_000_000;
 
 for (const way of ["a port", "fetch"])
@@ -91,7 +114,7 @@ for (const way of ["a port", "fetch"])
     await until("all listen", () => edge.liveFigures?.listeners === 6);
     let most = 0;
     await until("some are ended", () => {
-      node.turn++;
+      node.write();
       most = Math.max(most, edge.liveFigures!.bytes);
       return edge.liveFigures!.listeners < 6;
     });

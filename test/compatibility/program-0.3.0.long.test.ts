@@ -8,6 +8,8 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { partOf } from "maceken";
+import { browserClient } from "#maceken/browser/browser.js";
+import { listened, shows } from "../browser/live-harness.ts";
 import { withoutSlowTurns } from "../cli/harness.ts";
 import { releasesSince } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
@@ -234,6 +236,18 @@ for (const { release, installed } of older) {
       }
       await node.kill();
     }
+  });
+
+  test(`a node of ${release.version} runs no call for a live query with long arguments`, async (t) => {
+    const node = await installed.node("shop.ts", "shop", folder("long-arguments"));
+    const api: any = browserClient(`http://127.0.0.1:${portOf(node, "http")}`, { headers: { "x-user": "ann" } });
+    const long = "x".repeat(6_000);
+    const items = listened(t, api.ann.items.live(long));
+    await shows(items, []);
+    await shows(listened(t, api.ann.add.live(long)), "MK_HTTP_METHOD");
+    assert.equal(await api.ann.add("tea"), 1);
+    await shows(items, ["tea"]);
+    await node.kill();
   });
 
   test(`own.ts says the same as with ${release.version}`, async () => {

@@ -37,7 +37,10 @@ test("a page shows keys of all parts, has seen its own write when the call retur
     assert.deepEqual(lives[at]!.now().value, ["by another", "by the page"]);
   }
   await last.stop();
-  await until("the page knows that it may be out of date", () => !lives[4]!.now().isFresh);
+  await until("the page knows why it may be out of date", () => lives[4]!.now().outage?.code === "MK_HELD_BACK");
+  await api[keys[1]!].add("while a part is away");
+  await shows(lives[1]!, ["by another", "by the page", "while a part is away"]);
+  assert.deepEqual([lives[4]!.now().value, lives[4]!.now().isFresh], [["by another", "by the page"], false]);
   await (await start(3)).client(keys[4]!).add("later");
   await shows(lives[4]!, ["by another", "by the page", "later"]);
 });

@@ -36,6 +36,7 @@ import {
   isLivePage,
   isLiveQuestion,
   orComeAgain,
+  ticketType,
   type Identify,
   type LiveEdge,
   type LiveHandler,
@@ -293,7 +294,7 @@ export class HttpEdge implements HttpHandler {
       }
     };
     attempt(() => {
-      bodyFormat(exchange.headers);
+      if (exchange.headers["content-type"] !== ticketType) bodyFormat(exchange.headers);
       exchange.readBody(
         { maxBytes, memory: this.memory },
         boundTo(exchange.context, (body) => attempt(() => done(this.#argumentsIn(body, "json")))),

@@ -1,7 +1,7 @@
 /** Delta encoding of answers: a page that has one JSON text gets the next as copies from it, with new text between them. */
 
 /** New text, or a copy from the earlier text. browser/question.ts puts the pieces together. */
-export type Piece = string | readonly [start: number, length: number];
+export type DeltaPiece = string | readonly [start: number, length: number];
 
 /** A match is searched with this many characters. A shorter copy would save nothing. */
 const anchorLength = 24;
@@ -9,8 +9,8 @@ const anchorLength = 24;
 const maxSearches = 48;
 
 /** Finds the common start and end, and between them greedily matches anchors, skipping exponentially after a miss. */
-export function deltaOf(before: string, after: string): Piece[] {
-  const pieces: Piece[] = [];
+export function deltaOf(before: string, after: string): DeltaPiece[] {
+  const pieces: DeltaPiece[] = [];
   /** The pieces cover `after` up to here. */
   let done = 0;
   let lastCopyEnd = 0;
