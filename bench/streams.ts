@@ -64,13 +64,16 @@ function print(what: string, figure: number, unit: string, limit?: number): void
 
 /** Two nodes get changes in turn, so both meet the same load of the machine. Only one of them has the idle pages. */
 async function measureIdlePages(): Promise<void> {
-  const [alone, crowded, page, idlePages] = await Promise.all([startChat(), startChat(), startPages(), startPages()]);
+  const [alone, crowded, page] = await Promise.all([startChat(), startChat(), startPages()]);
+  const idlePages = await Child.start({ module: new URL("nodes/idle-pages.ts", import.meta.url) });
   await openPages(alone, page, ["alone"]);
   await openPages(crowded, page, ["crowded"]);
   const keys = keysOf("idle", idle);
   await crowded.child.call("open", { keys, messages: 1 });
   const heapBefore = await crowded.child.call<number>("heapBytes");
+  const openingMs = performance.now();
   await idlePages.call("open", { port: crowded.port, keys }, hourMs);
+  print(`opening ${idle} pages`, (performance.now() - openingMs) / 1_000, "s");
   const heapBytes = (await crowded.child.call<number>("heapBytes")) - heapBefore;
 
   const times = { alone: [] as number[], crowded: [] as number[] };

@@ -124,7 +124,7 @@ test("answers that read the clock or a module's variable are refreshed although 
 
 test("the pieces of a delta make the new answer, whatever has changed", () => {
   const rows = fc.array(
-    fc.oneof(fc.string({ unit: "binary", maxLength: 40 }), fc.constant("the same long row ".repeat(3))),
+    fc.oneof(fc.string({ unit: "binary", maxLength: 40 }), fc.constant("the same long row ".repeat(40))),
   );
   const edits = fc.array(fc.tuple(fc.nat(12), fc.nat(3), rows), { maxLength: 4 });
   fc.assert(

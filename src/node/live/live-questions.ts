@@ -32,10 +32,10 @@ const volatileRefreshMs = 1_000;
 /** Listeners are told of a query that has got 503 for this long. */
 const outageAfterMs = 2_000;
 /**
- * The time that the quick queue gets for each service that has changed. That pays for one run and its event, so the
- * token bucket throttles only the fan-out of a change to many queries and listeners.
+ * The quick queue gets the time of so many jobs for each service that has changed. A run, its answer and its event are
+ * three jobs, so the token bucket throttles only the fan-out of a change to many queries and listeners.
  */
-const grantPerServiceMs = 0.25;
+const grantedJobsPerService = 6;
 
 export interface Subscription extends Target {
   /** The arguments as JSON. Each run gets its own copy of them and of the user, because a handler may change both. */
@@ -205,7 +205,7 @@ export class LiveQuestions {
       this.ask(asked);
     }
     this.#changed.clear();
-    this.quick.grant(Math.min(maxGrantMs, services.size * grantPerServiceMs));
+    this.quick.grant(Math.min(maxGrantMs, services.size * grantedJobsPerService * this.quick.meanJobMs));
   }
 
   refreshOld(nowMs: number): void {

@@ -7,6 +7,8 @@ export type DeltaPiece = string | readonly [start: number, length: number];
 const anchorLength = 24;
 /** Each search may scan the earlier text twice, so their number is limited. */
 const maxSearches = 48;
+/** The engine compares texts of this length much faster than a loop compares their characters. */
+const blockLength = 512;
 
 /** Finds the common start and end, and between them greedily matches anchors, skipping exponentially after a miss. */
 export function deltaOf(before: string, after: string): DeltaPiece[] {
@@ -47,9 +49,15 @@ export function deltaOf(before: string, after: string): DeltaPiece[] {
   return pieces;
 }
 
+function blockAt(text: string, start: number): string {
+  return text.slice(start, start + blockLength);
+}
+
 /** Counts the equal characters from both positions on, up to `end` in `after`. */
 function matchForwards(before: string, from: number, after: string, at: number, end: number): number {
   let length = 0;
+  while (at + length + blockLength <= end && blockAt(before, from + length) === blockAt(after, at + length))
+    length += blockLength;
   while (at + length < end && before.charCodeAt(from + length) === after.charCodeAt(at + length)) length++;
   return length;
 }

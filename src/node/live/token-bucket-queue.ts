@@ -18,11 +18,15 @@ export class TokenBucketQueue {
   /** The fraction of the time that the jobs may take. */
   share: number;
   spentMs = 0;
+  /** A moving average of the time that one job takes. */
+  meanJobMs = 0.1;
   readonly #burstMs: number;
   readonly #urgent = new Set<ThrottledJob>();
   readonly #usual = new Set<ThrottledJob>();
   #savedMs: number;
   #savedAtMs = performance.now();
+  /** Granted time that no slice has used. It makes the next slice longer. */
+  #grantedMs = 0;
   #isScheduled = false;
   #tookUrgent = false;
 
@@ -48,9 +52,13 @@ export class TokenBucketQueue {
     this.#savedMs -= ms;
   }
 
-  /** Adds time beyond the share, up to the limit for saved time. */
+  /**
+   * Adds time beyond the share, up to the limit for saved time. A busy node has few rounds of its event loop, so short
+   * slices alone could not use that time.
+   */
   grant(ms: number): void {
     this.#save();
+    this.#grantedMs = Math.min(this.#burstMs, this.#grantedMs + ms);
     this.#savedMs = Math.min(this.#burstMs, this.#savedMs + ms);
   }
 
@@ -75,14 +83,19 @@ export class TokenBucketQueue {
   #work(): void {
     this.#save();
     const beginMs = performance.now();
-    for (let jobs = 0; this.#savedMs > 0 && jobs < jobsPerSlice && performance.now() - beginMs < sliceMs; jobs++) {
+    const lengthMs = sliceMs + this.#grantedMs;
+    const maxJobs = (jobsPerSlice * lengthMs) / sliceMs;
+    for (let jobs = 0; this.#savedMs > 0 && jobs < maxJobs && performance.now() - beginMs < lengthMs; jobs++) {
       this.#tookUrgent = this.#urgent.size > 0 && (!this.#tookUrgent || this.#usual.size === 0);
       const [job] = this.#tookUrgent ? this.#urgent : this.#usual;
       if (job === undefined) break;
       this.delete(job);
+      const jobBeginMs = performance.now();
       job(this);
+      this.meanJobMs += (performance.now() - jobBeginMs - this.meanJobMs) / 64;
     }
     const tookMs = performance.now() - beginMs;
+    this.#grantedMs = Math.max(0, this.#grantedMs - tookMs);
     this.spentMs += tookMs;
     this.#savedMs -= tookMs;
     this.#isScheduled = false;
