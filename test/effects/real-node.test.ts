@@ -77,6 +77,9 @@ const effects = {
     },
     { tries: 1 },
   ),
+  tokens: effect(async function* (_, _prompt: string, count: number) {
+    for (let at = 0; at < count; at++) yield "word ";
+  }),
   charge: effect(({ mayHaveRun }) => {
     tries.push([mayHaveRun]);
     return new Promise(() => {});
@@ -84,8 +87,16 @@ const effects = {
 };
 
 class Job extends Service<typeof effects> {
-  static readonly messages: Messages<Job> = { run: true, buy: true, stop: true, echo: true, seen: { readOnly: true } };
+  static readonly messages: Messages<Job> = {
+    run: true,
+    buy: true,
+    stop: true,
+    echo: true,
+    write: true,
+    seen: { readOnly: true },
+  };
   readonly got: string[] = [];
+  text = "";
   call: Promise<unknown> | undefined;
 
   run(): void {
@@ -102,6 +113,12 @@ class Job extends Service<typeof effects> {
   }
   async echo(word: string): Promise<void> {
     for await (const value of this.turn.outside("plain", word)) this.got.push(value);
+  }
+  async write(prompt: string, count: number): Promise<void> {
+    for await (const token of this.turn.outside("tokens", prompt, count)) {
+      this.got.push(token);
+      this.text += token;
+    }
   }
   private async take(): Promise<void> {
     try {
@@ -169,4 +186,19 @@ test("an effect that is found at a start may have run, and one that is cancelled
   await until("the note", () => notes().length > 0);
   assert.match(notes().join("\n"), /^warn effect charge with the key order 17 was abandoned while it ran[^\n]*$/);
   assert.deepEqual(await run.node.client("job").seen(), ["hello"]);
+});
+
+test("a value costs no more log in a long answer than in a short one, and the arguments are written once", async (t) => {
+  const run = await started(t, jobs);
+  const { counters } = nodeInternals(run.node).kernel.view;
+  const prompt = "a long conversation ".repeat(1_000);
+  const bytesOf = async (count: number): Promise<number> => {
+    const before = counters.bytesWritten;
+    await run.node.client("job").write(prompt, count);
+    return counters.bytesWritten - before;
+  };
+  await bytesOf(1);
+  const [fixed, short, long] = [await bytesOf(1), await bytesOf(1_000), await bytesOf(10_000)];
+  const perValue = [(short - fixed) / 1_000, (long - fixed) / 10_000] as const;
+  assert.ok(perValue[0] > 5 && perValue[1] < 1.1 * perValue[0] && perValue[1] < 20, `bytes for a value: ${perValue}`);
 });

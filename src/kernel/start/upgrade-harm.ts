@@ -112,6 +112,15 @@ function withArticle(kind: string): string {
 }
 
 export function workWarning({ work, target, problem, count, before, now }: ArgumentProblem): UpgradeWarning {
+  if (problem === "yields" || problem === "returns")
+    return {
+      kind: "parameters-changed",
+      message:
+        problem === "yields"
+          ? `${work} is to give one result, but ${target} is an async generator now, so it will fail`
+          : `${work} is to yield values, but ${target} is no longer an async generator, so it will fail`,
+      remedy: "Use a new name, and keep the old effect until this work is done.",
+    };
   const stored = `${work} has ${count} stored ${count === 1 ? "argument" : "arguments"} for ${target}`;
   const change =
     problem === "moved"

@@ -1,11 +1,12 @@
 /**
  * Finds stored work whose method or effect has other parameters than in the code that ran last: timers, continuations,
  * messages that wait, effects, and dead letters that can be retried. If the state does not know that code, only the
- * number of arguments is compared.
+ * number of arguments is compared. Also finds stored effects that have become async generators, or no longer are.
  */
 import { shortName } from "../../heap/classes/class-record.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import type { AppDefinition } from "../../service/app.ts";
+import { policyOf } from "../../service/effect.ts";
 import type { KindDefinition } from "../../service/kinds.ts";
 import {
   maxArguments,
@@ -30,7 +31,8 @@ export interface ArgumentProblem {
   readonly work: string;
   /** `Seats.release`, or the name of an effect. */
   readonly target: string;
-  readonly problem: "missing" | "surplus" | "moved";
+  /** "yields" and "returns" say what an effect does now, although it was asked for as the other kind. */
+  readonly problem: "missing" | "surplus" | "moved" | "yields" | "returns";
   /** How many arguments are stored. */
   readonly count: number;
   readonly before: ParameterList | undefined;
@@ -52,8 +54,8 @@ interface StoredCall {
   readonly service: object | undefined;
   readonly name: string;
   readonly args: readonly unknown[];
-  /** A callback gets an outcome before `args`, and a message is validated. */
-  readonly how?: "callback" | "message";
+  /** A callback gets an outcome before `args`, a message is validated, and a loop takes the values of an effect. */
+  readonly how?: "callback" | "message" | "loop";
 }
 
 /** A timer or callback of a sleeping key, which is not in the state's tables. */
@@ -85,8 +87,8 @@ export function findOutdatedArguments(
   /** Calls by their target and number of arguments. The value is null if these calls fit. */
   const groups = new Map<string, { found: ArgumentProblem; keys: unknown[]; call: StoredCall } | null>();
   for (const call of storedCalls(state, serviceFinder(state, app, asleep))) {
-    const { work, service, name, args } = call;
-    const id = `${work} ${service && classOfInstance(service)?.number} ${name} ${args.length} ${countGiven(args)}`;
+    const { work, service, name, args, how } = call;
+    const id = `${work} ${how} ${service && classOfInstance(service)?.number} ${name} ${args.length} ${countGiven(args)}`;
     if (!groups.has(id)) {
       const found = examine(call, app, last);
       groups.set(id, found === undefined ? null : { found, keys: [], call });
@@ -112,6 +114,8 @@ function examine(
   const first = how === "callback" ? 1 : 0;
   const count = first + args.length;
   const given = first + countGiven(args);
+  if (service === undefined && policyOf(callee).yields !== (how === "loop"))
+    return { work, target: name, problem: how === "loop" ? "returns" : "yields", count, before, now };
   const needed = minArguments(now);
   const isMissing = count < needed && needed > minArguments(before ?? []) && !schemasFill(call, needed);
   // A callback need not take its outcome.
@@ -180,14 +184,12 @@ function* storedCalls(state: NodeState, find: ServiceFinder): Iterable<StoredCal
   for (const [key, message] of local)
     if ("request" in message)
       yield* byName(find, message.request, { work: "a queued message", table: local, key, how: "message" });
-  for (const [key, { name, args }] of effects)
-    yield { work: "a waiting effect", table: effects, key, service: undefined, name, args };
+  for (const [key, effect] of effects) yield { work: "a waiting effect", table: effects, key, ...callOfEffect(effect) };
   for (const [key, letter] of dead) {
     const input = letter.input as DeadInput;
     const { effect } = input as { readonly effect?: EffectState };
     const position = { table: dead, key };
-    if (effect !== undefined)
-      yield { ...position, work: "a failed effect", service: undefined, name: effect.name, args: effect.args };
+    if (effect !== undefined) yield { ...position, work: "a failed effect", ...callOfEffect(effect) };
     else if (input.kind === "request") {
       const work = input.origin === undefined ? "a dead letter" : "a held call";
       yield* byName(find, input, { ...position, work, how: "message" });
@@ -199,6 +201,10 @@ function* storedCalls(state: NodeState, find: ServiceFinder): Iterable<StoredCal
         { ...position, work: "a callback's dead letter", how: "callback" },
       );
   }
+}
+
+function callOfEffect({ name, args, yielded }: EffectState): Pick<StoredCall, "service" | "name" | "args" | "how"> {
+  return { service: undefined, name, args, ...(yielded !== undefined && { how: "loop" }) };
 }
 
 /** The stored call of work that refers to its service by name. */
