@@ -45,7 +45,7 @@ const getUnanswered = (): LiveState<never> => unanswered;
 const subscribeToNothing = (): (() => void) => () => {};
 
 /**
- * Listens to a live query while the component is mounted, and renders it again when the answer, the error or `isFresh` changes. Write the
+ * Listens to a live query while the component is mounted, and renders it again when the answer or its state changes. Write the
  * query in the call: `useLive(api.orders.list.live(10))`. Equal arguments give the same query, which all components share. Pass undefined
  * to ask nothing. Create the client once, in the module or in `useState`, and not in each render.
  *
@@ -57,7 +57,7 @@ const subscribeToNothing = (): (() => void) => () => {};
  * }
  */
 export function useLive<R>(live: Live<R> | undefined, options: UseLiveOptions<NoInfer<R>> = {}): UseLiveResult<R> {
-  const { value: answer, error, isFresh } = useLiveState(live);
+  const { value: answer, error, isFresh, outage } = useLiveState(live);
   const isAnswered = answer !== undefined || error !== undefined;
 
   // Only an effect writes this ref, so a render that React discards leaves no trace. The write needs no new render,
@@ -77,7 +77,10 @@ export function useLive<R>(live: Live<R> | undefined, options: UseLiveOptions<No
   if (keepsPrevious) value = previous.value === undefined && previous.error === undefined ? initial : previous.value;
   else if (isLoading && shownLive === live) value = initial;
   const isPrevious = keepsPrevious && value !== undefined;
-  return useMemo(() => ({ value, error, isFresh, isPrevious }), [value, error, isFresh, isPrevious]);
+  return useMemo(
+    () => ({ value, error, isFresh, isPrevious, ...(outage && { outage }) }),
+    [value, error, isFresh, isPrevious, outage],
+  );
 }
 
 /**

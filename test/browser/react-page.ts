@@ -14,8 +14,8 @@ export interface Props {
 export const committed: string[] = [];
 
 function Answer({ live, options, gate }: Props): ReactNode {
-  const { value, error, isFresh, isPrevious } = useLive(live, options);
-  const words = [JSON.stringify(value), error?.code, isFresh && "fresh", isPrevious && "previous"];
+  const { value, error, isFresh, isPrevious, outage } = useLive(live, options);
+  const words = [JSON.stringify(value), error?.code, isFresh && "fresh", isPrevious && "previous", outage && "outage"];
   const text = words.filter(Boolean).join(" ") || "nothing";
   useLayoutEffect(() => {
     if (committed.at(-1) !== text) committed.push(text);

@@ -139,6 +139,14 @@ describe("useLive in Chromium", { skip: program === undefined }, () => {
     await step("", '["a","b","c"] fresh');
   });
 
+  test("an outage keeps the answer and is reported", async (t) => {
+    const { node, step } = await open(t);
+    await step("show(list(1))", "nothing", '["c"] fresh');
+    await node.stop();
+    const committed = (): Promise<string[]> => browser.evaluate<string[]>("committed");
+    await until("the outage", async () => (await committed()).at(-1) === '["c"] outage');
+  });
+
   test("a render that React discards does not become the previous answer", async (t) => {
     const { hold, step } = await open(t);
     const keep = "{ keepPrevious: true }";
