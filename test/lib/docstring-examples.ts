@@ -154,6 +154,7 @@ function callerOf(body: string, name: string): string {
   const [, type] = /constructor\(\w+: (\w+)/.exec(body) ?? [];
   const layer = type?.replace(/^./, (letter) => letter.toLowerCase());
   const make = layer === undefined ? `() => new ${name}()` : `({ ${layer} }) => new ${name}(${layer})`;
+  const plainApp = /^const effects = /m.test(body) ? "app({ version: 1 }).outside(effects)" : "app({ version: 1 })";
   return `class Example extends Service {
   static readonly messages: Messages<Example> = { handler: true, finish: true };
   readonly made: ${name};
@@ -163,7 +164,7 @@ function callerOf(body: string, name: string): string {
 ${calls.join("\n")}
   }
 }
-export const example = ${layer === undefined ? "app({ version: 1 })" : `layers.${layer}()`}.service("made", ${make}).service("example", ({ made }) => new Example(made));
+export const example = ${layer === undefined ? plainApp : `layers.${layer}()`}.service("made", ${make}).service("example", ({ made }) => new Example(made));
 export const passes = "1 min";`;
 }
 

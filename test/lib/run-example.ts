@@ -84,7 +84,7 @@ async function callIn(
   others: Surroundings["others"],
   passes: Duration,
 ): Promise<void> {
-  const effects = { shop: { sendMail: () => {}, bookOrder: () => 1 } as object };
+  const effects = { shop: { sendMail: () => {}, bookOrder: () => 1, count: [1, 2, 3] } as object };
   const system = await startSystem({ shop: example, ...others }, { effects });
   const client = system.client("shop/example") as unknown as Client<Handled>;
   const handled = client.handler();
