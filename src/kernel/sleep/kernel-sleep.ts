@@ -90,7 +90,7 @@ export class KernelSleep {
     if (need.kind === "read") this.#prefetch(need.read, lane);
   }
 
-  /** Has a read done in the background, and those that the next inputs of the lane will need. */
+  /** Asks the driver to do this read in the background, and the reads that the next inputs of the lane will need. */
   #prefetch(read: SortedRead, lane: Lane): void {
     const { state, queue, options } = this.#ports;
     const names = queue.upcomingServices(lane, readAhead).flatMap((asked) => options.app.nameOf(asked) ?? []);
@@ -144,7 +144,7 @@ export class KernelSleep {
     this.#ports.note({ level: "error", code: error.code, message, fields: { remedy: error.remedy } });
   }
 
-  /** It stays before any damage, so that those timers are found after a repair. */
+  /** The entry at which the search for timers begins. It never passes a damaged block, so that its timers are found after a repair. */
   #firstTimerEntry(): string {
     const first = this.#knownFirst ?? this.#ports.state.sleep?.timersFrom ?? afterAllTimers;
     const { damagedFrom } = this.#timers;

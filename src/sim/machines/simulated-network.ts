@@ -235,11 +235,10 @@ export class SimulatedNetwork {
       this.#timeline.after(0, target, () => {
         if (!far.isClosed) target.accepted(far);
       });
-      this.#timeline.after(
-        backMs,
-        from,
-        () => void (near.isClosed ? from.dialFailed(peer, "reset") : from.dialled(near, peer)),
-      );
+      this.#timeline.after(backMs, from, () => {
+        if (near.isClosed) from.dialFailed(peer, "reset");
+        else from.dialled(near, peer);
+      });
     });
   }
 

@@ -6,7 +6,10 @@ import { mergeSorted } from "../state/sorted-texts.ts";
 import { sleeperTag } from "./sleeper-format.ts";
 import type { Sleepers } from "./sleepers.ts";
 
-/** A key of a kind with `wasUnnamed` has a path as its name only if a named service has its plain name. */
+/**
+ * The name spaces in which the sleeping keys of a kind are stored: the kind's name, and "" for names without a path. A key
+ * of a kind with `wasUnnamed` has a path as its name only if a named service has its plain name.
+ */
 export function spacesOf({ name, wasUnnamed }: KindDefinition): string[] {
   return wasUnnamed ? [name, ""] : [name];
 }
@@ -43,7 +46,10 @@ export class AllKeyNames {
   /** The first of those names. */
   page(kind: KindDefinition, limit: number, prefix = "", after = ""): string[] {
     const found: string[] = [];
-    for (const name of this.withPrefix(kind, prefix, after)) if (found.push(name) >= limit) break;
+    for (const name of this.withPrefix(kind, prefix, after)) {
+      found.push(name);
+      if (found.length >= limit) break;
+    }
     return found;
   }
 }
