@@ -37,7 +37,7 @@ export default app({ version: 1 }).service("job", () => new Job()).outside({ cou
 `;
 
 test("0.3.0 opens its data again once the loop has ended", async () => {
-  const old = new Installation(releases.find(({ version }) => version === "0.3.0")!, "0.3.0");
+  const old = new Installation(releases().find(({ version }) => version === "0.3.0")!, "0.3.0");
   const newest = new Installation("newest", "0.3.0");
   for (const { directory } of [old, newest]) writeFileSync(join(directory, "job.ts"), program);
   const start = (build: Installation) => build.node("job.ts", "a", join(old.directory, "data"));

@@ -59,8 +59,11 @@ async function survives(context: TestContext, options: readonly string[]): Promi
     await node.countOn();
     const old = node.process;
     if (round % 3 === 0) {
+      // With the log in a database, only another version takes over.
+      node.folder.write("app.ts", program.replace("version: 1", `version: ${round}`));
       node.process = node.start(...options, "--take-over");
-      await old.ended;
+      const hasEnded = (): boolean => old.child.exitCode !== null;
+      await until("the old process has ended", hasEnded, () => old.stderr + node.process.stderr);
     } else {
       await old.kill("SIGKILL");
       node.process = node.start(...options);

@@ -190,7 +190,7 @@ test("an effect that is found at a start may have run, and one that is cancelled
 
 test("a value costs no more log in a long answer than in a short one, and the arguments are written once", async (t) => {
   const run = await started(t, jobs);
-  const { counters } = nodeInternals(run.node).kernel.view;
+  const { counters } = nodeInternals(run.node).log!;
   const prompt = "a long conversation ".repeat(1_000);
   const bytesOf = async (count: number): Promise<number> => {
     const before = counters.bytesWritten;
@@ -200,5 +200,6 @@ test("a value costs no more log in a long answer than in a short one, and the ar
   await bytesOf(1);
   const [fixed, short, long] = [await bytesOf(1), await bytesOf(1_000), await bytesOf(10_000)];
   const perValue = [(short - fixed) / 1_000, (long - fixed) / 10_000] as const;
+  t.diagnostic(`bytes for a value: ${perValue}`);
   assert.ok(perValue[0] > 5 && perValue[1] < 1.1 * perValue[0] && perValue[1] < 20, `bytes for a value: ${perValue}`);
 });
