@@ -50,6 +50,7 @@ export interface EffectOptions<Args extends readonly unknown[] = any[]> {
   readonly perKey?: { readonly key: (...args: Args) => string; readonly concurrency: number } | undefined;
 }
 
+/** Copies of maceken in one process share policies, so the members keep their released names, and new ones are optional. */
 export interface EffectPolicy extends EffectHooks {
   readonly tries: number;
   readonly concurrency: number;
@@ -60,9 +61,9 @@ export interface EffectPolicy extends EffectHooks {
   readonly spacingMs: number;
   readonly perKey?: EffectOptions["perKey"];
   /** The effect is an async generator. */
-  readonly yields: boolean;
+  readonly yields?: boolean;
   /** The backoff after this many failed tries, in ms. */
-  backoffAfter(tries: number): number;
+  pauseAfter(tries: number): number;
   /** An error whose stack says where the effect was made. */
   readonly defined?: Error;
 }
@@ -89,8 +90,7 @@ const defaultPolicy: EffectPolicy = {
   isLimited: false,
   timeoutMs: Infinity,
   spacingMs: 0,
-  yields: false,
-  backoffAfter: (tries) => defaultBackoffMs[tries - 1] ?? 10_000 * 2 ** (tries - defaultBackoffMs.length - 1),
+  pauseAfter: (tries) => defaultBackoffMs[tries - 1] ?? 10_000 * 2 ** (tries - defaultBackoffMs.length - 1),
 };
 
 const defaultYieldingPolicy: EffectPolicy = { ...defaultPolicy, yields: true };
@@ -121,6 +121,11 @@ export function withFunction<F extends object>(made: F, run: object): F {
 /** The policy of one of the app's effects. */
 export function policyOf(effect: object | undefined): EffectPolicy {
   return (effect && policies.get(effect)) ?? (isAsyncGenerator(effect) ? defaultYieldingPolicy : defaultPolicy);
+}
+
+/** Whether the effect is an async generator. */
+export function isYielding(effect: object | undefined): boolean {
+  return policyOf(effect).yields === true;
 }
 
 function isAsyncGenerator(run: object | undefined): boolean {
@@ -186,7 +191,7 @@ export function hookEffect<F extends object>(made: F, hooks: EffectHooks): F {
   return made;
 }
 
-function validatePolicy(options: EffectOptions): Omit<EffectPolicy, "yields"> {
+function validatePolicy(options: EffectOptions): EffectPolicy {
   const { tries, concurrency, timeoutMs, spacingMs, retryDelayMs, maxRetryDelayMs } = options;
   const firstMs = validateDuration("retryDelayMs", retryDelayMs);
   const maxMs = Math.min(validateDuration("maxRetryDelayMs", maxRetryDelayMs) ?? 10_000, maxTimerMs);
@@ -197,8 +202,8 @@ function validatePolicy(options: EffectOptions): Omit<EffectPolicy, "yields"> {
     timeoutMs: validateDuration("timeoutMs", timeoutMs) ?? defaultPolicy.timeoutMs,
     spacingMs: validateDuration("spacingMs", spacingMs) ?? defaultPolicy.spacingMs,
     perKey: validatePerKey(options.perKey),
-    backoffAfter: (failed) =>
-      Math.min(firstMs === undefined ? defaultPolicy.backoffAfter(failed) : firstMs * 2 ** (failed - 1), maxMs),
+    pauseAfter: (failed) =>
+      Math.min(firstMs === undefined ? defaultPolicy.pauseAfter(failed) : firstMs * 2 ** (failed - 1), maxMs),
   };
 }
 

@@ -10,7 +10,7 @@ import type { EarlierTries } from "../kernel/contract/kernel-effect.ts";
 import { EffectMistake, type EffectTimers } from "../node/effects/effect-try.ts";
 import { OutsideEffects } from "../node/effects/outside-effects.ts";
 import type { EffectProgress } from "../observe/state/effects.ts";
-import { policyOf, withPolicyOf } from "../service/effect.ts";
+import { isYielding, withPolicyOf } from "../service/effect.ts";
 import type { AppDefinition } from "../service/app.ts";
 import type { Outside } from "../service/turn-context.ts";
 import { ChosenOutcomes } from "../sim/world/chosen-outcomes.ts";
@@ -64,8 +64,7 @@ export class FakedEffects {
   appWithFakes(app: AppDefinition): AppDefinition {
     const names = new Set([...Object.keys(app.effects), ...Object.keys(this.#fakes)]);
     const faked = [...names].map(
-      (name) =>
-        [name, withPolicyOf(app.effects[name], this.#fakeOf(name, policyOf(app.effects[name]).yields))] as const,
+      (name) => [name, withPolicyOf(app.effects[name], this.#fakeOf(name, isYielding(app.effects[name])))] as const,
     );
     this.#effects = Object.fromEntries(faked);
     return app.outside(this.#effects);

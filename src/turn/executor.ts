@@ -18,7 +18,7 @@ import { touch } from "../heap/changes/barrier.ts";
 import type { Heap } from "../heap/heap.ts";
 import { requireNothingShared } from "../heap/objects/shared-prototypes.ts";
 import type { AppDefinition } from "../service/app.ts";
-import { policyOf } from "../service/effect.ts";
+import { isYielding } from "../service/effect.ts";
 import type { ServiceClass } from "../service/messages.ts";
 import { setRunningTurn, type Sender } from "../service/turn-context.ts";
 import { AspectWatcher } from "./running/aspects.ts";
@@ -132,7 +132,7 @@ export class TurnExecutor {
     this.#host = {
       ports,
       heap,
-      effectYields: new Map(Object.entries(app.effects).map(([name, effect]) => [name, policyOf(effect).yields])),
+      effectYields: new Map(Object.entries(app.effects).map(([name, effect]) => [name, isYielding(effect)])),
       routes: ports.part && new Routes(ports.part, app),
       keys: this.#keyed,
       liveReads: this.liveReads,

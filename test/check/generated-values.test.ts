@@ -163,6 +163,23 @@ test("exports, users and effects are read from the syntax tree, not from the tex
   assert.deepEqual(valuesOfShape(sources.result("ping"), "result", noHints), [true]);
 });
 
+test("the values of an effect that yields are read from its type, or from what it yields", () => {
+  const sources = new Sources(
+    fileWith(`const effects = {
+      typed: effect(async function* (): AsyncGenerator<"a" | "b"> {}),
+      async *untyped() { yield "c"; yield "d"; },
+    };`),
+  );
+  const valuesOf = (effect: string) => valuesOfShape(sources.result(effect), "result", noHints).flat();
+  assert.deepEqual(
+    [valuesOf("typed"), valuesOf("untyped").sort()],
+    [
+      ["a", "b"],
+      ["c", "d"],
+    ],
+  );
+});
+
 test("the name of a key comes from any kind of function", () => {
   function named(owner: string): string {
     return owner;

@@ -19,7 +19,7 @@ export const refuse = (why) => { throw new Rejection(why, { code: "TOO_MUCH" });
 export const isRefusal = (error) => [error instanceof Rejection, error instanceof MaceKenError];
 export class TooMuch extends Rejection {}
 export const stock = () => ref("a/stock");
-export const fax = effect(async (_, text) => { throw text === "" ? new Rejection("no text", 1) : new Error("busy"); }, { tries: 1 });
+export const fax = effect(async (_, text) => { throw text === "" ? new Rejection("no text", 1) : new Error("busy"); }, { tries: 2 });
 persistent(URL, { encode: String, decode: (text) => new URL(text) });
 `;
 const shop = `
@@ -97,7 +97,7 @@ for (const build of ["newest", ...releases()] as const) {
       assert.deepEqual(await post("give"), [200, true]);
       assert.deepEqual(await post("link"), [200, "http://localhost/x"]);
       assert.deepEqual(await post("judge"), [200, [true, false]]);
-      assert.match((await post("send", "x"))[1].message, /failed 1 time: busy/);
+      assert.match((await post("send", "x"))[1].message, /failed 2 times: busy/);
     } else {
       for (const [method, message] of [
         ["order", /^a ref to a\/stock was used while no turn runs of that copy of maceken/],

@@ -6,7 +6,7 @@ import { type Outcome, Rejection } from "../../base/rejection.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { ServiceClass } from "../../service/messages.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
-import { policyOf } from "../../service/effect.ts";
+import { isYielding } from "../../service/effect.ts";
 import { entryOf } from "../../turn/running/dispatch.ts";
 import { type Parameter, parameterWithSchema, usersOf, valuesOfParameter } from "./parameters.ts";
 import { hasChoice, isKnown, unknownShape, unsupportedIn, type ValueShape } from "./shapes.ts";
@@ -71,7 +71,7 @@ export class Operations {
         for (const method of Object.keys(target.type.messages ?? {})) this.#addMessage(target, method, sources);
       }
       for (const [name, effect] of Object.entries(app.effects))
-        if (policyOf(effect).yields) this.#addYieldingEffect(name, sources.result(name));
+        if (isYielding(effect)) this.#addYieldingEffect(name, sources.result(name));
         else this.#addEffect(name, sources.result(name));
     }
     // The syntax tree does not tell the receiver of a call. The names of built-in methods and of the caller's own messages

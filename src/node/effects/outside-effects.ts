@@ -309,7 +309,7 @@ export class OutsideEffects {
   async #runInSlot(run: Run, policy: EffectPolicy): Promise<void> {
     for (let outages = 1; (await this.#try(run, policy)) === "outage"; outages++) {
       await new Promise<void>((next) =>
-        this.#timers.after(Math.min(policy.backoffAfter(outages), maxOutageBackoffMs), next),
+        this.#timers.after(Math.min(policy.pauseAfter(outages), maxOutageBackoffMs), next),
       );
       if (this.#isPaused(run.name)) return this.#queue(run);
     }
@@ -355,7 +355,7 @@ export class OutsideEffects {
         run.tries >= policy.tries ||
         (error instanceof MaceKenError && error.code === "MK_VALUE_NOT_SENDABLE");
       if (isFinal) this.#settle(run, { ok: false, error: failed(run, error) });
-      else this.#pause(run, Math.max(policy.backoffAfter(run.tries), retryAfterMsOf(error)));
+      else this.#pause(run, Math.max(policy.pauseAfter(run.tries), retryAfterMsOf(error)));
     }
   }
 

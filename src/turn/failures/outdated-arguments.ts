@@ -6,7 +6,7 @@
 import { shortName } from "../../heap/classes/class-record.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { policyOf } from "../../service/effect.ts";
+import { isYielding } from "../../service/effect.ts";
 import type { KindDefinition } from "../../service/kinds.ts";
 import {
   maxArguments,
@@ -114,7 +114,7 @@ function examine(
   const first = how === "callback" ? 1 : 0;
   const count = first + args.length;
   const given = first + countGiven(args);
-  if (service === undefined && policyOf(callee).yields !== (how === "loop"))
+  if (service === undefined && isYielding(callee) !== (how === "loop"))
     return { work, target: name, problem: how === "loop" ? "returns" : "yields", count, before, now };
   const needed = minArguments(now);
   const isMissing = count < needed && needed > minArguments(before ?? []) && !schemasFill(call, needed);

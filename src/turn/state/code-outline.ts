@@ -8,7 +8,7 @@ import { makeBare } from "../../heap/classes/bare-instances.ts";
 import type { ClassRecord, ValueKind } from "../../heap/classes/class-record.ts";
 import { allClasses, classCount, classOfInstance } from "../../heap/classes/class-registry.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { policyOf } from "../../service/effect.ts";
+import { isYielding } from "../../service/effect.ts";
 import { type ParameterList, parametersOf, parametersOfEffect } from "../../service/parameters.ts";
 import { Service } from "../../service/service.ts";
 import type { NodeState } from "./node-state.ts";
@@ -55,8 +55,7 @@ function outlineOf({ services }: NodeState, app: AppDefinition): Outline {
   for (const record of [...named, ...keyed]) outline.set(`methods ${record.name}`, JSON.stringify(methodsOf(record)));
   for (const [name, run] of Object.entries(app.effects))
     if (typeof run === "function") outline.set(`effect ${name}`, JSON.stringify(parametersOfEffect(run)));
-  for (const [name, run] of Object.entries(app.effects))
-    if (policyOf(run).yields) outline.set(`yields ${name}`, "true");
+  for (const [name, run] of Object.entries(app.effects)) if (isYielding(run)) outline.set(`yields ${name}`, "true");
   for (const { name, info } of classes)
     if (info?.kinds !== undefined) outline.set(`kinds ${name}`, JSON.stringify(info.kinds));
   knownOutlines.set(app, { key, outline });
