@@ -12,13 +12,16 @@ export interface Props {
 
 /** Each different text that React has committed. */
 export const committed: string[] = [];
+/** The codes of the outages that React has committed. */
+export const outages: string[] = [];
 
 function Answer({ live, options, gate }: Props): ReactNode {
   const { value, error, isFresh, isPrevious, outage } = useLive(live, options);
-  const words = [JSON.stringify(value), error?.code, isFresh && "fresh", isPrevious && "previous", outage && "outage"];
+  const words = [JSON.stringify(value), error?.code, isFresh && "fresh", isPrevious && "previous"];
   const text = words.filter(Boolean).join(" ") || "nothing";
   useLayoutEffect(() => {
     if (committed.at(-1) !== text) committed.push(text);
+    if (outage !== undefined) outages.push(outage.code);
   });
   if (gate !== undefined) use(gate);
   return text;

@@ -22,14 +22,14 @@ assert.ok(program !== undefined || process.env["CI"] === undefined, "Chromium is
 const pageSource = `import { browserClient, loginChanged } from "maceken/browser";
 import { startTransition } from "react";
 import { createRoot, hydrateRoot } from "react-dom/client";
-import { committed, page } from "./test/browser/react-page.ts";
+import { committed, outages, page } from "./test/browser/react-page.ts";
 const api = browserClient("/api");
 const complaints = [];
 console.error = (...args) => complaints.push(args.join(" "));
 const onRecoverableError = (error) => complaints.push(error.message);
 let root;
 Object.assign(window, {
-  api, committed, complaints, loginChanged, startTransition,
+  api, committed, outages, complaints, loginChanged, startTransition,
   list: api.orders.list.live,
   show: (live, options, gate) => (root ??= createRoot(main)).render(page({ live, options, gate })),
   hydrate: (live, options) => void (root = hydrateRoot(main, page({ live, options }), { onRecoverableError })),
@@ -142,9 +142,10 @@ describe("useLive in Chromium", { skip: program === undefined }, () => {
   test("an outage keeps the answer and is reported", async (t) => {
     const { node, step } = await open(t);
     await step("show(list(1))", "nothing", '["c"] fresh');
+    assert.deepEqual(await browser.evaluate("outages"), []);
     await node.stop();
-    const committed = (): Promise<string[]> => browser.evaluate<string[]>("committed");
-    await until("the outage", async () => (await committed()).at(-1) === '["c"] outage');
+    await until("the outage", () => browser.evaluate<boolean>("outages.length > 0"));
+    assert.equal(await browser.evaluate("committed.at(-1)"), '["c"]');
   });
 
   test("a render that React discards does not become the previous answer", async (t) => {
