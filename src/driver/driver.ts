@@ -411,9 +411,7 @@ export class Driver {
         break;
       }
       case "outside":
-        runIn(effect.context, () =>
-          this.#node.effects.run(effect.key, effect.name, effect.args, effect.givenKey, effect.trace, effect),
-        );
+        runIn(effect.context, () => this.#node.effects.run(effect));
         break;
       case "abandon":
         this.#node.effects.abandon?.(effect.key, effect.isConsumed);

@@ -6,7 +6,7 @@
 import type { Outcome } from "../base/rejection.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import type { TimeOfStep } from "../kernel/contract/kernel-input.ts";
-import type { EarlierTries, Note } from "../kernel/contract/kernel-effect.ts";
+import type { EffectRequest, Note } from "../kernel/contract/kernel-effect.ts";
 import type { AcceptsAnswer } from "../turn/running/turn-input.ts";
 import type { SortedFiles } from "../log/sorted/sorted-files.ts";
 import type { SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
@@ -42,17 +42,10 @@ export interface StepWatch {
 
 export interface EffectRunner {
   /**
-   * Runs the effect at least once, with this key at each try; does nothing if it is already running. The outcome
+   * Runs the effect at least once, with its key at each try; does nothing if it is already running. The outcome
    * becomes an input. An effect that yields is asked in this way for each batch of its values.
    */
-  run(
-    key: string,
-    name: string,
-    args: readonly unknown[],
-    givenKey?: string,
-    trace?: string,
-    earlier?: EarlierTries,
-  ): void;
+  run(request: EffectRequest): void;
   /** Called when the effect's outcome is durable or no longer wanted, so that a run in progress can be aborted. */
   abandon?(key: string, isConsumed: boolean): void;
 }

@@ -69,8 +69,8 @@ import { countDeath } from "./start/count-death.ts";
 
 /** An output of a turn to the outside, other than a message to a peer. */
 type Output =
-  | Extract<KernelEffect, { kind: "answer" | "keepSorted" }>
-  | { readonly kind: "outside" | "abandon"; readonly key: string; readonly isConsumed?: boolean };
+  | Extract<KernelEffect, { kind: "answer" | "keepSorted" | "abandon" }>
+  | { readonly kind: "outside"; readonly key: string };
 
 /** Returns the implementation behind a `Kernel` that another room has passed in. */
 export function coreOf(kernel: { readonly view: KernelView }): KernelCore {
@@ -643,7 +643,7 @@ export class KernelCore implements KernelView {
 
   #release(output: Output): void {
     if (output.kind === "outside") this.#effectStarts.add(output.key);
-    else this.#effects.push(output as KernelEffect);
+    else this.#effects.push(output);
   }
 
   #becomeDurable(turn: number): void {

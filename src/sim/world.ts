@@ -8,10 +8,9 @@
  */
 import type { Outcome } from "../base/rejection.ts";
 import { span } from "../base/span.ts";
-import type { YieldPosition } from "../turn/state/yielded-values.ts";
 import type { OutcomesOfTry } from "./world/yielded-outcomes.ts";
 import { ChosenOutcomes } from "./world/chosen-outcomes.ts";
-import type { Note } from "../kernel/contract/kernel-effect.ts";
+import type { EffectRequest, Note } from "../kernel/contract/kernel-effect.ts";
 import { between, type ChoiceSource } from "./time/choices.ts";
 import { FaultInjection } from "./faults/fault-injection.ts";
 import type { PlannedFault } from "./faults/fault-plan.ts";
@@ -255,7 +254,7 @@ export class World {
           ran: this.#options.seen?.ran,
           areChannelsIntact: () => !this.#isBackInTime,
         }),
-      runEffect: (process, key, effect, args, _, { position }) => this.#runEffect(process, key, effect, args, position),
+      runEffect: (process, request) => this.#runEffect(process, request),
       ended: (process) => {
         for (const client of this.clients) client.processEnded(process);
       },
@@ -303,13 +302,7 @@ export class World {
     this.timeline.note(node, `${level}: ${code === undefined ? "" : `${code} `}${message}`);
   }
 
-  #runEffect(
-    process: SimulatedProcess,
-    key: string,
-    name: string,
-    args: readonly unknown[],
-    position: YieldPosition | undefined,
-  ): void {
+  #runEffect(process: SimulatedProcess, { key, name, args, position }: EffectRequest): void {
     const turn = Number(key.split(".").at(-2));
     const machine = this.machines.get(process.name)!;
     if (turn > machine.durable)

@@ -6,7 +6,7 @@
 import { MaceKenError } from "../base/error.ts";
 import { clearTimeout } from "../base/timers-node.ts";
 import type { Outcome } from "../base/rejection.ts";
-import type { EarlierTries } from "../kernel/contract/kernel-effect.ts";
+import type { EffectRequest } from "../kernel/contract/kernel-effect.ts";
 import { EffectMistake, type EffectTimers } from "../node/effects/effect-try.ts";
 import { OutsideEffects } from "../node/effects/outside-effects.ts";
 import type { EffectProgress } from "../observe/state/effects.ts";
@@ -120,18 +120,12 @@ export class FakedEffects {
     }
   }
 
-  run(
-    process: SimulatedProcess,
-    key: string,
-    name: string,
-    args: readonly unknown[],
-    givenKey: string | undefined,
-    earlier: EarlierTries,
-  ): void {
+  run(process: SimulatedProcess, request: EffectRequest): void {
+    const { key, name, args, position } = request;
     const { outcomesOf, fail } = this.#ports;
     if (outcomesOf !== undefined && this.#fakes[name] === undefined) {
       try {
-        const outcome = this.#chosen.of(key, name, earlier.position, (context) => outcomesOf(name, args, context));
+        const outcome = this.#chosen.of(key, name, position, (context) => outcomesOf(name, args, context));
         return this.#done(process, key, outcome);
       } catch (error) {
         return fail(error);
@@ -142,7 +136,7 @@ export class FakedEffects {
       runner = this.#runnerOf(process);
       this.#runners.set(process, runner);
     }
-    runner.run(key, name, args, givenKey, undefined, earlier);
+    runner.run(request);
     this.#ports.yield();
   }
 

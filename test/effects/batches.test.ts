@@ -19,7 +19,7 @@ function streamOf(
   const batches = (): Batch[] => made.outcomes.flatMap(({ ok, value }) => (ok ? [value as Batch] : []));
   const ask = async (): Promise<void> => {
     const values = batches().flatMap((batch) => batch.values);
-    made.runner.run("key", "stream", [], "key", undefined, { position: { count: values.length, last: values.at(-1) } });
+    made.runner.run({ key: "key", name: "stream", args: [], position: { count: values.length, last: values.at(-1) } });
     await made.advance();
   };
   const got = (): unknown[] =>
@@ -80,7 +80,7 @@ test("a repeated request gets no second batch", async () => {
     yield* [1, 2];
   });
   await ask();
-  runner.run("key", "stream", [], "key", undefined, { position: { count: 0, last: undefined } });
+  runner.run({ key: "key", name: "stream", args: [], position: { count: 0, last: undefined } });
   await advance(100);
   assert.deepEqual(got(), [[1]]);
 });
@@ -186,11 +186,11 @@ test("a function of the wrong kind fails at once, and says why", async () => {
     yields: effect(count),
     plain: async () => 1,
   });
-  runner.run("1", "wraps", []);
+  runner.run({ key: "1", name: "wraps", args: [] });
   await advance();
-  runner.run("2", "yields", []);
+  runner.run({ key: "2", name: "yields", args: [] });
   await advance();
-  runner.run("3", "plain", [], "3", undefined, { position: { count: 0, last: undefined } });
+  runner.run({ key: "3", name: "plain", args: [], position: { count: 0, last: undefined } });
   await advance();
   assert.match(String(outcomes[0]!.error), /own function must be an `async function\*`/);
   assert.match(String(outcomes[1]!.error), /an earlier version of the program has asked for one result/);

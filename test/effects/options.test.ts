@@ -14,7 +14,7 @@ test("keys take turns, and each has its own limit", async () => {
     { concurrency: 3, perKey: { key: (org) => org, concurrency: 2 } },
   );
   const { runner, advance, sleep, now, outcomes } = runnerOf({ work });
-  [..."aaaaaaabcb"].forEach((org, at) => runner.run(`${at}`, "work", [org]));
+  [..."aaaaaaabcb"].forEach((org, at) => runner.run({ key: `${at}`, name: "work", args: [org] }));
   runner.abandon("3");
   await advance(100);
   assert.equal(starts.join(" "), "a@0 a@0 b@0 c@10 b@10 a@10 a@20 a@20 a@30");
@@ -31,7 +31,7 @@ test("a call that waits for its next try leaves its key's slot to others", async
     { perKey: { key: () => "all", concurrency: 1 } },
   );
   const { runner, advance } = runnerOf({ work });
-  for (const name of ["flaky", "other"]) runner.run(name, "work", [name]);
+  for (const name of ["flaky", "other"]) runner.run({ key: name, name: "work", args: [name] });
   await advance(100);
   assert.deepEqual(starts, ["flaky", "other", "flaky"]);
 });
@@ -43,7 +43,7 @@ test("a call that needs its own key's only slot is reported as a deadlock", asyn
     { work },
     { above: (key) => (key === "inner" ? ["outer"] : []), circle: (...circle) => void circles.push(circle) },
   );
-  for (const key of ["outer", "inner"]) runner.run(key, "work", []);
+  for (const key of ["outer", "inner"]) runner.run({ key, name: "work", args: [] });
   assert.deepEqual(circles, [[["work", "work"], 1]]);
   runner.stop();
 });
@@ -51,7 +51,7 @@ test("a call that needs its own key's only slot is reported as a deadlock", asyn
 test("a key that throws or is no string fails only its own call", async () => {
   const work = effect((_, _org: { id: string }) => "done", { perKey: { key: (org) => org.id, concurrency: 1 } });
   const { runner, advance, outcomes } = runnerOf({ work });
-  [null, { id: 7 }, { id: "a" }].forEach((org, at) => runner.run(`${at}`, "work", [org]));
+  [null, { id: 7 }, { id: "a" }].forEach((org, at) => runner.run({ key: `${at}`, name: "work", args: [org] }));
   await advance();
   assert.match(String(outcomes[0]!.error), /`perKey.key` has thrown/);
   assert.match(String(outcomes[1]!.error), /`perKey.key` has returned number, not a string/);
@@ -76,7 +76,7 @@ for (const [retryAfterMs, pauseMs] of [
   test(`an error with retryAfterMs ${retryAfterMs} gives a pause of ${pauseMs} ms`, async () => {
     const limited = effect(() => Promise.reject(Object.assign(new Error("429"), { retryAfterMs })));
     const { runner, advance } = runnerOf({ limited });
-    runner.run("key", "limited", []);
+    runner.run({ key: "key", name: "limited", args: [] });
     await advance();
     assert.equal(runner.progressOf("key")?.nextTryAt, pauseMs);
   });
@@ -87,11 +87,11 @@ test("`mayHaveRun` is false only at the first try, also in a plain effect and af
     if (seen.push(mayHaveRun) === 1) throw new Error("lost");
   };
   const { runner, advance } = runnerOf({ plain });
-  runner.run("key", "plain", []);
+  runner.run({ key: "key", name: "plain", args: [] });
   await advance();
   runner.hurry("key");
   await advance();
-  runner.run("found", "plain", [], "found", undefined, { mayHaveRun: true });
+  runner.run({ key: "found", name: "plain", args: [], mayHaveRun: true });
   assert.deepEqual(seen, [false, true, true]);
 });
 
@@ -100,9 +100,9 @@ test("an effect is reported if it runs, or has just ended, when it is abandoned"
     hangs: effect(() => new Promise(() => {}), { concurrency: 1 }),
     ends: effect(() => 1),
   });
-  runner.run("runs", "hangs", [], "order 17");
-  runner.run("queued", "hangs", []);
-  for (const key of ["consumed", "dropped"]) runner.run(key, "ends", []);
+  runner.run({ key: "runs", name: "hangs", args: [], givenKey: "order 17" });
+  runner.run({ key: "queued", name: "hangs", args: [] });
+  for (const key of ["consumed", "dropped"]) runner.run({ key, name: "ends", args: [] });
   await advance();
   for (const key of ["queued", "runs", "dropped", "dropped"]) runner.abandon(key);
   runner.abandon("consumed", true);

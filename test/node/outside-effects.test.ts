@@ -27,8 +27,8 @@ function running(effects: Outside) {
 
 test("effects that hang hold up no other effect", async () => {
   const { outside, outcomes } = running({ hang: () => new Promise(() => {}), quick: () => "done" });
-  for (let i = 0; i < 100; i++) outside.run(`hang ${i}`, "hang", []);
-  outside.run("quick", "quick", []);
+  for (let i = 0; i < 100; i++) outside.run({ key: `hang ${i}`, name: "hang", args: [] });
+  outside.run({ key: "quick", name: "quick", args: [] });
   await delay(10);
   assert.deepEqual([...outcomes], [["quick", { ok: true, value: "done" }]]);
   outside.stop();
@@ -50,7 +50,7 @@ test("an effect has its own number of tries, pauses and places, and a limit for 
     { tries: 2, retryDelayMs: 5, timeoutMs: "20 ms", concurrency: 3 },
   );
   const { outside, outcomes, tries } = running({ slow });
-  for (let i = 0; i < 6; i++) outside.run(`${i}`, "slow", ["x"]);
+  for (let i = 0; i < 6; i++) outside.run({ key: `${i}`, name: "slow", args: ["x"] });
   for (let waited = 0; outcomes.size < 6 && waited < 5_000; waited += 10) await delay(10);
   assert.equal(outcomes.size, 6);
   assert.equal(tries.length, 12);
@@ -74,7 +74,7 @@ test("the tries of an effect with a spacing start one after the other, those tha
     { spacingMs: 20, retryDelayMs: 1 },
   );
   const { outside, outcomes } = running({ spaced });
-  for (let i = 0; i < 5; i++) outside.run(`${i}`, "spaced", [`${i}`]);
+  for (let i = 0; i < 5; i++) outside.run({ key: `${i}`, name: "spaced", args: [`${i}`] });
   outside.abandon("3");
   for (let waited = 0; outcomes.size < 4 && waited < 5_000; waited += 10) await delay(10);
   assert.equal(outcomes.size, 4);
@@ -214,7 +214,7 @@ test("an effect that has got past an outage does not count as failing, however l
   );
   const timers = { after: (_: number, action: () => void) => setImmediate(action), cancel() {}, now: () => nowMs };
   const effects = new OutsideEffects({ read }, assert.fail, () => {}, { timers });
-  effects.run("key", "read", []);
+  effects.run({ key: "key", name: "read", args: [] });
   await until("a second try", () => tries === 2);
   assert.equal(effects.progressOf("key")?.error, "away");
   nowMs += 60_000;

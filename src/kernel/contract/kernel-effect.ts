@@ -62,19 +62,8 @@ export type KernelEffect =
   | { readonly kind: "dial"; readonly peer: string; readonly delayMs: number }
   /** The outcome of an external request or an operation. */
   | { readonly kind: "answer"; readonly request: number; readonly outcome: Outcome<unknown> }
-  /**
-   * Run an outside effect, a function of the program: at least once, with the same key at each try, and in this
-   * context. `givenKey`: the program's own key.
-   */
-  | (EarlierTries & {
-      readonly kind: "outside";
-      readonly key: string;
-      readonly name: string;
-      readonly args: readonly unknown[];
-      readonly givenKey?: string;
-      readonly trace?: string;
-      readonly context?: AsyncContext;
-    })
+  /** Run an outside effect, a function of the program, at least once and in this context. */
+  | (EffectRequest & { readonly kind: "outside"; readonly context?: AsyncContext })
   /** Nobody waits for this effect any more: end it if it still runs. `isConsumed`: a durable turn has taken its outcome. */
   | { readonly kind: "abandon"; readonly key: string; readonly isConsumed: boolean }
   /** Send a `tick` no later than this many ms from now. */
@@ -83,8 +72,15 @@ export type KernelEffect =
   | { readonly kind: "again" }
   | { readonly kind: "note"; readonly note: Note };
 
-/** What the state knows about the earlier tries of an outside effect. */
-export interface EarlierTries {
+/** An outside effect that is to run, with what the state knows about its earlier tries. */
+export interface EffectRequest {
+  /** The same at each try. */
+  readonly key: string;
+  readonly name: string;
+  readonly args: readonly unknown[];
+  /** The program's own idempotency key. */
+  readonly givenKey?: string;
+  readonly trace?: string;
   /** A try may have begun before, in this process or another. */
   readonly mayHaveRun?: true;
   /** Only for an effect that yields, which may be running already: its loop asks for the values behind this position. */

@@ -21,7 +21,7 @@ import { type EffectPolicy, hasPolicy, maxTimerMs, policyOf } from "../../servic
 import type { Outside } from "../../service/turn-context.ts";
 import { copyValue } from "../../turn/state/payload.ts";
 import type { YieldPosition } from "../../turn/state/yielded-values.ts";
-import type { EarlierTries } from "../../kernel/contract/kernel-effect.ts";
+import type { EffectRequest } from "../../kernel/contract/kernel-effect.ts";
 import { BatchSender } from "./batch-sender.ts";
 import { runInEffectContext } from "./effect-context.ts";
 import { EffectSlots } from "./effect-slots.ts";
@@ -145,14 +145,7 @@ export class OutsideEffects {
     this.#failedTry = failedTry;
   }
 
-  run(
-    key: string,
-    name: string,
-    args: readonly unknown[],
-    givenKey = key,
-    trace?: string,
-    { mayHaveRun, position }: EarlierTries = {},
-  ): void {
+  run({ key, name, args, givenKey = key, trace, mayHaveRun, position }: EffectRequest): void {
     const known = this.#known.get(key);
     if (known !== undefined) return position && known.batches?.ask(position);
     const run: Run = {

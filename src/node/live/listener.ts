@@ -5,7 +5,7 @@
 import { performance } from "node:perf_hooks";
 import type { AnswerStream, HttpExchange } from "../http/http-exchange.ts";
 import { eventHeaders, retryField } from "../http/http-live.ts";
-import type { LiveAnswer } from "./live-answer.ts";
+import { isAnswer, isOutage, type LiveAnswer } from "./live-answer.ts";
 import { deltaNews, heartbeatEvent, pageEvent, singleEvent, unchangedNews, wholeNews } from "./live-events.ts";
 import type { LiveMemory } from "./live-memory.ts";
 import type { UserQuestion, Subscription, LiveQuestions, QuestionListener } from "./live-questions.ts";
@@ -97,12 +97,12 @@ export class LiveListener implements QuestionListener {
     this.#lastRun = ports.questions.runs;
     this.#shownTurn = request.shownTurn;
     this.#minTurn = request.turn;
-    const isOverLimit = questions.some(({ subscription }) => "text" in subscription && subscription.version === "");
+    const isOverLimit = questions.some(({ subscription }) => isAnswer(subscription) && isOutage(subscription));
     this.#untilMs = this.#sinceMs + (isOverLimit ? overLimitMs : kind === "poll" ? pollMs : lifeMs());
     this.#untoldQueries = questions.length;
     this.#watches = questions.map(({ subscription, version }, position) => {
-      const source = "text" in subscription ? subscription : ports.questions.add(subscription, this);
-      if (!("text" in source)) this.asked.push(source);
+      const source = isAnswer(subscription) ? subscription : ports.questions.add(subscription, this);
+      if (!isAnswer(source)) this.asked.push(source);
       return { position, source, version, base: undefined, toldVersion: undefined };
     });
     if (this.#watches.some((watch) => this.#currentAnswer(watch) !== undefined)) this.#sendSoon();
@@ -126,7 +126,7 @@ export class LiveListener implements QuestionListener {
 
   /** What the client should have for this query. Undefined while that is not known. */
   #currentAnswer({ source }: Watch): LiveAnswer | undefined {
-    if ("text" in source) return source;
+    if (isAnswer(source)) return source;
     if (source.outage !== undefined && this.takesDeltas) return source.outage;
     const { run } = source;
     const isCurrent = run !== undefined && run.number > this.#lastRun;
@@ -159,7 +159,7 @@ export class LiveListener implements QuestionListener {
     if (watch.toldVersion === undefined) this.#untoldQueries--;
     watch.toldVersion = answer.version;
     watch.base = this.takesDeltas && answer.status === 200 ? answer : undefined;
-    if (answer.version !== "") watch.version = answer.version;
+    if (!isOutage(answer)) watch.version = answer.version;
   }
 
   #fits(untold: readonly [Watch, LiveAnswer][]): boolean {
@@ -188,7 +188,7 @@ export class LiveListener implements QuestionListener {
     for (const watch of this.#watches) {
       const answer = this.#currentAnswer(watch);
       if (answer === undefined) return 0;
-      if ("text" in watch.source || answer.version === "") continue;
+      if (isAnswer(watch.source) || isOutage(answer)) continue;
       turn = Math.min(turn, this.#ports.questions.turnOf(watch.source.run!));
     }
     return turn === Infinity ? 0 : turn;

@@ -12,7 +12,7 @@ import { rareNotes } from "../../observe/format/rare-notes.ts";
 import type { HttpExchange } from "../http/http-exchange.ts";
 import { type LiveEdge, orComeAgain } from "../http/http-live.ts";
 import { LiveListener, type ListenRequest, type ListenerPorts } from "./listener.ts";
-import { outageOf } from "./live-answer.ts";
+import { isAnswer, outageOf } from "./live-answer.ts";
 import { LiveMemory } from "./live-memory.ts";
 import { LiveQuestions, type Subscription } from "./live-questions.ts";
 import { onEndingSignal } from "./ending-signals.ts";
@@ -120,7 +120,7 @@ export class Listeners {
     let refusal: MaceKenError | undefined;
     const admitted = questions.map((question) => {
       const { subscription, version } = question;
-      if ("text" in subscription) return question;
+      if (isAnswer(subscription)) return question;
       const unavailable = takesDeltas ? undefined : this.#errorOfPart(subscription);
       if (unavailable !== undefined) throw unavailable;
       if (this.#questions.has(subscription)) return question;
@@ -133,7 +133,7 @@ export class Listeners {
       );
       return { subscription: outageOf(this.#edge.answerOf({ ok: false, error: refusal })), version };
     });
-    const isAnyLeft = admitted.some(({ subscription }) => !("text" in subscription));
+    const isAnyLeft = admitted.some(({ subscription }) => !isAnswer(subscription));
     if (refusal !== undefined && !(takesDeltas && isAnyLeft)) throw refusal;
     return admitted;
   }

@@ -25,3 +25,12 @@ export function liveAnswer({ status, body }: HttpAnswer, before?: LiveAnswer): L
 export function outageOf({ status, body }: HttpAnswer): LiveAnswer {
   return { status, text: body as string, version: "" };
 }
+
+export function isOutage({ version }: LiveAnswer): boolean {
+  return version === "";
+}
+
+/** Whether a query was refused, so that its answer stands in its place. */
+export function isAnswer(queryOrAnswer: object): queryOrAnswer is LiveAnswer {
+  return "text" in queryOrAnswer;
+}

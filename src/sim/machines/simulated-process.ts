@@ -11,7 +11,7 @@ import type { Scheduled, Scheduler } from "../../driver/ports.ts";
 import { SpaceWatch } from "../../driver/space-watch.ts";
 import { runningHeap } from "../../heap/changes/barrier.ts";
 import { type Attempt, type CrashNote, runOf } from "../../kernel/contract/crash-note.ts";
-import type { EarlierTries, Note } from "../../kernel/contract/kernel-effect.ts";
+import type { EffectRequest, Note } from "../../kernel/contract/kernel-effect.ts";
 import type { KernelLimits, Peering } from "../../kernel/contract/kernel-options.ts";
 import { Kernel } from "../../kernel/kernel.ts";
 import type { KnownSegments } from "../../log/format/scan.ts";
@@ -59,14 +59,7 @@ export interface SimulatedNode {
   readonly longestAlarmMs?: number;
   /** When keys fall asleep (KernelOptions). */
   sleepsNow(isIdle: boolean): boolean;
-  runEffect(
-    process: SimulatedProcess,
-    key: string,
-    name: string,
-    args: readonly unknown[],
-    givenKey: string | undefined,
-    earlier: EarlierTries,
-  ): void;
+  runEffect(process: SimulatedProcess, request: EffectRequest): void;
   /** Nobody waits for the effect any more. */
   abandonEffect?(process: SimulatedProcess, key: string): void;
   onNote(note: Note): void;
@@ -284,17 +277,10 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
       sorted: this.#sorted,
       transport: this.transport,
       effects: {
-        run: (
-          key: string,
-          effect: string,
-          args: readonly unknown[],
-          givenKey?: string,
-          _trace?: string,
-          earlier: EarlierTries = {},
-        ) => {
+        run: (request: EffectRequest) => {
           this.boundary();
-          if (this.#ports.tampering?.isDeadly?.(effect, args) === true) this.#dieOf(runOf({ key, name: effect }));
-          this.#ports.runEffect(this, key, effect, args, givenKey, earlier);
+          if (this.#ports.tampering?.isDeadly?.(request.name, request.args) === true) this.#dieOf(runOf(request));
+          this.#ports.runEffect(this, request);
         },
         abandon: (key: string) => this.#ports.abandonEffect?.(this, key),
       },
