@@ -2,7 +2,16 @@
  * Copies the template into a new folder, and says there where the package comes from. Installs nothing, asks nothing, and changes no file that
  * is there.
  */
-import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -54,11 +63,11 @@ export function makeProject(given, program, framework) {
 }
 
 function copyFiles(here, folder, framework) {
-  const copy = (from, to = "") => cpSync(join(here, from), join(folder, to), { recursive: true });
+  const copy = (from, to = "") => copyTree(join(here, from), join(folder, to));
   if (framework === undefined) copy("template");
   else {
     for (const name of ["gitignore", "tsconfig.json"]) copy(`template/${name}`, name);
-    if (framework === "agent") copy("with/shared/dev.js", "dev.js");
+    if (framework === "agent") for (const name of ["dev.js", "upgrade-check.js"]) copy(`with/shared/${name}`, name);
     else copy("with/shared");
     copy(`with/${framework}`);
   }
@@ -73,6 +82,16 @@ function copyFiles(here, folder, framework) {
   // All services are in the node of the web server.
   const page = join(folder, "public/index.html");
   if (framework !== undefined) writeFileSync(page, readFileSync(page, "utf8").replace(/"\/nodes\/\w+"/g, '"/api"'));
+}
+
+/** `cpSync` cannot read Yarn's archives, and some versions of Node for Windows crash in it if a path has an accent. */
+function copyTree(from, to) {
+  if (statSync(from).isDirectory()) {
+    for (const name of readdirSync(from)) copyTree(join(from, name), join(to, name));
+    return;
+  }
+  mkdirSync(dirname(to), { recursive: true });
+  writeFileSync(to, readFileSync(from));
 }
 
 /**

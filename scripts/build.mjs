@@ -181,10 +181,12 @@ async function buildDashboard() {
   const { output } = await bundled.generate({ format: "esm", minify: true, comments: false });
   await bundled.close();
   if (output.length !== 1) throw new Error("the dashboard has more than one script");
-  const script = `/*\n${licences.join("\n")}*/\n${output[0].code}`;
+  // Browsers normalise line ends before they compare a hash.
+  const normalised = (text) => text.replaceAll("\r\n", "\n");
+  const script = normalised(`/*\n${licences.join("\n")}*/\n${output[0].code}`);
   if (/<\/script|<!--/i.test(script)) throw new Error("the dashboard's script would end its element");
   const style = [join(root, "node_modules/uplot/dist/uPlot.min.css"), join(source, "page.css")]
-    .map((file) => readFileSync(file, "utf8"))
+    .map((file) => normalised(readFileSync(file, "utf8")))
     .join("\n");
   const hashOf = (text) => `'sha256-${createHash("sha256").update(text).digest("base64")}'`;
   const policy = `default-src 'none'; script-src ${hashOf(script)}; style-src ${hashOf(style)}; connect-src 'self' http: https:; img-src data:; base-uri 'none'; form-action 'none'`;

@@ -47,7 +47,7 @@ const namesMost = 25;
 /** Known violations, by what they begin with, and why they are. */
 const exceptions: Readonly<Record<string, string>> = {
   ...keptNames,
-  "src shows 26 names": "its 25 rooms, which ARCHITECTURE.md lists, and the entry of the package",
+  "src shows 27 names": "its 26 rooms, which ARCHITECTURE.md lists, and the entry of the package",
   "src/node/register.ts imports ../index.ts":
     "an entry of the package like index.ts: what it loads before the loader is in place need not go through the loader",
   "src/testing/commonjs.ts imports ../index.ts":
@@ -428,6 +428,15 @@ describe("files", () => {
       finds(usualNamesRule, { "src/base/a.ts": text }, expected);
     const harmless = '// at most one\nconst outermost = "mostBytes", heartbeatMs = lookUp(lacksBody);';
     assert.deepEqual(usualNamesRule([{ path: "src/base/a.ts", text: harmless }]), []);
+  });
+
+  test("ask for the operating system only in system/", () => {
+    const asking = source.filter(({ path, text }) => roomOf(path) !== "system" && /process\.platform/.test(text));
+    assert.deepEqual(
+      asking.map(({ path }) => path),
+      [],
+    );
+    assert.ok(source.some(({ text }) => /process\.platform/.test(text)));
   });
 
   test("use one word for one thing", () => {

@@ -1,9 +1,9 @@
 /** An archive in a directory, such as one on a mounted volume. */
-import { constants } from "node:fs";
 import { mkdir, open, readdir, readFile, rename, rmdir, stat, unlink } from "node:fs/promises";
 import { join } from "node:path";
 import { wallMs } from "../base/timers-node.ts";
 import { type ObjectStore, type StoredObject, archiveUnavailable } from "./object-store.ts";
+import { retryWhileHeldLater, syncDirectoryLater } from "../system/files.ts";
 
 /** A partly written object of this age belongs to a process that was killed. */
 const abandonedMs = 3_600_000;
@@ -27,7 +27,7 @@ export class DirectoryStore implements ObjectStore {
   makeFolder(folder: string): Promise<void> {
     return this.#use(async () => {
       await mkdir(join(this.shown, folder), { recursive: true, mode: 0o700 });
-      await syncFolder(this.shown);
+      await syncDirectoryLater(this.shown);
     });
   }
 
@@ -55,7 +55,7 @@ export class DirectoryStore implements ObjectStore {
         await file.close();
       }
       await rename(partial, join(directory, name));
-      await syncFolder(directory);
+      await syncDirectoryLater(directory);
     });
   }
 
@@ -84,7 +84,7 @@ export class DirectoryStore implements ObjectStore {
 
   async #use<T>(action: () => Promise<T>): Promise<T> {
     try {
-      return await action();
+      return await retryWhileHeldLater(action);
     } catch (error) {
       throw archiveUnavailable(this.shown, error);
     }
@@ -93,15 +93,4 @@ export class DirectoryStore implements ObjectStore {
 
 function unlessMissing(error: NodeJS.ErrnoException): undefined {
   if (error.code !== "ENOENT") throw error;
-}
-
-async function syncFolder(path: string): Promise<void> {
-  // Windows cannot open a directory, and needs no sync of it.
-  if (process.platform === "win32") return;
-  const directory = await open(path, constants.O_RDONLY);
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
-  }
 }

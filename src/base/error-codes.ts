@@ -277,7 +277,11 @@ export const errorCodes = {
     true,
     false,
   ),
-  MK_LOG_READ_FAILED: code("Check the disk, or restore the node from a backup.", true, false),
+  MK_LOG_READ_FAILED: code(
+    "Check the disk and the rights to the file, and try again. Only if the disk has lost data, restore the node from a backup.",
+    true,
+    false,
+  ),
 
   // A log in a database
   MK_PACKAGE_MISSING: code("Install the package that the message names, beside maceken."),

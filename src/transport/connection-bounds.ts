@@ -3,7 +3,7 @@
  * node needs for Node's own threads, the log, sockets to peers that it dials, and files that the program opens.
  * Determined once per process.
  */
-import { readFileSync } from "node:fs";
+import { openFilesLimit } from "../system/processes.ts";
 
 export interface ConnectionBounds {
   readonly http: number;
@@ -28,17 +28,4 @@ let bounds: ConnectionBounds | undefined;
 export function connectionBounds(): ConnectionBounds {
   bounds ??= boundsFor(openFilesLimit());
   return bounds;
-}
-
-/** The limit of this process, which Node has already raised as far as allowed; Infinity if there is none. */
-function openFilesLimit(): number {
-  try {
-    const found = /^Max open files +(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"));
-    return found === null ? Infinity : Number(found[1]);
-  } catch {
-    // Systems without /proc: Node's diagnostic report has the limit, but takes some milliseconds.
-    const report = process.report.getReport() as { userLimits?: { open_files?: { soft: number | "unlimited" } } };
-    const soft = report.userLimits?.open_files?.soft;
-    return typeof soft === "number" ? soft : Infinity;
-  }
 }

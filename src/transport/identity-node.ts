@@ -7,6 +7,7 @@
 import { closeSync, fsyncSync, openSync, readFileSync, renameSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { MaceKenError } from "../base/error.ts";
+import { retryWhileHeld, syncDirectory } from "../system/files.ts";
 
 export const identityName = "maceken.identity";
 
@@ -37,7 +38,7 @@ export async function openIdentity(directory: string, expected: string | undefin
   const path = join(directory, identityName);
   let text: string | undefined;
   try {
-    text = readFileSync(path, "utf8");
+    text = retryWhileHeld(() => readFileSync(path, "utf8"));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw unusable(path, error);
   }
@@ -98,14 +99,8 @@ function keep(directory: string, path: string, text: string): void {
     } finally {
       closeSync(file);
     }
-    renameSync(temporary, path);
-    if (process.platform === "win32") return;
-    const folder = openSync(directory, "r");
-    try {
-      fsyncSync(folder);
-    } finally {
-      closeSync(folder);
-    }
+    retryWhileHeld(() => renameSync(temporary, path));
+    syncDirectory(directory);
   } catch (error) {
     throw unusable(path, error);
   }

@@ -4,6 +4,7 @@
  */
 export const doors: Readonly<Record<string, readonly string[] | "all">> = {
   base: "all",
+  system: "all",
   codec: [
     "built-in",
     "coded-error",

@@ -23,11 +23,12 @@ const heart = ["base", "codec", "heap", "async", "service", "turn"];
 const heartUpTo = (room: string): readonly string[] => heart.slice(0, heart.indexOf(room));
 const kernelAndBelow = [...heart, "protocol", "kernel"];
 const driverAndBelow = [...kernelAndBelow, "log", "transport", "driver"];
-const nodeAndBelow = [...driverAndBelow, "compile", "observe", "database", "archive"];
+const nodeAndBelow = [...driverAndBelow, "system", "compile", "observe", "database", "archive"];
 
 /** Each room of src/ and the rooms it may import. `index` is src/index.ts. */
 export const allowed: Readonly<Record<string, readonly string[]>> = {
   base: [],
+  system: ["base"],
   codec: heartUpTo("codec"),
   heap: heartUpTo("heap"),
   async: heartUpTo("async"),
@@ -36,12 +37,12 @@ export const allowed: Readonly<Record<string, readonly string[]>> = {
   compile: ["base"],
   protocol: ["base", "codec"],
   kernel: [...heart, "protocol"],
-  log: ["base", "codec"],
-  transport: ["base", "codec"],
+  log: ["base", "system", "codec"],
+  transport: ["base", "system", "codec"],
   driver: driverAndBelow.slice(0, -1),
   observe: [...kernelAndBelow, "log", "transport"],
   database: ["base", "kernel", "log", "driver"],
-  archive: ["base", "codec", "kernel", "log"],
+  archive: ["base", "system", "codec", "kernel", "log"],
   node: nodeAndBelow,
   cluster: [...nodeAndBelow, "node"],
   sim: driverAndBelow,

@@ -2,6 +2,7 @@
 // Arguments: those of Node. With --restart first, it also starts again when you save a file.
 import { spawn } from "node:child_process";
 import { watch } from "node:fs";
+import { setTimeout as delay } from "node:timers/promises";
 
 const args = process.argv.slice(2);
 const watches = args[0] === "--restart";
@@ -10,14 +11,22 @@ let timer;
 
 function start() {
   server = spawn(process.execPath, args.slice(watches ? 1 : 0), {
-    stdio: "inherit",
+    stdio: ["inherit", "inherit", "pipe"],
     env: { ...process.env, MAY_BE_KILLED: "1" },
   });
-  server.once("exit", (code, signal) => {
-    const wasSaved = server.killed;
+  let lastErrorAt = 0;
+  server.stderr.on("data", (text) => {
+    lastErrorAt = Date.now();
+    process.stderr.write(text);
+  });
+  server.once("exit", async (code, signal) => {
+    if (server.killed) return start(); // a file was saved
     server = undefined;
-    if (wasSaved) return start();
-    const wasKilled = signal !== null || code === 137; // `next dev` says so with this code
+    await delay(100); // its last output may still be on the way
+    if (server !== undefined) return;
+    // On Windows, a killed process has the exit code of one that has failed, but has printed no error.
+    const endedSilently = [1, 0xffffffff].includes(code) && Date.now() - lastErrorAt > 1000;
+    const wasKilled = signal !== null || code === 137 || endedSilently; // `next dev` reports a kill as 137
     if (!wasKilled && !watches) process.exit(code);
     if (!wasKilled) return console.log("The server has ended. It starts again when you save a file.");
     console.log("The server was killed. It starts again in two seconds.");

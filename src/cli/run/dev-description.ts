@@ -9,6 +9,7 @@ import { nodeInternals } from "../../node/node.ts";
 import { ExampleArguments } from "../../compile/text/example-arguments.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { classOfService } from "../../service/service-class.ts";
+import { postCommand } from "../../system/shell.ts";
 
 /** What the process sends when its node is ready. */
 export interface Ready {
@@ -49,7 +50,7 @@ function exampleCalls(
   const examples = new ExampleArguments(declarations);
   const call = (service: string, className: string, method: string): string => {
     const args = (examples.of(className, method) ?? []).map((value) => JSON.stringify(value)).join(", ");
-    return `curl --json '[${args.replaceAll("'", "'\\''")}]' ${origin}/${service}/${method}`;
+    return postCommand(`[${args}]`, `${origin}/${service}/${method}`);
   };
   // The services of `keyed(make)` do not exist before they are used, so only the sources show their class.
   const keyed = /\bnew ([\w$]+)/.exec(String(app.perKey))?.[1] ?? "";

@@ -9,6 +9,7 @@ import { programFiles } from "../../compile/loader/reachable-modules.ts";
 import type { Ready } from "./dev-description.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { type Stats, unwatchFile, watchFile } from "node:fs";
+import { isCodeOfKill } from "../../system/processes.ts";
 
 /** The backoff after a kill is reset when the node is ready. */
 const minBackoffMs = 100;
@@ -166,11 +167,11 @@ export class DevProcess {
     this.#initialisers = initialisers;
   }
 
-  #delayAfter({ state, lastCode }: DevRun, { code, signal }: ChildEnd, backoffMs: number): number | "never" {
-    if (state === "ending") return 0;
-    // After a signal that asks it to stop, a node that was ready ends cleanly.
-    if (signal !== null || (state === "ready" && code === exitCode.ok)) {
-      this.#output.line(`the process was ${signal === null ? "stopped" : `killed (${signal})`}: it starts again`);
+  #delayAfter(run: DevRun, { code, signal }: ChildEnd, backoffMs: number): number | "never" {
+    if (run.state === "ending") return 0;
+    const cause = outsideCause(run, { code, signal });
+    if (cause !== undefined) {
+      this.#output.line(`the process was ${cause}: it starts again`);
       return backoffMs;
     }
     const how = code === exitCode.ok ? "" : ` (exit code ${code})`;
@@ -181,9 +182,19 @@ export class DevProcess {
     this.#output.line(`the process has ended${how}: ${next}`);
     // Release the process first, because the output checks whether all nodes are settled, including this one.
     this.#supervisor.release();
-    this.#output.settled(lastCode);
+    this.#output.settled(run.lastCode);
     return "never";
   }
+}
+
+/** What somebody has done to the process. Undefined if it has ended by itself. */
+function outsideCause({ state, lastCode }: DevRun, { code, signal }: Omit<ChildEnd, "how">): string | undefined {
+  if (signal !== null) return `killed (${signal})`;
+  if (state !== "ready") return undefined;
+  // After a signal that asks it to stop, a node that was ready ends cleanly.
+  if (code === exitCode.ok) return "stopped";
+  // A node that fails prints its error, and one that is killed prints nothing.
+  return isCodeOfKill(code) && lastCode === undefined ? "killed" : undefined;
 }
 
 function end(run: DevRun): void {

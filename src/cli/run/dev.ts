@@ -3,7 +3,6 @@
  * here they get names, ports, keys and each other's addresses, and share one terminal.
  */
 import { existsSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { styleText } from "node:util";
 import { validatePartCount } from "../../base/part.ts";
@@ -17,6 +16,8 @@ import { namedApps } from "../command/load-app.ts";
 import { print } from "../command/output.ts";
 import { usage, wholeNumber } from "../command/parse.ts";
 import { stopRequested } from "./stop-request.ts";
+import { isFreeOnLoopback } from "../../system/ports.ts";
+import { removeCommand } from "../../system/shell.ts";
 
 const defaultHttpPort = 8080;
 const defaultPeerPort = 7101;
@@ -206,8 +207,8 @@ const dataDoNotFit: ReadonlySet<string> = new Set([
 
 /** The advice covers the data of all nodes, because nodes remember the sequence numbers of each other's channels. */
 function startAfresh(nodes: readonly DevNode[]): string {
-  const directories = nodes.map(({ data }) => data).join(" ");
-  return `\nIf you do not need what the nodes have stored: press Ctrl-C, \`rm -r ${directories}\`, and start again.\n\n`;
+  const remove = removeCommand(nodes.map(({ data }) => data));
+  return `\nIf you do not need what the nodes have stored: press Ctrl-C, \`${remove}\`, and start again.\n\n`;
 }
 
 function coloured(text: string, i: number): string {
@@ -219,21 +220,7 @@ async function freePorts(first: number, count: number, planned: readonly number[
   for (let port = first; ports.length < count; port++) {
     if (port > maxPort) throw usage(command, `not enough ports are free from ${first} on`);
     if (planned.includes(port)) continue;
-    if ((await isFree(port, "127.0.0.1")) && (await isFree(port, "::1"))) ports.push(port);
+    if (await isFreeOnLoopback(port)) ports.push(port);
   }
   return ports;
-}
-
-/**
- * A port also counts as free if this machine does not have the address `host`. A port that the system reserves is not
- * free.
- */
-function isFree(port: number, host: string): Promise<boolean> {
-  const server = createServer();
-  return new Promise((resolve) => {
-    server.once("error", (error: NodeJS.ErrnoException) =>
-      resolve(error.code !== "EADDRINUSE" && error.code !== "EACCES"),
-    );
-    server.listen(port, host, () => server.close(() => resolve(true)));
-  });
 }

@@ -24,6 +24,7 @@ import type { Launch } from "../parts/launch.ts";
 import { childProtocol } from "../parts/part-messages.ts";
 import type { SharedPorts } from "../parts/shared-ports.ts";
 import type { OldVersion } from "./directory-deployment.ts";
+import { canPassSockets } from "../../system/processes.ts";
 
 const command = "take over parts";
 /**
@@ -119,7 +120,7 @@ export class FormerParent implements OldVersion {
 
   /** Returns undefined if no parent can be reached. Errors: MK_TAKE_OVER_FAILED, MK_USAGE. */
   static async reach(directory: string, ports: SharedPorts): Promise<FormerParent | undefined> {
-    if (process.platform === "win32")
+    if (!canPassSockets())
       throw new MaceKenError("MK_USAGE", "a process can take over from another one on Linux and macOS only", {
         remedy: "Start with `--wait`, and then stop the old process.",
       });

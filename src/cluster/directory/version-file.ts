@@ -5,6 +5,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { versionName } from "../../node/discovery/parts-directory.ts";
+import { retryWhileHeld } from "../../system/files.ts";
 
 export interface NotedVersion {
   readonly version: number;
@@ -13,8 +14,8 @@ export interface NotedVersion {
 
 export function readNotedVersion(directory: string): NotedVersion | undefined {
   try {
-    const [, deploying, version] =
-      /^(deploying )?(\d+)\n?$/.exec(readFileSync(join(directory, versionName), "utf8")) ?? [];
+    const text = retryWhileHeld(() => readFileSync(join(directory, versionName), "utf8"));
+    const [, deploying, version] = /^(deploying )?(\d+)\n?$/.exec(text) ?? [];
     return version === undefined ? undefined : { version: Number(version), isMixed: deploying !== undefined };
   } catch {
     return undefined;
@@ -25,7 +26,8 @@ export function writeNotedVersion(directory: string, { version, isMixed }: Noted
   const noted = readNotedVersion(directory);
   if (noted?.version === version && noted.isMixed === isMixed) return;
   try {
-    writeFileSync(join(directory, versionName), `${isMixed ? "deploying " : ""}${version}\n`, { flush: true });
+    const text = `${isMixed ? "deploying " : ""}${version}\n`;
+    retryWhileHeld(() => writeFileSync(join(directory, versionName), text, { flush: true }));
   } catch {
     // The file is only a hint, and the parts report a failing disk themselves.
   }

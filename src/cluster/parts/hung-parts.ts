@@ -2,10 +2,10 @@
  * A failure detector for children: notices missed heartbeats, and kills hung children so that they are replaced. It
  * counts heartbeats and reads no clock, so a machine that was suspended as a whole loses no process.
  */
-import { readFileSync } from "node:fs";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { PartChild } from "./part-child.ts";
 import { heartbeatMs } from "./part-messages.ts";
+import { isSuspended } from "../../system/processes.ts";
 
 /** Both thresholds count missed heartbeats. */
 const noteAfter = 4;
@@ -51,11 +51,11 @@ export class HungParts {
   check(watched: WatchedChild): boolean {
     const { child, title, isOwner, isReported } = watched;
     const missed = child.missedHeartbeats++;
-    const isSuspended = missed >= noteAfter && isStopped(child.pid);
-    const isHung = missed >= noteAfter && (isOwner || isSuspended);
+    const isPaused = missed >= noteAfter && isSuspended(child.pid);
+    const isHung = missed >= noteAfter && (isOwner || isPaused);
     const wasHung = this.#hung.has(child);
-    const killAfter = isSuspended ? killSuspendedAfter : this.#killBusyAfter;
-    if (isHung && !wasHung && !isReported) this.#noteHung(watched, isSuspended, killAfter - missed);
+    const killAfter = isPaused ? killSuspendedAfter : this.#killBusyAfter;
+    if (isHung && !wasHung && !isReported) this.#noteHung(watched, isPaused, killAfter - missed);
     if (wasHung && missed < noteAfter && !isReported)
       this.#onNote({ level: "info", message: `${title} answers again` });
     if (isHung) this.#hung.add(child);
@@ -68,8 +68,8 @@ export class HungParts {
     return isHung !== wasHung;
   }
 
-  #noteHung({ child, title }: WatchedChild, isSuspended: boolean, heartbeatsLeft: number): void {
-    const cause = isSuspended ? "is suspended by a signal such as SIGSTOP" : "is busy or blocked, as in a long turn";
+  #noteHung({ child, title }: WatchedChild, isPaused: boolean, heartbeatsLeft: number): void {
+    const cause = isPaused ? "is suspended by a signal such as SIGSTOP" : "is busy or blocked, as in a long turn";
     const remedy =
       heartbeatsLeft === Infinity
         ? "Kill the process if it does not recover. It starts again, and nothing is lost."
@@ -80,14 +80,4 @@ export class HungParts {
 
 function seconds(heartbeats: number): number {
   return Math.ceil((heartbeats * heartbeatMs) / 1000);
-}
-
-/** Only Linux shows that a process is suspended. Elsewhere such a process counts as blocked. */
-function isStopped(pid: number | undefined): boolean {
-  try {
-    const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-    return stat[stat.lastIndexOf(")") + 2] === "T";
-  } catch {
-    return false;
-  }
 }

@@ -25,8 +25,8 @@ export function otherSpecifiers(specifier: string): string[] {
 function ownSpecifiers(specifier: string): string[] {
   try {
     const path = createRequire(import.meta.url).resolve(specifier);
-    // `require` takes the path, and `import` the URL.
-    return [path, pathToFileURL(path).href];
+    // `import` takes the URL, and `require` the path. `import` would take a drive letter for a scheme, so the URL is first.
+    return [pathToFileURL(path).href, path];
   } catch {
     // There is no such export.
     return [];

@@ -23,6 +23,8 @@ const temporaryName = `${manifestName}.tmp`;
 const probeName = "maceken.probe";
 /** This file holds the owner's process id, for people to read. */
 export const ownerName = "maceken.owner";
+/** The file in which a node writes the address of its control socket (node/operators/control-socket.ts). */
+export const controlFileName = "maceken.control";
 /** A directory with this file is not a data directory: it holds one for each part of a node (node/discovery/parts-directory.ts). */
 export const partsName = "maceken.parts";
 /** In the working copy of a log in a database: says during which run of the machine its files were written. */

@@ -5,6 +5,7 @@
 import { performance } from "node:perf_hooks";
 import * as fs from "node:fs";
 import { dirname } from "node:path";
+import { promisify } from "node:util";
 import * as zlib from "node:zlib";
 import { crc32 } from "./crc32.ts";
 import {
@@ -15,6 +16,7 @@ import {
   type DiskOperation,
   type ReadCallback,
 } from "./disk.ts";
+import { isDirectorySyncUnsupported, openDirectory, retryWhileHeld, retryWhileHeldLater } from "../../system/files.ts";
 
 class NodeFile implements DiskFile {
   readonly path: string;
@@ -119,7 +121,11 @@ export class NodeDisk implements Disk {
   }
 
   unlinkLater(path: string, callback: DiskCallback): void {
-    fs.unlink(path, (error) => callback(error === null ? null : asDiskError(error, "unlink", path)));
+    // The callback runs outside of the promise, so that its errors are not rejections.
+    retryWhileHeldLater(() => promisify(fs.unlink)(path)).then(
+      () => process.nextTick(callback, null),
+      (error: unknown) => process.nextTick(callback, asDiskError(error, "unlink", path)),
+    );
   }
 
   list(path: string): string[] {
@@ -156,29 +162,31 @@ export class NodeDisk implements Disk {
 
   syncDirectory(path: string, callback: DiskCallback): void {
     const synced = (error: Error | null): void =>
-      callback(error === null || noDirectorySync(error) ? null : asDiskError(error, "sync-directory", path));
+      callback(error === null || isDirectorySyncUnsupported(error) ? null : asDiskError(error, "sync-directory", path));
     const claimed = this.#claimedDirectories.get(path);
     if (claimed !== undefined) return fs.fsync(claimed, synced);
-    fs.open(path, "r", (openError, fd) => {
-      if (openError !== null) callback(asDiskError(openError, "open", path));
-      else fs.fsync(fd, (error) => fs.close(fd, () => synced(error)));
-    });
+    try {
+      const fd = openDirectory(path);
+      fs.fsync(fd, (error) => fs.close(fd, () => synced(error)));
+    } catch (error) {
+      process.nextTick(callback, asDiskError(error, "open", path));
+    }
   }
 
   syncDirectoryNow(path: string): void {
     const claimed = this.#claimedDirectories.get(path);
-    const fd = claimed ?? attempt("open", path, () => fs.openSync(path, "r"));
+    const fd = claimed ?? attempt("open", path, () => openDirectory(path));
     try {
       fs.fsyncSync(fd);
     } catch (error) {
-      if (!noDirectorySync(error)) throw asDiskError(error, "sync-directory", path);
+      if (!isDirectorySyncUnsupported(error)) throw asDiskError(error, "sync-directory", path);
     } finally {
       if (claimed === undefined) closeDirectory(fd);
     }
   }
 
   claimDirectory(path: string): () => void {
-    const fd = attempt("open", path, () => fs.openSync(path, "r"));
+    const fd = attempt("open", path, () => openDirectory(path));
     this.#claimedDirectories.set(path, fd);
     let isOpen = true;
     return () => {
@@ -216,11 +224,6 @@ export class NodeDisk implements Disk {
   }
 }
 
-/** Windows cannot sync a directory; its file systems keep names safe by themselves. */
-function noDirectorySync(error: unknown): boolean {
-  return process.platform === "win32" && (error as NodeJS.ErrnoException).code === "EPERM";
-}
-
 /** Ignores errors on closing: the directory's syncs have finished, and the descriptor is released in any case. */
 function closeDirectory(fd: number): void {
   try {
@@ -236,7 +239,7 @@ function descriptor(file: DiskFile): number {
 
 function attempt<T>(operation: DiskOperation, path: string, action: () => T): T {
   try {
-    return action();
+    return retryWhileHeld(action);
   } catch (error) {
     throw asDiskError(error, operation, path);
   }

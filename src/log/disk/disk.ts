@@ -178,5 +178,7 @@ export function isExhausted(code: string): boolean {
  * have made durable are lost all the same: continue only if you can write them again or do without them.
  */
 export function mayPass({ code, operation }: DiskError): boolean {
-  return operation === "sync" ? spaceCodes.has(code) : operation !== "sync-directory" && isExhausted(code);
+  if (operation === "sync") return spaceCodes.has(code);
+  // EBUSY: another program holds the file.
+  return operation !== "sync-directory" && (isExhausted(code) || code === "EBUSY");
 }

@@ -45,10 +45,15 @@ export function remedyFor(code: string): { readonly remedy?: string } {
       remedy:
         "This process has no file descriptors left: raise its limit (`ulimit -n`, `LimitNOFILE=` of a systemd unit), or open fewer files and connections.",
     };
+  if (code === "EBUSY")
+    return {
+      remedy:
+        "Another program, such as a virus scanner or a backup tool, holds the file. The data are not damaged: try again when it is done, or exclude the directory from that program.",
+    };
   if (code === "EACCES" || code === "EPERM")
     return {
       remedy:
-        "The directory belongs to another user: run this as the user who runs the node, or change the owner of the directory and all files in it.",
+        "The directory belongs to another user: run this as the user who runs the node, or change the owner of the directory and all files in it. On Windows, another program may also hold the file.",
     };
   if (code === "EROFS")
     return {
@@ -72,6 +77,8 @@ export function formatShortage({ code }: DiskError): string {
     case "ENOSPC":
     case "EDQUOT":
       return "the disk has no space for the log to grow";
+    case "EBUSY":
+      return "another program holds a file of the log";
     case "EFBIG":
       return "a limit on the size of files keeps the log from growing";
     default:

@@ -8,19 +8,15 @@
  * machines or virtual machines, nor on Windows, where sockets have no files.
  */
 import { performance } from "node:perf_hooks";
-import { closeSync, openSync, readdirSync, readlinkSync, renameSync, symlinkSync, unlinkSync } from "node:fs";
+import { readdirSync, renameSync, unlinkSync } from "node:fs";
 import { connect, createServer, type Server } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { delay } from "../../base/timers-node.ts";
+import { hasSocketFiles, refusalIsProof, withShortPath } from "../../system/local-sockets.ts";
+import { processSpace, writerMayBeAlive } from "../../system/processes.ts";
 import { isLockFile, lockFilePattern, type LockOwner } from "./data-directory.ts";
 import { isExhausted } from "./disk.ts";
 
-/**
- * The longest path of a socket in bytes, without its final zero. Some versions of Node cut off longer ones without an
- * error.
- */
-const maxPathBytes = process.platform === "linux" ? 107 : 103;
 const maxNameBytes = 44;
 /**
  * The number of tries, with a random backoff between them. Processes that start at the same instant see each other, and
@@ -41,8 +37,8 @@ export interface SharedLock {
 
 /** Takes the lock, or returns the process that has it. Throws the system's errors. */
 export async function takeSharedLock(directory: string): Promise<SharedLock | LockOwner> {
-  if (process.platform === "win32") return { release() {} };
-  return withShortPath<SharedLock | LockOwner>(directory, async (short) => {
+  if (!hasSocketFiles()) return { release() {} };
+  return withShortPath<SharedLock | LockOwner>(directory, maxNameBytes, async (short) => {
     if (short === undefined) return { missing: "ENAMETOOLONG", release() {} };
     let other: string | undefined;
     for (let attempt = 1; attempt <= attempts; attempt++) {
@@ -64,10 +60,10 @@ export async function takeSharedLock(directory: string): Promise<SharedLock | Lo
 
 /** Returns a process that has the lock or is about to take it, or undefined. Changes nothing. */
 export async function sharedLockOwner(directory: string): Promise<LockOwner | undefined> {
-  if (process.platform === "win32") return undefined;
-  return withShortPath(directory, async (short) => {
+  if (!hasSocketFiles()) return undefined;
+  return withShortPath(directory, maxNameBytes, async (short) => {
     if (short === undefined) return undefined;
-    for (const name of lockFiles(short)) if (await answers(join(short, name))) return ownerIn(name);
+    for (const name of lockFiles(short)) if (await mayBeAlive(short, name)) return ownerIn(name);
     return undefined;
   });
 }
@@ -146,9 +142,8 @@ function remove(path: string): void {
 async function liveLockFiles(short: string): Promise<string[]> {
   const living: string[] = [];
   for (const name of lockFiles(short)) {
-    const path = join(short, name);
-    if (await answers(path)) living.push(name);
-    else remove(path);
+    if (await mayBeAlive(short, name)) living.push(name);
+    else remove(join(short, name));
   }
   return living;
 }
@@ -161,40 +156,6 @@ function ownerIn(name: string): LockOwner {
   const [, space, pid] = lockFilePattern.exec(name)!;
   if (space === processSpace()) return { pid: Number(pid) };
   return { pid: null, where: space === hostSpace ? "outside of this container" : "in another container" };
-}
-
-/** The process name space, within which process ids are valid. Systems without name spaces count as one. */
-export function processSpace(): string {
-  try {
-    return /\d+/.exec(readlinkSync("/proc/self/ns/pid"))![0];
-  } catch {
-    return "0";
-  }
-}
-
-/**
- * Runs `action` with a path to the directory that is short enough to add a socket's name; with undefined if there is
- * none.
- */
-async function withShortPath<T>(directory: string, action: (short: string | undefined) => Promise<T>): Promise<T> {
-  const isShort = (path: string): boolean => Buffer.byteLength(path) + 1 + maxNameBytes <= maxPathBytes;
-  if (isShort(directory)) return action(directory);
-  if (process.platform === "linux") {
-    const fd = openSync(directory, "r");
-    try {
-      return await action(`/proc/self/fd/${fd}`);
-    } finally {
-      closeSync(fd);
-    }
-  }
-  const link = join(tmpdir(), `maceken-${Math.random().toString(36).slice(2, 10)}`);
-  if (!isShort(link)) return action(undefined);
-  symlinkSync(directory, link);
-  try {
-    return await action(link);
-  } finally {
-    remove(link);
-  }
 }
 
 /** Listens on a socket that serves nothing: other processes connect only to see whether the owner is alive. */
@@ -212,11 +173,15 @@ export function listen(path: string): Promise<Server> {
   });
 }
 
-/** Whether a live process listens there. This includes a suspended one: the kernel accepts connections for it. */
-export async function answers(path: string): Promise<boolean> {
+/** Whether the process of a lock file may be alive. The kernel accepts connections for a suspended one, until its queue is full. */
+async function mayBeAlive(short: string, name: string): Promise<boolean> {
+  const path = join(short, name);
   const code = await refusal(path);
   // Any other error means that a process is there: a full queue, or a rule between containers.
-  return code !== "ECONNREFUSED" && code !== "ENOENT";
+  if (code !== "ECONNREFUSED") return code !== "ENOENT";
+  if (refusalIsProof()) return false;
+  const { pid } = ownerIn(name);
+  return pid !== null && writerMayBeAlive(pid, path);
 }
 
 /** Tries to connect. Returns the system's error code, or undefined if the connection succeeds. */

@@ -6,7 +6,7 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { hash53 } from "../../base/hash.ts";
-import { processSpace } from "./shared-lock-node.ts";
+import { processExists, processSpace } from "../../system/processes.ts";
 
 /** Only its owner may read the new directory. Its name begins with `maceken-LABEL-`. The caller removes it. */
 export function makeTemporaryDirectory(parent: string, label: string): string {
@@ -24,15 +24,6 @@ export function makeTemporaryDirectory(parent: string, label: string): string {
 function removeAbandoned(parent: string, pattern: RegExp): void {
   for (const name of readdirSync(parent)) {
     const pid = pattern.exec(name)?.[1];
-    if (pid !== undefined && hasEnded(Number(pid))) rmSync(join(parent, name), { recursive: true, force: true });
-  }
-}
-
-function hasEnded(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return false;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === "ESRCH";
+    if (pid !== undefined && !processExists(Number(pid))) rmSync(join(parent, name), { recursive: true, force: true });
   }
 }

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { indexOfPart, nameOfPart, type NodePart } from "../../base/part.ts";
 import type { PeerEndpoint, Discovery } from "./discovery.ts";
+import { retryWhileHeld } from "../../system/files.ts";
 
 export class DirectoryDiscovery implements Discovery {
   readonly host = "127.0.0.1";
@@ -37,7 +38,7 @@ export class DirectoryDiscovery implements Discovery {
     try {
       mkdirSync(this.#folder, { recursive: true });
       writeFileSync(`${path}.tmp`, `${JSON.stringify({ host: reachable, port, key })}\n`);
-      renameSync(`${path}.tmp`, path);
+      retryWhileHeld(() => renameSync(`${path}.tmp`, path));
     } catch (cause) {
       throw new MaceKenError("MK_DIRECTORY_UNUSABLE", `${path} cannot be written: ${messageOf(cause)}`, { cause });
     }

@@ -2,19 +2,7 @@
  * The directory of a node in parts: the file `maceken.parts`, which says how many there are, and a data directory for each.
  * It never changes once it is made, and several processes may make it at once.
  */
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  linkSync,
-  mkdirSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeSync,
-} from "node:fs";
+import { existsSync, linkSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { validatePartCount, nameOfPart, partsDiffer } from "../../base/part.ts";
@@ -23,6 +11,7 @@ import { lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { manifestName, unfinishedName } from "../../log/disk/manifest.ts";
 import { identityName } from "../../transport/identity-node.ts";
+import { retryWhileHeld, syncDirectory } from "../../system/files.ts";
 
 export interface StoredParts {
   /** The name of the whole node. */
@@ -45,7 +34,7 @@ export function readParts(directory: string): StoredParts | undefined {
   const path = join(directory, partsName);
   if (!existsSync(path)) return undefined;
   try {
-    const { name, parts } = JSON.parse(readFileSync(path, "utf8")) as Record<string, unknown>;
+    const { name, parts } = JSON.parse(retryWhileHeld(() => readFileSync(path, "utf8"))) as Record<string, unknown>;
     if (typeof name !== "string") throw new Error("it has no name");
     return { name, count: validatePartCount(parts, "the number of parts") };
   } catch (cause) {
@@ -129,7 +118,7 @@ function moveKey(from: string, to: string): void {
   if (existsSync(join(to, identityName))) return;
   try {
     mkdirSync(to, { recursive: true, mode: 0o700 });
-    renameSync(join(from, identityName), join(to, identityName));
+    retryWhileHeld(() => renameSync(join(from, identityName), join(to, identityName)));
   } catch (cause) {
     // There is no key, or another part has moved it first.
     if ((cause as NodeJS.ErrnoException).code === "ENOENT") return;
@@ -156,29 +145,19 @@ function make(directory: string, name: string, count: number): StoredParts {
           remedy: `Give --data a directory that is empty or does not exist. If it has lost its file ${partsName}, write that again: {"name":"${name}","parts":${count}}.`,
         },
       );
-    synced(temporary, "wx", (file) => writeSync(file, textOfParts({ name, count })));
+    writeFileSync(temporary, textOfParts({ name, count }), { flag: "wx", flush: true });
     try {
       // Unlike a rename, a link does not replace the file of a faster process.
       linkSync(temporary, path);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
     } finally {
-      rmSync(temporary);
+      retryWhileHeld(() => rmSync(temporary));
     }
-    if (process.platform !== "win32") synced(directory, "r", () => {});
+    syncDirectory(directory);
   } catch (cause) {
     if (cause instanceof MaceKenError) throw cause;
     throw new MaceKenError("MK_DIRECTORY_UNUSABLE", `${directory} cannot be used: ${messageOf(cause)}`, { cause });
   }
   return readParts(directory)!;
-}
-
-function synced(path: string, flags: string, write: (file: number) => void): void {
-  const file = openSync(path, flags);
-  try {
-    write(file);
-    fsyncSync(file);
-  } finally {
-    closeSync(file);
-  }
 }

@@ -30,6 +30,7 @@ import { StartAgain, type Predecessor, type Successor, type TakenNode } from "./
 import type { RenewableLock } from "../process/renewable-lock.ts";
 import { waitUntil } from "../process/node-time.ts";
 import type { HostPort } from "../../transport/transport.ts";
+import { canPassSockets } from "../../system/processes.ts";
 
 /** The old process has already released the lock, so this timeout only covers delays in the operating system. */
 const lockWaitMs = 5_000;
@@ -84,7 +85,7 @@ export class TakeOver implements Predecessor {
     lock: RenewableLock,
     onNote: (note: Note) => void,
   ): Promise<TakeOver | undefined> {
-    if (process.platform === "win32")
+    if (!canPassSockets())
       throw new MaceKenError("MK_USAGE", "a process can take over from another one on Linux and macOS only", {
         remedy: "Start with `--wait`, and then stop the old process.",
       });

@@ -16,9 +16,11 @@ import { contentHash } from "../../compile/text/content-hash.ts";
 import { lockOwner, nameOfOwner, ownerByFiles } from "../../log/disk/directory-lock-node.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { type ErrorCode, errorCodes } from "../../base/error-codes.ts";
-import { controlFileName } from "../process/renewable-lock.ts";
 import { randomName } from "../process/random-name.ts";
-import type { LockOwner } from "../../log/disk/data-directory.ts";
+import { controlFileName, type LockOwner } from "../../log/disk/data-directory.ts";
+import { isSamePath, retryWhileHeld } from "../../system/files.ts";
+import { addressWithoutFile, hasSocketFiles, maxSocketPathBytes } from "../../system/local-sockets.ts";
+import { hasProcessRoots } from "../../system/processes.ts";
 
 export interface ControlSocket {
   close(): Promise<void>;
@@ -43,11 +45,7 @@ const answerMs = 10_000;
 const reachableMs = 5_000;
 const betweenTriesMs = 50;
 const newline = 0x0a;
-/**
- * The maximum length of a socket's path, without the zero that ends it. Some versions of Node cut off a longer one
- * without an error.
- */
-const maxPathBytes = process.platform === "linux" ? 107 : 103;
+const maxPathBytes = maxSocketPathBytes();
 const userFolder = `maceken-${process.getuid?.() ?? "user"}`;
 const nameLength = 24;
 
@@ -67,7 +65,7 @@ export async function startControlSocket(
     const opened = await listenSomewhere(real, (socket) => serve(socket, real, handle, sockets));
     server = opened.server;
     writeFileSync(`${note}.tmp`, `${opened.path}\n`, { mode: 0o600 });
-    renameSync(`${note}.tmp`, note);
+    retryWhileHeld(() => renameSync(`${note}.tmp`, note));
   } catch (error) {
     server?.close();
     throw new MaceKenError("MK_LISTEN_FAILED", `the control socket cannot be opened: ${(error as Error).message}`, {
@@ -144,7 +142,7 @@ export function controlLine(directory: string, request: unknown): string {
  * PrivateTmp). Only the service's user and root can access it this way.
  */
 function throughOwner(directory: string, path: string): string[] {
-  const pid = process.platform === "linux" ? ownerByFiles(directory).pid : null;
+  const pid = hasProcessRoots() ? ownerByFiles(directory).pid : null;
   // Earlier versions note a relative path if TMPDIR is one.
   const there = isAbsolute(path) ? `/proc/${pid}/root${path}` : `/proc/${pid}/cwd/${path}`;
   return pid === null || Buffer.byteLength(there) > maxPathBytes ? [] : [there];
@@ -287,7 +285,8 @@ async function answer(
     return failure(new MaceKenError("MK_USAGE", "the request is not JSON"));
   }
   // A copy of a data directory names the socket of the original node, which must not answer for the copy.
-  if (asked?.directory !== directory) return { text: JSON.stringify({ ok: false, elsewhere: true }) };
+  if (typeof asked?.directory !== "string" || !isSamePath(asked.directory, directory))
+    return { text: JSON.stringify({ ok: false, elsewhere: true }) };
   return answerRequest(asked.request, handle);
 }
 
@@ -329,7 +328,7 @@ async function listenSomewhere(
   connected: (socket: Socket) => void,
 ): Promise<{ readonly server: Server; readonly path: string }> {
   let refusal: unknown;
-  for (const temporary of new Set(process.platform === "win32" ? [""] : temporaryDirectories())) {
+  for (const temporary of new Set(hasSocketFiles() ? temporaryDirectories() : [""])) {
     try {
       const path = socketPath(temporary, directory);
       // This process has the directory's lock, so a socket file here was left by a process that is gone.
@@ -346,7 +345,7 @@ async function listenSomewhere(
 function temporaryDirectories(): string[] {
   const usual = absolute(tmpdir());
   const bytes = otherRootBytes + Buffer.byteLength(join(usual, userFolder)) + 1 + nameLength;
-  return process.platform === "linux" && bytes > maxPathBytes ? ["/tmp", usual] : [usual, "/tmp"];
+  return hasProcessRoots() && bytes > maxPathBytes ? ["/tmp", usual] : [usual, "/tmp"];
 }
 
 function listen(path: string, connected: (socket: Socket) => void): Promise<Server> {
@@ -357,7 +356,7 @@ function listen(path: string, connected: (socket: Socket) => void): Promise<Serv
     server.listen({ path, exclusive: true }, () => {
       server.unref();
       try {
-        if (process.platform !== "win32") chmodSync(path, 0o600);
+        if (hasSocketFiles()) chmodSync(path, 0o600);
         resolve(server);
       } catch (error) {
         server.close();
@@ -373,7 +372,7 @@ function listen(path: string, connected: (socket: Socket) => void): Promise<Serv
  */
 function socketPath(temporary: string, directory: string): string {
   const name = contentHash(directory).slice(0, nameLength);
-  if (process.platform === "win32") return `\\\\.\\pipe\\maceken-control-${name}`;
+  if (!hasSocketFiles()) return addressWithoutFile(`maceken-control-${name}`)!;
   const folder = join(temporary, userFolder);
   // Check the length before anything is created there.
   const bytes = Buffer.byteLength(join(folder, name));
@@ -388,7 +387,7 @@ function socketPath(temporary: string, directory: string): string {
 
 function notedPath(directory: string): string | undefined {
   try {
-    return readFileSync(join(directory, controlFileName), "utf8").trim() || undefined;
+    return retryWhileHeld(() => readFileSync(join(directory, controlFileName), "utf8")).trim() || undefined;
   } catch {
     return undefined;
   }

@@ -4,7 +4,6 @@
  *
  * A part's *view* lists the parts that it cannot reach (discovery/views-table.ts). A row's `sign` changes whenever its lease is renewed.
  */
-import { readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { performance } from "node:perf_hooks";
 import { MaceKenError } from "../../base/error.ts";
@@ -16,6 +15,7 @@ import { lockOwner, nameOfOwner } from "../../log/disk/directory-lock-node.ts";
 import { partDirectory } from "../discovery/parts-directory.ts";
 import { exchangeViews, type OwnerRow, type OwnersAndViews, type PublishedView } from "../discovery/views-table.ts";
 import type { Evidence } from "./diagnosis.ts";
+import { isSuspended } from "../../system/processes.ts";
 
 export type FoundOwners = ReadonlyMap<number, Evidence["owner"]>;
 
@@ -118,13 +118,4 @@ export async function unlessUnavailable(finding: Promise<FoundOwners>): Promise<
 
 function stateWithoutLease({ pid }: OwnerRow, isLocal: boolean): "suspended" | "lost" {
   return isLocal && isSuspended(pid) ? "suspended" : "lost";
-}
-
-/** Only Linux tells this without a further process. */
-function isSuspended(pid: number): boolean {
-  try {
-    return /^State:\s+[Tt]/m.test(readFileSync(`/proc/${pid}/status`, "latin1"));
-  } catch {
-    return false;
-  }
 }

@@ -4,25 +4,13 @@
  * node that way.
  */
 import { performance } from "node:perf_hooks";
-import { readFileSync } from "node:fs";
 import { uptime } from "node:os";
 import { clearTimeout, setImmediate, setTimeout, wallMs, delay } from "../../base/timers-node.ts";
 import type { MachineTime } from "../../driver/machine-clock.ts";
 import type { Scheduled, Scheduler } from "../../driver/ports.ts";
+import { bootId } from "../../system/processes.ts";
 
-/**
- * A name for the time since the machine last booted, which only Linux provides. Undefined elsewhere, and where Linux
- * does not let the process read it.
- */
-function bootName(): string | undefined {
-  try {
-    return readFileSync("/proc/sys/kernel/random/boot_id", "latin1").trim() || undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-const boot = bootName();
+const boot = bootId();
 
 export const machineTime: MachineTime = {
   monotonicMs: () => performance.now(),

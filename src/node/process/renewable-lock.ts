@@ -8,9 +8,6 @@ import { delay } from "../../base/timers-node.ts";
 import { type DirectoryLock, lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 
-/** The file in which the lock's holder writes the address of its control socket (operators/control-socket.ts). */
-export const controlFileName = "maceken.control";
-
 const minBackoffMs = 20;
 const maxBackoffMs = 250;
 

@@ -1,0 +1,8 @@
+// Tries the code against the stored data, without changing them. This is a script because shells differ in how they
+// read variables. Arguments: the variable that may name the data directory, the usual directory, and the app's file.
+import { spawnSync } from "node:child_process";
+
+const [variable, usual, file] = process.argv.slice(2);
+const command = ["upgrade", "--dry-run", "--strict", process.env[variable] || usual, file];
+const maceken = "node_modules/maceken/dist/bundle/maceken.js";
+process.exit(spawnSync(process.execPath, [maceken, ...command], { stdio: "inherit" }).status ?? 1);

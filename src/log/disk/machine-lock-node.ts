@@ -1,0 +1,99 @@
+/**
+ * The lock that belongs to the machine, and the only one that version 0.1.0 knows. It is a listening socket that is named
+ * by device and inode of the directory, so that every path to the directory leads to the same lock.
+ *
+ * On macOS and the BSDs that socket is a file in the temporary directory, which processes may not share. There the lock is also a
+ * `flock` on the directory, and the socket keeps out the versions before 0.4.0.
+ */
+import { readFileSync, statSync, unlinkSync } from "node:fs";
+import type { Server } from "node:net";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { tryFlock } from "../../system/files.ts";
+import { addressWithoutFile, refusalIsProof } from "../../system/local-sockets.ts";
+import { controlFileName } from "./data-directory.ts";
+import { announcerMayBeAlive } from "./owner-file-node.ts";
+import { listen, refusal } from "./shared-lock-node.ts";
+
+export interface MachineLock {
+  release(): Promise<void>;
+}
+
+/** Throws the system's errors. */
+export async function takeMachineLock(directory: string): Promise<MachineLock | "taken"> {
+  const unlock = tryFlock(directory);
+  if (unlock === "taken") return "taken";
+  const server = await takeSocket(directory).catch((error: unknown) => {
+    unlock();
+    throw error;
+  });
+  if (server === "taken") {
+    unlock();
+    return "taken";
+  }
+  let released: Promise<void> | undefined;
+  const release = async (): Promise<void> => {
+    unlock();
+    if (server !== undefined) await new Promise((resolve) => server.close(resolve));
+  };
+  return { release: () => (released ??= release()) };
+}
+
+/** Whether a process has the lock's socket. Takes no lock. */
+export async function hasMachineLockOwner(directory: string): Promise<boolean> {
+  for (const address of addressesOf(directory))
+    if (address !== undefined && showsOwner(await refusal(address), directory)) return true;
+  return false;
+}
+
+/** Returns undefined if another user's socket file is in the way, which says nothing about this directory. */
+async function takeSocket(directory: string): Promise<Server | "taken" | undefined> {
+  const [own, ofOwner] = addressesOf(directory);
+  if (ofOwner !== undefined && showsOwner(await refusal(ofOwner), directory)) return "taken";
+  const server = await listenUnlessTaken(own);
+  if (server !== "taken" || addressWithoutFile("") !== undefined) return server;
+  const code = await refusal(own);
+  if (code === "EACCES") return undefined;
+  if (showsOwner(code, directory)) return "taken";
+  if (code === "ECONNREFUSED") unlinkSync(own);
+  // If two processes find a dead owner's file at the same instant, the other locks decide between them.
+  return listenUnlessTaken(own);
+}
+
+async function listenUnlessTaken(address: string): Promise<Server | "taken"> {
+  try {
+    return await listen(address);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "EADDRINUSE") return "taken";
+    throw error;
+  }
+}
+
+/** Whether the result of an attempt to connect means that the socket's process may be alive. */
+function showsOwner(code: string | undefined, directory: string): boolean {
+  if (code === "ECONNREFUSED") return !refusalIsProof() && announcerMayBeAlive(directory);
+  return code === undefined || !["ENOENT", "ENOTDIR", "EACCES"].includes(code);
+}
+
+/**
+ * The socket's address for this process, and that for the directory's last node if it had another temporary directory.
+ * Throws the system's error if there is no such directory.
+ */
+function addressesOf(directory: string): [own: string, ofOwner?: string | undefined] {
+  const { dev, ino } = statSync(directory, { bigint: true });
+  const name = `maceken-${dev}-${ino}`;
+  const withoutFile = addressWithoutFile(name);
+  if (withoutFile !== undefined) return [withoutFile];
+  const own = join(tmpdir(), `${name}.lock`);
+  const ofOwner = join(ownersTemporaryDirectory(directory) ?? tmpdir(), `${name}.lock`);
+  return [own, ofOwner === own ? undefined : ofOwner];
+}
+
+/** A node notes the path of its control socket, which lies in a folder of its temporary directory. */
+function ownersTemporaryDirectory(directory: string): string | undefined {
+  try {
+    return dirname(dirname(readFileSync(join(directory, controlFileName), "utf8").trim()));
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,43 @@
+/** The file `maceken.owner`, in which the process that uses a data directory writes its ID. It locks nothing. */
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { processExists, writerMayBeAlive } from "../../system/processes.ts";
+import { ownerName } from "./data-directory.ts";
+
+export function announce(directory: string): void {
+  try {
+    writeFileSync(join(directory, ownerName), `${process.pid}\n`, { mode: 0o600 });
+  } catch {
+    // The node can run without the file.
+  }
+}
+
+/** Replaces the ID of an owner that has died, because another process may have that ID by now. */
+export function replaceAnnouncement(directory: string): void {
+  if (existsSync(join(directory, ownerName))) announce(directory);
+}
+
+/** Call it before the lock is released: afterwards the file could be the next owner's. */
+export function withdrawAnnouncement(directory: string): void {
+  try {
+    if (announcedBy(directory) === process.pid) rmSync(join(directory, ownerName), { force: true });
+  } catch {
+    // The file then names a process that is gone, as after a crash.
+  }
+}
+
+/** The ID that was last written into the directory; null if no process has this ID now. */
+export function announcedBy(directory: string): number | null {
+  try {
+    const pid = Number.parseInt(readFileSync(join(directory, ownerName), "utf8"), 10);
+    return Number.isSafeInteger(pid) && pid > 0 && processExists(pid) ? pid : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Whether the process that has written the file may be alive, and not just another one with its ID. */
+export function announcerMayBeAlive(directory: string): boolean {
+  const pid = announcedBy(directory);
+  return pid !== null && writerMayBeAlive(pid, join(directory, ownerName));
+}
