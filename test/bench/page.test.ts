@@ -44,13 +44,13 @@ test("the guide's comparison has every system, with its figures", () => {
   assert.equal(peers.systems.length, 7);
 });
 
-test("README.md quotes the comparison", () => {
+test("README.md quotes the suite, and the ratios of the comparison", () => {
   const [section = ""] = /^## How fast\n[^#]*/m.exec(readDocument("README.md")) ?? [];
-  const others = peers.systems
-    .map(({ name }) => medianOf(peers, name, compared.messages))
-    .sort((a, b) => b - a)
-    .slice(0, 3);
-  for (const figure of others) assert.ok(section.includes(` ${round(figure)}`), round(figure));
+  const turns = suite.figures.find(({ name }) => name === "bounce-100.turns")!;
+  assert.ok(section.includes(` ${round(turns.median)} `), section);
+  const leadOver = (name: string) => medianOf(peers, "maceken", compared.messages) / medianOf(peers, name, compared.messages);
+  for (const name of ["outbox-batched", "workerd"])
+    assert.ok(section.includes(` ${Number(leadOver(name).toPrecision(2))} times`), `${name}: ${leadOver(name)}`);
 });
 
 test("the summary quotes the suite", () => {

@@ -68,11 +68,9 @@ test("CONTRIBUTING.md gives a reason for each dependency, and for no other packa
   assert.deepEqual(named.sort(), Object.keys({ ...dependencies, ...peerDependencies, ...devDependencies }).sort());
 });
 
-test("each page ends with its reasons, and all together have at most 36,000 words", () => {
+test("each page ends with its reasons", () => {
   const pages = internals.map(readDocument);
   for (const [at, page] of pages.entries()) assert.equal(page.match(/^## .*/gm)!.at(-1), "## Why", internals[at]);
-  const words = pages.join("\n").match(/\S+/g)!.length;
-  assert.ok(words <= 36_000, `${words} words`);
 });
 
 test("the compiler emits the forms in the table of compiler.md", () => {

@@ -53,7 +53,7 @@ test("everything that the releases offered is there", () => {
 });
 
 test("other pages name only metrics that exist", () => {
-  const tablesInPostgreSQL = ["commands", "effects", "files", "messages", "nodes", "parts", "pieces", "places"].map(
+  const tablesInPostgreSQL = ["commands", "effects", "files", "machines", "messages", "nodes", "parts", "pieces", "places", "versions", "views"].map(
     (name) => `maceken_${name}`,
   );
   const namesIn = (page: string): string[] =>

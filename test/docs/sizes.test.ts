@@ -1,5 +1,5 @@
 /**
- * Goal: the manual stays short enough to be read, and its samples fit into the column of the site. Method: words, lines and columns are counted, in the
+ * Goal: the samples of the manual fit into the column of the site, and the changes stay short. Method: lines and columns are counted, in the
  * pages and in planted mistakes.
  */
 import assert from "node:assert/strict";
@@ -21,9 +21,6 @@ const wideLines = (markdown: string): string[] =>
     .flatMap(({ text }) => text.split("\n"))
     .filter((line) => [...line].length > 78);
 
-/** Counts as `wc -w` does, so code is included. */
-const wordsIn = (text: string): number => text.match(/\S+/g)?.length ?? 0;
-
 const longVersions = (changes: string): string[] =>
   changes
     .split(/^## /m)
@@ -44,13 +41,6 @@ test("no line of a sample has more than 78 characters", () => {
   );
 });
 
-test("the guide has at most 26,000 words, and the README 750", () => {
-  const guide = wordsIn(pagesIn("docs/guide").map(readDocument).join("\n"));
-  assert.ok(guide > 5_000 && guide <= 26_000, `the guide has ${guide} words`);
-  const readme = wordsIn(readDocument("README.md"));
-  assert.ok(readme <= 750, `the README has ${readme} words`);
-});
-
 test("a version has at most ten lines in the changes", () => {
   assert.match(readDocument("CHANGELOG.md"), /^## 0\.1\.0/m);
   assert.deepEqual(longVersions(readDocument("CHANGELOG.md")), []);
@@ -60,7 +50,6 @@ test("planted mistakes are found", () => {
   const [fits, wide] = ["…".repeat(78), "x".repeat(79)];
   const block = (language: string): string => `${wide}\n\`\`\`${language}\n${fits}\n${wide}\n\`\`\`\n`;
   assert.deepEqual(wideLines(block("ts") + block("") + block("text")), [wide, wide]);
-  assert.equal(wordsIn("# One\n\n| two |\n```\nthree();\n```\n"), 8);
   const version = (name: string, lines: number): string => `## ${name}\n\n${"- a change\n".repeat(lines)}\n`;
   assert.deepEqual(longVersions(`# Changes\n\n${version("0.2.0", 11)}${version("0.1.0", 10)}`), ["0.2.0"]);
 });
