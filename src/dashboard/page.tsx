@@ -119,9 +119,7 @@ function Page() {
       <header>
         <h1>{shown(answer.name)}</h1>
         <p class={trouble === undefined ? "pill" : "pill bad"}>{trouble ?? "ready"}</p>
-        <Button about={arePaused ? "Go on with updates" : "Pause updates"} onClick={() => setPaused(!arePaused)}>
-          {arePaused ? "Go on" : "Pause"}
-        </Button>
+        <Button onClick={() => setPaused(!arePaused)}>{arePaused ? "Resume updates" : "Pause updates"}</Button>
         <nav aria-label="Views">
           {titles.map(([name, text, countOf]) => {
             const count = (countOf?.(answer) ?? 0).toLocaleString("en");

@@ -89,10 +89,10 @@ export function Plot({
     };
   }, []);
   useEffect(() => {
-    const end = Date.now() / 1_000;
-    // The time axis needs two values.
-    if (times.length < 2) plot.current?.setData([[end - minSeconds, end], ...lines.map(() => [null, null])]);
-    else plot.current?.setData([[...times], ...lines.map(({ values }) => [...values])]);
+    // A line needs two points. The first value was measured over about a second, so it is also drawn a second earlier.
+    const [first = Date.now() / 1_000, ...later] = times;
+    const doubled = ([value = null, ...rest]: Line["values"]): (number | null)[] => [value, value, ...rest];
+    plot.current?.setData([[first - 1, first, ...later], ...lines.map(({ values }) => doubled(values))]);
   }, [times]);
   const course = lines.flatMap(({ name, values }) => {
     const known = values.filter((value) => value !== null);

@@ -5,7 +5,7 @@ import { formatName } from "../base/service-key.ts";
 import type { DeadLetterReports } from "../node/operators/dead-letters.ts";
 import type { DeferredReports } from "../observe/state/deferred.ts";
 import type { EffectReport, EffectReports } from "../observe/state/effects.ts";
-import { letterText } from "../observe/format/phrase.ts";
+import { letterText, waitText } from "../observe/format/phrase.ts";
 import type { SuspendedCallReports } from "../observe/state/suspended.ts";
 import type { TimerReports } from "../observe/state/timers.ts";
 import { announce, useKeptFocus } from "./announce.ts";
@@ -205,7 +205,7 @@ function SuspendedCalls() {
     >
       {(calls, again) => (
         <Table name="Calls" heads={["ID", "Call", "Waits", ""]}>
-          {calls.map(({ id, what, since, waitsFor, functions }) => (
+          {calls.map(({ id, what, since, waitsFor, join, functions }) => (
             <tr key={id}>
               <th scope="row" class="id">
                 {idInPart(id)}
@@ -227,7 +227,7 @@ function SuspendedCalls() {
               </td>
               <td>
                 {since !== null && <b>{spanText(Date.now() - Date.parse(since))}</b>} for{" "}
-                {shownWithKeys(waitsFor.join(", ")) || "nothing"}
+                {shownWithKeys(waitText(waitsFor, join))}
               </td>
               <td class="actions">
                 <ActionButton

@@ -12,6 +12,7 @@ import type { ArchiveProgress } from "../../log/disk/kept-for-archive.ts";
 import type { DriverFigures } from "../../observe/state/metrics.ts";
 import { isOwnPart } from "../../observe/state/own-parts.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
+import { waitText } from "../../observe/format/phrase.ts";
 import { suspendedCallReport, waitsForOthers } from "../../observe/state/suspended.ts";
 import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import type { Attention } from "./dashboard-data.ts";
@@ -363,7 +364,7 @@ async function stuckCalls(kernel: KernelView, nowMs: number): Promise<Attention[
     .slice(0, maxOfKind)
     .filter(({ oldest }) => oldest.promise.state === pending)
     .map(({ oldest, state, count }): Attention => {
-      const { what, waitsFor, functions } = suspendedCallReport({ promise: oldest.promise, call: oldest }, state);
+      const { what, waitsFor, join, functions } = suspendedCallReport({ promise: oldest.promise, call: oldest }, state);
       const { function: title, file, line } = functions.at(-1) ?? { function: "", file: "", line: 0 };
       const location = file === "" ? title : `${title}, ${file.slice(file.lastIndexOf("/") + 1)}:${line}`;
       const next = peerAsked(waitsFor, part?.node ?? name);
@@ -371,7 +372,7 @@ async function stuckCalls(kernel: KernelView, nowMs: number): Promise<Attention[
       return {
         level: "warn",
         what: `${what} waits`,
-        why: `for ${waitsFor.join(", ") || "nothing"}${location === "" ? "" : ` (${location})`}${others}`,
+        why: `for ${waitText(waitsFor, join)}${location === "" ? "" : ` (${location})`}${others}`,
         remedy: `${whereToLook(waitsFor, next)} Cancel a call only if no answer will ever come.`,
         sinceMs: oldest.since,
         see: "calls",

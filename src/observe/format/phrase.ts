@@ -91,3 +91,16 @@ export function letterText(
     Math.max(width, name.length + 2 + minArgumentsLength),
   );
 }
+
+export interface JoinProgress {
+  /** How many of its operands have not settled. */
+  readonly left: number;
+  readonly all: number;
+}
+
+/** What a suspended call waits for: `reply of stock.take`, or `45,238 of 50,000 answers, such as reply of stock.take`. */
+export function waitText(waitsFor: readonly string[], join: JoinProgress | undefined): string {
+  if (waitsFor.length === 0) return "nothing";
+  if (join === undefined) return waitsFor.join(", ");
+  return `${join.left.toLocaleString("en")} of ${join.all.toLocaleString("en")} answers, such as ${waitsFor[0]}`;
+}

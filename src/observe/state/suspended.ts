@@ -9,6 +9,7 @@ import { describeFrame, framesBelow } from "../../async/suspended-calls.ts";
 import { idOf } from "../../heap/objects/mark.ts";
 import { EventState, ReplyState, TimerState, type NodeState } from "../../turn/state/node-state.ts";
 import { waitingCalls, type WaitingCall } from "../../turn/state/suspended-call.ts";
+import type { JoinProgress } from "../format/phrase.ts";
 import { formatValue } from "../format/print-view.ts";
 import { firstItems } from "./first-items.ts";
 
@@ -29,6 +30,8 @@ export interface SuspendedCallReport<Id = number> {
   readonly since: string | null;
   /** `reply of north/depot.move`, `until 2026-01-01T00:00:00.000Z`, `an operator …` for a held call that has failed */
   readonly waitsFor: readonly string[];
+  /** Given if the call awaits a join, such as `Promise.all`, of more operands than a person would read. */
+  readonly join?: JoinProgress;
   /** Each caller comes before the function that it calls. */
   readonly functions: readonly SuspendedFunctionReport[];
 }
@@ -44,6 +47,7 @@ export interface SuspendedCallReports {
 
 /** At most this many functions of one call, and things it waits for, are listed. */
 const maxPerCall = 20;
+const maxNamedOperands = 3;
 
 /** The first `max` suspended calls with an ID greater than `after`. */
 export function suspendedCallReports(state: NodeState, after: number, max: number): SuspendedCallReports {
@@ -54,11 +58,13 @@ export function suspendedCallReports(state: NodeState, after: number, max: numbe
 
 export function suspendedCallReport({ promise, call }: WaitingCall, state: NodeState): SuspendedCallReport {
   const frames = firstFew(framesBelow(promise));
+  const join = largeJoinOf(promise, frames);
   return {
     id: idOf(promise),
     what: call?.what ?? "",
     since: call === undefined ? null : new Date(call.since).toISOString(),
     waitsFor: sourcesOfCall(promise, frames, state).slice(0, maxPerCall),
+    ...(join !== undefined && { join }),
     functions: frames.map((frame) => {
       const { title, file, line, locals } = describeFrame(frame);
       return {
@@ -69,6 +75,14 @@ export function suspendedCallReport({ promise, call }: WaitingCall, state: NodeS
       };
     }),
   };
+}
+
+function largeJoinOf(promise: DurablePromise, frames: readonly CallFrame[]): JoinProgress | undefined {
+  for (const awaited of [promise, ...frames.map(({ $awaits }) => $awaits)]) {
+    const { parts = [], left = 0 } = (awaited?.source ?? {}) as { parts?: readonly unknown[]; left?: number };
+    if (parts.length > maxNamedOperands) return { left, all: parts.length };
+  }
+  return undefined;
 }
 
 /** Whether the call waits for an answer or an event, and not only for a timer. */
