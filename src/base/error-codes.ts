@@ -24,7 +24,7 @@ export const errorCodes = {
     "Change persistent objects only inside a handler. To do something later, use this.turn.schedule(…) or await this.turn.sleep(…) instead of setTimeout; from outside, send the service a message through node.client(…).",
   ),
   MK_TURN_ASYNC: code(
-    'Make it an async method of the service, or move the work to an effect: this.turn.outside("name", …). Constructors, born, restarted, upgraded, guards and aspects must be synchronous.',
+    'Write the handler as an async method of the service, or move the work to an effect: this.turn.outside("name", …). Constructors, born, restarted, upgraded, guards and aspects must be synchronous.',
   ),
   MK_TURN_SLOW: code(
     "Do less in one turn: split the work into several turns with this.turn.send or schedule, or move it to an effect.",
@@ -51,11 +51,13 @@ export const errorCodes = {
   ),
   MK_TIMED_OUT: code("Wait longer, or continue without the answer: the call may still succeed.", true, false),
   MK_CONTINUATION_ANONYMOUS: code(
-    "Pass a method of this service, as in this.turn.when(reply, this.onHeld), or an arrow that does nothing but call one: it is stored by its name.",
+    "Pass a method of this service, as in this.turn.when(reply, this.onHeld), or an arrow function that does nothing but call such a method: the callback is stored as the method's name.",
   ),
   MK_CONTINUATION_FOREIGN: code("Pass a method of the same service; call the other service from there."),
   MK_WORLD_INVALID: code("Correct the part of world({ … }) that the message names."),
-  MK_CORE_FAILED: code("Update maceken, or search with --cores 1: only version 0.2 and earlier ones raise this error."),
+  MK_CORE_FAILED: code(
+    "Update maceken, or run `maceken check` with --cores 1: only version 0.2 and earlier raise this error.",
+  ),
   MK_NONDETERMINISTIC: code(
     "Use this.turn.now() and this.turn.random() for time and random numbers, and an effect for everything else that differs from run to run.",
   ),
@@ -63,7 +65,7 @@ export const errorCodes = {
     "Write the trace again with `maceken check FILE --trace OUT.json`, using the version of maceken that has to read it.",
   ),
   MK_HEAP_UNTRACKED_WRITE: code(
-    "Find the code that writes there: code that was not compiled (eval, a native module), or a built-in method that MaceKen does not track. `maceken explain MK_HEAP_UNTRACKED_WRITE` lists them.",
+    "Find the code that writes to the object: code that was not compiled (eval, a native module), or a built-in method that MaceKen does not track. `maceken explain MK_HEAP_UNTRACKED_WRITE` lists the causes.",
   ),
   MK_VALUE_NOT_PERSISTENT: code(
     "Store its content as a string or a plain object, and write functions as methods. Use a field marked with volatile(() => …) only for values that each start can create again, such as a cache: its content is lost.",
@@ -89,7 +91,7 @@ export const errorCodes = {
   ),
   MK_CLASS_AMBIGUOUS: code("Give each class its own `static persistentName`."),
   MK_METHOD_MISSING: code(
-    "Keep the method until nothing is left that calls it: timers, `when` callbacks, deferred messages and messages of the service to itself.",
+    "Keep the method until no pending work calls it: timers, `when` callbacks, deferred messages and messages of the service to itself.",
     false,
     false,
   ),
@@ -106,13 +108,13 @@ export const errorCodes = {
   ),
   MK_START_FAILED: code("Fix the code and start again: the data are unchanged."),
   MK_FILES_CHANGED: code(
-    "Put the files of the running version back, or deploy the new ones: with --take-over, or by starting the whole node again. A folder for each version avoids this.",
+    "Put the files of the running version back, or deploy the new files: with --take-over, or by restarting the whole node. To avoid this error, install each version in its own folder.",
   ),
   MK_PARTS_DIFFER: code(
-    "Start the node with the number of parts that its data have. `maceken restore BACKUP TARGET --parts N` divides it into more.",
+    "Start the node with the number of parts that its data were written with. `maceken restore BACKUP TARGET --parts N` divides the node into more parts.",
   ),
   MK_VERSION_LOWER: code(
-    "Start the newer version of the app. To go back to this one, see what would be lost with `maceken upgrade --dry-run --take-back DIR APP`, and then start it with `--take-back`.",
+    "Start the newer version of the app. To go back to the older version, see what would be lost with `maceken upgrade --dry-run --take-back DIR APP`, and then start that version with `--take-back`.",
   ),
   MK_SERVICE_REMOVED: code('Put the service back, or list it as removed: app({ version, removed: ["name"] }).'),
   MK_ADDRESS_INVALID: code("Write addresses as \"node/service\", with letters, digits, '.', '_' and '-'."),
@@ -122,9 +124,7 @@ export const errorCodes = {
   MK_FREEZE_PERSISTENT: code(
     "Freeze an object in the turn that creates it, or replace it with a frozen copy: `this.x = Object.freeze({ ...this.x })`.",
   ),
-  MK_READ_ONLY: code(
-    "Remove `readOnly: true` from the entry in `messages`, or move the write to a message of its own.",
-  ),
+  MK_READ_ONLY: code("Remove `readOnly: true` from the entry in `messages`, or move the write to a separate message."),
   MK_GUARD_WROTE: code("Guards, selectors of aspects, and schemas may only read. Move the write to the handler."),
 
   MK_IDENTITY_MISSING: code(
@@ -134,7 +134,7 @@ export const errorCodes = {
     "If the peer's data were lost or replaced on purpose, run `maceken peers forget DIR NAME`. Otherwise another node is answering at its address.",
   ),
   MK_PEER_UNPINNED: code(
-    "Give the peer's address or its key: --peer NAME=HOST:PORT or --peer NAME#KEY. `maceken status DIR` shows a node's own key.",
+    "Give the peer's address or its TLS key: --peer NAME=HOST:PORT or --peer NAME#KEY. `maceken status DIR` shows a node's own TLS key.",
   ),
 
   // Outcomes of messages
@@ -142,27 +142,29 @@ export const errorCodes = {
   MK_METHOD_UNKNOWN: code("List the method in the service's static `messages` table; nothing else is reachable."),
   MK_ARGUMENTS_INVALID: code("Send arguments that the schemas in `messages` accept."),
   MK_ORIGIN_REFUSED: code(
-    "Add this kind of caller to the `from` entry of the method in `messages`, if it may call it.",
+    "If this kind of caller should be allowed to call the method, add it to the method's `from` entry in `messages`.",
   ),
   MK_GUARDED: code(
     "Try again later: the guard of this message does not accept it in the service's current state.",
     true,
   ),
-  MK_NO_SUCH_KEY: code("Check the key, or first send one of the messages that have `creates: true`."),
+  MK_NO_SUCH_KEY: code(
+    "Check the service key in the address, or first create the key with one of the messages that have `creates: true`.",
+  ),
   MK_ERASED: code(
-    "Do not repeat the call: the key was erased while the call waited, together with what it had stored.",
+    "Do not repeat the call: the keyed service was erased while the call waited, together with its stored data.",
     false,
     false,
   ),
   MK_KEY_ASLEEP: code(
-    "Do not keep a key's objects in a variable of a module. Keep a ref to the key, or declare its kind with { sleep: false }.",
+    "Do not keep the objects of a keyed service in a module-level variable. Keep a ref to the service instead, or declare its kind with { sleep: false }.",
   ),
   MK_CURSOR_INVALID: code("Pass the `next` of the previous page unchanged as `after`, or leave `after` out."),
   MK_LIST_FAILED: code(
-    "Repair the function of the list. It may only read its service, and returns { group, order, row }, an array of these, or undefined.",
+    "Fix the function that computes the list's rows. It may only read its service, and must return { group, order, row }, an array of such objects, or undefined.",
   ),
   MK_LIST_REFUSED: code(
-    "Read the list of an owner in that owner or a key below it, and a global list in a named service.",
+    "Move the read to a service that may read the list. An owner's list can be read by that owner and the keyed services below it, and a global list only by named services.",
   ),
   MK_PARKED: code(
     "On the receiving node, `maceken dead ls DIR` shows the message and why it is a dead letter: its handler threw at every try, or the process ended each time it ran. Fix the handler, then run `maceken dead retry DIR ID`.",
@@ -170,7 +172,7 @@ export const errorCodes = {
     false,
   ),
   MK_DEAD_LETTERS_FULL: code(
-    "Look at them with `maceken dead ls DIR`, fix the handler, then run `maceken dead retry DIR --all` or `dead drop`.",
+    "List the dead letters with `maceken dead ls DIR`, fix the handler, then run `maceken dead retry DIR --all` or `dead drop`.",
     true,
   ),
   MK_HANDLER_FAILED: code(
@@ -182,13 +184,13 @@ export const errorCodes = {
     false,
   ),
   MK_PEER_TOO_OLD: code(
-    "Upgrade the older node to MaceKen 0.4.0 or later. Until then, use a shorter key, or send the key as text instead of a ref.",
+    "Upgrade the older node to MaceKen 0.4.0 or later. Until then, use a shorter service key, or send the key as a string instead of a ref.",
     false,
     false,
   ),
   MK_OUTSIDE_FAILED: code("Fix the cause that the message names: the effect threw at every try.", false, false),
   MK_DATABASE_UNAVAILABLE: code(
-    "Start the database, or correct the settings of the pool: the message names the cause. What waits for it then goes on by itself.",
+    "Start the database, or correct the settings of the pool: the message names the cause. Effects that wait for the database then continue automatically.",
     true,
   ),
   MK_DATABASE_TABLE: code(
@@ -210,7 +212,7 @@ export const errorCodes = {
   // HTTP
   MK_HTTP_BAD_REQUEST: code("POST /SERVICE/METHOD with a JSON array of arguments as the body."),
   MK_UNAUTHENTICATED: code(
-    "Send what the program asks for, such as a valid token or the cookie of a login. `client()` takes `headers`.",
+    "Send the credentials that the app requires, such as a valid token or a login cookie. With `client()`, pass them in the option `headers`.",
   ),
   MK_HTTP_NOT_FOUND: code("Check the path: it is /SERVICE/METHOD, with the names from the app."),
   MK_HTTP_METHOD: code("Use POST for messages and GET for /livez, /readyz and /metrics."),
@@ -220,7 +222,7 @@ export const errorCodes = {
   ),
   MK_KEY_REUSED: code("Use a new Idempotency-Key for a request with other arguments."),
   MK_KEYS_FULL: code(
-    "Try again later: keys are kept for 24 hours. --answers-quota allows more disk space for their answers. A larger heap holds more of the keys and sessions that cannot move to disk.",
+    "Try again later: idempotency keys are kept for 24 hours. --answers-quota allows more disk space for their answers. A larger heap holds more of the idempotency keys and `client()` sessions that cannot move to disk.",
     true,
   ),
   MK_CLIENT_UNREACHABLE: code("Check that the node is running and listens on this address.", true, false),
@@ -235,7 +237,7 @@ export const errorCodes = {
   MK_PEER_UNKNOWN: code("Name the peer: maceken run … --peer NAME=HOST:PORT."),
   MK_PEER_REFUSED: code("Start the other node with --peer NAME, where NAME is this node, or with --accept any."),
   MK_PEER_ROLLED_BACK: code(
-    "Stop the node that has old data, and start it with its newest data. If those are lost, run `maceken restore OLD-DIR NEW-DIR` and start it on NEW-DIR, or run `maceken peers forget DIR NAME` on either node.",
+    "Stop the node that has old data, and start it with its newest data. If the newest data are lost, run `maceken restore OLD-DIR NEW-DIR` and start the node on NEW-DIR, or run `maceken peers forget DIR NAME` on either node.",
   ),
   MK_PEER_NAME_TAKEN: code("Give each node a different name with --name."),
   MK_FRAME_MALFORMED: code("Check what connects to this port: it does not speak MaceKen's protocol."),
@@ -245,11 +247,11 @@ export const errorCodes = {
 
   // Data directory and log
   MK_TAKE_OVER_FAILED: code(
-    "The process that ran before goes on, unless the message says otherwise. Start with `--take-over` again, or stop the running process and start without it.",
+    "The old process keeps running, unless the message says otherwise. Start with `--take-over` again, or stop the running process and start without that option.",
     true,
   ),
   MK_TAKE_OVER_REFUSED: code(
-    "Two supervisors may be starting this node in turns: let only one of them do it. Then wait a minute, or stop the running process and start without `--take-over`.",
+    "Two supervisors may be taking this node over from each other: let only one of them start it. Then wait a minute, or stop the running process and start without `--take-over`.",
     true,
   ),
   MK_DIRECTORY_LOCKED: code("Stop the process that uses this data directory, or choose another directory."),
@@ -278,7 +280,7 @@ export const errorCodes = {
     false,
   ),
   MK_LOG_READ_FAILED: code(
-    "Check the disk and the rights to the file, and try again. Only if the disk has lost data, restore the node from a backup.",
+    "Check the disk and the file's permissions, and try again. Only if the disk has lost data, restore the node from a backup.",
     true,
     false,
   ),
@@ -290,7 +292,7 @@ export const errorCodes = {
     true,
   ),
   MK_LOG_TAKEN_OVER: code(
-    "Nothing is lost: the other process continues with the same log. Start this one again with --wait if it should take over in turn.",
+    "Nothing is lost: the other process continues with the same log. Start this process again to make it a standby, which takes over if the other process fails.",
     true,
     false,
   ),
@@ -299,10 +301,10 @@ export const errorCodes = {
     true,
   ),
   MK_ARCHIVE_DAMAGED: code(
-    "Put the object that the message names back, from a copy of the archive or an older version of the bucket's object. Otherwise restore a turn that does not need it.",
+    "Put back the object that the message names, from a copy of the archive or an older version of the bucket's object. Otherwise restore to a turn that does not need this object.",
   ),
   MK_LOG_ROLLED_BACK: code(
-    "The database has lost what it had acknowledged, for instance in a failover to a replica that lagged behind. Make a server the primary that has the commits, or run `maceken restore --log URL` to continue without them.",
+    "The database has lost commits that it had acknowledged, for instance in a failover to a replica that lagged behind. If a server still has these commits, make it the primary. Otherwise run `maceken restore --log URL` to continue without them.",
     false,
     false,
   ),
@@ -317,7 +319,7 @@ export const errorCodes = {
   MK_COMPILE_FAILED: code("Fix the syntax error."),
   MK_NODE_NOT_RUNNING: code("Run the command on the machine where the node runs, as the same user.", true),
   MK_NODE_SILENT: code(
-    "Check the node's process, which exists but does not answer: `ps -o stat= -p PID` shows T if it is suspended, and `kill -CONT PID` resumes it. Look at it where it runs, such as in its container.",
+    "Check the node's process, which exists but does not answer: `ps -o stat= -p PID` shows T if it is suspended, and `kill -CONT PID` resumes it. Run these commands where the process runs, such as in its container.",
     true,
     false,
   ),

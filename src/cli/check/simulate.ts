@@ -24,7 +24,7 @@ export const command: CommandSpec = {
   summary: "run a world in the simulator, with crashes and other faults",
   description:
     "The default export of FILE is a world: export default world({ nodes, clients, properties }), from maceken/sim.\n" +
-    "Each seed gives a different run, and always the same one. The simulation stops with exit code 1 at the first run that\n" +
+    "Each seed gives a different, repeatable run. The simulation stops with exit code 1 at the first run that\n" +
     "violates a property or a guarantee of MaceKen; it then looks for a smaller run that fails and prints its events.\n" +
     "After the last seed, it lists the `sometimes` properties that held in no run, and the handlers that never ran.\n" +
     `Exit code ${exitCode.incomplete}: nothing was violated, but a \`sometimes\` property was never reached.`,

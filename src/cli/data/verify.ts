@@ -20,8 +20,9 @@ export const command: CommandSpec = {
   name: "verify",
   summary: "check a data directory for damage",
   description: [
-    "Applies the same checks as a start. While the node is running, the end of the log may look cut off: that is not damage.",
-    "It also reads the sorted files with the sleeping keys, which a start does not, and names the keys that any damage concerns.",
+    "Applies the same checks as the start of a node. While the node is running, the end of the log may look",
+    "cut off: that is not damage.",
+    "Unlike a start, the command also reads the sorted files of sleeping keys, and names the service keys that any damage affects.",
   ].join("\n"),
   arguments: [{ name: "DIR", help: "the data directory" }],
   options: { json: { type: "boolean", help: "print JSON" } },

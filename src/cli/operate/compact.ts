@@ -12,9 +12,10 @@ export const command: CommandSpec = {
   name: "compact",
   summary: "remove old and erased data from the files of sleeping keys",
   description: [
-    "Sleeping keys are in sorted files, which the node merges by itself. Until then, these files keep earlier states of keys, and",
-    "keys that were erased. This command merges all of them into one now, which needs free space for that file.",
-    "The node must be running, and answers requests meanwhile. It continues if the command is interrupted.",
+    "Sleeping keys are stored in sorted files, which the node merges automatically. Until they are merged, these files still",
+    "contain earlier states of keyed services, and services that were erased. This command merges all sorted files into one",
+    "file now, which needs free space for that file.",
+    "The node must be running, and keeps answering requests. The merge continues if the command is interrupted.",
     "The parts of a node are compacted one after the other.",
   ].join("\n"),
   arguments: [{ name: "DIR", help: "the data directory" }],

@@ -21,11 +21,12 @@ export const command: CommandSpec = {
   description: [
     "A dead letter is a message whose handler failed at every try, or that may not have reached a peer that was lost.",
     "`ls` shortens the arguments of a message; with an ID it shows the whole letter.",
-    "`retry` runs the message again, after all messages that have arrived by now. A caller that was told of the failure does not",
-    "get a second answer; one that waits gets the answer, or an error if the letter is dropped. `drop` deletes letters.",
-    "Both need either IDs, --peer or --all. Letters that cannot run again, because the peer or the method is gone, remain.",
-    "All this also works when the node is not running: messages then run, and callers get their answers, when it starts.",
-    "A periodic timer goes on when it fails, and has one letter for all its failures.",
+    "`retry` runs the message again, after all messages that have arrived by now. `drop` deletes letters. Both need either IDs,",
+    "--peer or --all. Letters that cannot run again, because the peer or the method is gone, remain.",
+    "A caller that has already received the error does not get a second answer. A caller that is still waiting gets the answer,",
+    "or an error if the letter is dropped.",
+    "All this also works when the node is not running: messages then run, and callers get their answers, when the node starts.",
+    "A periodic timer keeps firing when it fails, and has one letter for all its failures.",
   ].join("\n"),
   arguments: [
     { name: "ACTION", choices: ["ls", "retry", "drop"], help: "ls, retry or drop" },

@@ -21,9 +21,9 @@ export const command: CommandSpec = {
   summary: "show the state of a node's services",
   description: [
     "Asks the node if it is running. Otherwise reads the directory from disk, which does not need the app's code.",
-    "Sizes are the number of objects below a value and their bytes in a snapshot; an object that is reached twice counts once.",
-    "It is shown once, too: further places that hold it show its path. In a running node, at most 20,000 objects are counted.",
-    "A key of a kind is shown with its timers and calls. A sleeping key stays asleep, and is shown without its volatile fields.",
+    "Sizes are the number of objects below a value and their bytes in a snapshot. In a running node, at most 20,000 objects are",
+    "counted. An object that is reached twice is counted and shown once; further references to it show its path.",
+    "A keyed service is shown with its timers and calls. A sleeping key stays asleep, and is shown without its volatile fields.",
   ].join("\n"),
   arguments: [
     { name: "DIR", help: "the data directory" },

@@ -12,10 +12,10 @@ import { formatFooter, limitOption, readUpToLimit } from "./paging.ts";
 
 export const command: CommandSpec = {
   name: "keys",
-  summary: "list the keys of a node, of a kind, or below an owner",
+  summary: "list the service keys of a node, of a kind, or below an owner",
   description: [
-    "Keys are in the order of their stored names. A running node reads a page of a kind from an index, however many keys it has.",
-    "`maceken status` shows the number of keys of each kind, and `maceken inspect DIR KEY` the state of one.",
+    "Keys are sorted by their stored names. A running node reads each page from an index, however many keys the kind has.",
+    "`maceken status` shows the number of keys of each kind, and `maceken inspect DIR KEY` the state of one key.",
     "Write a parameter that contains a slash in quotes: 'pages/\"a/b\"'.",
   ].join("\n"),
   arguments: [

@@ -17,12 +17,12 @@ import { formatFooter, limitOption, readUpToLimit } from "./paging.ts";
 
 export const command: CommandSpec = {
   name: "list",
-  summary: "show the lists of a node or the rows of one, or rebuild lists",
+  summary: "show a node's lists or the rows of one list, or rebuild lists",
   description: [
-    "Without LIST it shows each list with its number of rows and its state. Rows are in the order of owner, group and `order`.",
-    "--rebuild computes the rows of every key again, in the background. Use it after a change in code that the function of a list calls.",
-    "Until the rows of an owner are done, its readers wait; readers of a global list wait for all rows.",
-    "All this also works when the node is not running: a rebuild then begins when it starts.",
+    "Without LIST, shows each list with its number of rows and its state. Rows are sorted by owner, group and `order`.",
+    "--rebuild computes the rows of every keyed service again, in the background. Use it after you change code that a list's",
+    "function calls. Readers of an owner's list wait until that owner's rows are rebuilt; readers of a global list wait for all rows.",
+    "All this also works when the node is not running: a rebuild then begins when the node starts.",
   ].join("\n"),
   arguments: [
     { name: "DIR", help: "the data directory" },

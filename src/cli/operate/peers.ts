@@ -13,11 +13,12 @@ export const command: CommandSpec = {
   name: "peers",
   summary: "list a node's peers, or forget one",
   description: [
-    "`ls` shows the key of each peer, and its state: connected, resting (nothing to say), away (it has to connect and has not),",
-    "unreachable, or refused with an error code. It also works when the node is not running.",
+    "`ls` shows the TLS key of each peer, and its state: connected, resting (neither node has anything to send), away (the peer",
+    "has to open the connection and has not), unreachable, or refused with an error code. It also works when the node is not running.",
     "`forget` is for peers that will never come back: calls to them fail with MK_PEER_LOST, queued messages become dead",
     "letters, and late answers are dropped. If the node is not running, the calls fail when it starts.",
-    "The parts of a node are only listed while other parts cannot reach them, and only forgotten by those that refuse them.",
+    "A part of the node itself is listed only while other parts cannot reach it. `forget` removes such a part only from the",
+    "parts that refuse its connections.",
   ].join("\n"),
   arguments: [
     { name: "ACTION", choices: ["ls", "forget"], help: "ls or forget" },

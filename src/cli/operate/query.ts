@@ -28,15 +28,15 @@ import { readDirectory, turnAt, whileRunning } from "../../observe/log/read-dire
 
 export const command: CommandSpec = {
   name: "query",
-  summary: "ask a node's state a question, also while it is running",
+  summary: "query a node's state, also while it is running",
   description: [
-    "EXPRESSION is TypeScript. Each service is a variable, and `services` is a Map of all, keyed ones too. A list, Map or iterator is",
-    "printed as a table with a column for each field. Reads the last durable state from disk; changes are not kept.",
-    "Private fields can be read. The command needs as much memory as the node, and delays none of its turns.",
+    "EXPRESSION is TypeScript. Each service is a variable, and `services` is a Map of all services, including the keyed ones. A",
+    "list, Map or iterator is printed as a table with a column for each field. Private fields can be read.",
+    "The command reads the last durable state from disk, and discards any changes that the expression makes. It needs as much",
+    "memory as the node, and delays none of the node's turns. It takes about 4 s for a million objects.",
     "`services` reads sleeping keys one at a time, after the awake ones. Iterate over it: `[...services]` needs memory for all of them.",
-    "Of a node with parts it reads all, one after the other, and evaluates the expression once.",
-    'Each part counts its own turns, so give --at a time then, such as "2026-12-01 14:00" or one that `maceken log` shows.',
-    "It takes about 4 s for a million objects.",
+    "For a node with parts, the command reads all parts, one after the other, and evaluates the expression once. Each part",
+    'counts its own turns, so --at then needs a time, such as "2026-12-01 14:00" or a time that `maceken log` shows.',
   ].join("\n"),
   arguments: [
     { name: "DIR", help: "the data directory, or a backup" },
@@ -51,12 +51,12 @@ export const command: CommandSpec = {
     at: {
       type: "string",
       value: "TURN|TIME",
-      help: "ask the state after this turn, or at this time, as long as `maceken log` shows it",
+      help: "query the state after this turn, or at this time, if `maceken log` still shows it",
     },
     skip: { type: "number", value: "N", min: 0, help: "leave out the first N items" },
     limit: { type: "number", value: "N", help: "show at most N items; default 100 for a table, otherwise all" },
-    csv: { type: "boolean", help: "print CSV; texts that a spreadsheet would run begin with an apostrophe" },
-    json: { type: "boolean", help: "print JSON: dates, bigints and refs as texts" },
+    csv: { type: "boolean", help: "print CSV; strings that a spreadsheet would run get a leading apostrophe" },
+    json: { type: "boolean", help: "print JSON: dates, bigints and refs as strings" },
   },
   example: "maceken query ./bank-data 'bank.accounts.values().filter(({ balance }) => balance < 0)'",
   run: (input) => withNode(input, (node) => run(input, node)),

@@ -28,8 +28,8 @@ export const command: CommandSpec = {
   description: [
     "Asks the node if it is running; otherwise reads the directory from disk.",
     "The data id (`incarnation` in JSON) is new whenever the node starts with an empty or a restored directory.",
-    "Of a node with parts it shows the totals, a line for each part and, with --log, a line for each machine.",
-    "It ends with the cause and the remedy if parts hang, have no process, cannot reach each other, or run different versions.",
+    "For a node with parts, it shows the totals, a line for each part and, with --log, a line for each machine.",
+    "If parts hang, have no process, cannot reach each other or run different versions, the output ends with cause and remedy.",
   ].join("\n"),
   arguments: [{ name: "DIR", help: "the data directory" }],
   options: { json: { type: "boolean", help: "print JSON" } },

@@ -30,7 +30,7 @@ export const command: CommandSpec = {
   summary: "run the nodes of a program while you write it",
   description: [
     'Each APP becomes a node with the name of its file: shop/orders.ts is orders, and other nodes reach it with ref("orders/SERVICE").',
-    "The nodes are connected, accept HTTP requests on loopback, and start again when you save one of their files or kill them. Their state stays.",
+    "The nodes are connected, accept HTTP requests on loopback, and start again when you save one of their files or kill them. They keep their state.",
     "Each has a dashboard, and `maceken find` searches all of them.",
     "Ctrl-C stops all of them.",
   ].join("\n"),
@@ -55,12 +55,12 @@ export const command: CommandSpec = {
       value: "PORT",
       min: 1,
       max: maxPort,
-      help: `the same for the ports on which the nodes reach each other, and then for their dashboards. Default ${defaultPeerPort}`,
+      help: `the first port for connections between the nodes; the other nodes, then the dashboards, get the next free ones. Default ${defaultPeerPort}`,
     },
     page: {
       type: "string",
       value: "DIR",
-      help: `serve this folder's index.html and other files, on the first free port from ${defaultPagePort} on. There, /nodes/NAME leads to a node, DELETE on it kills the node for two seconds, and /maceken/browser.js is the client`,
+      help: `serve this folder's index.html and other files, on the first free port from ${defaultPagePort} on. On that port, /nodes/NAME forwards to a node, DELETE /nodes/NAME kills the node for two seconds, and /maceken/browser.js is the client`,
     },
   },
   example: "maceken dev orders.ts stock.ts",

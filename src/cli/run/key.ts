@@ -18,11 +18,11 @@ import { withTarget } from "../command/target-directory.ts";
 
 export const command: CommandSpec = {
   name: "key",
-  summary: "print a node's key, also before its first start",
+  summary: "print a node's TLS key, also before its first start",
   description: [
-    "Prints what other nodes need to recognise this one: --peer NAME#KEY, or --peer NAME=HOST:PORT#KEY.",
-    "If DIR does not exist or is empty, the key is made there, and the first start of the node uses it. An existing key is never",
-    "replaced. The key of a node in parts is that of part 0, the only one that other nodes meet.",
+    "Prints the TLS key by which other nodes recognise this node: --peer NAME#KEY, or --peer NAME=HOST:PORT#KEY.",
+    "If DIR does not exist or is empty, the key is created there, and the first start of the node uses it. An existing key is",
+    "never replaced. A node with parts has the TLS key of part 0, the only part that other nodes connect to.",
   ].join("\n"),
   arguments: [{ name: "DIR", help: "the data directory" }],
   options: { log: logOption, json: { type: "boolean", help: "print JSON" } },

@@ -6,13 +6,13 @@ import { packageFile } from "../command/package-files.ts";
 export const command: CommandSpec = {
   name: "new",
   summary: "make a project with a small shop, a live page, tests and settings",
-  arguments: [{ name: "FOLDER", help: "where; new or empty" }],
+  arguments: [{ name: "FOLDER", help: "the project's folder; must be new or empty" }],
   options: {
     with: {
       type: "string",
       value: "FRAMEWORK",
       choices: ["next", "express", "hono", "agent"],
-      help: "run the shop in a web server of this framework; agent makes a chat with a model and tools instead",
+      help: "run the shop in a web server of this framework; agent creates a chat with a language model and tools instead",
     },
   },
   example: "maceken new shop",

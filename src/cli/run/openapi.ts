@@ -19,7 +19,7 @@ export const command: CommandSpec = {
   options: {
     out: { type: "string", value: "FILE", help: "write the document to this file" },
     server: { type: "string", value: "URL", help: "where clients reach the node; default: the app's basePath, or /" },
-    key: { type: "string", value: "KEY", help: "a valid key, for an app whose keyed services refuse the key 1" },
+    key: { type: "string", value: "KEY", help: "a valid service key, if the app's keyed services refuse the key 1" },
   },
   example: "maceken openapi shop.ts --server https://shop.example/api --out openapi.json",
   run,

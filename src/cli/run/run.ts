@@ -25,15 +25,19 @@ export const command: CommandSpec = {
   summary: "run an app as a node, in the foreground",
   description: [
     'Creates DIR if it does not exist, and then prints "a new node in DIR". A node that is already there continues where it was.',
-    "With --log, a process is a standby as long as another one has the node, and takes over when that has stopped or is lost.",
-    "With --parts, this process starts one process for each part, starts those again that die, and has the ports for all of them.",
+    "With --log, this process is a standby while another process runs the node, and takes over when that process stops or is lost.",
+    "With --parts, this process starts one process for each part, restarts those that die, and owns the ports for all of them.",
+    "",
     "SIGTERM, SIGINT and SIGHUP stop the node cleanly; a second SIGTERM or SIGINT ends it at once. Killing it loses nothing.",
     "A node that should outlive its terminal needs setsid; nohup does not help, because Node.js undoes its setting.",
+    "",
     "Without HOST, --http and --admin listen on loopback only. Port 0 picks a free port.",
-    "--http-keep-alive-ms must be longer than a load balancer in front keeps idle connections, or some requests get a 502. The",
-    "default is enough for Google Cloud (600 s), but not for Envoy (an hour).",
-    "A TIME is written as 30s, 4h or 7d, a SIZE as 512MB or 1GB. A bare number is MB, milliseconds for --…-ms, and seconds for --wait.",
-    "If MACEKEN_ADMIN_TOKEN is set, the dashboard asks for it; on other addresses than loopback it needs one.",
+    "--http-keep-alive-ms must be longer than the idle timeout of a load balancer in front of the node, or some requests",
+    "get a 502. The default is enough for Google Cloud (600 s), but not for Envoy (an hour).",
+    "If MACEKEN_ADMIN_TOKEN is set, the dashboard asks for this token. On any address but loopback, the token is required.",
+    "",
+    "A TIME is written as 30s, 4h or 7d, a SIZE as 512MB or 1GB. A number without a unit means MB for a SIZE, milliseconds for",
+    "--…-ms, and seconds for --wait.",
   ].join("\n"),
   arguments: [{ name: "APP", help: "the app's module, TypeScript or JavaScript, with app(…) as its default export" }],
   options: {
@@ -48,11 +52,11 @@ export const command: CommandSpec = {
       type: "number",
       max: 64,
       value: "N",
-      help: "divide the keys among N processes: 2, 4, 8 … 64; fixed at the first start; default 1",
+      help: "divide the service keys among N processes: 2, 4, 8 … 64; fixed at the first start; default 1",
     },
     spare: {
       type: "boolean",
-      help: "run the node in a child, and keep another loaded, which takes its place when it dies",
+      help: "run the node in a child process, with a spare ready to replace it; not with --log",
     },
     archive: {
       type: "string",
@@ -62,7 +66,7 @@ export const command: CommandSpec = {
     "keep-archive": {
       type: "string",
       value: "TIME",
-      help: 'how long every turn can be restored, such as "30 d"; default for ever',
+      help: 'how long the archive can restore every turn, such as "30 d"; default for ever',
     },
     listen: {
       type: "string",
@@ -74,7 +78,7 @@ export const command: CommandSpec = {
       value: "NAME[=HOST:PORT][#KEY]",
       multiple: true,
       isList: true,
-      help: "a node to talk to; without an address, it connects to this one or is found with --log",
+      help: "a peer, and its TLS key; without an address, it connects to this node or is found with --log",
     },
     http: { type: "string", value: "[HOST:]PORT", help: "address for HTTP requests" },
     admin: {
@@ -122,7 +126,7 @@ export const command: CommandSpec = {
       max: maxMegabytes,
       unit: "MB",
       value: "SIZE",
-      help: "space for the turns that `maceken log` shows; default what the log leaves, 0 for data of 0.2",
+      help: "space for old turns (`maceken log`); default the log's unused space, 0 for MaceKen 0.2 data",
     },
     "keep-answers": {
       type: "string",
@@ -134,7 +138,7 @@ export const command: CommandSpec = {
       max: maxMegabytes,
       unit: "MB",
       value: "SIZE",
-      help: "longest message between nodes; default 16MB; of two nodes, the lower limit applies",
+      help: "longest message between nodes; default 16MB; if two nodes differ, the lower limit applies",
     },
     "max-turn-ms": {
       type: "number",
@@ -151,11 +155,11 @@ export const command: CommandSpec = {
       otherwise: 60,
       unit: "s",
       value: "[TIME]",
-      help: "how long to wait for a process that uses DIR (60s without a value), or to be a standby",
+      help: "how long to wait for another process to release DIR, or as a standby; 60s without a value",
     },
     "take-over": {
       type: "boolean",
-      help: "take the node over from the process that runs it; with --log, only as another version",
+      help: "take the node over from the process that runs it; with --log, only for another version",
     },
     hold: {
       type: "boolean",
@@ -163,11 +167,11 @@ export const command: CommandSpec = {
     },
     "take-back": {
       type: "boolean",
-      help: "let the app go on with data of a newer version; upgrade --dry-run --take-back tries it",
+      help: "run an older app on data of a newer version; try it with upgrade --dry-run --take-back",
     },
     "standby-reads": {
       type: "boolean",
-      help: "with --log: while another process has the node, answer messages that are declared readOnly",
+      help: "with --log: answer readOnly messages while this process is a standby; not with --parts",
     },
     "drain-calls": {
       type: "boolean",
