@@ -4,7 +4,7 @@
 export { MaceKenError } from "./base/error.ts";
 export { isRejection, Rejection, type Outcome } from "./base/rejection.ts";
 export type { Address } from "./base/address.ts";
-export type { Duration } from "./base/duration.ts";
+export type { Duration, DurationLike, TemporalDuration } from "./base/duration.ts";
 export { partOf, type Part } from "./base/part.ts";
 export { Service } from "./service/service.ts";
 export { finalCall, nodeOf, peer, peerKeys, ref, serviceOf } from "./service/ref.ts";

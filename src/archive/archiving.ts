@@ -4,7 +4,7 @@
  * (log/disk/kept-for-archive.ts).
  */
 import { Worker } from "node:worker_threads";
-import { type Duration, durationRemedy, millisecondsOf } from "../base/duration.ts";
+import { type Duration, type DurationLike, durationRemedy, millisecondsOf } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
 import { delay, wallMs } from "../base/timers-node.ts";
 import type { KernelView } from "../kernel/kernel-view.ts";
@@ -13,7 +13,7 @@ import { KeptForArchive } from "../log/disk/kept-for-archive.ts";
 import { openStore } from "./archive-location.ts";
 import type { FromThread, ThreadData, ToThread } from "./archive-thread.ts";
 
-export interface ArchiveOptions {
+export interface ArchiveOptions<Time extends DurationLike = Duration> {
   /**
    * Keeps the log and snapshots in an archive too, from which any turn can be restored: a directory, or `s3://BUCKET/PREFIX`, which needs the
    * package `@aws-sdk/client-s3`. Turns arrive there within some seconds, and never wait for it.
@@ -25,7 +25,7 @@ export interface ArchiveOptions {
    * newest state never is. Default: for ever.
    * @example await startNode({ app, name: "shop", data: "./data", archive: "s3://backups/nodes", keepArchive: "30 d" });
    */
-  readonly keepArchive?: Duration | undefined;
+  readonly keepArchive?: Time | undefined;
 }
 
 /** The shortest retention period. A snapshot is taken eight times per period, so a shorter one would be too costly. */
@@ -49,7 +49,11 @@ export class Archiving {
   /**
    * `also`: files of other rooms in the data directory that a restored node needs. Errors: MK_USAGE, MK_PACKAGE_MISSING.
    */
-  constructor({ archive, keepArchive: keep }: ArchiveOptions, also: readonly string[], onNote: (note: Note) => void) {
+  constructor(
+    { archive, keepArchive: keep }: ArchiveOptions<DurationLike>,
+    also: readonly string[],
+    onNote: (note: Note) => void,
+  ) {
     if (archive === undefined)
       throw new MaceKenError("MK_USAGE", "keepArchive says how long to keep an archive, and there is none", {
         remedy: "Say where it is to be: --archive DIR, or `archive` for startNode.",

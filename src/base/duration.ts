@@ -13,6 +13,31 @@ export type Duration =
   | `${number}${"" | " "}${"millisecond" | "sec" | "second" | "min" | "minute" | "hr" | "hour" | "day" | "week"}${"" | "s"}`
   | `${number}${"d" | "h" | "m"}${number}${"h" | "m" | "min" | "s"}`;
 
+/**
+ * What MaceKen reads of a `Temporal.Duration`. It is declared here, so that programs need no types of Temporal.
+ * @group Supporting types
+ */
+export interface TemporalDuration {
+  readonly [Symbol.toStringTag]: "Temporal.Duration";
+  readonly years: number;
+  readonly months: number;
+  readonly weeks: number;
+  readonly days: number;
+  readonly hours: number;
+  readonly minutes: number;
+  readonly seconds: number;
+  readonly milliseconds: number;
+  readonly microseconds: number;
+  readonly nanoseconds: number;
+}
+
+/**
+ * What timers and options accept as a length of time: a `Duration`, or a `Temporal.Duration` without years and months. A day has 24 hours.
+ * @example
+ * const inSeconds = (length: DurationLike): number => milliseconds(length) / 1000;
+ */
+export type DurationLike = Duration | TemporalDuration;
+
 const dayMs = 86_400_000;
 
 /** Milliseconds by the name of a unit. */
@@ -38,16 +63,29 @@ const isoForm = /^P((?:[\d.]+[WD])*)(?:T((?:[\d.]+[HMS])+))?$/i;
 export const unitRemedy =
   'Write a number and its unit, such as "500ms", "30s", "29 min", "4h" or "7 days". Use a point for fractions, and days instead of months or years, whose length varies.';
 /** The remedy for options that also accept a number. */
-export const durationRemedy = `${unitRemedy} In code, a number alone is milliseconds.`;
+export const durationRemedy = `${unitRemedy} In code, a number alone is milliseconds, and a Temporal.Duration without years or months works too.`;
 
-/** NaN for anything that is not a duration, such as a text without a unit. */
-export function millisecondsOf(duration: Duration): number {
+/** Also true for the Duration of a polyfill. */
+export function isTemporalDuration(value: unknown): value is TemporalDuration {
+  return typeof value === "object" && (value as TemporalDuration | null)?.[Symbol.toStringTag] === "Temporal.Duration";
+}
+
+/** NaN for anything that is not a duration, such as a text without a unit, and for years and months. */
+export function millisecondsOf(duration: DurationLike): number {
   if (typeof duration === "number") return duration;
+  if (isTemporalDuration(duration)) return millisecondsOfTemporal(duration);
   const text = String(duration);
   // This is the fast path, because a turn parses a duration for each timer that it sets.
   const standard = standardForm.exec(text);
   if (standard !== null) return Number(standard[1]) * unitsMs.get(standard[2]!)!;
   return termsOf(text)?.reduce((sum, { amount, unitMs }) => sum + amount * unitMs, 0) ?? Number.NaN;
+}
+
+function millisecondsOfTemporal(duration: TemporalDuration): number {
+  const { years, months, weeks, days, hours, minutes, seconds, milliseconds, microseconds, nanoseconds } = duration;
+  if (years !== 0 || months !== 0) return Number.NaN;
+  const wholeMs = (weeks * 7 + days) * dayMs + hours * 3_600_000 + minutes * 60_000 + seconds * 1_000 + milliseconds;
+  return wholeMs + microseconds / 1_000 + nanoseconds / 1_000_000;
 }
 
 /** The duration as "4 h" or "90 min". Undefined if the text is not a duration. */
@@ -62,13 +100,17 @@ export function standardDuration(text: string): Duration | undefined {
 }
 
 /** Parses an option whose name ends in `Ms`, so that a text without a unit is milliseconds too. Errors: MK_USAGE. */
-export function optionMs(name: string, given: Duration): number {
-  if (typeof given !== "string") return given;
-  const ms = /^\s*\d+\s*$/.test(given) ? Number(given) : millisecondsOf(given);
+export function optionMs(name: string, given: DurationLike): number {
+  if (typeof given !== "string" && !isTemporalDuration(given)) return given;
+  const ms = typeof given === "string" && /^\s*\d+\s*$/.test(given) ? Number(given) : millisecondsOf(given);
   if (!Number.isNaN(ms)) return ms;
-  throw new MaceKenError("MK_USAGE", `${name} is ${JSON.stringify(given)}, which is not a duration`, {
-    remedy: durationRemedy,
-  });
+  throw new MaceKenError(
+    "MK_USAGE",
+    `${name} is ${JSON.stringify(given)}, which is not a duration${isTemporalDuration(given) ? " of a fixed length" : ""}`,
+    {
+      remedy: durationRemedy,
+    },
+  );
 }
 
 interface Term {

@@ -2,7 +2,7 @@
  * `maceken/check`, the model checker: explores every state that a declared world can reach and checks the world's
  * properties in each. Its verdict is true, or names what it leaves out.
  */
-import type { Duration } from "../base/duration.ts";
+import type { DurationLike } from "../base/duration.ts";
 import type { CheckGap, Verdict } from "./verdict/gaps.ts";
 import type { WorldDefinition } from "../sim/world/world-definition.ts";
 import type { SearchEnd, SearchFigures } from "./search/breadth-first.ts";
@@ -48,7 +48,7 @@ export {
  * @example
  * await check(shop, { maxStates: 100_000, faults: ["lost disk"], crashes: 1 });
  */
-export interface CheckOptions<Time extends Duration = number> {
+export interface CheckOptions<Time extends DurationLike = number> {
   /** The search ends after this many states. Default: limited only by memory. */
   readonly maxStates?: number | undefined;
   /** The search ends after this time: a number of seconds, or a text such as "5 min". Default: no limit. */
@@ -191,6 +191,9 @@ export interface CheckResult extends CheckProgress {
  * if (violation !== undefined) throw new Error(violationInWords(violation));
  * console.log(verdict); // "holds": every reachable state was checked
  */
-export async function check(definition: WorldDefinition, options: CheckOptions<Duration> = {}): Promise<CheckResult> {
+export async function check(
+  definition: WorldDefinition,
+  options: CheckOptions<DurationLike> = {},
+): Promise<CheckResult> {
   return explore(definition, options);
 }

@@ -5,7 +5,7 @@
  * A *gap* is something that the program uses and a search has not covered (verdict/gaps.ts). A *closer* search has more
  * refinements (tables/refinements.ts), so it tells more states apart.
  */
-import type { Duration } from "../base/duration.ts";
+import type { DurationLike } from "../base/duration.ts";
 import { moduleWrites } from "../heap/module-writes.ts";
 import { classOfService } from "../service/service-class.ts";
 import { installTraps } from "../sim/time/turn-traps.ts";
@@ -43,7 +43,7 @@ interface Pass {
 /** Throws the same errors as `check`. */
 export async function explore(
   definition: WorldDefinition,
-  options: CheckOptions<Duration> & WatchOptions,
+  options: CheckOptions<DurationLike> & WatchOptions,
 ): Promise<CheckResult> {
   const remove = installTraps();
   try {
@@ -81,7 +81,7 @@ export async function explore(
 
 async function passOf(
   definition: WorldDefinition,
-  options: CheckOptions<Duration> & SearchOptions,
+  options: CheckOptions<DurationLike> & SearchOptions,
   watch: SearchWatch,
 ): Promise<Pass> {
   const known = new Set(moduleWrites.keys());

@@ -2,7 +2,7 @@
  * Reads messages that the program's own SQL has written to a table, for the service DatabaseMessages. It polls: NOTIFY
  * would make the program's commits wait for each other (docs/internals/edge.md).
  */
-import { durationRemedy, millisecondsOf, type Duration } from "../base/duration.ts";
+import { durationRemedy, millisecondsOf, type DurationLike } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
 import { delay } from "../base/timers-node.ts";
 import type { DatabaseEffects, StoredMessage } from "../library/database/database-messages.ts";
@@ -61,7 +61,7 @@ async function rowsOf(pool: PostgresPool, statements: string, signal: EffectCont
  */
 export function postgresMessages(
   pool: PostgresPool<unknown>,
-  { pollMs = 500 }: { readonly pollMs?: Duration | undefined } = {},
+  { pollMs = 500 }: { readonly pollMs?: DurationLike | undefined } = {},
 ): DatabaseEffects {
   surviveLostConnections(pool);
   const maxPollMs = millisecondsOf(pollMs);

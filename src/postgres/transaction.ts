@@ -4,6 +4,7 @@
  * result. Once the node has the result on its own disk, no try can come any more, and the next transaction removes the
  * key. Keys that the program gave may come again at any time, so they stay.
  */
+import type { DurationLike } from "../base/duration.ts";
 import { MaceKenError, messageOf } from "../base/error.ts";
 import { Rejection } from "../base/rejection.ts";
 import { readMessageValue } from "../codec/message-reader.ts";
@@ -80,7 +81,7 @@ type TransactionEffect<F> = (
 export function transaction<C extends PostgresClient, F extends (client: C, ...args: never[]) => unknown>(
   pool: PostgresPool<C>,
   work: F,
-  options?: EffectOptions,
+  options?: EffectOptions<any[], DurationLike>,
 ): TransactionEffect<F> {
   surviveLostConnections(pool);
   /** Keys that no retry can use any more, and that later transactions remove. */

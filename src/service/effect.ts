@@ -3,7 +3,7 @@
  * once. What `effect` returns has the same form as a plain effect; the policy is kept beside it. node/effects/outside-effects.ts
  * acts on it.
  */
-import { type Duration, durationRemedy, millisecondsOf } from "../base/duration.ts";
+import { type Duration, type DurationLike, durationRemedy, millisecondsOf } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
 import { sharedState } from "../base/other-copy.ts";
 import type { EffectContext } from "./turn-context.ts";
@@ -17,15 +17,15 @@ import type { EffectContext } from "./turn-context.ts";
  *   concurrency: 4,
  * };
  */
-export interface EffectOptions<Args extends readonly unknown[] = any[]> {
+export interface EffectOptions<Args extends readonly unknown[] = any[], Time extends DurationLike = Duration> {
   /** How often it is tried before its outcome is MK_OUTSIDE_FAILED. Default 5; Infinity for no limit. */
   readonly tries?: number | undefined;
   /** The pause after the first try. It doubles with each further one. Default: 100 ms, 500 ms, 2 s, then 10 s. */
-  readonly retryDelayMs?: Duration | undefined;
+  readonly retryDelayMs?: Time | undefined;
   /** What the pause doubles to. Default 10 s. */
-  readonly maxRetryDelayMs?: Duration | undefined;
+  readonly maxRetryDelayMs?: Time | undefined;
   /** The limit for one try: then `signal` is aborted, and the try has failed. In an async generator, it is the limit for each value. Default: none. */
-  readonly timeoutMs?: Duration | undefined;
+  readonly timeoutMs?: Time | undefined;
   /**
    * How many of this effect run at once. Default 16.
    *
@@ -37,7 +37,7 @@ export interface EffectOptions<Args extends readonly unknown[] = any[]> {
    * The pause between the starts of two tries, for services that take only so many requests: 200 ms for five a second. Default: none.
    * @example effect(async (_, item: string) => (await fetch(`https://prices.example/${item}`)).text(), { spacingMs: 200 });
    */
-  readonly spacingMs?: Duration | undefined;
+  readonly spacingMs?: Time | undefined;
   /**
    * A queue for each key, such as a customer: at most `concurrency` calls with the same key run at once, and the keys take turns within the
    * effect's own `concurrency`. `key` gets the effect's arguments. Each process counts for itself. Default: one queue for all calls.
@@ -163,12 +163,12 @@ type BehindContext<F> = F extends (context: EffectContext<any>, ...args: infer A
  */
 export function effect<F extends (context: EffectContext<any>, ...args: never[]) => unknown>(
   run: F,
-  options: EffectOptions<BehindContext<F>> = {},
+  options: EffectOptions<BehindContext<F>, DurationLike> = {},
 ): (args: BehindContext<F>, context: EffectContext) => ReturnType<F> {
   const made = (args: BehindContext<F>, context: EffectContext): ReturnType<F> =>
     run(context, ...args) as ReturnType<F>;
   policies.set(made, {
-    ...validatePolicy(options as EffectOptions),
+    ...validatePolicy(options as EffectOptions<any[], DurationLike>),
     yields: isAsyncGenerator(run),
     defined: new Error(),
   });
@@ -191,7 +191,7 @@ export function hookEffect<F extends object>(made: F, hooks: EffectHooks): F {
   return made;
 }
 
-function validatePolicy(options: EffectOptions): EffectPolicy {
+function validatePolicy(options: EffectOptions<any[], DurationLike>): EffectPolicy {
   const { tries, concurrency, timeoutMs, spacingMs, retryDelayMs, maxRetryDelayMs } = options;
   const firstMs = validateDuration("retryDelayMs", retryDelayMs);
   const maxMs = Math.min(validateDuration("maxRetryDelayMs", maxRetryDelayMs) ?? 10_000, maxTimerMs);
@@ -221,7 +221,7 @@ function validateCount(name: string, given: number | undefined): number | undefi
   throw new MaceKenError("MK_USAGE", `\`${name}\` of an effect must be a positive whole number, not ${String(given)}`);
 }
 
-function validateDuration(name: string, given: Duration | undefined): number | undefined {
+function validateDuration(name: string, given: DurationLike | undefined): number | undefined {
   const ms = given === undefined ? undefined : millisecondsOf(given);
   if (ms === undefined || ms >= 0) return ms;
   throw new MaceKenError(

@@ -4,7 +4,7 @@
  */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { Address } from "../base/address.ts";
-import type { Duration } from "../base/duration.ts";
+import type { Duration, DurationLike } from "../base/duration.ts";
 import type { Watch } from "./aspect.ts";
 
 // biome-ignore lint: `any` is what makes a function type accept every function.
@@ -200,7 +200,9 @@ type Group<T> = true | readonly ([T] extends [never] ? string : MethodName<T>)[]
  *   }
  * }
  */
-export type Exclusive<T> = Group<T> | { readonly messages: Group<T>; readonly maxMs: Duration };
+export type Exclusive<T, Time extends DurationLike = Duration> =
+  | Group<T>
+  | { readonly messages: Group<T>; readonly maxMs: Time };
 
 /** An entry as the dispatcher reads it. */
 export interface MessageEntry {
@@ -220,5 +222,5 @@ export interface ServiceClass {
   readonly prototype: object;
   readonly messages?: Readonly<Record<string, true | MessageEntry>>;
   readonly aspects?: readonly Watch<object>[];
-  readonly exclusive?: Exclusive<never>;
+  readonly exclusive?: Exclusive<never, DurationLike>;
 }

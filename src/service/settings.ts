@@ -1,5 +1,5 @@
 /** Turns texts that only exist at run time, such as those of `process.env`, into the types that timers and options take. */
-import { type Duration, optionMs, standardDuration, unitRemedy } from "../base/duration.ts";
+import { type Duration, type DurationLike, optionMs, standardDuration, unitRemedy } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
 import { checkedCron, cronWarning } from "./cron-expression.ts";
 import { sizeInBytes, type Size, sizeRemedy } from "./size.ts";
@@ -18,11 +18,12 @@ export function duration(text: string | undefined): Duration {
 }
 
 /**
- * Returns a duration in milliseconds, to compute with it. Throws MK_USAGE for a text that is not a duration.
+ * Returns a duration in milliseconds, to compute with it. Throws MK_USAGE for a text that is not a duration, and for a `Temporal.Duration`
+ * with years or months.
  * @example
  * const expiresAt = Date.now() + milliseconds("7 days");
  */
-export function milliseconds(length: Duration): number {
+export function milliseconds(length: DurationLike): number {
   return optionMs("the length of time", length);
 }
 

@@ -3,7 +3,7 @@
  * `turn/` sets it; refs and services read it. Using it outside a turn throws MK_NO_TURN.
  */
 import type { Address, MethodAddress } from "../base/address.ts";
-import type { Duration } from "../base/duration.ts";
+import type { Duration, DurationLike } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
 import { sharedState } from "../base/other-copy.ts";
 import type { Outcome } from "../base/rejection.ts";
@@ -47,9 +47,9 @@ export type CronExpression =
  *   name: "night",
  * };
  */
-export type Schedule =
+export type Schedule<Time extends DurationLike = Duration> =
   | { readonly cron: CronExpression; readonly timeZone?: string | undefined; readonly name?: string | undefined }
-  | { readonly periodMs: Duration; readonly name?: string | undefined };
+  | { readonly periodMs: Time; readonly name?: string | undefined };
 
 /** The platform's AbortSignal, if its types are available: the folders without I/O are compiled without them. */
 type PlatformAbortSignal = typeof globalThis extends { AbortSignal: { prototype: infer S } }
@@ -245,7 +245,7 @@ export interface Turn<O extends Outside, U = unknown> {
    */
   schedule<A extends unknown[]>(
     method: (...args: A) => void | undefined | Promise<void>,
-    delay: Duration,
+    delay: DurationLike,
     ...args: NoInfer<A>
   ): Timer;
   /**
@@ -263,22 +263,23 @@ export interface Turn<O extends Outside, U = unknown> {
    */
   every<A extends unknown[]>(
     method: (...args: A) => void | undefined | Promise<void>,
-    period: Duration | Schedule,
+    period: DurationLike | Schedule<DurationLike>,
     ...args: NoInfer<A>
   ): Timer;
   /**
-   * Waits for `delay` or longer, also over restarts of the node. Throws MK_TIMER_PERIOD if the delay is negative or no duration.
+   * Waits for `delay` or longer, also over restarts of the node. Throws MK_TIMER_PERIOD if the delay is negative or no duration, or is a
+   * `Temporal.Duration` with years or months.
    * @example
    * await this.turn.sleep("1 min");
    */
-  sleep(delay: Duration): Promise<void>;
+  sleep(delay: DurationLike): Promise<void>;
   /**
    * Waits for `reply`, but not longer than `delay`: then it throws MK_TIMED_OUT, and a later answer is ignored. The call itself is not cancelled, and may
    * still succeed.
    * @example
    * const balance = await this.turn.within("5 s", this.bank.balance("ann"));
    */
-  within<R>(delay: Duration, reply: PromiseLike<R>): Promise<R>;
+  within<R>(delay: DurationLike, reply: PromiseLike<R>): Promise<R>;
   /**
    * Calls a method of this service in a separate turn, with copies of the arguments: to split long work, or to do something that is not undone with this turn.
    * @example

@@ -2,7 +2,7 @@
  * Simulates a declared world for a number of seeds. If a seed fails, it finds out which faults and calls are needed for
  * the same violation. A single run is in world.ts.
  */
-import { type Duration, optionMs } from "../base/duration.ts";
+import { type DurationLike, optionMs } from "../base/duration.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { SeededChoices } from "./time/choices.ts";
 import {
@@ -32,7 +32,7 @@ import { type ClientCall, type WorldDefinition, unreachedOf } from "./world/worl
  *   onTrace: ({ atMs, what }) => console.log(atMs, what),
  * });
  */
-export interface SimulateOptions<Time extends Duration = number> {
+export interface SimulateOptions<Time extends DurationLike = number> {
   /** The first seed. Default 1. */
   readonly seed?: number | undefined;
   /** How many seeds are run, one after the other. Default 20. */
@@ -189,7 +189,7 @@ interface RunPlan {
   readonly calls: ReadonlyMap<string, readonly ClientCall[]>;
 }
 
-export interface InternalOptions<Time extends Duration = number> extends SimulateOptions<Time> {
+export interface InternalOptions<Time extends DurationLike = number> extends SimulateOptions<Time> {
   /** For tests that plant a bug in the kernel. */
   readonly tampering?: Tampering;
   /** For tests of logs that are not on the disks of the machines. Called for each run. */
@@ -221,7 +221,7 @@ const livelockLines = 300;
  */
 export async function simulate(
   definition: WorldDefinition,
-  options: SimulateOptions<Duration> | InternalOptions<Duration> = {},
+  options: SimulateOptions<DurationLike> | InternalOptions<DurationLike> = {},
 ): Promise<SimulationResult> {
   const { seed: first = 1, seeds = 20, onProgress, signal } = options;
   const figures = new Figures();
@@ -270,7 +270,7 @@ function resultOfRun({ timeline, clients }: World): Pick<SimulationResult, "trac
   };
 }
 
-function settingsOf(seed: number, options: SimulateOptions<Duration>): WorldSettings {
+function settingsOf(seed: number, options: SimulateOptions<DurationLike>): WorldSettings {
   const faultyMs = options.faultyMs === undefined ? undefined : optionMs("faultyMs", options.faultyMs);
   const settings = drawSettings(new SeededChoices(seed), faultyMs);
   // Without faults no process restarts, so the logs are never read. They need neither snapshots nor many files, and no
@@ -289,7 +289,7 @@ function settingsOf(seed: number, options: SimulateOptions<Duration>): WorldSett
   };
 }
 
-function planOf(definition: WorldDefinition, seed: number, options: SimulateOptions<Duration>): RunPlan {
+function planOf(definition: WorldDefinition, seed: number, options: SimulateOptions<DurationLike>): RunPlan {
   const { horizonMs } = settingsOf(seed, options);
   const members = [...membersOf(definition.nodes).values()];
   const faults = drawPlan(new SeededChoices(seed), {
@@ -313,7 +313,7 @@ interface Watchers extends Pick<WorldOptions, "seen" | "onCircling"> {
 async function runSeed(
   definition: WorldDefinition,
   seed: number,
-  options: InternalOptions<Duration>,
+  options: InternalOptions<DurationLike>,
   plan: RunPlan,
   { trace, seen, onCircling }: Watchers = {},
 ): Promise<World> {
@@ -341,7 +341,7 @@ async function runSeed(
 async function explain(
   definition: WorldDefinition,
   seed: number,
-  options: InternalOptions<Duration>,
+  options: InternalOptions<DurationLike>,
   found: Violation,
   isLivelock: boolean,
 ): Promise<SimulationViolation> {

@@ -3,7 +3,7 @@
  * Nothing here listens on a port or waits for real time.
  */
 import { isName, nodeOfAddress, serviceOfAddress, type Address } from "../base/address.ts";
-import { durationRemedy, millisecondsOf, type Duration } from "../base/duration.ts";
+import { durationRemedy, millisecondsOf, type DurationLike } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
 import { nearestName } from "../base/near-names.ts";
 import { validatePartCount, partsDiffer } from "../base/part.ts";
@@ -290,7 +290,7 @@ export class SystemUnderTest {
     return this.#startedAt + this.#progress.nowMs;
   }
 
-  async advance(duration: Duration): Promise<void> {
+  async advance(duration: DurationLike): Promise<void> {
     const atMs = this.#progress.nowMs + validateDurationMs(duration, "advance");
     await new TestLine().of(this.#progress.reach({ kind: "time", atMs }));
   }
@@ -307,7 +307,7 @@ export class SystemUnderTest {
     await new TestLine().of(this.#progress.reach({ kind: "state", holds: condition }));
   }
 
-  crash(name: string, { downMs = 1_000, key }: CrashOptions = {}): void {
+  crash(name: string, { downMs = 1_000, key }: CrashOptions<DurationLike> = {}): void {
     const node = this.#audited(this.#node(name));
     const ms = validateDurationMs(downMs, "downMs");
     for (const part of key === undefined ? node.parts : [node.partOfKey(key)]) part.crash(ms);
@@ -426,7 +426,7 @@ function keyOf(name: string, given: ReadonlyMap<string, string>, parts: Readonly
   return simulatedKey(name);
 }
 
-function validateDurationMs(duration: Duration, what: string): number {
+function validateDurationMs(duration: DurationLike, what: string): number {
   const ms = millisecondsOf(duration);
   if (ms >= 0 && ms < Infinity) return Math.round(ms);
   throw new MaceKenError("MK_USAGE", `\`${what}\` takes a time such as "29 min", not ${JSON.stringify(duration)}`, {

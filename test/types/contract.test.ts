@@ -29,6 +29,7 @@ before(() => {
     "@standard-schema/spec",
     "@types/node",
     "arktype",
+    "temporal-polyfill",
     "undici-types",
     "valibot",
     "zod",
@@ -36,6 +37,7 @@ before(() => {
   cpSync(join(repository, "test/types/uses.ts"), join(project, "uses.ts"));
   cpSync(join(repository, "test/types/system-uses.ts"), join(project, "system-uses.ts"));
   cpSync(join(repository, "test/types/generic-uses.ts"), join(project, "generic-uses.ts"));
+  cpSync(join(repository, "test/types/temporal-uses.ts"), join(project, "temporal-uses.ts"));
   writeFiles(project, {
     "unmarked.ts": uses.replaceAll("@ts-expect-error", "refused:"),
     "kind-clients.ts": kindClients,
@@ -48,7 +50,7 @@ before(() => {
   ({ output: bare } = typeCheck(project, ["uses.ts", "unmarked.ts", "kind-mistakes.ts", "wrong.ts"]));
   ({ output: withNode } = typeCheck(
     project,
-    ["uses.ts", "kind-clients.ts", "system-uses.ts", "generic-uses.ts", "signal.ts"],
+    ["uses.ts", "kind-clients.ts", "system-uses.ts", "generic-uses.ts", "temporal-uses.ts", "signal.ts"],
     {
       types: ["node"],
     },
@@ -62,6 +64,13 @@ test("the uses compile without the types of Node or a browser", () => {
 
 test("the uses compile with the types of Node, and an effect's signal is the platform's AbortSignal", () => {
   assert.equal(withNode, "");
+});
+
+test("a Duration of TypeScript's own types of Temporal is a length of time", () => {
+  const source = readFileSync(join(project, "temporal-uses.ts"), "utf8");
+  writeFiles(project, { "engine-temporal.ts": source.replace(/^import .*"temporal-polyfill";$/m, "") });
+  const { ok, output } = typeCheck(project, ["engine-temporal.ts"], { lib: ["esnext"] });
+  assert.ok(ok, output);
 });
 
 test("the package's own declarations are whole", () => {

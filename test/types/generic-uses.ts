@@ -13,13 +13,13 @@ import {
   type Messages,
   type Ref,
 } from "maceken";
-import type { ClientOptions, NodeOptions } from "maceken";
+import type { ClientOptions, Duration, EffectOptions, NodeOptions, Schedule } from "maceken";
 import type { CheckOptions } from "maceken/check";
 import type { ChordOptions, ScribeOptions, SilenceOptions } from "maceken/services";
 import type { SimulateOptions } from "maceken/sim";
 import { browserClient, type BrowserClient } from "maceken/browser";
 import { call, type Calls } from "maceken/sim";
-import { startSystem, type System } from "maceken/testing";
+import { type CrashOptions, startSystem, type System } from "maceken/testing";
 
 export class Counter extends Service {
   static readonly messages: Messages<Counter> = { add: true };
@@ -99,6 +99,17 @@ export const ofSimulation = ({ faultyMs = 0 }: SimulateOptions): number => fault
 export const ofChord = ({ periodMs = 0 }: ChordOptions): number => periodMs;
 export const ofScribe = ({ periodMs = 0 }: ScribeOptions): number => periodMs;
 export const ofSilence = ({ timeoutMs }: SilenceOptions): number => timeoutMs;
+
+// Durations that are read. They are numbers or texts unless a type argument allows a Temporal.Duration.
+type Plain = number | string | undefined;
+export const ofDuration = (length: Duration): Plain => length;
+export const ofEffect = ({ timeoutMs }: EffectOptions): Plain => timeoutMs;
+export const ofSchedule = (schedule: Schedule): Plain => ("periodMs" in schedule ? schedule.periodMs : undefined);
+export const ofCrash = ({ downMs }: CrashOptions): Plain => downMs;
+export const ofKept = <S>({ keepAnswers, keepArchive }: NodeOptions<S>): Plain => keepAnswers ?? keepArchive;
+export const fakedAdvance = <A extends Apps>(lengths: Duration[]): Pick<System<A>, "advance"> => ({
+  advance: async (length: Duration) => void lengths.push(length),
+});
 
 // Results whose types are inferred, so that a library's declarations must be able to name them.
 export const clientIn = <S, K extends keyof S & string>(node: MaceNode<S>, name: K) => node.client(name);

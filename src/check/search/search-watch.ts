@@ -1,6 +1,6 @@
 /** Runs a search in slices: reports its progress, and stops it when time is up or it is asked to, even inside a handler. */
 import { createContext, Script } from "node:vm";
-import { type Duration, optionMs } from "../../base/duration.ts";
+import { type DurationLike, isTemporalDuration, optionMs } from "../../base/duration.ts";
 import { leaveTrapped } from "../../sim/time/turn-traps.ts";
 
 const sliceMs = 200;
@@ -8,7 +8,7 @@ const sliceMs = 200;
 const graceMs = 300;
 
 export interface WatchOptions {
-  readonly maxSeconds?: number | Extract<Duration, string> | undefined;
+  readonly maxSeconds?: DurationLike | undefined;
   readonly signal?: { readonly aborted: boolean } | undefined;
   /** Whether Ctrl-C stops the search, even inside a handler. */
   readonly heedsInterrupt?: boolean | undefined;
@@ -25,7 +25,8 @@ export class SearchWatch {
     this.#options = options;
     const { maxSeconds = Infinity } = options;
     // A number without a unit means seconds, also when it is given as a string.
-    const hasUnit = typeof maxSeconds === "string" && Number.isNaN(Number(maxSeconds));
+    const hasUnit =
+      isTemporalDuration(maxSeconds) || (typeof maxSeconds === "string" && Number.isNaN(Number(maxSeconds)));
     this.#maxSeconds = hasUnit ? optionMs("maxSeconds", maxSeconds) / 1000 : Number(maxSeconds ?? Infinity);
   }
 

@@ -4,7 +4,16 @@
  * says which mechanisms of the original remain and which are not needed for durable nodes. A neighbour that is silent
  * for long is replaced; nothing is lost if it was only slow.
  */
-import { milliseconds, type Duration, ref, Rejection, Service, type Messages, type Outcome, type Ref } from "maceken";
+import {
+  milliseconds,
+  type DurationLike,
+  ref,
+  Rejection,
+  Service,
+  type Messages,
+  type Outcome,
+  type Ref,
+} from "maceken";
 import type { FailureDetector, FailureUser } from "../failure/failure-detector.ts";
 import type { Membership, MembershipUser } from "./membership.ts";
 import type { Mesh } from "./mesh.ts";
@@ -19,7 +28,7 @@ import { nodeOf } from "../overlay/node-of.ts";
  *   () => new HyParView({ founders, active: 5, passive: 30 }),
  * );
  */
-export interface HyParViewOptions<Time extends Duration = number> {
+export interface HyParViewOptions<Time extends DurationLike = number> {
   /** The members that exist from the beginning. All other nodes join. Default: none. */
   readonly founders?: Mesh | undefined;
   /** The largest number of neighbours. A node seeks one fewer: the last slot is for nodes that join. Default 5. */
@@ -109,7 +118,7 @@ export class HyParView extends Service implements Membership, HyParViewApi, Fail
     periodMs = 30_000,
     goneAfterMs = 60_000,
     detector,
-  }: HyParViewOptions<Duration> = {}) {
+  }: HyParViewOptions<DurationLike> = {}) {
     super();
     this.#own = ref<HyParView>(this);
     this.#options = { active, passive, periodMs: milliseconds(periodMs), goneAfterMs: milliseconds(goneAfterMs) };

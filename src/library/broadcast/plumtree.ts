@@ -7,7 +7,7 @@
  * Links lose nothing: since two nodes became neighbours, each has sent, announced or answered everything that the other
  * may be missing.
  */
-import { milliseconds, type Duration, ref, Service, type Messages, type Ref } from "maceken";
+import { milliseconds, type DurationLike, ref, Service, type Messages, type Ref } from "maceken";
 import type { Broadcast, BroadcastUser } from "./broadcast.ts";
 import { keyOf } from "../overlay/key.ts";
 import type { Membership, MembershipUser } from "./membership.ts";
@@ -23,7 +23,7 @@ import { nodeOf } from "../overlay/node-of.ts";
  *     ({ members }) => new Plumtree({ membership: members, keep: 10_000 }),
  *   );
  */
-export interface PlumtreeOptions<Time extends Duration = number> {
+export interface PlumtreeOptions<Time extends DurationLike = number> {
   /** Gives this node its neighbours. */
   readonly membership: Membership;
   /** How many of the newest messages are kept for members that were away or that join. Default 1,000. */
@@ -132,7 +132,7 @@ export class Plumtree extends Service implements Broadcast, MembershipUser, Plum
   readonly #users = new Map<string, BroadcastUser>();
   readonly #options: { readonly keep: number; readonly announceMs: number; readonly graftAfterMs: number };
 
-  constructor({ membership, keep = 1_000, announceMs = 5_000, graftAfterMs = 1_000 }: PlumtreeOptions<Duration>) {
+  constructor({ membership, keep = 1_000, announceMs = 5_000, graftAfterMs = 1_000 }: PlumtreeOptions<DurationLike>) {
     super();
     this.#own = ref<Plumtree>(this);
     this.#name = this.#own.address.split("/")[1]!;

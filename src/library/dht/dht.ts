@@ -5,7 +5,7 @@
  */
 import {
   milliseconds,
-  type Duration,
+  type DurationLike,
   ref,
   Rejection,
   type Deferred,
@@ -26,7 +26,7 @@ import { Replication } from "./replication.ts";
  *   .service("overlay", () => new Chord({ founders }))
  *   .service("table", ({ overlay }) => new Dht(overlay, { replicas: 5 }));
  */
-export interface DhtOptions<Time extends Duration = number> {
+export interface DhtOptions<Time extends DurationLike = number> {
   /** How many nodes have each value. One less may depart at once without losing anything. Default 3. */
   readonly replicas?: number | undefined;
   /**
@@ -115,7 +115,7 @@ export class Dht extends Replication implements OverlayUser {
 
   constructor(
     overlay: Overlay,
-    { replicas = 3, partitions = 256, leaseMs = 60_000, retryMs = 30_000 }: DhtOptions<Duration> = {},
+    { replicas = 3, partitions = 256, leaseMs = 60_000, retryMs = 30_000 }: DhtOptions<DurationLike> = {},
   ) {
     super(overlay, { replicas, partitions, leaseMs: milliseconds(leaseMs), retryMs: milliseconds(retryMs) });
     this.#retryMs = milliseconds(retryMs);

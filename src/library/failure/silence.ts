@@ -6,14 +6,14 @@
  * Silence is counted in the service's own intervals, not read from a clock. No intervals pass while the service's own
  * node is down, so that downtime never makes other nodes look gone.
  */
-import { type Duration, milliseconds } from "maceken";
+import { type DurationLike, milliseconds } from "maceken";
 
 /**
  * How long nodes may be silent.
  * @example
  * new Silence<string>({ intervalMs: 60_000, timeoutMs: 600_000 });
  */
-export interface SilenceOptions<Time extends Duration = number> {
+export interface SilenceOptions<Time extends DurationLike = number> {
   /** A node that is silent for this long should be asked. Pass the same value to `this.turn.every`. */
   readonly intervalMs: Time;
   /** A node that is silent for this long is believed to be gone. Choose more than the longest downtime of a machine. */
@@ -54,7 +54,7 @@ export class Silence<Node> {
   /** How many ticks there have been since a node was last heard. */
   readonly #ticks = new Map<Node, number>();
 
-  constructor({ intervalMs, timeoutMs }: SilenceOptions<Duration>) {
+  constructor({ intervalMs, timeoutMs }: SilenceOptions<DurationLike>) {
     this.intervalMs = milliseconds(intervalMs);
     this.#goneAfter = Math.max(1, Math.ceil(milliseconds(timeoutMs) / this.intervalMs)) + 1;
   }

@@ -8,7 +8,7 @@
  * with a higher incarnation number, that it is there. That also corrects wrong verdicts. And as the news can go round a
  * broken link between two nodes, there are no pings through other nodes.
  */
-import { type Duration, MaceKenError, ref, Service, type Messages, type Outcome, type Ref } from "maceken";
+import { type DurationLike, MaceKenError, ref, Service, type Messages, type Outcome, type Ref } from "maceken";
 import type { FailureDetector, FailureUser } from "./failure-detector.ts";
 import { Silence } from "./silence.ts";
 
@@ -20,7 +20,7 @@ import { Silence } from "./silence.ts";
  *   () => new Swim({ known: ["ann", "ben", "cem"], goneAfterMs: 1_800_000 }),
  * );
  */
-export interface SwimOptions<Time extends Duration = number> {
+export interface SwimOptions<Time extends DurationLike = number> {
   /**
    * Names of nodes that are known from the beginning; this node may be among them. One that is running is enough: it
    * reports the others.
@@ -148,7 +148,7 @@ export class Swim extends Service implements FailureDetector, SwimApi {
   /** The node that was pinged in the last period. */
   #last: Member | undefined;
 
-  constructor({ known = [], periodMs = 10_000, goneAfterMs = 600_000 }: SwimOptions<Duration> = {}) {
+  constructor({ known = [], periodMs = 10_000, goneAfterMs = 600_000 }: SwimOptions<DurationLike> = {}) {
     super();
     this.#silence = new Silence({ intervalMs: periodMs, timeoutMs: goneAfterMs });
     const [own, service] = ref(this).address.split("/") as [string, string];

@@ -10,7 +10,7 @@
  * A `Place` is a node's key with a ref to it. The message `look` returns a node's neighbours. `this.question(kind, place, "look")` sends it, and
  * `answered` later gets the kind with the answer, or with undefined if that node is gone.
  */
-import { milliseconds, type Duration, Rejection, type Messages, type Outcome } from "maceken";
+import { milliseconds, type DurationLike, Rejection, type Messages, type Outcome } from "maceken";
 import { isBetween, isUpTo, keyAfter, keyDigits, type Key } from "./key.ts";
 import { indexAt, type Founders, type Found, type OverlayApi, type Place, type Stage } from "./overlay.ts";
 import { OverlayNode, type Hop } from "./overlay-node.ts";
@@ -24,7 +24,7 @@ import { OverlayNode, type Hop } from "./overlay-node.ts";
  *   () => new Chord({ founders, successors: 4, periodMs: 30_000 }),
  * );
  */
-export interface ChordOptions<Time extends Duration = number> {
+export interface ChordOptions<Time extends DurationLike = number> {
   /** The members that exist from the beginning: at least `successors` + 1. All other nodes join. */
   readonly founders: Founders;
   /** How many successors a node knows. One less of these neighbours may depart at once. Default 4. */
@@ -118,7 +118,7 @@ export class Chord extends OverlayNode<ChordApi> implements ChordApi {
     periodMs = 30_000,
     fingerMs = 60_000,
     goneAfterMs = 600_000,
-  }: ChordOptions<Duration>) {
+  }: ChordOptions<DurationLike>) {
     super(milliseconds(goneAfterMs));
     if (founders.length <= successors)
       throw new Rejection(`Chord with ${successors} successors begins with at least ${successors + 1} members`, {

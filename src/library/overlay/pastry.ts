@@ -10,7 +10,7 @@
  * A `Place` is a node's key with a ref to it. `this.question(kind, place, method, …)` sends a message to that node, and
  * `answered` later gets the kind with the answer, or with undefined if that node is gone (overlay-node.ts).
  */
-import { milliseconds, type Duration, type Messages } from "maceken";
+import { milliseconds, type DurationLike, type Messages } from "maceken";
 import { sharedDigits, type Key } from "./key.ts";
 import { LeafSet, nearestOf } from "./leaf-set.ts";
 import { indexAt, type Founders, type OverlayApi, type Place, type Stage } from "./overlay.ts";
@@ -26,7 +26,7 @@ import { RoutingTable } from "./routing-table.ts";
  *   () => new Pastry({ founders, side: 4, periodMs: 30_000 }),
  * );
  */
-export interface PastryOptions<Time extends Duration = number> {
+export interface PastryOptions<Time extends DurationLike = number> {
   /** The members that exist from the beginning: at least one. All other nodes join. */
   readonly founders: Founders;
   /**
@@ -130,7 +130,7 @@ export class Pastry extends OverlayNode<PastryApi> implements PastryApi {
     periodMs = 30_000,
     tableMs = 20_000,
     goneAfterMs = 600_000,
-  }: PastryOptions<Duration>) {
+  }: PastryOptions<DurationLike>) {
     super(milliseconds(goneAfterMs));
     this.#options = { periodMs: milliseconds(periodMs), tableMs: milliseconds(tableMs) };
     this.leaves = new LeafSet(this.own, side);

@@ -6,7 +6,7 @@
  */
 import {
   milliseconds,
-  type Duration,
+  type DurationLike,
   finalCall,
   MaceKenError,
   ref,
@@ -86,7 +86,7 @@ export function callTo<T>({ address }: Ref<T>): Calls<T> {
  *   () => new Sagas({ giveUpAfterMs: 3_600_000 }),
  * );
  */
-export interface SagasOptions<Time extends Duration = number> {
+export interface SagasOptions<Time extends DurationLike = number> {
   /** A saga that has not finished after this time is undone. Infinity: never. Default 10 minutes. */
   readonly giveUpAfterMs?: Time | undefined;
   /** An `undo` that is refused is called again after this time, until it succeeds. Default 1 minute. */
@@ -160,7 +160,7 @@ export class Sagas extends Service {
   readonly #giveUpAfterMs: number;
   readonly #undoAgainAfterMs: number;
 
-  constructor({ giveUpAfterMs = 600_000, undoAgainAfterMs = 60_000 }: SagasOptions<Duration> = {}) {
+  constructor({ giveUpAfterMs = 600_000, undoAgainAfterMs = 60_000 }: SagasOptions<DurationLike> = {}) {
     super();
     this.#giveUpAfterMs = milliseconds(giveUpAfterMs);
     this.#undoAgainAfterMs = milliseconds(undoAgainAfterMs);

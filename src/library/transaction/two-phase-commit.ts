@@ -14,7 +14,7 @@
  */
 import {
   milliseconds,
-  type Duration,
+  type DurationLike,
   ref,
   Rejection,
   Service,
@@ -40,7 +40,7 @@ import type { Part, Transactions, TransactionUser } from "./transactions.ts";
  *       new TwoPhaseCommit({ decideWithinMs: 10_000, detector: swim }),
  *   );
  */
-export interface TwoPhaseCommitOptions<Time extends Duration = number> {
+export interface TwoPhaseCommitOptions<Time extends DurationLike = number> {
   /** A transaction that is not decided after this time is aborted. Infinity: never. Default 60 s. */
   readonly decideWithinMs?: Time | undefined;
   /** Reports coordinators that do not come back. A wrong verdict does no harm. */
@@ -168,7 +168,7 @@ export class TwoPhaseCommit extends Service implements Transactions, FailureUser
    */
   readonly #endings = new Map<string, Map<number, Ending>>();
 
-  constructor({ decideWithinMs = 60_000, detector }: TwoPhaseCommitOptions<Duration> = {}) {
+  constructor({ decideWithinMs = 60_000, detector }: TwoPhaseCommitOptions<DurationLike> = {}) {
     super();
     this.#decideWithinMs = milliseconds(decideWithinMs);
     [this.#node, this.#name] = ref<TwoPhaseCommit>(this).address.split("/") as [string, string];

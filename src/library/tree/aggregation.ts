@@ -8,7 +8,16 @@
  * be in the total twice or not at all, for as long as the messages of the move take. A node that is gone stays in the
  * total until its parent has found out.
  */
-import { milliseconds, type Duration, ref, Service, type Messages, type Ref, type Reply, type Timer } from "maceken";
+import {
+  milliseconds,
+  type DurationLike,
+  ref,
+  Service,
+  type Messages,
+  type Ref,
+  type Reply,
+  type Timer,
+} from "maceken";
 import type { Tree, TreeUser } from "./tree.ts";
 
 /**
@@ -21,7 +30,7 @@ import type { Tree, TreeUser } from "./tree.ts";
  *     ({ tree }) => new Summaries({ tree, value: null, delayMs: 5_000 }),
  *   );
  */
-export interface AggregationOptions<T, Time extends Duration = number> {
+export interface AggregationOptions<T, Time extends DurationLike = number> {
   /** The nodes whose values are combined. */
   readonly tree: Tree;
   /** The initial value of this node. Null: it has none, and only passes on the values of others. */
@@ -80,7 +89,7 @@ export abstract class Aggregation<T> extends Service implements TreeUser {
   /** This node is the root, or is connected to it. */
   isAttached: boolean;
 
-  constructor({ tree, value, delayMs = 1_000 }: AggregationOptions<T, Duration>) {
+  constructor({ tree, value, delayMs = 1_000 }: AggregationOptions<T, DurationLike>) {
     super();
     this.#tree = tree;
     this.#value = value;

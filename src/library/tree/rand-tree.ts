@@ -11,7 +11,7 @@
  * Each link between a child and its parent has a number that the child chooses, so that late messages about an older
  * link are ignored (tree.ts).
  */
-import type { Duration, Messages, Ref, Timer } from "maceken";
+import type { DurationLike, Messages, Ref, Timer } from "maceken";
 import { TreePlace, type Tree, type TreeUser } from "./tree.ts";
 import { WatchingNode, type WatchApi, type WatchOptions } from "./watching-node.ts";
 import { nodeOf } from "../overlay/node-of.ts";
@@ -24,7 +24,7 @@ import { nodeOf } from "../overlay/node-of.ts";
  *   () => new RandTree({ roots: ["ann", "ben"], maxChildren: 8 }),
  * );
  */
-export interface RandTreeOptions<Time extends Duration = number> extends WatchOptions<Time> {
+export interface RandTreeOptions<Time extends DurationLike = number> extends WatchOptions<Time> {
   /** The root, followed by the nodes that replace it when it is gone, in this order. The same on all nodes. */
   readonly roots: readonly string[];
   /** The largest number of children of a node. Default 8. */
@@ -107,7 +107,7 @@ export class RandTree extends WatchingNode<RandTreeApi> implements Tree, RandTre
   #asked: string | null = null;
   #nextTry: Timer | null = null;
 
-  constructor({ roots, maxChildren = 8, ...watch }: RandTreeOptions<Duration>) {
+  constructor({ roots, maxChildren = 8, ...watch }: RandTreeOptions<DurationLike>) {
     super(watch);
     this.#roots = [...roots];
     this.#maxChildren = maxChildren;

@@ -8,7 +8,7 @@
  * move in the tree (group.ts), and while the root changes, because the old root hands on the messages that it has had.
  * Each node knows the nodes above it. So a cycle, which can arise when the overlay changes, is found and cut.
  */
-import type { Duration, Messages, Outcome, Ref, Timer } from "maceken";
+import type { DurationLike, Messages, Outcome, Ref, Timer } from "maceken";
 import { keyOf, type Key } from "../overlay/key.ts";
 import type { Overlay, OverlayUser } from "../overlay/overlay.ts";
 import { Group, type GroupMember, type GroupMessage, type History } from "./group.ts";
@@ -24,7 +24,7 @@ import { nodeOf } from "../overlay/node-of.ts";
  *   .service("overlay", () => new Chord({ founders }))
  *   .service("groups", ({ overlay }) => new Scribe({ overlay, kept: 1_000 }));
  */
-export interface ScribeOptions<Time extends Duration = number> extends WatchOptions<Time> {
+export interface ScribeOptions<Time extends DurationLike = number> extends WatchOptions<Time> {
   /** Finds the root of each group. */
   readonly overlay: Overlay;
   /**
@@ -137,7 +137,7 @@ export class Scribe extends WatchingNode<ScribeApi> implements OverlayUser, Scri
   protected drawn = 0;
   #sent = 0;
 
-  constructor({ overlay, kept = 100, ...watch }: ScribeOptions<Duration>) {
+  constructor({ overlay, kept = 100, ...watch }: ScribeOptions<DurationLike>) {
     super(watch);
     this.#overlay = overlay;
     this.#kept = kept;

@@ -6,10 +6,10 @@
  * comes after all. Silence is counted in periods of this node, not read from a clock, so time in which this node was
  * down does not count.
  */
-import { milliseconds, type Duration, ref, Service, type Messages, type Outcome, type Ref } from "maceken";
+import { milliseconds, type DurationLike, ref, Service, type Messages, type Outcome, type Ref } from "maceken";
 import type { FailureDetector, FailureUser } from "../failure/failure-detector.ts";
 
-export interface WatchOptions<Time extends Duration = number> {
+export interface WatchOptions<Time extends DurationLike = number> {
   /** Reports nodes that are gone. Without a detector, this node asks the nodes that it relies on, every `periodMs`. */
   readonly failures?: FailureDetector | undefined;
   /** How often this node repeats requests that may have been lost with another node. Infinity: never. Default 30 s. */
@@ -39,7 +39,7 @@ export abstract class WatchingNode<Api extends WatchApi> extends Service impleme
   readonly #silent = new Map<string, number>();
   readonly #gone = new Set<string>();
 
-  constructor({ failures, periodMs = 30_000, goneAfterMs = 600_000 }: WatchOptions<Duration>) {
+  constructor({ failures, periodMs = 30_000, goneAfterMs = 600_000 }: WatchOptions<DurationLike>) {
     super();
     const { address } = ref(this);
     this.own = ref<object>(address) as Ref<Api>;

@@ -4,7 +4,7 @@
  * (K10). The node keeps only the answers that this session has not yet acknowledged. Loads node:http at the first call.
  */
 import { performance } from "node:perf_hooks";
-import { type Duration, optionMs } from "../../base/duration.ts";
+import { type DurationLike, optionMs } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { Client } from "../../service/messages.ts";
@@ -25,7 +25,7 @@ import { randomName } from "../process/random-name.ts";
  *   idempotencyKey: "order 17",
  * });
  */
-export interface ClientOptions<Time extends Duration = number> {
+export interface ClientOptions<Time extends DurationLike = number> {
   /**
    * Time limit for a call, including the time that the handler takes; then the call throws MK_CLIENT_UNREACHABLE. Default "30 s". If the name of
    * the host was never found, the limit is 2 s.
@@ -77,7 +77,7 @@ export interface ClientSettings {
  * const bank = client<Bank>("http://127.0.0.1:8080/bank");
  * console.log(await bank.balance("ann"));
  */
-export function client<T>(url: string, options: ClientOptions<Duration> = {}): Client<T> {
+export function client<T>(url: string, options: ClientOptions<DurationLike> = {}): Client<T> {
   const { origin, path } = parseTarget(url);
   const { deadlineMs = 30_000, retryDelayMs = 50, maxConnections = 256, reportWaiting = false } = options;
   const settings = {

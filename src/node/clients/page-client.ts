@@ -3,7 +3,7 @@
  * `maceken/browser` it carries every value that a message can, for which it brings the codec into the page, and it has
  * no live queries.
  */
-import { type Duration, optionMs } from "../../base/duration.ts";
+import { type DurationLike, optionMs } from "../../base/duration.ts";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { readMessageValue } from "../../codec/message-reader.ts";
@@ -20,7 +20,7 @@ export { MaceKenError } from "../../base/error.ts";
 export { Rejection } from "../../base/rejection.ts";
 
 /** `url` may be relative to the page, such as "/api/orders". Each call has an Idempotency-Key. */
-export function client(url: string, options: ClientOptions<Duration> = {}): object {
+export function client(url: string, options: ClientOptions<DurationLike> = {}): object {
   const { headers, idempotencyKey } = options;
   const deadlineMs = optionMs("deadlineMs", options.deadlineMs ?? 30_000);
   const retryDelayMs = optionMs("retryDelayMs", options.retryDelayMs ?? 50);

@@ -8,7 +8,7 @@
  */
 import { performance } from "node:perf_hooks";
 import { type AsyncContext, currentContext, enterContext } from "../../base/async-context.ts";
-import { type Duration, millisecondsOf } from "../../base/duration.ts";
+import { type DurationLike, isTemporalDuration, millisecondsOf } from "../../base/duration.ts";
 import { callsIn, MaceKenError, messageOf, withoutFalseCalls } from "../../base/error.ts";
 import { Histograms } from "../../base/histogram.ts";
 import { Rejection, type Outcome } from "../../base/rejection.ts";
@@ -432,8 +432,9 @@ function queueKeyOf({ perKey }: EffectPolicy, args: readonly unknown[]): string 
 
 /** The least pause that an error asks for. It is 0 if the error has none, or one that is no length of time. */
 function retryAfterMsOf(error: unknown): number {
-  const given = (error as { readonly retryAfterMs?: Duration } | null | undefined)?.retryAfterMs;
-  const ms = typeof given === "number" || typeof given === "string" ? millisecondsOf(given) : 0;
+  const given = (error as { readonly retryAfterMs?: DurationLike } | null | undefined)?.retryAfterMs;
+  const isDuration = typeof given === "number" || typeof given === "string" || isTemporalDuration(given);
+  const ms = isDuration ? millisecondsOf(given) : 0;
   return ms > 0 ? Math.min(ms, maxTimerMs) : 0;
 }
 

@@ -1,7 +1,13 @@
 /** The options of a node, checked and with their defaults. Opens nothing and writes nothing. */
 import { isName } from "../../base/address.ts";
 import { enterEmptyContext } from "../../base/async-context.ts";
-import { type Duration, durationRemedy, millisecondsOf, optionMs } from "../../base/duration.ts";
+import {
+  type DurationLike,
+  durationRemedy,
+  isTemporalDuration,
+  millisecondsOf,
+  optionMs,
+} from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { indexOfPart, nameOfPart, type NodePart, otherParts, parsePart } from "../../base/part.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
@@ -180,9 +186,9 @@ function addressOf(given: string | undefined, label: string): HostPort | undefin
   return given === undefined ? undefined : parseHostPort(given, label);
 }
 
-function durationOf(given: Duration | undefined, what: string): number | undefined {
+function durationOf(given: DurationLike | undefined, what: string): number | undefined {
   if (given === undefined) return undefined;
-  const ms = typeof given === "string" ? Math.round(optionMs(what, given)) : given;
+  const ms = typeof given === "string" || isTemporalDuration(given) ? Math.round(optionMs(what, given)) : given;
   if (Number.isInteger(ms) && ms >= 0 && ms <= maxDurationMs) return ms;
   throw new MaceKenError(
     "MK_USAGE",

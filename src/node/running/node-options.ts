@@ -1,6 +1,6 @@
 /** The options of `startNode`. They are validated in checked-options.ts. */
 import type { ArchiveOptions } from "../../archive/archiving.ts";
-import type { Duration } from "../../base/duration.ts";
+import type { Duration, DurationLike } from "../../base/duration.ts";
 import type { Part } from "../../base/part.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { App } from "../../service/app.ts";
@@ -10,7 +10,8 @@ import type { Size } from "../../service/size.ts";
  * How `startNode` runs a node. `maceken run` has an option for each that operators need.
  * @example await startNode({ app, name: "shop", data: "./data", http: "127.0.0.1:8080", keepAnswers: "7 d" });
  */
-export interface NodeOptions<S, Time extends Duration = number, Bytes extends Size = number> extends ArchiveOptions {
+export interface NodeOptions<S, Time extends DurationLike = number, Bytes extends Size = number>
+  extends ArchiveOptions<Duration | Time> {
   /** What the node runs. */
   readonly app: App<S, {}, any, any>;
   /** The node's name, by which peers address it. A data directory belongs to one name. */
@@ -60,7 +61,7 @@ export interface NodeOptions<S, Time extends Duration = number, Bytes extends Si
    * How long the answers to idempotency keys are kept at least. Default "24 h". Payment providers, for instance, repeat their webhooks for days.
    * @example await startNode({ app, name: "shop", data: "./data", keepAnswers: "7 d" });
    */
-  readonly keepAnswers?: Duration | undefined;
+  readonly keepAnswers?: Duration | Time | undefined;
   /**
    * Peers by name: `HOST:PORT` to connect to, `#KEY` or `HOST:PORT#KEY` if their key is known beforehand, null for a peer that connects to
    * this node and whose key the node already knows. Otherwise the key is learned at the first contact.
@@ -164,4 +165,4 @@ export interface NodeOptions<S, Time extends Duration = number, Bytes extends Si
 }
 
 /** The options as a node takes them: durations and sizes may also be texts, such as `"5 s"` and `"1GB"`. */
-export type GivenNodeOptions<S> = NodeOptions<S, Duration, Size>;
+export type GivenNodeOptions<S> = NodeOptions<S, DurationLike, Size>;

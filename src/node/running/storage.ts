@@ -5,6 +5,7 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { ArchiveOptions, Archiving } from "../../archive/archiving.ts";
+import type { DurationLike } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { type NodePart, partsDiffer } from "../../base/part.ts";
 import type { FoundDatabase, OwnedLog } from "../../database/owned-log.ts";
@@ -37,7 +38,7 @@ export interface NodeStorage {
   release(): Promise<void>;
 }
 
-export interface StorageOptions extends ArchiveOptions {
+export interface StorageOptions extends ArchiveOptions<DurationLike> {
   /** For a part, the name of the part. `data` is then the directory of all parts. */
   readonly name: string;
   readonly part?: NodePart | undefined;

@@ -7,7 +7,7 @@ import { DurablePromise, promiseOf } from "../../async/durable-promise.ts";
 import type { Waiter } from "../../async/ready-jobs.ts";
 import { cancelCall, waiterAbove } from "../../async/suspended-calls.ts";
 import { contextToKeep, keepContext } from "../../base/async-context.ts";
-import { type Duration, durationRemedy, millisecondsOf } from "../../base/duration.ts";
+import { type DurationLike, durationRemedy, isTemporalDuration, millisecondsOf } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { describeAs } from "../../codec/value-path.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
@@ -37,7 +37,7 @@ import { listFunction, type TurnKeys } from "./turn-keys.ts";
 const isCall = (waiter: Waiter): waiter is SuspendedCall => "sender" in waiter;
 
 /** Errors: MK_TIMER_PERIOD. */
-function validateDelay(delay: Duration): number {
+function validateDelay(delay: DurationLike): number {
   const delayMs = millisecondsOf(delay);
   if (!(delayMs >= 0) || delayMs === Infinity)
     throw new MaceKenError(
@@ -143,17 +143,18 @@ export class TurnFacade {
     return turn.keys?.isKeyed(service) === true ? { ...self, ...describeKey(turn.keys.kinds, service) } : self;
   }
 
-  schedule(continuation: unknown, delay: Duration, ...given: unknown[]): Timer {
+  schedule(continuation: unknown, delay: DurationLike, ...given: unknown[]): Timer {
     const turn = requireTurn();
     const [name, args] = storedContinuation(serviceOf(this), continuation, given, "this.turn.schedule");
     return turn.startTimer(serviceOf(this), name, args, turn.now + validateDelay(delay), 0);
   }
 
-  every(continuation: unknown, period: Duration | Schedule, ...given: unknown[]): Timer {
+  every(continuation: unknown, period: DurationLike | Schedule<DurationLike>, ...given: unknown[]): Timer {
     const turn = requireTurn();
     const service = serviceOf(this);
     const [name, args] = storedContinuation(service, continuation, given, "this.turn.every");
-    const schedule = typeof period === "object" && period !== null ? period : { periodMs: period };
+    const isSchedule = typeof period === "object" && period !== null && !isTemporalDuration(period);
+    const schedule = isSchedule ? period : { periodMs: period };
     const planned = plan(schedule, turn.now);
     const { dueAt, periodMs, timetable } = planned;
     if (!(periodMs >= 1) || periodMs === Infinity)
@@ -170,11 +171,11 @@ export class TurnFacade {
     return turn.startTimer(service, name, args, dueAt, periodMs, timetable);
   }
 
-  sleep(delay: Duration): Sleep {
+  sleep(delay: DurationLike): Sleep {
     return startSleep(validateDelay(delay));
   }
 
-  within(delay: Duration, awaited: unknown): DurablePromise {
+  within(delay: DurationLike, awaited: unknown): DurablePromise {
     const promise = promiseOf(awaited);
     if (promise === undefined)
       throw new MaceKenError("MK_AWAIT_FOREIGN", "this.turn.within was given a plain value", {

@@ -4,7 +4,7 @@
  * in the turn that sets the timer, and stored.
  */
 import { Cron, CronPattern } from "croner";
-import { millisecondsOf } from "../../base/duration.ts";
+import { type DurationLike, millisecondsOf } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { cronMode as mode, cronProblem, rewrittenCron } from "../../service/cron-expression.ts";
 import type { Schedule } from "../../service/turn-context.ts";
@@ -25,7 +25,7 @@ export interface Planned {
 }
 
 /** Errors: MK_TIMER_PERIOD. */
-export function plan(schedule: Schedule, now: number): Planned {
+export function plan(schedule: Schedule<DurationLike>, now: number): Planned {
   const { name } = schedule;
   if (name !== undefined && (typeof name !== "string" || name === ""))
     throw new MaceKenError("MK_TIMER_PERIOD", "the name of a timer must be a text");
