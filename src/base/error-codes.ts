@@ -182,7 +182,7 @@ export const errorCodes = {
     false,
   ),
   MK_PEER_TOO_OLD: code(
-    "Upgrade the older node to MaceKen 0.4.0 or later. Until then, use a shorter key, or send the key as text instead of a ref.",
+    "Upgrade the older node to MaceKen 0.4.0 or later. Until then, use a shorter key, or send text instead of a ref or a value of Temporal.",
     false,
     false,
   ),

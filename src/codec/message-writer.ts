@@ -14,7 +14,7 @@ import { builtInOf, errorNumber, isDense, typedArrayNumber, viewLength } from ".
 import { writeCodedError } from "./coded-error.ts";
 import { areCrowded, crowded, slowPatterns } from "./engine-work.ts";
 import { MessageExtent } from "./message-extent.ts";
-import { noteAddress } from "./long-names.ts";
+import { noteAddress, noteBuiltInValue } from "./newer-content.ts";
 import { writePrimitive } from "./primitive.ts";
 import { refAddress, refOfAnotherCopy } from "./ref-value.ts";
 import { tag } from "./tags.ts";
@@ -262,7 +262,7 @@ function writeContent(writer: Writer, object: object): unknown {
   }
 }
 
-/** Writes a value of the program as an object with one property, which holds its content. */
+/** Writes a value that has a codec as an object with one property, which holds its content. */
 function writeEncoded(writer: Writer, value: object, codec: ValueCodec): unknown {
   let content: unknown;
   try {
@@ -271,6 +271,7 @@ function writeEncoded(writer: Writer, value: object, codec: ValueCodec): unknown
     if (!(error instanceof CodecFailure)) throw error;
     return new Reason(error.message, correctCodec);
   }
+  if (codec.isBuiltIn) noteBuiltInValue();
   (contents ??= new Map()).set(value, content);
   writer.uint(1);
   writer.string(codec.contentName);

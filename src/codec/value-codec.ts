@@ -3,8 +3,19 @@
  * its `decode` makes an equal value. heap/classes/persistent.ts registers their classes and finds them by name. Messages hold
  * such a value as an object without prototype that has one property, `persistent(NAME)`. A node of the first release
  * knows nothing of this, and reads that object.
+ *
+ * The types of Temporal have *built-in* codecs (temporal.ts), which are made when they are first needed. A codec of the
+ * program comes first when a value is encoded. The two have different names, so neither decodes the other's content.
  */
 import { nameAndMessageOf } from "../base/error.ts";
+import {
+  decodeTemporal,
+  encodeTemporal,
+  findTemporalClass,
+  isTemporalName,
+  temporalNameOf,
+  temporalRemedy,
+} from "./temporal.ts";
 import { nameOfClass } from "./value-path.ts";
 
 /** A class or constructor function, or any object that names the prototype of the values. */
@@ -24,6 +35,8 @@ export class ValueCodec {
   readonly type: ValueType;
   readonly encode: (value: never) => unknown;
   readonly decode: (content: never) => unknown;
+  /** Whether MaceKen has made the codec, and not a call of `persistent`. */
+  readonly isBuiltIn: boolean;
   readonly #typeName: () => string;
 
   constructor(
@@ -31,10 +44,12 @@ export class ValueCodec {
     encode: (value: never) => unknown,
     decode: (content: never) => unknown,
     typeName: () => string,
+    isBuiltIn = false,
   ) {
     this.type = type;
     this.encode = encode;
     this.decode = decode;
+    this.isBuiltIn = isBuiltIn;
     this.#typeName = typeName;
   }
 
@@ -77,14 +92,37 @@ export function codecFor(type: ValueType): ValueCodec | undefined {
   return codecs.get(type.prototype)?.find((codec) => codec.type === type);
 }
 
-/** The codec for a value: that of its class, or of the nearest ancestor that has one. */
+const builtInCodecs = new Map<string, ValueCodec>();
+
+/** The built-in codec for a type such as `Temporal.PlainDate`. Undefined if this process has no such type. */
+export function builtInCodec(typeName: string): ValueCodec | undefined {
+  const type = findTemporalClass(typeName);
+  if (type === undefined) return undefined;
+  let codec = builtInCodecs.get(typeName);
+  if (codec === undefined) {
+    const encode = (value: object): unknown => encodeTemporal(typeName, value);
+    const decode = (content: unknown): object => decodeTemporal(typeName, content);
+    codec = new ValueCodec(type, encode, decode, () => `maceken#${typeName}`, true);
+    builtInCodecs.set(typeName, codec);
+  }
+  return codec;
+}
+
+/** The codec for a value: that of its class or of the nearest ancestor that has one, or else a built-in one. */
 export function codecOf(value: object): ValueCodec | undefined {
-  return hasCodecs ? codecBelow(Object.getPrototypeOf(value) as object | null, value) : undefined;
+  return codecOfPrototype(Object.getPrototypeOf(value) as object | null, value);
 }
 
 /** Whether values with this prototype are encoded. */
 export function isEncoded(prototype: object | null): boolean {
-  return hasCodecs && codecBelow(prototype, undefined) !== undefined;
+  return codecOfPrototype(prototype, undefined) !== undefined;
+}
+
+function codecOfPrototype(prototype: object | null, value: object | undefined): ValueCodec | undefined {
+  const declared = hasCodecs ? codecBelow(prototype, value) : undefined;
+  if (declared !== undefined) return declared;
+  const typeName = temporalNameOf(prototype);
+  return typeName === undefined ? undefined : builtInCodec(typeName);
 }
 
 function codecBelow(prototype: object | null, value: object | undefined): ValueCodec | undefined {
@@ -110,7 +148,7 @@ export function encodeValue(codec: ValueCodec, value: object): unknown {
     );
   }
   // The codec that is found may belong to another instance of the class's module.
-  if (findCodec(codec.contentName) === undefined)
+  if (!codec.isBuiltIn && findCodec(codec.contentName) === undefined)
     throw new CodecFailure(
       `an instance of one of several classes with the name ${shortTypeName(codec.contentName)} for which persistent(…) was called: give each its own \`persistentName\``,
     );
@@ -127,12 +165,22 @@ export function decodeContent(codec: ValueCodec, content: unknown): object {
 
 /** Throws CodecFailure, also if the program has no codec of this name. */
 export function decodeNamed(contentName: string, content: unknown): object {
-  const codec = findCodec(contentName);
-  if (codec !== undefined) return decodeContent(codec, content);
+  const found = findCodec(contentName);
+  if (found?.isBuiltIn === false) return decodeContent(found, content);
   const short = shortTypeName(contentName);
+  const builtIn = builtInCodec(short);
+  if (builtIn !== undefined) return decodeContent(builtIn, content);
+  if (isTemporalName(short))
+    throw new CodecFailure(`a ${short}, but the process that reads it has no Temporal. ${temporalRemedy.slice(0, -1)}`);
   throw new CodecFailure(
-    `a ${short} (${contentName.slice(prefix.length, -1)}), for which this program does not call persistent(${short}, …)`,
+    `a ${short} (${contentName.slice(prefix.length, -1)}), for which this program does not call ${callOfContent(contentName)}`,
   );
+}
+
+/** The call that declares the codec of a content. A class of the engine's Temporal is stored under its own name alone. */
+export function callOfContent(contentName: string): string {
+  const inTemporal = `Temporal.${contentName.slice(prefix.length, -1)}`;
+  return `persistent(${isTemporalName(inTemporal) ? inTemporal : shortTypeName(contentName)}, …)`;
 }
 
 function call(method: "encode" | "decode", codec: ValueCodec, value: unknown): unknown {
@@ -144,7 +192,9 @@ function call(method: "encode" | "decode", codec: ValueCodec, value: unknown): u
 }
 
 function called(method: "encode" | "decode", codec: ValueCodec): string {
-  return `\`${method}\` of persistent(${shortTypeName(codec.contentName)}, …)`;
+  const typeName = shortTypeName(codec.contentName);
+  if (codec.isBuiltIn) return method === "encode" ? `${typeName}.prototype.toString` : `${typeName}.from`;
+  return `\`${method}\` of persistent(${typeName}, …)`;
 }
 
 /**

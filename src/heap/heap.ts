@@ -8,7 +8,7 @@
  */
 import { assert } from "../base/assert.ts";
 import { MaceKenError } from "../base/error.ts";
-import { longNameCount } from "../codec/long-names.ts";
+import { newerContentCount } from "../codec/newer-content.ts";
 import { refOfAnotherCopy } from "../codec/ref-value.ts";
 import { adviceForStored } from "../codec/value-advice.ts";
 import { shownAs } from "../codec/value-codec.ts";
@@ -66,7 +66,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
   #open = false;
   #rootIsNew = false;
   #notesAtBegin = 0;
-  #longNamesAtBegin = 0;
+  #newerContentAtBegin = 0;
   readonly dirty = new DirtyList();
   readonly encoded = new EncodedValues();
   readonly #unordered = new WeakSet<object>();
@@ -187,7 +187,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     this.#open = true;
     this.isStarting = isStart;
     this.#notesAtBegin = noteCount();
-    this.#longNamesAtBegin = longNameCount();
+    this.#newerContentAtBegin = newerContentCount();
     openTurn(this);
   }
 
@@ -274,7 +274,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
    * Appends the open turn's patch to `writer` and ends the turn. When a value cannot persist nothing is appended,
    * the turn stays open for the caller to undo, and MK_VALUE_NOT_PERSISTENT names the path.
    *
-   * `raiseFormat` is called if the turn has encoded a long name (codec/long-names.ts), in its patch or in a message.
+   * `raiseFormat` is called if the turn has encoded something that older releases cannot read (codec/newer-content.ts).
    * It may note that in the root, and returns whether it has changed the root.
    */
   commit(writer: Writer, raiseFormat?: (root: object) => boolean): void {
@@ -287,7 +287,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     try {
       patch.copiesErrors = false;
       while (!this.#writePatch(writer)) this.#takeBack(writer, start, shapesBefore);
-      if (longNameCount() !== this.#longNamesAtBegin && raiseFormat?.(this.root) === true) {
+      if (newerContentCount() !== this.#newerContentAtBegin && raiseFormat?.(this.root) === true) {
         do this.#takeBack(writer, start, shapesBefore);
         while (!this.#writePatch(writer));
       }

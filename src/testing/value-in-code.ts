@@ -1,4 +1,5 @@
 /** Writes values as TypeScript that makes them again. */
+import { temporalInCode } from "../codec/temporal.ts";
 
 const identifier = /^[A-Za-z_$][\w$]*$/;
 
@@ -15,7 +16,7 @@ export function valueInCode(value: unknown): string | undefined {
     return joinAll([...value], (texts) => `new ${kind}([${texts.join(", ")}])`);
   }
   if (value instanceof Date) return `new Date(${value.getTime()})`;
-  if (Object.getPrototypeOf(value) !== Object.prototype) return undefined;
+  if (Object.getPrototypeOf(value) !== Object.prototype) return temporalInCode(value);
   const entries = Object.entries(value);
   const names = entries.map(([name]) => (identifier.test(name) ? name : JSON.stringify(name)));
   return joinAll(

@@ -4,6 +4,7 @@
  *
  * A *shape* is as much of a type as is needed to generate values of it (shapes.ts).
  */
+import { findTemporalClass } from "../../codec/temporal.ts";
 import { forEachChild, isFunction, keyName, type Node } from "../../compile/text/ast.ts";
 import type { Declarations } from "../../compile/text/declarations.ts";
 import {
@@ -101,7 +102,7 @@ export class TypeShapes {
     if (declared !== undefined) return this.ofType(declared, depth);
     const typeArguments: readonly Node[] = reference["typeArguments"]?.params ?? [];
     const builtIn = builtInShape(name, this.ofType(typeArguments[0], depth), this.ofType(typeArguments[1], depth));
-    return builtIn ?? unsupportedShape(qualifiedName(typeName));
+    return builtIn ?? temporalShape(qualifiedName(typeName)) ?? unsupportedShape(qualifiedName(typeName));
   }
 
   /** The shape of `keyof typeof table` or `(typeof list)[number]`, given the `typeof` in it. */
@@ -213,6 +214,7 @@ function builtInShape(name: string, first: ValueShape, second: ValueShape): Valu
     case "Date":
       return choiceOf(new Date(Date.UTC(2030, 0, 1)));
     case "Duration":
+    case "DurationLike":
       return choiceOf("1 min");
     case "Pick":
     case "Omit":
@@ -223,6 +225,14 @@ function builtInShape(name: string, first: ValueShape, second: ValueShape): Valu
     default:
       return undefined;
   }
+}
+
+/** One value of a type such as `Temporal.PlainDate`. Undefined for any other type, and if there is no Temporal. */
+function temporalShape(name: string): ValueShape | undefined {
+  // Each of the other types takes the fields that it has from this text.
+  const text = name === "Temporal.Duration" ? "PT1M" : "2030-01-01T00:00+00:00[UTC]";
+  const value = findTemporalClass(name)?.from(text);
+  return value === undefined ? undefined : choiceOf(value);
 }
 
 /** Merges object types. If one member is no object, the others are taken for its brand and ignored. */

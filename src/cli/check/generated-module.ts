@@ -6,6 +6,7 @@
 import { relative, resolve } from "node:path";
 import type { RaceSearch } from "../../check/generate/find-races.ts";
 import { isTargetOf } from "../../check/generate/targets.ts";
+import { temporalInCode } from "../../codec/temporal.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import type { LoadedApp } from "../command/load-world.ts";
 import { allLeftOut, formatCalls } from "./generated-report.ts";
@@ -22,6 +23,8 @@ function literal(value: unknown): string {
   if (value instanceof Date) return `new Date(${JSON.stringify(value)})`;
   if (Array.isArray(value)) return `[${value.map(literal).join(", ")}]`;
   if (typeof value !== "object" || value === null) return JSON.stringify(value) ?? "undefined";
+  const temporal = temporalInCode(value);
+  if (temporal !== undefined) return temporal;
   return `{ ${Object.entries(value)
     .map(([key, each]) => `${keyOf(key)}: ${literal(each)}`)
     .join(", ")} }`;

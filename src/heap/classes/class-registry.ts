@@ -147,6 +147,13 @@ export function isClassName(name: string): boolean {
   return indexed().byName.has(name);
 }
 
+let registerOnDemand: (name: string) => boolean = () => false;
+
+/** `register` gets each name that no class has. It may register a class for it, and returns whether it has. */
+export function installOnDemandClasses(register: (name: string) => boolean): void {
+  registerOnDemand = register;
+}
+
 /**
  * Finds the class for a name in the log. If it has another name now, it must be the only candidate (renamed-classes.ts);
  * otherwise the names of the candidates are returned. Errors: MK_CLASS_AMBIGUOUS if several classes have exactly this name.
@@ -157,6 +164,7 @@ export function resolveClass(name: string): ClassRecord | { readonly candidates:
   if (exact.length > 1) throw new MaceKenError("MK_CLASS_AMBIGUOUS", `${exact.length} classes are called ${name}`);
   const known = exact[0] ?? byFormerName.get(name) ?? functionsByName.get(name)?.find(isInUse);
   if (known !== undefined) return known;
+  if (registerOnDemand(name)) return resolveClass(name);
   const functions = Array.from(functionsByName, ([each, all]) => [each, all.filter(isInUse).slice(0, 1)] as const);
   const found = candidatesFor(name, byName, new Map(functions));
   return found.length === 1 ? found[0]! : { candidates: found.map((record) => record.name) };

@@ -3,10 +3,21 @@
  * object of a class of its own, named `persistent(NAME)`, whose one field holds the content that `encode` returned.
  * This object is persistent like any other; the value itself stays as it is, and the barrier ignores it. A program that
  * no longer calls `persistent` does not have the class of the content, and does not start.
+ *
+ * The class for a built-in codec is registered when a value or a stored name first needs it. A process without Temporal
+ * therefore lacks the class, and does not start either.
  */
-import { codecOf, encodeValue, installCodecNames, type ValueCodec } from "../../codec/value-codec.ts";
+import {
+  builtInCodec,
+  codecOf,
+  encodeValue,
+  installCodecNames,
+  isContentName,
+  shortTypeName,
+  type ValueCodec,
+} from "../../codec/value-codec.ts";
 import { ClassRecord } from "./class-record.ts";
-import { registerClass, resolveClass } from "./class-registry.ts";
+import { installOnDemandClasses, registerClass, resolveClass } from "./class-registry.ts";
 import { unusualness } from "./unusual-objects.ts";
 
 /** An object that the log has in place of a value. */
@@ -34,6 +45,18 @@ export function registerContent(codec: ValueCodec, compiledName: string): void {
   contentClasses.set(codec, type);
   registerClass(type, compiledName, { codec });
 }
+
+/** Returns false if the class of the content is registered already. */
+function registerBuiltIn(codec: ValueCodec): boolean {
+  if (contentClasses.has(codec)) return false;
+  registerContent(codec, `maceken#${shortTypeName(codec.contentName)}`);
+  return true;
+}
+
+installOnDemandClasses((name) => {
+  const codec = isContentName(name) ? builtInCodec(shortTypeName(name)) : undefined;
+  return codec !== undefined && registerBuiltIn(codec);
+});
 
 installCodecNames((contentName) => {
   try {
@@ -74,6 +97,7 @@ export class EncodedValues {
     // Inspecting a proxy would run code of the program.
     const codec = (unusualness(value) ?? "") === "" ? codecOf(value) : undefined;
     if (codec === undefined) return undefined;
+    if (codec.isBuiltIn) registerBuiltIn(codec);
     const content = new (contentClasses.get(codec)!)(encodeValue(codec, value));
     this.#contents.set(value, content);
     return content;

@@ -20,7 +20,10 @@ import { registerContent } from "./encoded-values.ts";
  * The class's name is stored too. A class that is renamed, also by a bundler that shortens names, needs a static `persistentName`. If several modules call
  * this function for the same class, the first call counts. Errors: MK_CODEC_INVALID.
  *
- * These need no call: luxon, date-fns, uuid, nanoid, immer, neverthrow, fp-ts, effect 4 (Option, Chunk, Duration, DateTime, BigDecimal,
+ * The values of Temporal need no call if it is global, as in Node 26 or with a polyfill that installs itself there. A program that has stored them
+ * through a call of its own must keep that call, and so must the nodes that it sends them to.
+ *
+ * These need no call either: luxon, date-fns, uuid, nanoid, immer, neverthrow, fp-ts, effect 4 (Option, Chunk, Duration, DateTime, BigDecimal,
  * HashMap, `Data.Class`), effect 3 without DateTime, rbush, mnemonist without functions such as comparators, and `@bufbuild/protobuf`. For
  * others, write:
  *
@@ -28,7 +31,7 @@ import { registerContent } from "./encoded-values.ts";
  * - big.js: `persistent(Big, { encode: (value) => value.toJSON(), decode: (text) => new Big(text) })`
  * - dayjs, as a moment in time: `persistent(Object.assign(dayjs, { persistentName: "Dayjs" }), { encode: (day) => day.valueOf(), decode:
  *   (time) => dayjs(time) })`
- * - polyfills of Temporal, for each class: `persistent(Temporal.PlainDate, { encode: String, decode: (text) => Temporal.PlainDate.from(text)
+ * - a polyfill of Temporal that is not global, for each class: `persistent(Temporal.PlainDate, { encode: String, decode: (text) => Temporal.PlainDate.from(text)
  *   })`
  * - immutable, for each collection: `persistent(List, { encode: (items) => [...items], decode: (items) => List(items) })`
  * - a Record of immutable: `persistent(Object.assign(Point, { persistentName: "Point" }), { encode: (point) => point.toObject(), decode:

@@ -313,8 +313,9 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
   /** With remembered fields, also checks that values which are stored as something else have not changed. */
   protected override writeNew(object: object): void {
     const content = this.#fields === undefined || !this.#followsReferences ? undefined : this.storedContentOf(object);
-    const isEncoded = content !== undefined && !(content instanceof Error);
-    if (isEncoded && !this.#seen.has(idOf(content)) && hasChanged(object, (content as Content).encoded))
+    // Values with a built-in codec cannot change, and the program may encode them in its own way by now.
+    const mayChange = content !== undefined && classOfInstance(content)?.info?.codec?.isBuiltIn === false;
+    if (mayChange && !this.#seen.has(idOf(content)) && hasChanged(object, (content as Content).encoded))
       this.#found.push({ object, field: undefined, canPersist: false });
     super.writeNew(object);
   }

@@ -8,7 +8,7 @@
  * objects/shapes.ts) and creates it empty. Its content follows later.
  */
 import { errorNumber, typedArrayNumber, viewLength } from "../../codec/built-in.ts";
-import { noteAddress } from "../../codec/long-names.ts";
+import { noteAddress } from "../../codec/newer-content.ts";
 import { writePrimitive } from "../../codec/primitive.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { tag } from "../../codec/tags.ts";

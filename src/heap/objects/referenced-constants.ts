@@ -7,6 +7,7 @@
  * does not need the content unless the program has other frozen data under that name. If a turn changes an
  * instance, the constant becomes an ordinary object of that turn's heap.
  */
+import { temporalNameOf } from "../../codec/temporal.ts";
 import type { ClassRecord } from "../classes/class-record.ts";
 import { classOfInstance } from "../classes/class-registry.ts";
 import {
@@ -67,6 +68,8 @@ export class ReferencedConstants {
     if (unusualness(object) !== undefined) return undefined;
     const isInstance = isConstantInstance(object);
     if ((!isInstance && Object.isExtensible(object)) || this.#references.size >= maxConstants) return undefined;
+    // The fields of a polyfill's value do not show its content, so a start could not tell that the constant was edited.
+    if (temporalNameOf(Object.getPrototypeOf(object) as object | null) !== undefined) return undefined;
     const shape = isInstance ? this.#instanceShape(object) : this.#frozenShape(object);
     if (shape === undefined) return undefined;
     const reference = { id: 0, shape };

@@ -10,7 +10,8 @@ import { isSuspended } from "../../async/suspended-calls.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { isFrameClass } from "../../base/frame-class.ts";
 import { type NodePart, partsDiffer } from "../../base/part.ts";
-import { isContentName, shortTypeName } from "../../codec/value-codec.ts";
+import { isTemporalName, temporalRemedy } from "../../codec/temporal.ts";
+import { callOfContent, isContentName, shortTypeName } from "../../codec/value-codec.ts";
 import { findPaths } from "../../codec/value-path.ts";
 import { classOfInstance, requireProgramClasses, StandInRecord } from "../../heap/classes/class-registry.ts";
 import { childrenOfObject } from "../../heap/heap.ts";
@@ -282,11 +283,12 @@ function checkClasses({ state, missing, sleepers }: StoredData, staying: Readonl
   );
 }
 
-/** Returns a remedy if classes are missing only because the program does not call `persistent` for them. */
+/** Returns a remedy if classes are missing because there is no Temporal, or no call of `persistent` for them. */
 function remedyFor(missing: readonly { readonly name: string }[]): { remedy?: string } {
-  const calls = missing
-    .filter(({ name }) => isContentName(name))
-    .map(({ name }) => `persistent(${shortTypeName(name)}, …)`);
+  const contentNames = missing.map(({ name }) => name).filter(isContentName);
+  if (contentNames.some((name) => isTemporalName(shortTypeName(name))))
+    return { remedy: `The data have values of Temporal, and this process has no Temporal. ${temporalRemedy}` };
+  const calls = contentNames.map(callOfContent);
   if (calls.length === 0) return {};
   return { remedy: `Call ${calls.join(" and ")} in a module that the app imports, as when the values were stored.` };
 }

@@ -2,7 +2,7 @@
  * Keeps handlers from using clocks, randomness and callbacks that the world does not control. While a world runs, these
  * globals are replaced by traps, and so are some exports of Node's modules, such as those of node:crypto.
  *
- * Inside a turn, Date and Math.random return the world's values, and the others throw MK_NONDETERMINISTIC with the
+ * Inside a turn, Date, Temporal.Now and Math.random return the world's values, and the others throw MK_NONDETERMINISTIC with the
  * handler's line. Outside a turn they all work as usual.
  */
 import { createRequire, syncBuiltinESMExports } from "node:module";
@@ -75,6 +75,23 @@ const forbidden: readonly (readonly [module: string, names: readonly string[]])[
   ["node:os", ["uptime"]],
 ];
 
+type ZonedTime = Record<"toInstant" | "toPlainDateTime" | "toPlainDate" | "toPlainTime", () => object>;
+
+/** What the traps need of the global Temporal. */
+interface TemporalClock {
+  readonly Now: { timeZoneId(): string };
+  readonly Instant: { fromEpochMilliseconds(ms: number): { toZonedDateTimeISO(zone: unknown): ZonedTime } };
+}
+
+/** The functions of Temporal.Now that read the clock, and how each gets its result from the current time. */
+const temporalReadings: Readonly<Record<string, (now: ZonedTime) => object>> = {
+  instant: (now) => now.toInstant(),
+  zonedDateTimeISO: (now) => now,
+  plainDateTimeISO: (now) => now.toPlainDateTime(),
+  plainDateISO: (now) => now.toPlainDate(),
+  plainTimeISO: (now) => now.toPlainTime(),
+};
+
 function replaceAll(): () => void {
   const undo: (() => void)[] = [];
   const before = inPlace;
@@ -110,6 +127,14 @@ function replaceAll(): () => void {
     return Object.defineProperties(trap, Object.getOwnPropertyDescriptors(native));
   };
   replace(globalThis, "Date", (native) => trappedDate(native, undo));
+  const { Temporal } = globalThis as { Temporal?: TemporalClock };
+  if (Temporal !== undefined)
+    for (const [name, read] of Object.entries(temporalReadings))
+      replace(Temporal.Now, name, (native: (zone?: unknown) => object) => (zone?: unknown) => {
+        if (running === undefined) return native(zone);
+        const instant = Temporal.Instant.fromEpochMilliseconds(Math.floor(running.wallMs));
+        return read(instant.toZonedDateTimeISO(zone ?? Temporal.Now.timeZoneId()));
+      });
   replace(Math, "random", (native: () => number) => () => (running === undefined ? native() : running.random()));
   for (const name of ["setTimeout", "setInterval", "setImmediate", "queueMicrotask", "fetch"])
     replace(globalThis, name, refuse(name));

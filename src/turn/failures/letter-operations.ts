@@ -6,6 +6,7 @@ import { findMethod } from "../running/continuation.ts";
 import type { DeadInput } from "../running/turn-input.ts";
 import { removeLetter } from "../state/dead-letters.ts";
 import { claim, ReplyState, TimerState, type DeadLetter, type NodeState } from "../state/node-state.ts";
+import { rereadArguments } from "../state/payload.ts";
 import { findService } from "../state/service-table.ts";
 import { runEffectAgain } from "./failed-effects.ts";
 import { dropHeld, isHeldLetter, releaseHeld, waitsInLostCode } from "./held-calls.ts";
@@ -33,8 +34,9 @@ export function retryLetter(turn: ActiveTurn, id: number): void {
   else if ("sleeper" in input) turn.addLocal({ call: input.call, outcome: input.outcome });
   else if (!("service" in input)) return;
   else if (input.kind === "request") {
-    const { service, method, args, sender } = input;
-    turn.addLocal({ request: { service, method, args, sender, origin: { kind: "local", call: 0 } } });
+    const { service, method, args, sender, unread } = input;
+    const read = unread === undefined ? { args } : rereadArguments(unread);
+    turn.addLocal({ request: { service, method, ...read, sender, origin: { kind: "local", call: 0 } } });
   } else {
     const service = findService(state, input.service)!;
     if (input.kind === "timer") retryTimer(turn, service, input);

@@ -24,12 +24,12 @@ export function refusedLetter(
 ): { readonly error: string; readonly attempts: number; readonly refused: RefusedShare } | undefined {
   const request = requestOf(input, turn.state);
   if (request === undefined || !(failure instanceof MaceKenError) || decisions.has(failure.code)) return undefined;
-  const { origin, sender, service, method, args } = request;
+  const { origin, sender, service, method, args, unread } = request;
   if (origin.kind === "external" || turn.isAnswered(origin)) return undefined;
   const { isListed } = turn.ports;
   const peer = sender.kind === "node" ? (sender.name ?? "") : "";
   const share = peer === "" || isListed === undefined || isListed(peer) ? peer : "?";
-  const bytes = lengthOfArguments(args) + service.length + method.length;
+  const bytes = (unread?.length ?? lengthOfArguments(args)) + service.length + method.length;
   const total = turn.state.refused?.get(share);
   if (!hasRoomForLetter(turn.state, turn.ports) || (total?.letters ?? 0) >= max.letters) return undefined;
   if ((total?.bytes ?? 0) + bytes > max.bytes) return undefined;

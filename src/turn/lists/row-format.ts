@@ -12,6 +12,7 @@ import { formatName } from "../../base/service-key.ts";
 import { readMessageValue } from "../../codec/message-reader.ts";
 import { writeMessageValue } from "../../codec/message-writer.ts";
 import { Reader } from "../../codec/reader.ts";
+import { temporalNameOf } from "../../codec/temporal.ts";
 import { Writer } from "../../codec/writer.ts";
 import { whileReading } from "../../heap/changes/barrier.ts";
 import type { DeclaredList } from "../../service/kinds.ts";
@@ -135,6 +136,9 @@ function encodeOrRefuse(value: unknown, where: string, refuse: (what: string) =>
   const text = encodeSortable(value);
   if (text !== undefined) return text;
   if (value instanceof Date) throw refuse(`${where} a Date; use its getTime()`);
+  const temporalName = typeof value === "object" ? temporalNameOf(Object.getPrototypeOf(value)) : undefined;
+  if (temporalName !== undefined)
+    throw refuse(`${where} a ${temporalName}; use a number such as its epochMilliseconds, or its toString()`);
   const what = typeof value === "number" ? "NaN" : typeof value === "object" ? "an object" : `a ${typeof value}`;
   throw refuse(`${where} ${what}; only null, booleans, numbers and texts can be sorted`);
 }

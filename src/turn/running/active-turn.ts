@@ -10,7 +10,7 @@ import { appended, none } from "../../base/short-list.ts";
 import { formatHandler } from "../../base/service-key.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome, Rejection } from "../../base/rejection.ts";
-import { longNameCount, noteAddress } from "../../codec/long-names.ts";
+import { newerContentCount, noteAddress } from "../../codec/newer-content.ts";
 import { readArguments } from "../../codec/message-reader.ts";
 import { writeArguments } from "../../codec/message-writer.ts";
 import { Reader } from "../../codec/reader.ts";
@@ -52,7 +52,7 @@ import {
   copyValue,
   failurePayload,
   finishRequest,
-  markLongName,
+  markForFallback,
   nameOfOutcome,
   outcomePayload,
   shortError,
@@ -87,8 +87,8 @@ interface PendingSend extends OutgoingMessage {
   readonly own: boolean;
   /** The original sender of a request that is forwarded to another part. Undefined if the node itself has sent it. */
   readonly sender: Sender | undefined;
-  /** Whether its address or its arguments have a name that older nodes cannot read (codec/long-names.ts). */
-  readonly hasLongName: boolean;
+  /** Whether its address or its arguments have something that older nodes cannot read (codec/newer-content.ts). */
+  readonly needsFallback: boolean;
   readonly context: AsyncContext | undefined;
 }
 
@@ -277,7 +277,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     const reply = this.#traced(new ReplyState(this.#nextCall(node), isLocal ? "" : node, what));
     const callEnd = isLocal ? 0 : beginRequest(sentBytes, to, service, sender);
     const start = sentBytes.length;
-    const longNames = longNameCount();
+    const newerBefore = newerContentCount();
     // The room that frames have beside the arguments is only enough for short names.
     const nameBytes = noteAddress(to.address) ? service.length : 0;
     writeArguments(sentBytes, args, to.argumentsName);
@@ -297,7 +297,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
       reply,
       own: false,
       sender,
-      hasLongName: longNameCount() !== longNames,
+      needsFallback: newerContentCount() !== newerBefore,
       context: isLocal ? contextToKeep() : undefined,
     });
     return reply as unknown as Reply<unknown>;
@@ -322,7 +322,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
       reply,
       own: true,
       sender: undefined,
-      hasLongName: false,
+      needsFallback: false,
       context: contextToKeep(),
     });
     return reply as unknown as Reply<unknown>;
@@ -660,7 +660,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
       const call = waits(send.reply) ? send.reply.call : 0;
       if (send.isLocal) continue;
       send.payload = finishRequest(sentBytes, send.callEnd, send.end, call, send.sender !== undefined);
-      if (send.hasLongName) markLongName(send.payload);
+      if (send.needsFallback) markForFallback(send.payload);
     }
     this.outputs.messages = this.#outgoing;
   }

@@ -86,7 +86,7 @@ export function messageInput(
 ): TurnInput {
   switch (payload.kind) {
     case "request": {
-      const { service, method, args, call, refused } = payload;
+      const { service, method, args, call, refused, unread } = payload;
       const origin: Origin =
         begun === undefined ? { kind: "node", node: peer, call } : { kind: "node", node: peer, call, begun };
       const isOwn = indexOfPart(part, peer) !== undefined;
@@ -95,7 +95,8 @@ export function messageInput(
         return { kind: "unusable", what: "a message that only a part of this node may send" };
       const sender: Sender = isOwn ? (payload.sender ?? { kind: "self" }) : { kind: "node", name: peer };
       const request: RequestMessage = { service, method, args, origin, sender };
-      return { kind: "request", request: withTrace(refused === undefined ? request : { ...request, refused }, trace) };
+      const received = refused === undefined ? request : { ...request, refused, unread: unread! };
+      return { kind: "request", request: withTrace(received, trace) };
     }
     case "outcome":
       return { kind: "outcome", call: payload.call, outcome: payload.outcome, node: peer };
@@ -289,6 +290,8 @@ export type DeadInput =
       /** The caller got an error. */
       readonly told?: true;
       readonly refused?: RefusedShare;
+      /** The bytes of arguments that could not be read. Then `args` is empty, and a retry reads them again. */
+      readonly unread?: Uint8Array;
     }
   | {
       readonly kind: "timer";
@@ -376,11 +379,18 @@ export function describeInput(
 }
 
 function describeRequest(
-  { service, method, args, sender, origin }: RequestMessage,
+  { service, method, args, sender, origin, unread }: RequestMessage,
   { calls }: NodeState,
   isHeld: boolean,
 ): DeadInput {
-  const described = { kind: "request", service, method, args, sender: { ...sender } } as const;
+  const described = {
+    kind: "request",
+    service,
+    method,
+    args,
+    sender: { ...sender },
+    ...(unread && { unread }),
+  } as const;
   if (isHeld) return { ...described, origin };
   // Older versions would retry any letter of the kind "request", whatever fields it has.
   if (isFinalCall(origin))

@@ -101,6 +101,7 @@ interface Weighed {
   readonly args: readonly unknown[];
   readonly outcome: { readonly value?: unknown };
   readonly payload: Uint8Array;
+  readonly unread: Uint8Array;
   readonly effect: { readonly args: readonly unknown[] };
 }
 
@@ -108,8 +109,9 @@ interface Weighed {
  * Only what came in a message is measured. Variables of the program, and what it gave to its timers, may belong to its
  * state, which the letter does not make larger.
  */
-function bytesOf({ kind, args = [], outcome, payload, effect }: Partial<Weighed>): number {
+function bytesOf({ kind, args = [], outcome, payload, unread, effect }: Partial<Weighed>): number {
   if (payload !== undefined) return payload.length;
+  if (unread !== undefined) return unread.length;
   if (kind === "timer") return 0;
   try {
     return lengthOfArguments([...args, outcome?.value, ...(effect?.args ?? [])]);

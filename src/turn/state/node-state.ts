@@ -350,6 +350,8 @@ export interface RequestMessage {
   readonly sender: Sender;
   /** Why the arguments were refused, if they were. Then `args` does not contain them. */
   readonly refused?: string;
+  /** The bytes of the refused arguments, which a dead letter keeps. */
+  readonly unread?: Uint8Array;
   /** The trace of the turn that sent the request. */
   readonly trace?: string;
 }

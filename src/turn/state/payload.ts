@@ -7,7 +7,7 @@ import { errorCodes, type ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
 import { bareRejection, Rejection, type Outcome } from "../../base/rejection.ts";
 import { KeptBytes } from "../../codec/kept-bytes.ts";
-import { longNameCount, maxShortNameLength } from "../../codec/long-names.ts";
+import { newerContentCount, maxShortNameLength } from "../../codec/newer-content.ts";
 import { readArguments, readMessageValue } from "../../codec/message-reader.ts";
 import { refuseWhileWriting, writeArguments, writeMessageValue } from "../../codec/message-writer.ts";
 import { DecodeError, ExcessError, Reader } from "../../codec/reader.ts";
@@ -17,8 +17,8 @@ import { byteOf, outcomeByte, outcomeFrom } from "./outcome-bytes.ts";
 
 /** Only the parts of one node send each other `passedOn`: a request with the sender that it had at first. */
 const kinds = { request: 1, outcome: 2, failure: 3, passedOn: 4 } as const;
-/** A flag in the kind of a payload with a long name (codec/long-names.ts). Older nodes get `fallbackFor` it instead. */
-const longNameFlag = 0x80;
+/** A flag in the kind of a payload that older nodes cannot read (codec/newer-content.ts). They get `fallbackFor` it instead. */
+const fallbackFlag = 0x80;
 /** The service to which the fallback of a request goes. No release has it, or takes it for the name of a key. */
 const fallbackService = "#long.-name";
 
@@ -31,6 +31,8 @@ export type Payload =
       readonly args: readonly unknown[];
       /** Why the arguments were refused: the caller must learn it. */
       readonly refused?: string;
+      /** The bytes of the refused arguments. */
+      readonly unread?: Uint8Array;
       readonly sender?: Sender;
     }
   | { readonly kind: "outcome"; readonly call: number; readonly outcome: Outcome<unknown> }
@@ -115,13 +117,13 @@ export function copyValue(value: unknown, what: string): unknown {
 }
 
 export function outcomePayload(call: number, outcome: Outcome<unknown>, what: string): Uint8Array {
-  const longNames = longNameCount();
+  const newerBefore = newerContentCount();
   scratch.reset();
   scratch.u8(kinds.outcome);
   scratch.uint(call);
   scratch.u8(byteOf(outcome));
   writeMessageValue(scratch, outcome.ok ? outcome.value : outcome.error, `${what}: ${nameOfOutcome(outcome)}`);
-  if (longNameCount() !== longNames) markLongName(scratch.bytes);
+  if (newerContentCount() !== newerBefore) markForFallback(scratch.bytes);
   return payloadOf(scratch);
 }
 
@@ -153,28 +155,28 @@ export function nameOfOutcome({ ok }: Outcome<unknown>): string {
 }
 
 export function failurePayload(what: string, error: unknown): Uint8Array {
-  const longNames = longNameCount();
+  const newerBefore = newerContentCount();
   scratch.reset();
   scratch.u8(kinds.failure);
   scratch.string(what);
   writeMessageValue(scratch, error, "error");
-  if (longNameCount() !== longNames) markLongName(scratch.bytes);
+  if (newerContentCount() !== newerBefore) markForFallback(scratch.bytes);
   return payloadOf(scratch);
 }
 
-export function markLongName(payload: Uint8Array): void {
-  payload[0]! |= longNameFlag;
+export function markForFallback(payload: Uint8Array): void {
+  payload[0]! |= fallbackFlag;
 }
 
 /**
- * Returns the message that a release before 0.4.0 gets in place of a payload with a long name; undefined for any other
+ * Returns the message that a release before 0.4.0 gets in place of a payload that it cannot read; undefined for any other
  * payload. An answer becomes an error. A request goes to a service that does not exist, so the receiver refuses it in
  * its usual way. The receiver thus decides which of the two forms is consumed, also if it is upgraded in between (K3).
  */
 export function fallbackFor(payload: Uint8Array): Uint8Array | undefined {
-  if (payload[0]! < longNameFlag) return undefined;
+  if (payload[0]! < fallbackFlag) return undefined;
   const reader = new Reader(payload);
-  const kind = reader.u8() & ~longNameFlag;
+  const kind = reader.u8() & ~fallbackFlag;
   if (kind === kinds.failure) return failurePayload(reader.string(), peerTooOld("the error"));
   const call = reader.uint();
   if (kind === kinds.outcome) return outcomePayload(call, { ok: false, error: peerTooOld("the answer") }, "a fallback");
@@ -194,7 +196,7 @@ export function fallbackFor(payload: Uint8Array): Uint8Array | undefined {
 
 /** The message includes the remedy, because notes and older nodes show nothing else. */
 function peerTooOld(what: string, certainlyDidNotRun = false): MaceKenError {
-  const message = `${what} has a name of more than ${maxShortNameLength} characters, which its receiver cannot read: upgrade the receiver to MaceKen 0.4.0 or later`;
+  const message = `${what} has a name of more than ${maxShortNameLength} characters or a value of Temporal, which its receiver cannot read: upgrade the receiver to MaceKen 0.4.0 or later`;
   return new MaceKenError("MK_PEER_TOO_OLD", message, { certainlyDidNotRun });
 }
 
@@ -208,7 +210,7 @@ function refusesFallback(error: unknown): boolean {
 /** The call whose answer a request asks for; 0 if it asks for none, and for other payloads. */
 export function callOf(bytes: Uint8Array): number {
   const reader = new Reader(bytes);
-  const kind = reader.u8() & ~longNameFlag;
+  const kind = reader.u8() & ~fallbackFlag;
   return kind === kinds.request || kind === kinds.passedOn ? reader.uint() : 0;
 }
 
@@ -219,7 +221,7 @@ export function callOf(bytes: Uint8Array): number {
 export function readPayload(bytes: Uint8Array, start = 0): Payload {
   const reader = new Reader(bytes, start);
   const kind = reader.u8();
-  switch (kind & ~longNameFlag) {
+  switch (kind & ~fallbackFlag) {
     case kinds.request:
       return readRequest(reader, reader.uint());
     case kinds.passedOn: {
@@ -251,12 +253,30 @@ export function readPayload(bytes: Uint8Array, start = 0): Payload {
 function readRequest(reader: Reader, call: number): Payload {
   const service = reader.name();
   const method = reader.name();
+  const start = reader.at;
   try {
     const args = readArguments(reader);
     reader.expectEnd();
     return { kind: "request", call, service, method, args };
   } catch (error) {
-    return { kind: "request", call, service, method, args: [], refused: reasonOf(error) };
+    const unread = reader.bytes.slice(start, reader.end);
+    return { kind: "request", call, service, method, args: [], refused: reasonOf(error), unread };
+  }
+}
+
+/** Reads arguments again that were refused before. They may be refused once more. */
+export function rereadArguments(unread: Uint8Array): {
+  readonly args: readonly unknown[];
+  readonly refused?: string;
+  readonly unread?: Uint8Array;
+} {
+  const reader = new Reader(unread);
+  try {
+    const args = readArguments(reader);
+    reader.expectEnd();
+    return { args };
+  } catch (error) {
+    return { args: [], refused: reasonOf(error), unread };
   }
 }
 
