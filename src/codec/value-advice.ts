@@ -3,6 +3,7 @@
  * runs no code of the program.
  */
 import { hasOtherCopies, oneCopyRemedy } from "../base/other-copy.ts";
+import { isTemporalName } from "./temporal.ts";
 import { codecOf } from "./value-codec.ts";
 import { nameOfClass } from "./value-path.ts";
 
@@ -57,10 +58,26 @@ export const knownClasses: readonly KnownClass[] = [
 ];
 
 const anyCall = "persistent($, { encode: (value) => …, decode: (stored) => … })";
+/** The call for a Temporal that is not the global one. */
+const temporalCall = "persistent($, { encode: String, decode: (text) => $.from(text) })";
+/** Stands for a class without a name, which has to be given one. */
+const namelessClass = 'Object.assign(theClass, { persistentName: "Name" })';
+
+const iteratorPrototype = Object.getPrototypeOf(Object.getPrototypeOf([].values())) as object;
+const collect =
+  "An iterator's position cannot be saved. Collect its items first, with [...iterator] or iterator.toArray(), and use the array.";
+const widen = "Use Float32Array.from(value), which holds the same numbers.";
 
 const weak: ReadonlySet<string> = new Set(["WeakMap", "WeakSet", "WeakRef", "FinalizationRegistry"]);
 /** Classes whose instances, and those of their subclasses, cannot outlive the process. */
-const ofProcess: ReadonlySet<string> = new Set(["EventEmitter", "EventTarget", "Timeout", "Immediate"]);
+const ofProcess: ReadonlySet<string> = new Set([
+  "EventEmitter",
+  "EventTarget",
+  "Timeout",
+  "Immediate",
+  "DisposableStack",
+  "AsyncDisposableStack",
+]);
 const remake =
   "If each start can create it again, use a field marked with volatile(() => …): its content is neither stored nor undone.";
 
@@ -69,6 +86,8 @@ export function adviceForStored(value: unknown): string | undefined {
   if (typeof value === "function") return `Store data, and write the function as a method of the class. ${remake}`;
   if (typeof value !== "object" || value === null) return undefined;
   if (value instanceof Promise) return "Await it, and store its result.";
+  const replacement = replacementFor(value);
+  if (replacement !== undefined) return replacement;
   const names = classNamesOf(value);
   if (names.some((name) => weak.has(name))) return `Use a Map or a Set. ${remake}`;
   if (names.some((name) => ofProcess.has(name)))
@@ -81,7 +100,20 @@ export function adviceForStored(value: unknown): string | undefined {
 /** What to do about an instance of a class that cannot be sent. */
 export function adviceForSent(value: unknown): string | undefined {
   if (typeof value !== "object" || value === null) return undefined;
-  return `Send a plain object with its content, such as { ...value }. Or call this in both programs: ${callFor(value)}.${otherCopies()}`;
+  const replacement = replacementFor(value);
+  if (replacement !== undefined) return replacement;
+  // Spreading copies only properties, so it would lose private fields, entries and the content of the engine's objects.
+  const isSpreadable = !(Symbol.toStringTag in value) && !(value instanceof Error) && Object.keys(value).length > 0;
+  const plainForm = isSpreadable
+    ? "Send a plain object with its content, such as { ...value }."
+    : "Send its content as a text, an array or a plain object.";
+  return `${plainForm} Or call this in both programs: ${callFor(value)}.${otherCopies()}`;
+}
+
+/** The advice for values that change, so that `persistent` does not suit them, and that have a simple replacement. */
+function replacementFor(value: object): string | undefined {
+  if (Object.prototype.isPrototypeOf.call(iteratorPrototype, value)) return collect;
+  return nameOfClass(value) === "Float16Array" ? widen : undefined;
 }
 
 /** A hint for a program that has called `persistent` through another copy of maceken, which does not share the call. */
@@ -94,7 +126,15 @@ function callFor(value: object): string {
   const name = nameOfClass(value);
   const isKnown = (each: KnownClass): boolean => (each.name ?? name) === name && each.mark in value;
   const call = codecOf(value) === undefined ? knownClasses.find(isKnown)?.call : undefined;
-  return (call ?? anyCall).replaceAll("$", () => name ?? "Class");
+  const written = qualifiedNameOf(value) ?? namelessClass;
+  return (call ?? (isTemporalName(written) ? temporalCall : anyCall)).replaceAll("$", () => written);
+}
+
+/** The name of the value's class as a program writes it, such as `Intl.Locale` for a class in a namespace. */
+function qualifiedNameOf(value: object): string | undefined {
+  const name = nameOfClass(value);
+  const tag: unknown = Object.getOwnPropertyDescriptor(Object.getPrototypeOf(value) ?? {}, Symbol.toStringTag)?.value;
+  return typeof tag === "string" && (isTemporalName(tag) || tag.endsWith(`.${name}`)) ? tag : name;
 }
 
 /** The names of the value's class and of that class's ancestors. */
