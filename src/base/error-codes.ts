@@ -184,7 +184,7 @@ export const errorCodes = {
     false,
   ),
   MK_PEER_TOO_OLD: code(
-    "Upgrade the older node to MaceKen 0.4.0 or later. Until then, use a shorter service key, or send the key as a string instead of a ref.",
+    "Upgrade the older node to MaceKen 0.4.0 or later. Until then, use a shorter service key, or send text instead of a ref or a value of Temporal.",
     false,
     false,
   ),
