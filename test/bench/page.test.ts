@@ -48,7 +48,8 @@ test("README.md quotes the suite, and the ratios of the comparison", () => {
   const [section = ""] = /^## How fast\n[^#]*/m.exec(readDocument("README.md")) ?? [];
   const turns = suite.figures.find(({ name }) => name === "bounce-100.turns")!;
   assert.ok(section.includes(` ${round(turns.median)} `), section);
-  const leadOver = (name: string) => medianOf(peers, "maceken", compared.messages) / medianOf(peers, name, compared.messages);
+  const leadOver = (name: string) =>
+    medianOf(peers, "maceken", compared.messages) / medianOf(peers, name, compared.messages);
   for (const name of ["outbox-batched", "workerd"])
     assert.ok(section.includes(` ${Number(leadOver(name).toPrecision(2))} times`), `${name}: ${leadOver(name)}`);
 });

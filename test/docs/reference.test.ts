@@ -53,9 +53,19 @@ test("everything that the releases offered is there", () => {
 });
 
 test("other pages name only metrics that exist", () => {
-  const tablesInPostgreSQL = ["commands", "effects", "files", "machines", "messages", "nodes", "parts", "pieces", "places", "versions", "views"].map(
-    (name) => `maceken_${name}`,
-  );
+  const tablesInPostgreSQL = [
+    "commands",
+    "effects",
+    "files",
+    "machines",
+    "messages",
+    "nodes",
+    "parts",
+    "pieces",
+    "places",
+    "versions",
+    "views",
+  ].map((name) => `maceken_${name}`);
   const namesIn = (page: string): string[] =>
     [...readDocument(page).matchAll(/`(maceken_\w+)/g)].map(([, name]) => name!);
   const named = documents().flatMap(namesIn);

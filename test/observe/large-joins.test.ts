@@ -17,7 +17,10 @@ class Poll extends Service {
 
 test("a large join is described by its total, and a small one by what it waits for", () => {
   const world = new TestWorld();
-  const node = world.node("a", app({ version: 1 }).service("poll", () => new Poll()));
+  const node = world.node(
+    "a",
+    app({ version: 1 }).service("poll", () => new Poll()),
+  );
   node.ask("poll.ask", [1_500, 300]);
   node.ask("poll.ask", [2, 1]);
   world.pass(10);
