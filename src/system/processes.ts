@@ -33,7 +33,7 @@ export function writerMayBeAlive(pid: number, path: string): boolean {
 }
 
 /** Whether a signal or a debugger has stopped the process. Only Linux tells this without a further process. */
-export function isSuspended(pid: number | undefined): boolean {
+export function isStoppedBySignal(pid: number | undefined): boolean {
   return /^State:\s+[Tt]/m.test(readProc(`${pid}/status`) ?? "");
 }
 

@@ -44,6 +44,8 @@ test("the guide's comparison has every system, with its figures", () => {
   assert.equal(peers.systems.length, 7);
 });
 
+const roundedDown = (ratio: number): number => (ratio < 10 ? Math.floor(ratio * 10) / 10 : Math.floor(ratio));
+
 test("README.md quotes the suite, and the ratios of the comparison", () => {
   const [section = ""] = /^## How fast\n[^#]*/m.exec(readDocument("README.md")) ?? [];
   const turns = suite.figures.find(({ name }) => name === "bounce-100.turns")!;
@@ -51,7 +53,7 @@ test("README.md quotes the suite, and the ratios of the comparison", () => {
   const leadOver = (name: string) =>
     medianOf(peers, "maceken", compared.messages) / medianOf(peers, name, compared.messages);
   for (const name of ["outbox-batched", "workerd"])
-    assert.ok(section.includes(` ${Number(leadOver(name).toPrecision(2))} times`), `${name}: ${leadOver(name)}`);
+    assert.ok(section.includes(` ${roundedDown(leadOver(name))} times`), `${name}: ${leadOver(name)}`);
 });
 
 test("the summary quotes the suite", () => {

@@ -5,7 +5,7 @@
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { PartChild } from "./part-child.ts";
 import { heartbeatMs } from "./part-messages.ts";
-import { isSuspended } from "../../system/processes.ts";
+import { isStoppedBySignal } from "../../system/processes.ts";
 
 /** Both thresholds count missed heartbeats. */
 const noteAfter = 4;
@@ -51,11 +51,11 @@ export class HungParts {
   check(watched: WatchedChild): boolean {
     const { child, title, isOwner, isReported } = watched;
     const missed = child.missedHeartbeats++;
-    const isPaused = missed >= noteAfter && isSuspended(child.pid);
-    const isHung = missed >= noteAfter && (isOwner || isPaused);
+    const isSuspended = missed >= noteAfter && isStoppedBySignal(child.pid);
+    const isHung = missed >= noteAfter && (isOwner || isSuspended);
     const wasHung = this.#hung.has(child);
-    const killAfter = isPaused ? killSuspendedAfter : this.#killBusyAfter;
-    if (isHung && !wasHung && !isReported) this.#noteHung(watched, isPaused, killAfter - missed);
+    const killAfter = isSuspended ? killSuspendedAfter : this.#killBusyAfter;
+    if (isHung && !wasHung && !isReported) this.#noteHung(watched, isSuspended, killAfter - missed);
     if (wasHung && missed < noteAfter && !isReported)
       this.#onNote({ level: "info", message: `${title} answers again` });
     if (isHung) this.#hung.add(child);
@@ -68,8 +68,8 @@ export class HungParts {
     return isHung !== wasHung;
   }
 
-  #noteHung({ child, title }: WatchedChild, isPaused: boolean, heartbeatsLeft: number): void {
-    const cause = isPaused ? "is suspended by a signal such as SIGSTOP" : "is busy or blocked, as in a long turn";
+  #noteHung({ child, title }: WatchedChild, isSuspended: boolean, heartbeatsLeft: number): void {
+    const cause = isSuspended ? "is suspended by a signal such as SIGSTOP" : "is busy or blocked, as in a long turn";
     const remedy =
       heartbeatsLeft === Infinity
         ? "Kill the process if it does not recover. It starts again, and nothing is lost."

@@ -10,7 +10,7 @@ import { MaceKenError } from "../../base/error.ts";
 import type { LockOwner } from "./data-directory.ts";
 import { remedyFor } from "./log-error.ts";
 import { hasMachineLockOwner, takeMachineLock } from "./machine-lock-node.ts";
-import { announce, announcedBy, replaceAnnouncement, withdrawAnnouncement } from "./owner-file-node.ts";
+import { writeAnnouncement, announcedBy, replaceAnnouncement, withdrawAnnouncement } from "./owner-file-node.ts";
 import { namedOwner, sharedLockOwner, takeSharedLock, type SharedLock } from "./shared-lock-node.ts";
 
 export interface DirectoryLock {
@@ -45,7 +45,7 @@ export async function lockDirectory(directory: string, as: "node" | "tool" = "to
   if (as === "node") replaceAnnouncement(directory);
   return {
     gap: shared.missing === undefined ? undefined : gapOf(directory, shared.missing),
-    announce: () => announce(directory),
+    announce: () => writeAnnouncement(directory),
     release: () => {
       withdrawAnnouncement(directory);
       shared.release();

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { processExists, writerMayBeAlive } from "../../system/processes.ts";
 import { ownerName } from "./data-directory.ts";
 
-export function announce(directory: string): void {
+export function writeAnnouncement(directory: string): void {
   try {
     writeFileSync(join(directory, ownerName), `${process.pid}\n`, { mode: 0o600 });
   } catch {
@@ -14,7 +14,7 @@ export function announce(directory: string): void {
 
 /** Replaces the ID of an owner that has died, because another process may have that ID by now. */
 export function replaceAnnouncement(directory: string): void {
-  if (existsSync(join(directory, ownerName))) announce(directory);
+  if (existsSync(join(directory, ownerName))) writeAnnouncement(directory);
 }
 
 /** Call it before the lock is released: afterwards the file could be the next owner's. */

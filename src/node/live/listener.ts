@@ -5,7 +5,7 @@
 import { performance } from "node:perf_hooks";
 import type { AnswerStream, HttpExchange } from "../http/http-exchange.ts";
 import { eventHeaders, retryField } from "../http/http-live.ts";
-import { isAnswer, isOutage, type LiveAnswer } from "./live-answer.ts";
+import { isAnswer, isOutageAnswer, type LiveAnswer } from "./live-answer.ts";
 import { deltaNews, heartbeatEvent, pageEvent, singleEvent, unchangedNews, wholeNews } from "./live-events.ts";
 import type { LiveMemory } from "./live-memory.ts";
 import type { UserQuestion, Subscription, LiveQuestions, QuestionListener } from "./live-questions.ts";
@@ -97,7 +97,7 @@ export class LiveListener implements QuestionListener {
     this.#lastRun = ports.questions.runs;
     this.#shownTurn = request.shownTurn;
     this.#minTurn = request.turn;
-    const isOverLimit = questions.some(({ subscription }) => isAnswer(subscription) && isOutage(subscription));
+    const isOverLimit = questions.some(({ subscription }) => isAnswer(subscription) && isOutageAnswer(subscription));
     this.#untilMs = this.#sinceMs + (isOverLimit ? overLimitMs : kind === "poll" ? pollMs : lifeMs());
     this.#untoldQueries = questions.length;
     this.#watches = questions.map(({ subscription, version }, position) => {
@@ -159,7 +159,7 @@ export class LiveListener implements QuestionListener {
     if (watch.toldVersion === undefined) this.#untoldQueries--;
     watch.toldVersion = answer.version;
     watch.base = this.takesDeltas && answer.status === 200 ? answer : undefined;
-    if (!isOutage(answer)) watch.version = answer.version;
+    if (!isOutageAnswer(answer)) watch.version = answer.version;
   }
 
   #fits(untold: readonly [Watch, LiveAnswer][]): boolean {
@@ -188,7 +188,7 @@ export class LiveListener implements QuestionListener {
     for (const watch of this.#watches) {
       const answer = this.#currentAnswer(watch);
       if (answer === undefined) return 0;
-      if (isAnswer(watch.source) || isOutage(answer)) continue;
+      if (isAnswer(watch.source) || isOutageAnswer(answer)) continue;
       turn = Math.min(turn, this.#ports.questions.turnOf(watch.source.run!));
     }
     return turn === Infinity ? 0 : turn;

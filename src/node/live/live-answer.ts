@@ -26,7 +26,7 @@ export function outageOf({ status, body }: HttpAnswer): LiveAnswer {
   return { status, text: body as string, version: "" };
 }
 
-export function isOutage({ version }: LiveAnswer): boolean {
+export function isOutageAnswer({ version }: LiveAnswer): boolean {
   return version === "";
 }
 
