@@ -110,8 +110,12 @@ after(() => setTimeout(linger, ${lingerMs}).unref());
 let loaded;
 const all = new Promise((resolve) => (loaded = resolve));
 test(${JSON.stringify(`loads ${of.join(", ")}`)}, () => all);
+try {
 ${imports.join("\n")}
-loaded();
+} finally {
+  // A file that does not load must fail the process, and not leave it waiting.
+  loaded();
+}
 `;
       writeFileSync(entry, text);
       return entry;

@@ -21,7 +21,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { MaceKenError } from "#maceken/base/error.js";
-import { controlFileName } from "#maceken/node/process/renewable-lock.js";
+import { controlFileName } from "#maceken/log/disk/data-directory.js";
 import { callControl, startControlSocket } from "#maceken/node/operators/control-socket.js";
 
 function newDirectory(...deeper: string[]): string {
