@@ -10,7 +10,7 @@ import { MaceKenError } from "#maceken/base/error.js";
 import { startNode } from "#maceken/index.js";
 import { ownerName } from "#maceken/log/disk/data-directory.js";
 import { lockDirectory } from "#maceken/log/disk/directory-lock-node.js";
-import { controlFileName } from "#maceken/node/process/renewable-lock.js";
+import { controlFileName } from "#maceken/log/disk/data-directory.js";
 import { callControl } from "#maceken/node/operators/control-socket.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { identityName, openIdentity } from "#maceken/transport/identity-node.js";

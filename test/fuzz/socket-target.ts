@@ -12,7 +12,7 @@ import { connect as connectTls } from "node:tls";
 import { startNode, type MaceNode } from "#maceken/index.js";
 import { valueMediaType } from "#maceken/node/http/http-protocol.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { controlFileName } from "#maceken/node/process/renewable-lock.js";
+import { controlFileName } from "#maceken/log/disk/data-directory.js";
 import { openIdentity, type NodeIdentity } from "#maceken/transport/identity-node.js";
 import { exactText } from "../lib/exact.ts";
 import type { Draw } from "../lib/random.ts";
