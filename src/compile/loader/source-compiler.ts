@@ -3,8 +3,9 @@
  * first cache miss, so a program that was compiled before starts without them. Synchronous, because CommonJS is.
  */
 import { readFileSync } from "node:fs";
-import { createRequire } from "node:module";
+import Module, { createRequire } from "node:module";
 import { basename } from "node:path";
+import { MaceKenError } from "../../base/error.ts";
 import { buildUrl } from "../../base/package-location-node.ts";
 import type { CompiledModule } from "../module/compile-module.ts";
 import { classPathOf } from "../text/class-path.ts";
@@ -115,7 +116,15 @@ export class SourceCompiler {
 }
 
 function loadCompiler(): Compiler {
-  return withoutWarnings(() => createRequire(import.meta.url)("./compiler.js") as Compiler);
+  try {
+    return withoutWarnings(() => createRequire(import.meta.url)("./compiler.js") as Compiler);
+  } catch (error) {
+    // In older versions of Node, `require` resolves the imports of an ES module without asking Yarn's hooks.
+    if (!("pnp" in process.versions) || "registerHooks" in Module) throw error;
+    const message = `the compiler cannot be loaded with Yarn's Plug'n'Play on Node ${process.version}`;
+    const remedy = "Run `yarn config set nodeLinker node-modules` and `yarn install`, or use Node 22.22 or later.";
+    throw new MaceKenError("MK_COMPILE_FAILED", message, { remedy, cause: error });
+  }
 }
 
 /** Distinguishes most versions of a file, so that they do not evict each other from the cache. */
