@@ -52,7 +52,7 @@ for (let arg = given.shift(); arg !== undefined; arg = given.shift()) {
 
 const files = readdirSync(join(root, "test"), { recursive: true, withFileTypes: true })
   .filter((entry) => entry.isFile() && entry.name.endsWith(".test.ts"))
-  .map((entry) => relative(root, join(entry.parentPath, entry.name)))
+  .map((entry) => relative(root, join(entry.parentPath, entry.name)).replaceAll(sep, "/"))
   .filter((file) => words.length === 0 || words.some((word) => file.includes(word)))
   .filter((file) => (isLong(file) ? onlyLong || (words.length > 0 && !onlyShort) : !onlyLong))
   .sort();
@@ -87,7 +87,7 @@ function together(files) {
   process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
   const rooms = new Map(slow.map((name) => [name, []]));
   for (const file of files) {
-    const room = isAlone(file) ? file : file.split(sep)[1];
+    const room = isAlone(file) ? file : file.split("/")[1];
     if (!rooms.has(room)) rooms.set(room, []);
     rooms.get(room).push(file);
   }
