@@ -266,7 +266,10 @@ describe("rooms and imports", () => {
     const bundled = entries().map((path) => `dist/bundle/${basename(path, ".ts")}.js`);
     const named = [
       ...Object.values(manifest.exports).map((target) => (typeof target === "string" ? target : target.default)),
-      ...Object.values(manifest.bin),
+      // The command is not built, and starts a file that is.
+      ...Object.values(manifest.bin).map(
+        (file) => /import\("\.\.\/(.+?)"\)/.exec(readFileSync(join(repository, file), "utf8"))![1]!,
+      ),
     ];
     const files = named.filter((target) => target.endsWith(".js")).map((target) => target.replace(/^\.\//, ""));
     assert.deepEqual(

@@ -105,7 +105,7 @@ export function installedProject(
     ...more,
   ]);
   mkdirSync(join(directory, "node_modules/.bin"));
-  symlinkSync("../maceken/dist/bundle/maceken.js", join(directory, "node_modules/.bin/maceken"));
+  symlinkSync("../maceken/bin/maceken.js", join(directory, "node_modules/.bin/maceken"));
 }
 
 export interface TypeCheck {
