@@ -33,7 +33,19 @@ async function run(
 }
 
 test("every command is listed, and is started alike", () => {
-  const others = ["build", "dev", "types", "format", "lint", "check", "lock", "site", "test:long", "test:nodes"];
+  const others = [
+    "build",
+    "dev",
+    "types",
+    "format",
+    "lint",
+    "check",
+    "lock",
+    "site",
+    "test:long",
+    "test:nodes",
+    "test:windows",
+  ];
   const own = Object.keys(scripts).filter((name) => !/^(?:pre.*|postprepare|test|start|graph|kv)$/.test(name));
   assert.deepEqual([...listed].sort(), own.sort());
   assert.deepEqual(listed.filter((name) => !campaigns.includes(name)).sort(), others.sort());
