@@ -1,6 +1,16 @@
 /** Where the file systems of Linux, macOS and Windows differ: held files, syncs of directories, locks and spellings of paths. */
 import { performance } from "node:perf_hooks";
-import { closeSync, constants, fsync, fsyncSync, openSync, realpathSync } from "node:fs";
+import {
+  closeSync,
+  constants,
+  fsync,
+  fsyncSync,
+  openSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { promisify } from "node:util";
 import { delay } from "../base/timers-node.ts";
 
@@ -42,6 +52,24 @@ export async function retryWhileHeldLater<T>(operation: () => Promise<T>): Promi
       await delay(backoff.delayAfter(error));
     }
   }
+}
+
+/**
+ * Replaces a small file that says where a process listens. Windows cannot rename onto a file while anybody reads it, so
+ * the file is then overwritten. Readers must therefore take an incomplete text for a missing file. Syncs nothing.
+ */
+export function publishFile(path: string, text: string, mode = 0o666): void {
+  const temporary = `${path}.tmp`;
+  retryWhileHeld(() => {
+    writeFileSync(temporary, text, { mode });
+    try {
+      renameSync(temporary, path);
+    } catch (error) {
+      if (!mayBeHeld((error as NodeJS.ErrnoException).code)) throw error;
+      rmSync(temporary);
+      writeFileSync(path, text, { mode });
+    }
+  });
 }
 
 class Backoff {

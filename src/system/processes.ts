@@ -14,6 +14,11 @@ export function processExists(pid: number): boolean {
   }
 }
 
+/** Whether the process that was this one's parent has ended. Windows gives an orphan no new parent. */
+export function hasLostParent(parent: number): boolean {
+  return process.platform === "win32" ? !processExists(parent) : process.ppid !== parent;
+}
+
 /**
  * Whether the process that has written the file, and had this ID, may still be alive. IDs are used again, so a process
  * that is younger than the file is another one. In doubt, the result is true. Needs POSIX's `ps`.

@@ -10,7 +10,7 @@ import { type TestContext, test } from "node:test";
 import { DiskError, mayPass } from "#maceken/log/disk/disk.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { logFailure } from "#maceken/log/disk/log-error.js";
-import { retryWhileHeld, retryWhileHeldLater } from "#maceken/system/files.js";
+import { publishFile, retryWhileHeld, retryWhileHeldLater } from "#maceken/system/files.js";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 
 /** Throws errors with the code at its first three calls. */
@@ -50,6 +50,25 @@ test("the log opens, renames and deletes a file that is held for a moment", (t) 
   assert.deepEqual(disk.list(folder), ["b"]);
   disk.unlink(join(folder, "b"));
   assert.deepEqual(disk.list(folder), []);
+});
+
+test("an address is published although a reader keeps its file from being replaced", (t) => {
+  const folder = temporaryDirectory("held");
+  const { renameSync } = fs;
+  t.after(() => {
+    Object.assign(fs, { renameSync });
+    syncBuiltinESMExports();
+    removeDirectory(folder);
+  });
+  publishFile(join(folder, "a"), "the old address");
+  pretend(t, "win32");
+  fs.renameSync = () => {
+    throw Object.assign(new Error("held"), { code: "EPERM" });
+  };
+  syncBuiltinESMExports();
+  publishFile(join(folder, "a"), "new");
+  assert.equal(fs.readFileSync(join(folder, "a"), "utf8"), "new");
+  assert.deepEqual(fs.readdirSync(folder), ["a"]);
 });
 
 test("an operation that does not block is repeated too", async () => {

@@ -4,7 +4,7 @@
  */
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { basename, extname, relative, resolve } from "node:path";
-import { pathToFileURL } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { installRuntime } from "../../async/install.ts";
 import { isName } from "../../base/address.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -108,7 +108,7 @@ function asLoadError(file: string, path: string, error: unknown): MaceKenError {
 /** The location of the first stack frame that is in a file of the user and not in the loader, such as `bank.ts:3:7`. */
 function lineOf(stack: string): string | undefined {
   for (const frame of stack.split("\n")) {
-    const found = /(?:file:\/\/)?(\/[^()]+?|[A-Za-z]:[^()]+?):(\d+):(\d+)\)?$/.exec(frame.trim());
+    const found = /((?:file:\/\/)?\/[^()]+?|\b[A-Za-z]:[\\/][^()]+?):(\d+):(\d+)\)?$/.exec(frame.trim());
     if (
       found === null ||
       !frame.trimStart().startsWith("at ") ||
@@ -116,7 +116,8 @@ function lineOf(stack: string): string | undefined {
       frame.includes(ownFiles)
     )
       continue;
-    const shown = relative(process.cwd(), decodeURI(found[1]!));
+    const location = found[1]!;
+    const shown = relative(process.cwd(), location.startsWith("file:") ? fileURLToPath(location) : location);
     return `${shown}:${found[2]}:${found[3]}`;
   }
   return undefined;

@@ -3,7 +3,7 @@
  * loader and only has a text. Reads that file to find the line; decides nothing.
  */
 import { existsSync, readFileSync } from "node:fs";
-import { relative } from "node:path";
+import { basename, relative } from "node:path";
 
 export interface MissingModule {
   readonly message: string;
@@ -48,7 +48,7 @@ function missingFile(wanted: string, from: string): MissingModule {
       ? "Check the path in that import."
       : `Write the file's whole name in the import: it is called ${relative(process.cwd(), wanted + ending)}.`;
   return {
-    message: `${locate(from, wanted.slice(wanted.lastIndexOf("/") + 1))}: there is no file ${relative(process.cwd(), wanted)}`,
+    message: `${locate(from, basename(wanted))}: there is no file ${relative(process.cwd(), wanted)}`,
     remedy,
   };
 }

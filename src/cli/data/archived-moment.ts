@@ -5,7 +5,7 @@
  * A *stretch* is a range of consecutive turns of one log in the archive (archive/stretches.ts). A node *grows* when it
  * gets more parts (shards). Its *incarnation* is the ID of its data, which a restore changes.
  */
-import { mkdirSync, rmSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { openStore } from "../../archive/archive-location.ts";
@@ -25,7 +25,7 @@ import type { SortedFileId } from "../../base/sorted-files.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { readManifest } from "../../log/disk/data-directory.ts";
 import { makeTemporaryDirectory } from "../../log/disk/temporary-directory-node.ts";
-import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { NodeDisk, removeTree } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { readDirectory } from "../../observe/log/read-directory.ts";
 import { ByteProgress } from "../command/byte-progress.ts";
@@ -122,7 +122,7 @@ export async function withArchived<T>(
       await fetchFrom(0, true);
     return await action(moments);
   } finally {
-    rmSync(below, { recursive: true, force: true });
+    withLogErrors(() => removeTree(below));
   }
 }
 
@@ -141,7 +141,7 @@ async function fetchOne(
   const newest = stretches.findLast((each) => isSameIncarnation(each, stretch))!;
   const before = stretch.snapshots.filter(({ ms }) => wanted === undefined || !("ms" in wanted) || ms <= wanted.ms);
   const snapshots = isEarly && before.length > 1 ? before.slice(0, -1) : before;
-  rmSync(directory, { recursive: true, force: true });
+  withLogErrors(() => removeTree(directory));
   mkdirSync(directory);
   const disk = new NodeDisk();
   const fetched = await fetchMoment(store, { ...stretch, snapshots }, wanted, disk, directory);
@@ -200,7 +200,7 @@ async function readLastState<T>(
     await fetchMoment(store, stretch, undefined, new NodeDisk(), directory);
     return read(readDirectory(directory).kernel.view);
   } finally {
-    rmSync(directory, { recursive: true, force: true });
+    withLogErrors(() => removeTree(directory));
   }
 }
 

@@ -7,13 +7,14 @@
  * the keys that were moved from memory to disk, take long to copy. So they are only pinned (kept open, in case the node
  * deletes them) while the logs are copied, and follow afterwards (backup-sorted.ts).
  */
-import { existsSync, rmSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { clearUnfinished, copyDirectory, type Copied } from "../../log/reading/copy-directory.ts";
 import { lockDirectory, type DirectoryLock } from "../../log/disk/directory-lock-node.ts";
 import { ensureDirectory } from "../../log/disk/data-directory.ts";
 import type { Disk } from "../../log/disk/disk.ts";
+import { removeTree } from "../../log/disk/disk-node.ts";
 import { listPastFiles } from "../../log/disk/file-names.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
@@ -367,5 +368,5 @@ function clearPartialParts(disk: Disk, partial: string): void {
       "MK_DIRECTORY_NOT_EMPTY",
       `${basename(partial)} contains ${foreign}, which does not come from a backup of this node`,
     );
-  for (const name of found) rmSync(join(partial, name), { recursive: true });
+  for (const name of found) withLogErrors(() => removeTree(join(partial, name)));
 }

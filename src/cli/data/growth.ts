@@ -5,7 +5,7 @@
  * backup before the new ones can start. They are in the target, or in the place that --retire names. Anything else is a
  * restore.
  */
-import { existsSync, readFileSync, realpathSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { readManifest, writeManifest } from "../../log/disk/data-directory.ts";
@@ -16,6 +16,7 @@ import { withLogErrors } from "../../log/disk/log-error.ts";
 import { unfinishedName } from "../../log/disk/manifest.ts";
 import { readDirectory } from "../../observe/log/read-directory.ts";
 import { uniqueSuffixOf } from "../../protocol/incarnation.ts";
+import { isSamePath, retryWhileHeld } from "../../system/files.ts";
 import type { CommandInput } from "../command/command.ts";
 import { partsAt } from "../command/each-part.ts";
 import { withDirectory } from "../command/log-option.ts";
@@ -112,7 +113,7 @@ export function markReplaced(disk: Disk, directory: string, growth: GrowthPlan |
 
 function readMarker(directory: string): string | undefined {
   const marker = join(directory, unfinishedName);
-  return existsSync(marker) ? readFileSync(marker, "utf8") : undefined;
+  return existsSync(marker) ? retryWhileHeld(() => readFileSync(marker, "utf8")) : undefined;
 }
 
 /** Whether an earlier restore has left it to the next start to give the data a new incarnation. */
@@ -224,11 +225,11 @@ async function retireLogs(
     }
   };
   if (log !== undefined) return withTargets(input, log, places, async (targets) => retire(targets));
-  const locked = sources.map(({ directory }) => realpathSync(directory));
-  const directories = places.map((location) => realpathSync(location));
+  const isLocked = (location: string): boolean => sources.some(({ directory }) => isSamePath(directory, location));
+  const directories = places.map((location) => resolve(location));
   const locks: DirectoryLock[] = [];
   try {
-    for (const directory of directories) if (!locked.includes(directory)) locks.push(await lockDirectory(directory));
+    for (const directory of directories) if (!isLocked(directory)) locks.push(await lockDirectory(directory));
     retire(directories.map((directory) => ({ disk: new NodeDisk(), directory })));
   } finally {
     for (const lock of locks) await lock.release();

@@ -3,14 +3,15 @@
  * and makes the logs of the new parts in a temporary directory (divide-logs.ts). A node that gets more parts keeps its
  * incarnation, the ID by which peers know its data, if no turn is lost (growth.ts).
  */
-import { mkdirSync, rmSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, resolve } from "node:path";
 import { minLagMs } from "../../archive/stretches.ts";
 import { isName } from "../../base/address.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { indexOfPart, nameOfPart } from "../../base/part.ts";
-import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { NodeDisk, removeTree } from "../../log/disk/disk-node.ts";
+import { withLogErrors } from "../../log/disk/log-error.ts";
 import { makeTemporaryDirectory } from "../../log/disk/temporary-directory-node.ts";
 import { requireIntactLog } from "../../observe/log/read-directory.ts";
 import type { CommandInput } from "../command/command.ts";
@@ -82,7 +83,7 @@ async function withTemporaryDirectory<T>(input: CommandInput, action: (directory
   try {
     return await action(directory);
   } finally {
-    rmSync(directory, { recursive: true, force: true });
+    withLogErrors(() => removeTree(directory));
   }
 }
 

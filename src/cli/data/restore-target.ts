@@ -9,14 +9,14 @@
  * An *incarnation* is the ID by which peers know a node's data. A restored node gets a new one, unless it only *grows*,
  * that is gets more parts without losing a turn (growth.ts).
  */
-import { existsSync, rmSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { nameOfPart } from "../../base/part.ts";
 import { ensureDirectory, isLockFile, partsName, readManifest } from "../../log/disk/data-directory.ts";
 import { requireUnlocked, type DirectoryLock, lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import { type Disk, DiskError, pathIn, sizeOfFile } from "../../log/disk/disk.ts";
-import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { NodeDisk, removeTree } from "../../log/disk/disk-node.ts";
 import { isLogFile, listLogFiles, sortedName } from "../../log/disk/file-names.ts";
 import { logFailure, withLogErrors } from "../../log/disk/log-error.ts";
 import { type Manifest, manifestName, unfinishedName } from "../../log/disk/manifest.ts";
@@ -124,14 +124,14 @@ class DirectoryTarget implements RestoreTarget {
       if (replaced !== undefined) keepReplaced(this.#name, old, replaced);
       withLogErrors(() => {
         markReplaced(disk, directory, growth);
-        rmSync(join(directory, partsName), { force: true });
+        removeTree(join(directory, partsName));
         disk.syncDirectoryNow(directory);
         clearLog(disk, directory);
       });
       // A lock is named after an inode, which the file system may reuse for the next new directory.
       for (const lock of locks.splice(1)) await lock.release();
       if (involvesParts)
-        for (const entry of this.#entries().filter(isOfParts)) rmSync(join(directory, entry), { recursive: true });
+        for (const entry of this.#entries().filter(isOfParts)) withLogErrors(() => removeTree(join(directory, entry)));
       const parts: WrittenLog[] = [];
       for (const [index, to] of logDirectories(directory, this.#count).entries())
         parts.push(await writeLog({ disk, directory: to, store: async () => {} }, logs[index]!));

@@ -2,6 +2,8 @@
  * Notices when a node in the foreground should stop: on SIGTERM or SIGINT, when its terminal closes, and when npm ends.
  * npm starts commands through a shell and does not pass signals on to them. Stops nothing itself.
  */
+import { hasLostParent } from "../../system/processes.ts";
+
 const npmPollMs = 100;
 
 /** Resolves once, with the reason if the operator may not know it. A second SIGTERM or SIGINT ends the process. */
@@ -37,7 +39,7 @@ export function isChildOfNpm({ npm_lifecycle_script: script = "" }: NodeJS.Proce
 function whenOrphaned(then: () => void): void {
   const parent = process.ppid;
   const timer = setInterval(() => {
-    if (process.ppid === parent) return;
+    if (!hasLostParent(parent)) return;
     clearInterval(timer);
     then();
   }, npmPollMs);

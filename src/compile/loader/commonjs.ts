@@ -8,6 +8,7 @@ import Module from "node:module";
 import { isAbsolute } from "node:path";
 import { declaredFormat, isCompilable, type ModuleFormat } from "../text/module-format.ts";
 import { isNotFound, otherSpecifiers } from "./other-specifiers.ts";
+import { inOwnSpelling, namesMaceken } from "./own-spelling.ts";
 import { isOwnFile, isRuntimeFile } from "./runtime-files.ts";
 import type { SourceCompiler } from "./source-compiler.ts";
 
@@ -49,7 +50,8 @@ export function installCommonJs(compiler: SourceCompiler): void {
   const resolveFilename = internals._resolveFilename;
   internals._resolveFilename = function (request, ...rest) {
     try {
-      return resolveFilename.call(this, request, ...rest);
+      const filename = resolveFilename.call(this, request, ...rest);
+      return namesMaceken(request) ? inOwnSpelling(filename) : filename;
     } catch (error) {
       if (!isNotFound(error)) throw error;
       for (const other of otherSpecifiers(request)) {

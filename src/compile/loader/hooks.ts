@@ -10,6 +10,7 @@ import { declaredFormat, isCompilable, isRetired } from "../text/module-format.t
 import { barrierName } from "../writes/barrier-contract.ts";
 import { CompileCache } from "./cache.ts";
 import { isNotFound, otherSpecifiers } from "./other-specifiers.ts";
+import { resolvedInOwnSpelling } from "./own-spelling.ts";
 import { isRuntimeFile } from "./runtime-files.ts";
 import { SourceCompiler, type SourceCompilerOptions } from "./source-compiler.ts";
 import { withoutWarnings } from "./without-warnings.ts";
@@ -48,7 +49,7 @@ export async function resolve(
   next: (specifier: string, context?: Partial<ResolveHookContext>) => ResolveFnOutput | Promise<ResolveFnOutput>,
 ): Promise<ResolveFnOutput> {
   try {
-    return await next(specifier, context);
+    return resolvedInOwnSpelling(specifier, await next(specifier, context));
   } catch (error) {
     if (!isNotFound(error)) throw error;
     for (const other of otherSpecifiers(specifier)) {

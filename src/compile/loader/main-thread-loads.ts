@@ -4,15 +4,16 @@
  * relies on. So that function gives the loader the compiled text, and everybody else the file.
  *
  * This cannot change how names are resolved. `startHooks` is called, and the thread takes over, as soon as that is
- * needed: for TypeScript behind a name in ".js", for programs that have not installed maceken, and when other loaders
- * are registered.
+ * needed: for TypeScript behind a name in ".js", for programs that have not installed maceken or spell its path
+ * differently, and when other loaders are registered.
  */
-import { existsSync, promises, readFileSync } from "node:fs";
+import { existsSync, promises, readFileSync, realpathSync } from "node:fs";
 import Module, { syncBuiltinESMExports } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { nearestPackage } from "../text/class-path.ts";
 import { declaredFormat, isCompilable, isDependency, isRetired } from "../text/module-format.ts";
+import { inOwnSpelling } from "./own-spelling.ts";
 import { isRuntimeFile } from "./runtime-files.ts";
 import type { SourceCompiler } from "./source-compiler.ts";
 
@@ -80,15 +81,26 @@ function mayNeedHooks(source: string, folder: string): boolean {
 
 const foldersWithMaceken = new Set<string>();
 
-/** Whether Node finds the package. A program without it gets this copy (other-specifiers.ts). */
+/**
+ * Whether Node finds the right package by itself. A program without it gets this copy (other-specifiers.ts), and so does
+ * one that would load this copy again (own-spelling.ts).
+ */
 function findsMaceken(folder: string): boolean {
   if (foldersWithMaceken.has(folder)) return true;
   let at = folder;
   while (!existsSync(join(at, "node_modules/maceken")) && dirname(at) !== at) at = dirname(at);
   // Modules of the package itself import it by its name, too.
-  const isFound = dirname(at) !== at || nearestPackage(folder)?.name === "maceken";
+  const isFound = dirname(at) !== at ? !isRespelled(at) : nearestPackage(folder)?.name === "maceken";
   if (isFound) foldersWithMaceken.add(folder);
   return isFound;
+}
+
+/** Whether the maceken in the project's node_modules is this copy under another spelling. */
+function isRespelled(project: string): boolean {
+  const bundle = join(project, "node_modules/maceken/dist/bundle");
+  if (!existsSync(bundle)) return false;
+  const found = realpathSync(bundle);
+  return inOwnSpelling(found) !== found;
 }
 
 /** Whether the function that called our caller is Node's loader. */

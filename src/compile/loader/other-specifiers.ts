@@ -5,6 +5,7 @@
  */
 import { createRequire } from "node:module";
 import { pathToFileURL } from "node:url";
+import { namesMaceken } from "./own-spelling.ts";
 
 const sources: Readonly<Record<string, readonly string[]>> = {
   ".js": [".ts", ".tsx"],
@@ -15,7 +16,7 @@ const sources: Readonly<Record<string, readonly string[]>> = {
 
 /** The specifiers to try instead, best first. */
 export function otherSpecifiers(specifier: string): string[] {
-  if (/^maceken(?:\/|$)/.test(specifier)) return ownSpecifiers(specifier);
+  if (namesMaceken(specifier)) return ownSpecifiers(specifier);
   const match = /^((?:\.{0,2}\/|file:).*?)(\.[cm]?jsx?)([?#].*)?$/.exec(specifier);
   if (match === null) return [];
   const [, stem = "", extension = "", rest = ""] = match;

@@ -6,7 +6,7 @@
 import { fileURLToPath } from "node:url";
 import { buildUrl } from "../../base/package-location-node.ts";
 
-const ownBuild = fileURLToPath(buildUrl);
+export const ownBuild: string = fileURLToPath(buildUrl);
 const leftOut =
   /[\\/]node_modules[\\/](?:oxc-parser|oxc-transform|@oxc-(?:parser|transform|project)|magic-string|@jridgewell|next[\\/]dist)[\\/]/;
 

@@ -7,6 +7,7 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { declaredFormat, isCompilable, isRetired } from "../text/module-format.ts";
 import { isNotFound, otherSpecifiers } from "./other-specifiers.ts";
+import { resolvedInOwnSpelling } from "./own-spelling.ts";
 import { isRuntimeFile } from "./runtime-files.ts";
 import type { SourceCompiler } from "./source-compiler.ts";
 
@@ -35,7 +36,7 @@ export function installSynchronousHooks(registerHooks: RegisterHooks, compiler: 
   registerHooks({
     resolve(specifier, context, next) {
       try {
-        return next(specifier, context);
+        return resolvedInOwnSpelling(specifier, next(specifier, context));
       } catch (error) {
         if (!isNotFound(error)) throw error;
         for (const other of otherSpecifiers(specifier)) {

@@ -224,6 +224,11 @@ export class NodeDisk implements Disk {
   }
 }
 
+/** Deletes a file, or a folder with all its content, if it exists. Throws DiskErrors. */
+export function removeTree(path: string): void {
+  attempt("unlink", path, () => fs.rmSync(path, { recursive: true, force: true }));
+}
+
 /** Ignores errors on closing: the directory's syncs have finished, and the descriptor is released in any case. */
 function closeDirectory(fd: number): void {
   try {

@@ -1,12 +1,13 @@
 /** The file `maceken.owner`, in which the process that uses a data directory writes its ID. It locks nothing. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { retryWhileHeld } from "../../system/files.ts";
 import { processExists, writerMayBeAlive } from "../../system/processes.ts";
 import { ownerName } from "./data-directory.ts";
 
 export function announce(directory: string): void {
   try {
-    writeFileSync(join(directory, ownerName), `${process.pid}\n`, { mode: 0o600 });
+    retryWhileHeld(() => writeFileSync(join(directory, ownerName), `${process.pid}\n`, { mode: 0o600 }));
   } catch {
     // The node can run without the file.
   }

@@ -2,12 +2,12 @@
  * Service discovery for parts that share a directory, and so a machine: each writes a small file, `places/NAME`. No
  * part has to watch for moves, because a local connection breaks as soon as its process ends.
  */
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { indexOfPart, nameOfPart, type NodePart } from "../../base/part.ts";
 import type { PeerEndpoint, Discovery } from "./discovery.ts";
-import { retryWhileHeld } from "../../system/files.ts";
+import { publishFile } from "../../system/files.ts";
 
 export class DirectoryDiscovery implements Discovery {
   readonly host = "127.0.0.1";
@@ -26,7 +26,7 @@ export class DirectoryDiscovery implements Discovery {
       const isEndpoint = typeof host === "string" && typeof key === "string" && port > 0 && port === (port & 0xffff);
       return isEndpoint ? { host, port, key } : undefined;
     } catch {
-      // The part has not started yet, or the machine has crashed since it wrote the file.
+      // The part has not started yet or is writing the file, or the machine has crashed since.
       return undefined;
     }
   }
@@ -37,8 +37,7 @@ export class DirectoryDiscovery implements Discovery {
     const reachable = host === "0.0.0.0" ? this.host : host === "::" ? "::1" : host;
     try {
       mkdirSync(this.#folder, { recursive: true });
-      writeFileSync(`${path}.tmp`, `${JSON.stringify({ host: reachable, port, key })}\n`);
-      retryWhileHeld(() => renameSync(`${path}.tmp`, path));
+      publishFile(path, `${JSON.stringify({ host: reachable, port, key })}\n`);
     } catch (cause) {
       throw new MaceKenError("MK_DIRECTORY_UNUSABLE", `${path} cannot be written: ${messageOf(cause)}`, { cause });
     }

@@ -6,6 +6,7 @@
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { wallMs } from "../../base/timers-node.ts";
+import { retryWhileHeld } from "../../system/files.ts";
 import type { LiveNode } from "../http/http-live.ts";
 import type { Subscription } from "./live-questions.ts";
 
@@ -48,7 +49,9 @@ export class Tickets {
 export function ticketSecret(keyFile: string | undefined): string {
   try {
     if (keyFile !== undefined)
-      return createHmac("sha256", "tickets of live questions").update(readFileSync(keyFile)).digest("base64");
+      return createHmac("sha256", "tickets of live questions")
+        .update(retryWhileHeld(() => readFileSync(keyFile)))
+        .digest("base64");
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === undefined) throw error;
   }

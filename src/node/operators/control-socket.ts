@@ -6,7 +6,7 @@
  * temporary directory, under a name made from the data directory's real path; a file in the data directory says where.
  */
 import { performance } from "node:perf_hooks";
-import { chmodSync, lstatSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, lstatSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { createServer, connect, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { isAbsolute, join, resolve as absolute } from "node:path";
@@ -18,7 +18,7 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { type ErrorCode, errorCodes } from "../../base/error-codes.ts";
 import { randomName } from "../process/random-name.ts";
 import { controlFileName, type LockOwner } from "../../log/disk/data-directory.ts";
-import { isSamePath, retryWhileHeld } from "../../system/files.ts";
+import { isSamePath, publishFile, retryWhileHeld } from "../../system/files.ts";
 import { addressWithoutFile, hasSocketFiles, maxSocketPathBytes } from "../../system/local-sockets.ts";
 import { hasProcessRoots } from "../../system/processes.ts";
 
@@ -64,8 +64,7 @@ export async function startControlSocket(
     const real = realpathSync(directory);
     const opened = await listenSomewhere(real, (socket) => serve(socket, real, handle, sockets));
     server = opened.server;
-    writeFileSync(`${note}.tmp`, `${opened.path}\n`, { mode: 0o600 });
-    retryWhileHeld(() => renameSync(`${note}.tmp`, note));
+    publishFile(note, `${opened.path}\n`, 0o600);
   } catch (error) {
     server?.close();
     throw new MaceKenError("MK_LISTEN_FAILED", `the control socket cannot be opened: ${(error as Error).message}`, {

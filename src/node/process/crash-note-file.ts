@@ -6,6 +6,7 @@
 import { closeSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import type { CrashNote, Ending } from "../../kernel/contract/crash-note.ts";
+import { retryWhileHeld } from "../../system/files.ts";
 
 export const crashNoteName = "maceken.running";
 
@@ -30,7 +31,7 @@ export class CrashNoteFile implements CrashNote {
     // The file is not truncated. Readers use only its first line, and ignore the rest of a longer, earlier text.
     const text = running === undefined ? "\n" : `${JSON.stringify(running)}\n`;
     try {
-      this.#file ??= openSync(this.#path, "w", 0o600);
+      this.#file ??= retryWhileHeld(() => openSync(this.#path, "w", 0o600));
       writeSync(this.#file, text, 0);
     } catch {
       this.close();
@@ -47,8 +48,8 @@ export class CrashNoteFile implements CrashNote {
 /** Reads and removes the note of the previous process, because this process may never overwrite it. */
 function takeNote(path: string): Ending | undefined {
   try {
-    const [line = ""] = readFileSync(path, "utf8").split("\n", 1);
-    rmSync(path);
+    const [line = ""] = retryWhileHeld(() => readFileSync(path, "utf8")).split("\n", 1);
+    retryWhileHeld(() => rmSync(path));
     return line === "" ? undefined : (JSON.parse(line) as Ending);
   } catch {
     return undefined;

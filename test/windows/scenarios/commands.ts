@@ -41,7 +41,7 @@ test("on a running node", async () => {
 
 test("on a stopped node, its backup and its archive", async () => {
   await allPrint([
-    [["status", other], /not running/],
+    [["status", other], /^running +no/],
     [["verify", other, "--json"], /books/],
     [["inspect", other, "books/a", "--app", "books.ts"], /première/],
     [["key", other], /\S{40}/],
@@ -87,6 +87,14 @@ test("an error in an app is reported with its file and line", async () => {
   mkdirSync("src");
   writeFileSync("src/broken.ts", "export const a: number = 1;\r\nthrow new Error('wrong');\r\n");
   assert.match(await maceken("openapi", "src/broken.ts").ends(6), /MK_FILE_FAILED: src\\broken\.ts:2:7: Error: wrong/);
+  writeFileSync("src/lacking.ts", '// The file is missing.\r\nimport "./none.ts";\r\n');
+  assert.match(
+    await maceken("openapi", "src/lacking.ts").ends(6),
+    /src\\lacking\.ts:2: there is no file src\\none\.ts/,
+  );
+  // This module needs no source map, so its stack frames have URLs.
+  writeFileSync("src/plain.mjs", "null.length;\r\n");
+  assert.match(await maceken("openapi", "src/plain.mjs").ends(6), /MK_FILE_FAILED: src\\plain\.mjs:1:6: TypeError/);
 });
 
 test("`compile` and `explain` find their files", () =>

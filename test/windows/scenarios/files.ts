@@ -100,13 +100,13 @@ test("a log file that stays held stops the start, and the remedy is no restore",
 test("parts start while a reader keeps their addresses open, which Windows then cannot replace", async (t) => {
   await leaveData("read", "--parts", "2");
   const files = filesBelow("read").filter((path) => /\\places\\|\.control$/.test(path));
-  assert.equal(files.length, 4);
+  assert.equal(files.filter((path) => path.includes("places")).length, 2, files.join("\n"));
   for (const fd of files.map((path) => openSync(path, "r"))) t.after(() => closeSync(fd));
   const books = node(runBooks("read", "--parts", "2"));
   await books.prints(/books ready|MK_/);
   assert.doesNotMatch(books.output, /MK_/);
   for (const other of "bcdefgh") await post("books/a/enter", [other, other]);
-  assert.doesNotMatch(await node([command, "status", "read"]).ends(), /not answer|not running/);
+  assert.doesNotMatch(await node([command, "status", "read"]).ends(), /not answer|^running +no/m);
 });
 
 test("a node, its archive, a backup and a restore sync their directories", async () => {
@@ -121,10 +121,10 @@ test("a node, its archive, a backup and a restore sync their directories", async
   };
   const books = traced(runBooks("synced", "--archive", "archive"));
   await books.prints(/books ready/);
-  await areSynced("", "synced", "archive");
+  await areSynced("synced", "archive");
   await books.kill();
   await traced([command, "backup", "synced", "copy"]).ends();
   await areSynced("", "copy.partial");
   await traced([command, "restore", "copy", "restored"]).ends();
-  await areSynced("", "restored");
+  await areSynced("restored");
 });

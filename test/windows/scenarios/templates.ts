@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { appendFileSync, copyFileSync, mkdirSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { home, maceken, modules, post, type Program, programs, typed } from "./machine.ts";
+import { home, maceken, modules, node, post, type Program, programs, typed } from "./machine.ts";
 
 process.chdir(home);
 let installed = join(home, "node_modules");
@@ -62,6 +62,15 @@ test("the plain project: its tests, `dev` and `upgrade:check`", async () => {
   assert.equal(await post("customers/ann/place", ["apples", 2]), 1);
   await dev.killTree();
   await typed("npm run upgrade:check", project).ends();
+});
+
+test("the nodes of `npm run dev` stop when npm is killed", async () => {
+  const npm = node(["C:\\Test\\nodejs\\node_modules\\npm\\bin\\npm-cli.js", "run", "dev"], {
+    cwd: projects.get("plain")!,
+  });
+  await npm.prints(/Open http:/);
+  await npm.kill();
+  await assert.rejects(post("stock/left", ["apples"], { port: 8081 }), /fetch failed/);
 });
 
 for (const template of ["express", "hono"])
