@@ -55,7 +55,7 @@ async function fillDisk(disk: string, scenario: string): Promise<void> {
     bundle: true,
     platform: "node",
     format: "esm",
-    target: "node20",
+    target: "node22",
     sourcemap: "inline",
   });
 }

@@ -14,6 +14,9 @@ export class Book extends Service {
   /** Makes the log grow quickly, so that files are renamed and deleted. */
   filler = "";
 
+  constructor(_book: string) {
+    super();
+  }
   async enter(entry: string, other: string, fillerBytes = 0): Promise<void> {
     this.entries.push(entry);
     this.filler = entry.padEnd(fillerBytes, ".");

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { home, modules, node, ownerOf, post, type Program, typed } from "./machine.ts";
+import { anyError, home, modules, node, ownerOf, post, type Program, send, typed } from "./machine.ts";
 
 const clone = join(home, "maceken");
 const template = join(clone, "create-maceken/template");
@@ -20,7 +20,7 @@ async function startDev(): Promise<Program> {
   assert.match(readFileSync(join(clone, "README.md"), "utf8"), /^npm run dev$/m);
   const dev = typed("npm run dev", clone);
   await dev.prints(/Open http:\/\/localhost:3000|the process has ended/);
-  assert.doesNotMatch(dev.output, /MK_|has ended/);
+  assert.doesNotMatch(dev.output, anyError);
   return dev;
 }
 
@@ -45,14 +45,14 @@ test("`npm run dev` takes orders, and its nodes come back after each kind of kil
     assert.equal(status, args[2]!.endsWith("/ship") ? 404 : 200, answer);
   }
   assert.equal(calls.find(({ args }) => args[2]!.endsWith("/place"))?.answer, "1");
-  assert.match(await (await fetch("http://localhost:3000")).text(), /<button/);
+  assert.match((await send("http://localhost:3000")).text, /<button/);
 
   const before = (await applesLeft()) as number;
   const stock = join(clone, "data/stock");
   const kills = [
     () => process.kill(ownerOf(stock), "SIGKILL"),
     () => typed(`taskkill /f /pid ${ownerOf(stock)}`, clone).ends(),
-    () => fetch("http://localhost:3000/nodes/stock", { method: "DELETE" }),
+    () => send("http://localhost:3000/nodes/stock", { method: "DELETE" }),
   ];
   for (const [index, kill] of kills.entries()) {
     const from = dev.output.length;

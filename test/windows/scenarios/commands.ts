@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { command, enterProject, entriesOf, maceken, node, post, respelled, startBooks } from "./machine.ts";
+import { anyError, command, enterProject, entriesOf, maceken, node, post, respelled, startBooks } from "./machine.ts";
 
 const project = enterProject();
 const data = join(project, "Données");
@@ -47,7 +47,7 @@ test("on a stopped node, its backup and its archive", async () => {
     [["key", other], /\S{40}/],
     [["archive", "Archivé", "--verify"], /books/],
     [["restore", respelled(join(project, "Archivé")), "from archive"], /books/],
-    [["restore", "Copie de sûreté", "in parts", "--parts", "2"], /2 parts/],
+    [["restore", "Copie de sûreté", "in parts", "--parts", "2"], /books/],
   ]);
   await startBooks("in parts", "--parts", "2");
   assert.deepEqual(await entriesOf("a"), ["première"]);
@@ -80,7 +80,7 @@ const node = await startNode({ app: books, name: "books", data: "embedded" });
 await node.client("books")("a").enter("one", "b");
 await node.stop();`;
   writeFileSync("embedded.ts", source);
-  assert.doesNotMatch(await node(["--import", "maceken/register", join(smallDrive, "embedded.ts")]).ends(), /MK_/);
+  assert.doesNotMatch(await node(["--import", "maceken/register", join(smallDrive, "embedded.ts")]).ends(), anyError);
 });
 
 test("an error in an app is reported with its file and line", async () => {

@@ -15,14 +15,16 @@ enterProject();
 const bookCount = 8;
 const fillerBytes = 200_000;
 const backoffMs = 100;
+/** Wine may keep the connection to a killed process open, so a client must not wait for it to break. */
+const timeoutMs = 5_000;
 
 /** One client for each book. The entries of a book are copied into the next one. */
 class Load {
   readonly #confirmed = Array.from({ length: bookCount }, (): string[] => []);
-  readonly #clients = this.#confirmed.map((_, book) => this.#write(book));
   #isEnding = false;
   #repeated = 0;
   #lastError: unknown;
+  readonly #clients = this.#confirmed.map((_, book) => this.#write(book));
 
   /** Waits until each client has got some more confirmations. */
   async progresses(): Promise<void> {
@@ -44,8 +46,6 @@ class Load {
   }
 
   async #write(book: number): Promise<void> {
-    // The fields are initialised first.
-    await delay(0);
     for (let count = 0; !this.#isEnding; count++) {
       const entry = `${book}-${count}`;
       const args = [entry, `b${(book + 1) % bookCount}`, fillerBytes];
@@ -53,7 +53,7 @@ class Load {
       await until(`the confirmation of ${entry}`, async () => {
         tries++;
         try {
-          await post(`books/b${book}/enter`, args, { key: entry });
+          await post(`books/b${book}/enter`, args, { key: entry, timeoutMs });
           return true;
         } catch (error) {
           this.#lastError = error;

@@ -7,8 +7,19 @@ import { closeSync, openSync, readdirSync, readFileSync, statSync, writeFileSync
 import { basename, join } from "node:path";
 import { test } from "node:test";
 import { until } from "../../lib/until.ts";
-import { command, enterProject, entriesOf, node, ownerOf, post, preload, type Program } from "./machine.ts";
-import { runBooks, startBooks } from "./machine.ts";
+import {
+  anyError,
+  command,
+  enterProject,
+  entriesOf,
+  node,
+  ownerOf,
+  post,
+  preload,
+  type Program,
+  runBooks,
+  startBooks,
+} from "./machine.ts";
 
 const project = enterProject();
 const traceFile = join(project, "trace.txt");
@@ -64,12 +75,12 @@ for (const [data, ...more] of [["whole"], ["parts", "--parts", "2"]] as [string,
     const [books, refused] = await amongHeldFiles(data, runBooks(data, ...more), /books ready/);
     t.diagnostic(`refused at first: ${refused}`);
     assert.match(refused, /log-/);
-    assert.doesNotMatch(books.output, /MK_/);
+    assert.doesNotMatch(books.output, anyError);
     assert.deepEqual(await entriesOf("a"), ["one"]);
     if (data === "whole") assert.equal(ownerOf(data), books.pid);
   });
 
-test("so do the commands that read, copy or replace a directory", async () => {
+test("the commands that read, copy or replace a directory wait for held files too", async () => {
   for (const args of [
     ["verify", "whole"],
     ["backup", "whole", "whole-backup"],
@@ -102,9 +113,8 @@ test("parts start while a reader keeps their addresses open, which Windows then 
   const files = filesBelow("read").filter((path) => /\\places\\|\.control$/.test(path));
   assert.equal(files.filter((path) => path.includes("places")).length, 2, files.join("\n"));
   for (const fd of files.map((path) => openSync(path, "r"))) t.after(() => closeSync(fd));
-  const books = node(runBooks("read", "--parts", "2"));
-  await books.prints(/books ready|MK_/);
-  assert.doesNotMatch(books.output, /MK_/);
+  const books = await startBooks("read", "--parts", "2");
+  assert.doesNotMatch(books.output, anyError);
   for (const other of "bcdefgh") await post("books/a/enter", [other, other]);
   assert.doesNotMatch(await node([command, "status", "read"]).ends(), /not answer|^running +no/m);
 });

@@ -2,7 +2,9 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, type SpawnOptions, spawn, spawnSync } from "node:child_process";
 import { copyFileSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { request, type RequestOptions } from "node:http";
 import { join } from "node:path";
+import { text as readText } from "node:stream/consumers";
 import { afterEach } from "node:test";
 import { patienceMs, until } from "../../lib/until.ts";
 
@@ -13,6 +15,8 @@ export const programs = "C:\\Test\\programs";
 export const modules = "C:\\Test\\node_modules";
 export const home = "C:\\Test\\José Díaz";
 export const command = "node_modules\\maceken\\dist\\bundle\\maceken.js";
+/** An error in the output of a program. A busy machine also causes warnings, such as MK_TURN_SLOW. */
+export const anyError = /MK_\w+:|\berror +MK_|has ended/;
 
 mkdirSync(join(home, "Temp"), { recursive: true });
 Object.assign(process.env, {
@@ -128,16 +132,36 @@ export function ownerOf(data: string): number {
   return Number(readFileSync(join(data, "maceken.owner"), "utf8"));
 }
 
-/** Sends a message, and returns its answer. Throws unless the status means success. */
-export async function post(path: string, args: readonly unknown[], { port = 8080, key = "" } = {}): Promise<unknown> {
-  const response = await fetch(`http://127.0.0.1:${port}/${path}`, {
-    method: "POST",
-    headers: { "content-type": "application/json", ...(key !== "" && { "idempotency-key": key }) },
-    body: JSON.stringify(args),
-    signal: AbortSignal.timeout(patienceMs),
+/**
+ * Each request has a new connection. When a process is killed, Wine's server sometimes keeps one of its sockets open, and
+ * a request on that connection would wait for ever.
+ */
+export function send(
+  url: string,
+  { timeoutMs = patienceMs, body = "", ...options }: RequestOptions & { timeoutMs?: number; body?: string } = {},
+): Promise<{ status: number; text: string }> {
+  return new Promise((resolve, reject) => {
+    const fail = (cause: unknown): void => {
+      const outputs = [...running].map(({ output }) => output);
+      reject(new Error(`${url}: ${cause}\n${outputs.join("\n")}`, { cause }));
+    };
+    const sent = request(url, { ...options, agent: false, signal: AbortSignal.timeout(timeoutMs) }, (response) => {
+      readText(response).then((text) => resolve({ status: response.statusCode!, text }), fail);
+    });
+    sent.on("error", fail).end(body);
   });
-  const text = await response.text();
-  assert.ok(response.ok, `${path}: ${response.status} ${text}`);
+}
+
+/** Sends a message, and returns its answer. Throws unless the status means success. */
+export async function post(
+  path: string,
+  args: readonly unknown[],
+  { port = 8080, key = "", timeoutMs = patienceMs } = {},
+): Promise<unknown> {
+  const headers = { "content-type": "application/json", ...(key !== "" && { "idempotency-key": key }) };
+  const body = JSON.stringify(args);
+  const { status, text } = await send(`http://127.0.0.1:${port}/${path}`, { method: "POST", headers, body, timeoutMs });
+  assert.ok(status < 300, `${path}: ${status} ${text}`);
   return text === "" ? undefined : JSON.parse(text);
 }
 

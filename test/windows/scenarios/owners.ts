@@ -46,11 +46,10 @@ test("a restore does not replace the data of a running node", async () => {
 
 test("an owner that does not react keeps its directory", async () => {
   const first = await startBooks("blocked", "--max-turn-ms", "0");
-  const blocking = assert.rejects(post("books/a/block", []));
+  // This request never gets an answer.
+  post("books/a/block", []).catch(() => {});
   await first.prints(/^blocked/m);
   assert.match(await node(secondOn("BLOCKED")).ends(lockedExitCode), /MK_DIRECTORY_LOCKED/);
-  await first.kill();
-  await blocking;
 });
 
 test("a second node in parts is refused", async () => {

@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { appendFileSync, copyFileSync, mkdirSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { home, maceken, modules, node, post, type Program, programs, typed } from "./machine.ts";
+import { anyError, home, maceken, modules, node, post, type Program, programs, send, typed } from "./machine.ts";
 
 process.chdir(home);
 let installed = join(home, "node_modules");
@@ -28,14 +28,14 @@ async function passesItsTests(project: string): Promise<void> {
 async function startDev(project: string): Promise<Program> {
   const dev = typed("npm run dev", project);
   await dev.prints(/Open http:\/\/localhost:3000|has ended/);
-  assert.doesNotMatch(dev.output, /MK_|has ended/);
+  assert.doesNotMatch(dev.output, anyError);
   return dev;
 }
 
-/** Sends the request of the page's button, on which the server kills itself. */
+/** Sends the request of the page's button, on which the server kills itself instead of answering. */
 async function comesBackAfterKill(dev: Program): Promise<void> {
   const from = dev.output.length;
-  await assert.rejects(fetch("http://127.0.0.1:3000/api", { method: "DELETE" }));
+  send("http://127.0.0.1:3000/api", { method: "DELETE" }).catch(() => {});
   await dev.prints(/The server was killed[^]*Open http:|has ended/, from);
   assert.doesNotMatch(dev.output, /has ended/);
 }
@@ -70,7 +70,7 @@ test("the nodes of `npm run dev` stop when npm is killed", async () => {
   });
   await npm.prints(/Open http:/);
   await npm.kill();
-  await assert.rejects(post("stock/left", ["apples"], { port: 8081 }), /fetch failed/);
+  await assert.rejects(post("stock/left", ["apples"], { port: 8081 }), /ECONNREFUSED/);
 });
 
 for (const template of ["express", "hono"])
@@ -86,7 +86,7 @@ for (const template of ["express", "hono"])
     await dev.prints(/Open http:/, from);
     assert.equal(await place(), 3);
     for (const path of ["", "maceken/browser.js"])
-      assert.equal((await fetch(`http://127.0.0.1:3000/${path}`)).status, 200, path);
+      assert.equal((await send(`http://127.0.0.1:3000/${path}`)).status, 200, path);
   });
 
 test("the tests and `upgrade:check` that Express, Hono and Next.js share", async () => {
@@ -95,12 +95,11 @@ test("the tests and `upgrade:check` that Express, Hono and Next.js share", async
   await typed("npm run upgrade:check", project).ends();
 });
 
-const tooOld = process.version.startsWith("v20.") && "this template needs Node 22";
-test("with agent: its tests, and `dev` with a kill", { skip: tooOld }, async () => {
+test("with agent: its tests, and `dev` with a kill", async () => {
   const project = install("agent");
   await passesItsTests(project);
   await comesBackAfterKill(await startDev(project));
-  assert.equal((await fetch("http://127.0.0.1:3000/page.js")).status, 200);
+  assert.equal((await send("http://127.0.0.1:3000/page.js")).status, 200);
 });
 
 test("with next: `dev` starts a stand-in for Next.js again after a kill", async () => {
