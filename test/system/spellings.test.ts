@@ -21,7 +21,8 @@ test("an app that finds the command's maceken under another path gets the comman
   });
   const command = join(repository, "dist/bundle/maceken.js");
   for (const file of ["imports.mjs", "requires.cjs"]) {
-    const args = ["--preserve-symlinks", command, "openapi", file];
+    // With a preloaded module, Node 20 uses the hooks at once. It would otherwise look for spellings, but not for links.
+    const args = ["--preserve-symlinks", "--require=node:path", command, "openapi", file];
     assert.match(execFileSync(process.execPath, args, { cwd: project, encoding: "utf8" }), /"openapi"/);
   }
 });
