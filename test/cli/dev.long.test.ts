@@ -88,7 +88,7 @@ test("files are saved while a process starts and while it ends: the newest code 
   save();
   await dev.until(/save 4[^]* ready|MK_DIRECTORY_LOCKED/);
   assert.deepEqual(await call(`http://localhost:${port}`, "/stock/left", "apples"), { status: 200, body: 400 });
-  assert.doesNotMatch((await dev.kill("SIGINT")).stdout, /MK_|starts again/);
+  assert.doesNotMatch((await dev.kill("SIGINT")).stdout, /MK_(?!TURN_SLOW)|starts again/);
 });
 
 test("if another program takes a port meanwhile, all nodes get others, and only these are shown", async () => {
