@@ -229,6 +229,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "manifest",
     "mirrored-disk",
     "outbox-blocks",
+    "owner-file-node",
     "pinning-disk-node",
     "recover",
     "scan",

@@ -16,6 +16,7 @@ import { remedyOfVersions } from "../rules/mixed-versions.ts";
 import { Stepper, type Steps } from "../rules/stepper.ts";
 import { admit, type Applicant } from "./admission.ts";
 import { MachineNotes } from "./machines-notes.ts";
+import { processExists } from "../../system/processes.ts";
 
 const heartbeatMs = 500;
 /** The heartbeat interval while parts are being handed over. */
@@ -72,13 +73,7 @@ export async function placeParts(options: PlacingOptions): Promise<Placing> {
  * container the process has the same pid again.
  */
 function hasEndedHere({ host, pid }: Machine): boolean {
-  if (host !== hostName) return false;
-  try {
-    process.kill(pid, 0);
-    return pid === process.pid;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === "ESRCH";
-  }
+  return host === hostName && (pid === process.pid || !processExists(pid));
 }
 
 class OwnMachine implements Placing {

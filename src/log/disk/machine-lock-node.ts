@@ -5,14 +5,13 @@
  * On macOS and the BSDs that socket is a file in the temporary directory, which processes may not share. There the lock is also a
  * `flock` on the directory, and the socket keeps out the versions before 0.4.0.
  */
-import { readFileSync, statSync, unlinkSync } from "node:fs";
+import { statSync, unlinkSync } from "node:fs";
 import type { Server } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { tryFlock } from "../../system/files.ts";
 import { addressWithoutFile, refusalIsProof } from "../../system/local-sockets.ts";
-import { controlFileName } from "./data-directory.ts";
-import { announcerMayBeAlive } from "./owner-file-node.ts";
+import { announcerMayBeAlive, notedControlPath } from "./owner-file-node.ts";
 import { listen, refusal } from "./shared-lock-node.ts";
 
 export interface MachineLock {
@@ -41,17 +40,18 @@ export async function takeMachineLock(directory: string): Promise<MachineLock | 
 
 /** Whether a process has the lock's socket. Takes no lock. */
 export async function hasMachineLockOwner(directory: string): Promise<boolean> {
-  for (const address of addressesOf(directory))
+  const { own, ofOwner } = addressesOf(directory);
+  for (const address of [own, ofOwner])
     if (address !== undefined && showsOwner(await refusal(address), directory)) return true;
   return false;
 }
 
 /** Returns undefined if another user's socket file is in the way, which says nothing about this directory. */
 async function takeSocket(directory: string): Promise<Server | "taken" | undefined> {
-  const [own, ofOwner] = addressesOf(directory);
+  const { own, isFile, ofOwner } = addressesOf(directory);
   if (ofOwner !== undefined && showsOwner(await refusal(ofOwner), directory)) return "taken";
   const server = await listenUnlessTaken(own);
-  if (server !== "taken" || addressWithoutFile("") !== undefined) return server;
+  if (server !== "taken" || !isFile) return server;
   const code = await refusal(own);
   if (code === "EACCES") return undefined;
   if (showsOwner(code, directory)) return "taken";
@@ -75,25 +75,24 @@ function showsOwner(code: string | undefined, directory: string): boolean {
   return code === undefined || !["ENOENT", "ENOTDIR", "EACCES"].includes(code);
 }
 
-/**
- * The socket's address for this process, and that for the directory's last node if it had another temporary directory.
- * Throws the system's error if there is no such directory.
- */
-function addressesOf(directory: string): [own: string, ofOwner?: string | undefined] {
+interface LockAddresses {
+  /** The socket's address for this process. */
+  readonly own: string;
+  /** Whether the socket is a file, which stays when its process dies. */
+  readonly isFile: boolean;
+  /** The address for the directory's last node, if that had another temporary directory. */
+  readonly ofOwner?: string;
+}
+
+/** Throws the system's error if there is no such directory. */
+function addressesOf(directory: string): LockAddresses {
   const { dev, ino } = statSync(directory, { bigint: true });
   const name = `maceken-${dev}-${ino}`;
   const withoutFile = addressWithoutFile(name);
-  if (withoutFile !== undefined) return [withoutFile];
+  if (withoutFile !== undefined) return { own: withoutFile, isFile: false };
   const own = join(tmpdir(), `${name}.lock`);
-  const ofOwner = join(ownersTemporaryDirectory(directory) ?? tmpdir(), `${name}.lock`);
-  return [own, ofOwner === own ? undefined : ofOwner];
-}
-
-/** A node notes the path of its control socket, which lies in a folder of its temporary directory. */
-function ownersTemporaryDirectory(directory: string): string | undefined {
-  try {
-    return dirname(dirname(readFileSync(join(directory, controlFileName), "utf8").trim()));
-  } catch {
-    return undefined;
-  }
+  // A node's control socket lies in a folder of its temporary directory.
+  const control = notedControlPath(directory);
+  const ofOwner = control === undefined ? own : join(dirname(dirname(control)), `${name}.lock`);
+  return ofOwner === own ? { own, isFile: true } : { own, isFile: true, ofOwner };
 }

@@ -1,9 +1,9 @@
-/** The file `maceken.owner`, in which the process that uses a data directory writes its ID. It locks nothing. */
+/** The files in which the process that uses a data directory notes its ID and its control socket. They lock nothing. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { retryWhileHeld } from "../../system/files.ts";
 import { processExists, writerMayBeAlive } from "../../system/processes.ts";
-import { ownerName } from "./data-directory.ts";
+import { controlFileName, ownerName } from "./data-directory.ts";
 
 export function writeAnnouncement(directory: string): void {
   try {
@@ -41,4 +41,13 @@ export function announcedBy(directory: string): number | null {
 export function announcerMayBeAlive(directory: string): boolean {
   const pid = announcedBy(directory);
   return pid !== null && writerMayBeAlive(pid, join(directory, ownerName));
+}
+
+/** The address of the control socket that the last node on the directory has noted. */
+export function notedControlPath(directory: string): string | undefined {
+  try {
+    return retryWhileHeld(() => readFileSync(join(directory, controlFileName), "utf8")).trim() || undefined;
+  } catch {
+    return undefined;
+  }
 }

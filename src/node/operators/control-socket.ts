@@ -6,7 +6,7 @@
  * temporary directory, under a name made from the data directory's real path; a file in the data directory says where.
  */
 import { performance } from "node:perf_hooks";
-import { chmodSync, lstatSync, readFileSync, realpathSync, rmSync } from "node:fs";
+import { chmodSync, lstatSync, realpathSync, rmSync } from "node:fs";
 import { createServer, connect, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { isAbsolute, join, resolve as absolute } from "node:path";
@@ -14,11 +14,12 @@ import { MaceKenError } from "../../base/error.ts";
 import { setImmediate, delay } from "../../base/timers-node.ts";
 import { contentHash } from "../../compile/text/content-hash.ts";
 import { lockOwner, nameOfOwner, ownerByFiles } from "../../log/disk/directory-lock-node.ts";
+import { notedControlPath } from "../../log/disk/owner-file-node.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { type ErrorCode, errorCodes } from "../../base/error-codes.ts";
 import { randomName } from "../process/random-name.ts";
 import { controlFileName, type LockOwner } from "../../log/disk/data-directory.ts";
-import { isSamePath, publishFile, retryWhileHeld } from "../../system/files.ts";
+import { isSamePath, publishFile } from "../../system/files.ts";
 import { addressWithoutFile, hasSocketFiles, maxSocketPathBytes } from "../../system/local-sockets.ts";
 import { hasProcessRoots } from "../../system/processes.ts";
 
@@ -121,7 +122,7 @@ export async function untilReached<T>(
 
 /** Where the node on the directory may listen. */
 export function controlPaths(directory: string): string[] {
-  const noted = notedPath(directory);
+  const noted = notedControlPath(directory);
   if (noted === undefined) return [];
   return [...(otherRoot.test(directory) ? [] : [noted]), ...throughOwner(directory, noted)];
 }
@@ -382,12 +383,4 @@ function socketPath(temporary: string, directory: string): string {
   const ours = found.isDirectory() && found.uid === process.getuid?.() && (found.mode & 0o077) === 0;
   // If another user created the folder first, a name that they cannot guess is just as good.
   return ours ? join(folder, name) : join(temporary, `maceken-${randomName("hex")}`);
-}
-
-function notedPath(directory: string): string | undefined {
-  try {
-    return retryWhileHeld(() => readFileSync(join(directory, controlFileName), "utf8")).trim() || undefined;
-  } catch {
-    return undefined;
-  }
 }

@@ -99,7 +99,7 @@ export interface JoinProgress {
 }
 
 /** What a suspended call waits for: `reply of stock.take`, or `45,238 of 50,000 answers, such as reply of stock.take`. */
-export function waitText(waitsFor: readonly string[], join: JoinProgress | undefined): string {
+export function waitText(waitsFor: readonly string[], join?: JoinProgress): string {
   if (waitsFor.length === 0) return "nothing";
   if (join === undefined) return waitsFor.join(", ");
   return `${join.left.toLocaleString("en")} of ${join.all.toLocaleString("en")} answers, such as ${waitsFor[0]}`;

@@ -5,6 +5,7 @@ import type { FoundValue } from "./search-state.ts";
 import type { SuspendedCallReport } from "./suspended.ts";
 import { rhythmOf, type TimerReport } from "./timers.ts";
 import { merged } from "./merged.ts";
+import { waitText } from "../format/phrase.ts";
 
 export type HitKind = "state" | "call" | "reply" | "deferred" | "timer" | "effect" | "message" | "dead" | "turn";
 
@@ -84,7 +85,7 @@ export function valueHit({ path, text, within }: FoundValue): Hit {
 }
 
 export function callHit({ id, what, since, waitsFor, functions }: SuspendedCallReport<number | string>): Hit {
-  const sources = waitsFor.join(", ") || "nothing";
+  const sources = waitText(waitsFor);
   const frames = functions.map(({ function: title, file, line, locals }) => {
     const values = Object.entries(locals).map(([name, value]) => `${name}=${value}`);
     return [`at ${title}`, ...values, ...(file === "" ? [] : [`(${file}:${line})`])].join(" ");

@@ -9,7 +9,7 @@ import { describeFrame, framesBelow } from "../../async/suspended-calls.ts";
 import { idOf } from "../../heap/objects/mark.ts";
 import { EventState, ReplyState, TimerState, type NodeState } from "../../turn/state/node-state.ts";
 import { waitingCalls, type WaitingCall } from "../../turn/state/suspended-call.ts";
-import type { JoinProgress } from "../format/phrase.ts";
+import { type JoinProgress, waitText } from "../format/phrase.ts";
 import { formatValue } from "../format/print-view.ts";
 import { firstItems } from "./first-items.ts";
 
@@ -150,7 +150,7 @@ export function suspendedCallText({
       .join(" ");
     return `    at ${title}${location}${values === "" ? "" : `  ${values}`}`;
   });
-  const sources = waitsFor.join(", ") || "nothing";
+  const sources = waitText(waitsFor);
   const waits = sources.startsWith("until ") ? `waits ${sources}` : `waits for ${sources}`;
   const head = `${id}  ${what === "" ? "a call that nobody awaits" : what}${since === null ? "" : `, since ${since}`}, ${waits}`;
   return [head, ...lines].map((line) => `${visibleLine(line)}\n`).join("");
