@@ -57,7 +57,7 @@ export async function withShortPath<T>(
   try {
     return await action(link);
   } finally {
-    if (link !== undefined) unlinkSync(link);
+    if (link !== undefined) removeLink(link);
   }
 }
 
@@ -67,5 +67,13 @@ function tryLink(target: string, path: string): boolean {
     return true;
   } catch {
     return false;
+  }
+}
+
+function removeLink(path: string): void {
+  try {
+    unlinkSync(path);
+  } catch {
+    // A link that stays behind does no harm, and an error here would lose the result of the action.
   }
 }

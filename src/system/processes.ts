@@ -37,9 +37,11 @@ export function writerMayBeAlive(pid: number, path: string): boolean {
   return !isZombie && ageSeconds * 1_000 + ageToleranceMs > fileAgeMs;
 }
 
-/** Whether a signal or a debugger has stopped the process. Only Linux tells this without a further process. */
-export function isStoppedBySignal(pid: number | undefined): boolean {
-  return /^State:\s+[Tt]/m.test(readProc(`${pid}/status`) ?? "");
+/** What has stopped the process; undefined if it is not stopped. Only Linux tells this without a further process. */
+export function whatStopped(pid: number | undefined): "signal" | "debugger" | undefined {
+  const [, state] = /^State:\s+([Tt])/m.exec(readProc(`${pid}/status`) ?? "") ?? [];
+  if (state === undefined) return undefined;
+  return state === "T" ? "signal" : "debugger";
 }
 
 /** The name space within which process IDs are valid. Systems without name spaces count as one. */

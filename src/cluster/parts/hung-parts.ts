@@ -5,7 +5,7 @@
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { PartChild } from "./part-child.ts";
 import { heartbeatMs } from "./part-messages.ts";
-import { isStoppedBySignal } from "../../system/processes.ts";
+import { whatStopped } from "../../system/processes.ts";
 
 /** Both thresholds count missed heartbeats. */
 const noteAfter = 4;
@@ -51,7 +51,7 @@ export class HungParts {
   check(watched: WatchedChild): boolean {
     const { child, title, isOwner, isReported } = watched;
     const missed = child.missedHeartbeats++;
-    const isSuspended = missed >= noteAfter && isStoppedBySignal(child.pid);
+    const isSuspended = missed >= noteAfter && whatStopped(child.pid) === "signal";
     const isHung = missed >= noteAfter && (isOwner || isSuspended);
     const wasHung = this.#hung.has(child);
     const killAfter = isSuspended ? killSuspendedAfter : this.#killBusyAfter;

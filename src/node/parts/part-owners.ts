@@ -15,7 +15,7 @@ import { lockOwner, nameOfOwner } from "../../log/disk/directory-lock-node.ts";
 import { partDirectory } from "../discovery/parts-directory.ts";
 import { exchangeViews, type OwnerRow, type OwnersAndViews, type PublishedView } from "../discovery/views-table.ts";
 import type { Evidence } from "./diagnosis.ts";
-import { isStoppedBySignal } from "../../system/processes.ts";
+import { whatStopped } from "../../system/processes.ts";
 
 export type FoundOwners = ReadonlyMap<number, Evidence["owner"]>;
 
@@ -43,7 +43,7 @@ export function ownersInDirectory(directory: string): FindOwners {
       const met = lastMet(index);
       owners.set(index, {
         name: nameOfOwner(owner),
-        state: pid !== null && isStoppedBySignal(pid) ? "suspended" : "runs",
+        state: pid !== null && whatStopped(pid) !== undefined ? "suspended" : "runs",
         wasMet: typeof met === "string" ? met === "unnamed" : pid === null || met.id === String(pid),
         missesUs: undefined,
         isLocal: true,
@@ -117,5 +117,5 @@ export async function unlessUnavailable(finding: Promise<FoundOwners>): Promise<
 }
 
 function stateWithoutLease({ pid }: OwnerRow, isLocal: boolean): "suspended" | "lost" {
-  return isLocal && isStoppedBySignal(pid) ? "suspended" : "lost";
+  return isLocal && whatStopped(pid) !== undefined ? "suspended" : "lost";
 }
