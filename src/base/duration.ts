@@ -19,15 +19,25 @@ export type Duration =
  */
 export interface TemporalDuration {
   readonly [Symbol.toStringTag]: "Temporal.Duration";
+  /** Must be 0, because years differ in length. */
   readonly years: number;
+  /** Must be 0, because months differ in length. */
   readonly months: number;
+  /** Weeks of seven days. */
   readonly weeks: number;
+  /** Days of 24 hours. */
   readonly days: number;
+  /** The hours beside the larger units. */
   readonly hours: number;
+  /** The minutes beside the larger units. */
   readonly minutes: number;
+  /** The seconds beside the larger units. */
   readonly seconds: number;
+  /** The milliseconds beside the larger units. */
   readonly milliseconds: number;
+  /** Counted as a fraction of a millisecond. */
   readonly microseconds: number;
+  /** Counted as a fraction of a millisecond. */
   readonly nanoseconds: number;
 }
 
