@@ -189,6 +189,8 @@ test("the progress of an upgrade is shown, with the keys that could not wake", a
 });
 
 test("damage fails the commands that need the key, and is reported", async () => {
+  // The upgrade has woken the key, and a key that is awake at the stop would not need the files.
+  await until("the key sleeps again", async () => "asleep" in (await ask({ command: "inspect", path: "orders/2" })));
   await node.stop();
   for (const name of readdirSync(data).filter((each) => each.startsWith("sorted-")))
     writeFileSync(join(data, name), Buffer.alloc(statSync(join(data, name)).size));
