@@ -11,6 +11,7 @@ import {
   rmSync,
   writeFileSync,
 } from "node:fs";
+import { dirname } from "node:path";
 import { promisify } from "node:util";
 import { delay } from "../base/timers-node.ts";
 
@@ -111,6 +112,16 @@ export function syncDirectory(path: string): void {
     if (!isDirectorySyncUnsupported(error)) throw error;
   } finally {
     closeSync(fd);
+  }
+}
+
+/** Makes the name of a new directory durable. Does nothing if this user may write to the parent, but not open it. */
+export function syncParent(path: string): void {
+  try {
+    syncDirectory(dirname(path));
+  } catch (error) {
+    const { code, syscall } = error as NodeJS.ErrnoException;
+    if (syscall !== "open" || (code !== "EACCES" && code !== "EPERM")) throw error;
   }
 }
 

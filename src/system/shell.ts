@@ -30,6 +30,13 @@ export function removeCommand(folders: readonly string[], shell: Shell = usersSh
   return shell === "posix" ? `rm -r ${quoted.join(" ")}` : `Remove-Item -Recurse -LiteralPath ${quoted.join(",")}`;
 }
 
+/** Says how to get rid of a process that does not answer. Windows has no signal that suspends or resumes a process. */
+export function silentProcessAdvice(pid: number, platform: string = process.platform): string {
+  if (platform === "win32")
+    return `If a debugger has paused it, or text is selected in its console, let it go on. If it is stuck, \`taskkill /f /pid ${pid}\` loses nothing durable.`;
+  return `\`ps -o stat= -p ${pid}\` shows T if it is suspended: \`kill -CONT ${pid}\` resumes it. If it is stuck, \`kill -9 ${pid}\` loses nothing durable.`;
+}
+
 function unicodeEscape(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
 }

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { postCommand, removeCommand, usersShell } from "#maceken/system/shell.js";
+import { postCommand, removeCommand, silentProcessAdvice, usersShell } from "#maceken/system/shell.js";
 
 const values = ["apples", 2, { "it's": 'a "b" & c | %PATH% ^ <d> !e! $f `g`', path: "C:\\dir\\", line: "é😀\n" }];
 const json = JSON.stringify(values);
@@ -36,4 +36,10 @@ test("folders to delete are quoted", () => {
   assert.equal(removeCommand(["data/a", "my data/b"], "posix"), "rm -r data/a 'my data/b'");
   assert.equal(removeCommand(["data\\a"], "cmd"), 'rmdir /s /q "data\\a"');
   assert.equal(removeCommand(["a", "it's"], "powershell"), "Remove-Item -Recurse -LiteralPath a,'it''s'");
+});
+
+test("the advice for a process that does not answer names the commands of its system", () => {
+  assert.match(silentProcessAdvice(17, "darwin"), /`kill -CONT 17`.*`kill -9 17`/);
+  assert.match(silentProcessAdvice(17, "win32"), /`taskkill \/f \/pid 17`/);
+  assert.doesNotMatch(silentProcessAdvice(17, "win32"), /`(ps|kill) /);
 });

@@ -16,7 +16,13 @@ import {
   type DiskOperation,
   type ReadCallback,
 } from "./disk.ts";
-import { isDirectorySyncUnsupported, openDirectory, retryWhileHeld, retryWhileHeldLater } from "../../system/files.ts";
+import {
+  isDirectorySyncUnsupported,
+  openDirectory,
+  retryWhileHeld,
+  retryWhileHeldLater,
+  syncParent,
+} from "../../system/files.ts";
 
 class NodeFile implements DiskFile {
   readonly path: string;
@@ -156,6 +162,7 @@ export class NodeDisk implements Disk {
           // it is an error.
           if (!isDirectory(each)) throw error;
         }
+        syncParent(each);
       }
     });
   }

@@ -88,7 +88,7 @@ export interface Disk {
   list(path: string): string[];
   /** Returns null if the path does not exist. */
   kind(path: string): "file" | "directory" | "other" | null;
-  /** Makes the directory and its missing parents. */
+  /** Makes the directory and its missing parents. Their names are durable on return. */
   makeDirectory(path: string): void;
   syncDirectory(path: string, callback: DiskCallback): void;
   syncDirectoryNow(path: string): void;

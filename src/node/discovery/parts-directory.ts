@@ -134,7 +134,7 @@ function make(directory: string, name: string, count: number): StoredParts {
   const path = join(directory, partsName);
   const temporary = `${path}.${Math.random().toString(36).slice(2)}.tmp`;
   try {
-    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    new NodeDisk().makeDirectory(directory);
     if (existsSync(join(directory, unfinishedName))) throw unfinishedCopyError(directory);
     const foreignFile = readdirSync(directory).find((each) => !allowedBeforeParts.test(each));
     if (foreignFile !== undefined)

@@ -22,6 +22,7 @@ import { controlFileName, type LockOwner } from "../../log/disk/data-directory.t
 import { isSamePath, publishFile } from "../../system/files.ts";
 import { addressWithoutFile, hasSocketFiles, maxSocketPathBytes } from "../../system/local-sockets.ts";
 import { hasProcessRoots } from "../../system/processes.ts";
+import { silentProcessAdvice } from "../../system/shell.ts";
 
 export interface ControlSocket {
   close(): Promise<void>;
@@ -218,11 +219,7 @@ function noAnswerError(directory: string, waitedMs: number): MaceKenError {
     `${nameOfOwner(owner)} uses ${directory} but has not answered for ${waitedMs / 1000} s: it is suspended, or busy with a long turn`,
     {
       details: { pid, ended: false },
-      ...(pid === null
-        ? {}
-        : {
-            remedy: `\`ps -o stat= -p ${pid}\` shows T if it is suspended: \`kill -CONT ${pid}\` resumes it. If it is stuck, \`kill -9 ${pid}\` loses nothing durable.`,
-          }),
+      ...(pid === null ? {} : { remedy: silentProcessAdvice(pid) }),
     },
   );
 }
