@@ -11,7 +11,8 @@ function packagesIn(lock) {
 
 const installed = packagesIn("node_modules/.package-lock.json");
 const isInstalled = Object.entries(packagesIn("package-lock.json")).every(
-  ([path, { version }]) => path === "" || installed[path]?.version === version,
+  // Optional packages are native code, of which only this platform's is installed.
+  ([path, { version, optional }]) => path === "" || optional || installed[path]?.version === version,
 );
 if (!isInstalled) {
   const { status } = spawnSync("npm", ["ci"], { cwd: fileURLToPath(new URL(".", import.meta.url)), stdio: "inherit" });

@@ -461,8 +461,12 @@ test("no exception is listed that is not needed", () => {
   );
 });
 
-test("the lock file will do for any registry and any platform", () => {
-  const lock = JSON.parse(readFileSync(join(repository, "package-lock.json"), "utf8")) as {
+test("the lock files will do for any registry and any platform", () => {
+  for (const file of ["package-lock.json", "site/package-lock.json"]) assertPortable(file);
+});
+
+function assertPortable(lockFile: string): void {
+  const lock = JSON.parse(readFileSync(join(repository, lockFile), "utf8")) as {
     packages: Record<
       string,
       {
@@ -486,7 +490,7 @@ test("the lock file will do for any registry and any platform", () => {
     for (const name of Object.keys(entry.optionalDependencies ?? {}))
       assert.ok(lock.packages[`node_modules/${name}`] !== undefined, `${name} is missing: npm run lock`);
   }
-});
+}
 
 test("the table of rooms has no way up", () => {
   const order = Object.keys(allowed);

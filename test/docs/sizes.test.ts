@@ -14,7 +14,7 @@ const pagesIn = (folder: string): string[] =>
     .filter((name) => name.endsWith(".md") && !name.includes("node_modules"))
     .map((name) => `${folder}/${name}`);
 
-/** Blocks marked `text` are recorded output, which the site wraps. */
+/** Blocks marked `text` are recorded output, which may be wider than the column. */
 const wideLines = (markdown: string): string[] =>
   codeBlocks(markdown)
     .filter(({ language }) => language !== "text")
@@ -30,7 +30,7 @@ const longVersions = (changes: string): string[] =>
     .map(([version]) => version!);
 
 test("no line of a sample has more than 78 characters", () => {
-  // The site wraps the lines of the pages for contributors.
+  // Samples on the pages for contributors may scroll sideways.
   const pages = ["README.md", "CHANGELOG.md", ...pagesIn("docs"), ...pagesIn("examples")].filter(
     (page) => !page.startsWith("docs/internals/"),
   );

@@ -174,9 +174,9 @@ export class Browser {
     });
   }
 
-  /** As PNG. */
-  async picture(): Promise<Buffer> {
-    const { data } = (await this.#ask("Page.captureScreenshot", { format: "png" })) as { data: string };
+  /** A screenshot. WebP is lossy, and much smaller. */
+  async picture(format: "png" | "webp" = "png"): Promise<Buffer> {
+    const { data } = (await this.#ask("Page.captureScreenshot", { format })) as { data: string };
     return Buffer.from(data, "base64");
   }
 
