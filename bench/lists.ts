@@ -6,20 +6,21 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import pg from "pg";
-import { startNode } from "#maceken/index.js";
+import { MaceKenError, startNode } from "#maceken/index.js";
 import { TurnExecutor } from "#maceken/turn/executor.js";
 import { campaignOptions } from "../test/lib/campaign-command.ts";
 import { findPostgres, PostgresServer } from "../test/lib/postgres.ts";
 import { summarise } from "./lib/statistics.ts";
 import { deskApp, pageRows } from "./programs/listed.ts";
 
-const { keys, tickets } = campaignOptions({
+const { keys, tickets, awake } = campaignOptions({
   command: "npm run bench:lists",
   about:
     "Measures writes, pages and erasing in a node with a list, beside the same node without it, and beside PostgreSQL with an index.",
   options: {
     keys: { default: 50_000, help: "the tickets of all organisations together; also try 1000000" },
     tickets: { default: 50_000, help: "the tickets of one organisation" },
+    awake: { default: false, help: "no ticket sleeps, however many there are" },
   },
   again: "Each run takes the same keys.",
 });
@@ -96,7 +97,7 @@ function print(what: string, figure: number, unit: string): void {
 /** Returns the processor time of a write. */
 async function measureNode(hasList: boolean): Promise<number> {
   const data = mkdtempSync(fileURLToPath(new URL("../.maceken-lists-", import.meta.url)));
-  const node = await startNode({ app: deskApp(hasList), name: "desk", data, slowTurnMs: 0, onNote() {} });
+  const node = await startNode({ app: deskApp(hasList, !awake), name: "desk", data, slowTurnMs: 0, onNote() {} });
   try {
     const org = node.client("orgs");
     const ticket = node.client("tickets");
@@ -133,11 +134,21 @@ async function measureErasing(org: {
   const began = performance.now();
   const maxMs = await maxTurnMsOf(async () => {
     await org.leave();
-    await org.fill(true, 0, 1);
+    await untilAccepted(() => org.fill(true, 0, 1));
   });
   print(`erasing an organisation with ${tickets} tickets`, (performance.now() - began) / 1_000, "s");
   print("its longest turn", maxMs, "ms");
   assert.equal((await org.page(tickets)).total, 1);
+}
+
+/** The node refuses a request that has waited for long. */
+async function untilAccepted(call: () => Promise<void>): Promise<void> {
+  try {
+    await call();
+  } catch (error) {
+    if (!(error instanceof MaceKenError) || error.code !== "MK_HELD_BACK") throw error;
+    await untilAccepted(call);
+  }
 }
 
 async function measurePostgres(): Promise<void> {

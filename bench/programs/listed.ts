@@ -63,8 +63,8 @@ export function titleOf(n: number): string {
   return `The printer on floor ${n} is out of paper`;
 }
 
-export function deskApp(hasList: boolean) {
+export function deskApp(hasList: boolean, sleep: boolean) {
   return app({ version: 1 })
     .keyed("orgs/:org", Org)
-    .keyed("orgs/:org/tickets/:id", hasList ? ListedTicket : Ticket);
+    .keyed("orgs/:org/tickets/:id", hasList ? ListedTicket : Ticket, { sleep });
 }
