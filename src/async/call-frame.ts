@@ -40,6 +40,8 @@ export interface FunctionFacts {
   /** Describes the function's awaits. Undefined if the release that compiled the function did not describe them. */
   readonly sites: (() => readonly AwaitSite[]) | undefined;
   readonly details: (() => AwaitDetails) | undefined;
+  /** In a bundle, the name of the original file. */
+  readonly sourceName: string | undefined;
   /**
    * Created where the function is defined, because its stack names the file. The stack becomes text only when it is
    * needed.

@@ -34,12 +34,13 @@ function define(
   inBlocks: readonly number[] = [],
   sites?: () => readonly AwaitSite[],
   details?: () => AwaitDetails,
+  sourceName?: string,
 ): FrameClass {
   const record = typeof owner === "string" ? undefined : classOf(owner);
   const path = typeof owner === "string" ? owner : (record?.compiledName ?? "");
   const titleOf = (className: string): string =>
     record === undefined ? name : `${className.slice(className.lastIndexOf("#") + 1)}.${name}`;
-  const facts = { step, title: titleOf(path), lines, inBlocks, sites, details, defined: new Error() };
+  const facts = { step, title: titleOf(path), lines, inBlocks, sites, details, sourceName, defined: new Error() };
   const prototype = Object.create(CallFrame.prototype, {
     constructor: { value: frames },
     $facts: { value: facts },

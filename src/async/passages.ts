@@ -28,9 +28,15 @@ export function stackWithWaits(error: Error): string {
   return [...(end < 0 ? own : own.slice(0, end)), ...waited].join("\n");
 }
 
-/** The file in which a function was defined, as stacks name it. */
-export function fileOf({ defined }: FunctionFacts): string {
-  return fileInStack(defined);
+/**
+ * The file to which the function's lines refer, as stacks name it. Without a source map, the stack names the bundle
+ * instead, so the name that the bundler's plugin has recorded is used.
+ */
+export function fileOf({ defined, sourceName }: FunctionFacts): string {
+  const file = fileInStack(defined);
+  if (sourceName === undefined) return file;
+  const withSlashes = (path: string): string => path.replaceAll("\\", "/");
+  return withSlashes(file).endsWith(`/${withSlashes(sourceName).replace(/^(?:\.\.\/|\/)+/, "")}`) ? file : sourceName;
 }
 
 /** The file that called the function of ours in which the error was created. */

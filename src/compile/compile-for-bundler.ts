@@ -39,13 +39,15 @@ export function compileForBundler(
   // Bundlers decide by the syntax, whereas Node decides by the file's name: TypeScript sources for CommonJS are full of
   // imports.
   const format = declaredFormat(filename) === "module" ? "module" : detectFormat(filename, source);
+  const sourceName = options.isServed === true ? filename : relative(process.cwd(), filename);
   return compileModule({
     ...options,
     code: source,
     filename,
     format,
     classPath: classPathOf(filename),
-    file: JSON.stringify(options.isServed === true ? filename : relative(process.cwd(), filename)),
+    file: JSON.stringify(sourceName),
+    sourceName,
     isMisread: isMisread(filename, source),
     decorators: decoratorsOf(filename, source),
   });

@@ -146,7 +146,7 @@ export const node = await ((globalThis as any).node ??= startNode({ app, name: "
   });
 
   test(`next build ${bundler}: start, then standalone in another place, on the same data`, { skip }, async (t) => {
-    const { project, port, get, sell } = await shop("build");
+    const { project, port, get, post, sell } = await shop("build");
     await using _ = project;
     project.edit("next.config.mjs", "typescript:", 'output: "standalone", typescript:');
     await project.build(bundler);
@@ -154,6 +154,13 @@ export const node = await ((globalThis as any).node ??= startNode({ app, name: "
     await project.serve(port, [project.next, "start", "-H", "127.0.0.1"]);
     for (const path of ["/a", "/b"]) await get(path);
     await sell();
+    const later = post("later");
+    await project.until("the call waits", async () => (await post("check")) === "true");
+    const maceken = join(project.folder, "node_modules/maceken/bin/maceken.js");
+    const calls = await project.run([maceken, "calls", "ls", "data"]);
+    assert.match(calls, /at Shop\.later \(\S*lib.shop\.ts:20\)/, "the location is in the source, not in a chunk");
+    await post("release");
+    await later;
     await project.kill();
 
     const elsewhere = temporaryDirectory("standalone");

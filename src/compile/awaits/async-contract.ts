@@ -27,6 +27,7 @@ export interface AsyncRuntime {
    * the heap knows from then on. `owner` is the class, or the module's path for a function that belongs to the module.
    * `lines` contains the line of each await in the original file; `inBlocks` lists the awaits that are in a `catch` or
    * `finally` block. `sites` and `details` are called when a frame is stored for the first time (await-sites.ts).
+   * `sourceName` names the original file, and is given only in a bundle.
    */
   f(
     frames: FrameClass,
@@ -38,6 +39,7 @@ export interface AsyncRuntime {
     inBlocks?: readonly number[],
     sites?: () => readonly AwaitSite[],
     details?: () => AwaitDetails,
+    sourceName?: string,
   ): FrameClass;
 
   /**

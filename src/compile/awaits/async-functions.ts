@@ -50,6 +50,8 @@ export interface AsyncInput {
   readonly classPath: string;
   /** The line of an offset in `code`, counted from one in the original file. */
   readonly lineOf: (at: number) => number;
+  /** The name of the original file, if the code goes into a bundle. */
+  readonly sourceName?: string | undefined;
 }
 
 export interface AsyncOutput {
@@ -301,7 +303,7 @@ class AsyncModule {
   }
 
   #unit(outermost: Node, name: string, definitions: Definitions, owner: Owner): AsyncUnit {
-    const { code, lineOf } = this.#input;
+    const { code, lineOf, sourceName } = this.#input;
     const variables = new Variables(outermost);
     const hash = contentHash(`${layoutVersion} ${structureOf(outermost)}`).slice(0, 12);
     const known = new Map<Node, CompiledInner>();
@@ -335,8 +337,14 @@ class AsyncModule {
         const step = JSON.stringify(definitions.titles.has(title) ? `${title}~${number}` : title);
         definitions.titles.add(title);
         definitions.steps.push(step, ...output.step, ",\n");
+        const described =
+          output.sites.length === 0
+            ? []
+            : [`()=>${JSON.stringify(output.sites)}`, `()=>(${JSON.stringify(output.details)})`];
+        // A function without awaits never waits, so its file is never shown.
+        if (described.length > 0 && sourceName !== undefined) described.push(JSON.stringify(sourceName));
         definitions.calls.push(
-          `${frames}=${runtime}.f(${output.frames},${this.#prefix}o[${step}],${owner.text},${JSON.stringify(title)},"${hash}",[${Array.from(lines, (line) => line ?? 0).join(",")}],[${inBlocks.join(",")}]${output.sites.length === 0 ? "" : `,()=>${JSON.stringify(output.sites)},()=>(${JSON.stringify(output.details)})`});`,
+          `${frames}=${runtime}.f(${output.frames},${this.#prefix}o[${step}],${owner.text},${JSON.stringify(title)},"${hash}",[${Array.from(lines, (line) => line ?? 0).join(",")}],[${inBlocks.join(",")}]${described.map((each) => `,${each}`).join("")});`,
         );
         return inner;
       },

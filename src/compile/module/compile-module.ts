@@ -59,6 +59,8 @@ export interface CompileInput {
    * begins, so that it can be loaded again (heap/classes/module-instances.ts). Default none.
    */
   readonly file?: string;
+  /** For a bundler: the name of the file, which locations of suspended calls show in place of the bundle's name. */
+  readonly sourceName?: string;
   /** A development server runs the module, and loads it again only after an edit. Default false. */
   readonly isServed?: boolean;
   /**
@@ -100,6 +102,7 @@ export function compileModule({
   runtimeModule,
   requiresRuntime = false,
   file,
+  sourceName,
   isServed = false,
   layerModule,
 }: CompileInput): CompiledModule {
@@ -124,6 +127,7 @@ export function compileModule({
       program: written.program,
       classPath,
       lineOf: lineFinder(typeless, stripped?.map),
+      sourceName,
     });
   });
   const durableMap =
