@@ -112,6 +112,10 @@ test("what cannot be called is named, and a search of nothing or of a part is no
     exitCode.incomplete,
     /a world of orders[^]*stopped before its end/,
   );
+  const idle = 'class S extends Service { static messages = { inner: { from: "peers" } }; inner() {} }';
+  const nothing = await check(...twin({ idle }, "racy"));
+  assertEnds(nothing, exitCode.incomplete, /no calls\n[^]*^inconclusive: no calls could be made/m);
+  assert.doesNotMatch(nothing.stdout, /no violation found/);
   assertEnds(await check("shop=bank.ts"), exitCode.violated, /a world of shop/);
   assertEnds(await check("bank.ts", "--walk", "5"), exitCode.usage, /--walk needs a world/);
 });

@@ -69,7 +69,7 @@ export function reportOfSearch(
     `${scenarios.toLocaleString("en")} small searches from ${seedStates} prepared ${seedStates === 1 ? "state" : "states"}, ${states.toLocaleString("en")} states in all, ${seconds.toFixed(1)} s\n`,
   ].join("");
   if (found === undefined)
-    return `${made}\n${block(`no violation found: ${formatEnding(search)}`, propertiesOf(apps))}${block("not fully explored:", gaps)}${search.bounds}\n--print-world writes a world to which you can add your own calls and properties\n`;
+    return `${made}\n${formatVerdict(apps, search)}${block("not fully explored:", gaps)}${search.bounds}\n--print-world writes a world to which you can add your own calls and properties\n`;
   const { setup } = finding!.scenario;
   const before =
     setup.length > maxShown
@@ -83,6 +83,12 @@ export function reportOfSearch(
     ]),
     traceTable(found),
   ].join("\n");
+}
+
+/** A search without calls has checked no property, so it must not read like a success. */
+function formatVerdict(apps: readonly LoadedApp[], search: RaceSearch): string {
+  if (search.scenarios === 0 || search.calls.size === 0) return `inconclusive: ${formatEnding(search)}\n`;
+  return block(`no violation found: ${formatEnding(search)}`, propertiesOf(apps));
 }
 
 function formatEnding({ end, isWhole, scenarios, stoppedIn }: RaceSearch): string {
