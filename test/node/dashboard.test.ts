@@ -14,6 +14,7 @@ import { attentionOf, lateArchive, shortDisk } from "#maceken/node/operators/att
 import { FailingHandlers } from "#maceken/node/watching/turn-stopwatch.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { TestWorld } from "../lib/test-world.ts";
+import { until } from "../lib/until.ts";
 
 class Shop extends Service {
   static readonly messages: Messages<Shop> = {
@@ -295,4 +296,40 @@ test("ten thousand peers come in parts, those in trouble first, and turns run me
     ["peer-777", ...Array.from({ length: 10 }, (_, i) => `peer-777${i}`)],
   );
   await assert.rejects(dashboard.answer({ command: "turns" }), { code: "MK_USAGE", message: /keeps no log/ });
+});
+
+test("the overview counts the calls that `calls ls` lists, also those that no code awaits, and in a large state", async (t) => {
+  class Jobs extends Service {
+    static readonly messages: Messages<Jobs> = { start: true, wait: true };
+    start(count: number): void {
+      for (let i = 0; i < count; i++) void this.wait();
+    }
+    async wait(): Promise<void> {
+      await this.turn.sleep("1 d");
+    }
+  }
+  const data = mkdtempSync(join(tmpdir(), "maceken-dashboard-"));
+  const jobs = await startNode({
+    app: app({ version: 1 }).service("jobs", () => new Jobs()),
+    name: "jobs",
+    data,
+    admin: "127.0.0.1:0",
+    onNote() {},
+  });
+  t.after(async () => {
+    await jobs.stop();
+    rmSync(data, { recursive: true });
+  });
+  const askJobs = async (command: string): Promise<any> => {
+    const request = { method: "POST", headers: { "content-type": "application/json" } };
+    const url = `http://127.0.0.1:${jobs.address.admin!.port}/ask`;
+    return (await fetch(url, { ...request, body: JSON.stringify({ command }) })).json();
+  };
+  const counted = async (): Promise<number> => (await askJobs("overview")).waiting.calls;
+  const { start, wait } = jobs.client("jobs");
+  void wait().catch(() => {});
+  await start(2);
+  assert.deepEqual([await counted(), (await askJobs("frames ls")).calls.length], [3, 3]);
+  await start(10_000);
+  await until("the search in the background has ended", async () => (await counted()) === 10_003);
 });

@@ -75,7 +75,8 @@ test("the released gauges and the overview count the work of sleeping keys", asy
   const names = ['keys{kind="orders"}', "keys_asleep", "keys_awake", "timers", "suspended_calls"];
   assert.deepEqual(await Promise.all(names.map(metric)), [5, 5, 0, 94, 2]);
   const { keys, waiting, sleep } = await ask({ command: "overview" });
-  assert.deepEqual([keys, waiting.timers, waiting.calls, sleep.peakBytes], [5, 94, 2, 2 * sleep.bytes]);
+  // Unlike the gauge, the dashboard also counts the call that nobody awaits.
+  assert.deepEqual([keys, waiting.timers, waiting.calls, sleep.peakBytes], [5, 94, 3, 2 * sleep.bytes]);
 });
 
 test("a listing goes through the sleeping keys in pages, and wakes none", async () => {

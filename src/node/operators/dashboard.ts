@@ -18,7 +18,9 @@ import type { NodeFindings } from "./find-client.ts";
 import { Finder } from "./find.ts";
 import { Past, type PastQuestion } from "./past.ts";
 import { inSlices } from "../process/slices.ts";
-import { totalsOf } from "../../turn/keys/sleeper-work.ts";
+import { countTags, totalsOf } from "../../turn/keys/sleeper-work.ts";
+import { workTag } from "../../turn/sorted/sleeper-format.ts";
+import { waitingCallsByStep } from "../../turn/state/suspended-call.ts";
 
 export interface DashboardOptions extends Watched {
   /** Answers an operator's commands (control-commands.ts). */
@@ -39,6 +41,7 @@ export class Dashboard implements DashboardNode {
   readonly #options: DashboardOptions;
   readonly #past: Past | undefined;
   readonly #finder: Finder;
+  readonly #unawaited = new UnawaitedCalls();
   #overview: Promise<Overview> | undefined;
   #overviewAtMs = 0;
 
@@ -81,13 +84,45 @@ export class Dashboard implements DashboardNode {
   overview(): Promise<Overview> {
     if (this.#overview === undefined || wallMs() - this.#overviewAtMs > overviewMs) {
       this.#overviewAtMs = wallMs();
-      this.#overview = overviewOf(this.#options);
+      this.#overview = overviewOf(this.#options, this.#unawaited);
     }
     return this.#overview;
   }
 }
 
-async function overviewOf(options: DashboardOptions): Promise<Overview> {
+/** A state with up to this many timers and awaited replies is searched for each overview. */
+const maxSearchedAtOnce = 10_000;
+/** In a larger state, the pause between two searches is this many times as long as a search. */
+const searchPauseFactor = 20;
+
+/**
+ * Counts the suspended calls that no code awaits, such as a job that a handler has started. No table lists those of
+ * awake keys, so they are found from the timers and replies that they wait for. A large state is searched in the
+ * background, and its count is that of the last search.
+ */
+class UnawaitedCalls {
+  #last = 0;
+  #nextSearchAtMs = 0;
+
+  async count({ state }: KernelView): Promise<number> {
+    if (state.timers.size + state.calls.size <= maxSearchedAtOnce) await this.#search(state);
+    else if (wallMs() >= this.#nextSearchAtMs) void this.#search(state);
+    return this.#last;
+  }
+
+  async #search(state: KernelView["state"]): Promise<void> {
+    const beginMs = wallMs();
+    this.#nextSearchAtMs = Infinity;
+    let count = countTags(state, workTag.unawaitedCall);
+    await inSlices(waitingCallsByStep(state), (found) => {
+      if (found !== undefined && found.call === undefined) count++;
+    });
+    this.#last = count;
+    this.#nextSearchAtMs = wallMs() + searchPauseFactor * (wallMs() - beginMs);
+  }
+}
+
+async function overviewOf(options: DashboardOptions, unawaited: UnawaitedCalls): Promise<Overview> {
   const { kernel, refuses } = options;
   const { state, counters, executed, durable } = kernel;
   const atMs = wallMs();
@@ -97,6 +132,7 @@ async function overviewOf(options: DashboardOptions): Promise<Overview> {
   await inSlices(kernel.channels.outboxes(), ({ length }) => {
     messages += length;
   });
+  const unawaitedCalls = await unawaited.count(kernel);
   const totals = totalsOf(state);
   return {
     name: kernel.options.name,
@@ -122,7 +158,7 @@ async function overviewOf(options: DashboardOptions): Promise<Overview> {
     turnTimes: timesByName(turnTimes),
     syncTimes: timesOf("", log?.syncTimes ?? { counts: [], sum: 0 }),
     waiting: {
-      calls: totals.suspended,
+      calls: totals.suspended + unawaitedCalls,
       timers: totals.timers,
       effects: state.effects.size,
       deferred: state.deferred.size,

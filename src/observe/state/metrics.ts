@@ -151,7 +151,7 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
   );
   gauge(
     "suspended_calls",
-    "Calls that are suspended at an await.",
+    "Handlers that are suspended at an await. Calls that no code awaits are not counted.",
     kernel.hasState ? totalsOf(kernel.state).suspended : 0,
   );
   gauge(
