@@ -284,3 +284,21 @@ test("spans of time", () => {
     "-2 s",
   ]);
 });
+
+test("the turn that creates a key shows the values of its fields", () => {
+  const program = `
+    class Ticket extends Service {
+      static messages = { create: true };
+      title = ""; #tags = ["new"];
+      create(title) { this.title = title; }
+    }
+    exports.default = app({ version: 1 }).keyed(() => new Ticket());`;
+  const a = new TestWorld().node("a", programVersion(program));
+  const from = a.kernel.executed + 1;
+  a.value("t1.create", "No sound");
+  a.value("t1.create", "No picture");
+  assert.deepEqual(
+    wordsOf(a, from).map((turn) => lines(turn).slice(1)),
+    [['t1.title = "No sound"', 't1.#tags = [ "new" ]', "service t1 born"], ['t1.title: "No sound" -> "No picture"']],
+  );
+});

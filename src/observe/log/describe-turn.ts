@@ -26,7 +26,7 @@ import { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import { TimedPromise } from "../../turn/state/timed-promises.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import { whoWaitsFor } from "../../turn/running/who-waits.ts";
-import { PatchDescriber, type Change, type ChangedObjects } from "../state/describe-patch.ts";
+import { initialFields, PatchDescriber, type Change, type ChangedObjects } from "../state/describe-patch.ts";
 import { formatValue, formatValueList } from "../format/print-view.ts";
 import { outcomeText, describePayload, requestText, type PayloadDescription } from "../state/describe-payload.ts";
 import { rhythmOf } from "../state/timers.ts";
@@ -112,6 +112,8 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
     const system = new SystemDescriber(this.paths, root as NodeState, now, this.#erasing, takenKeys);
     this.#erasing = (root as NodeState).erasing;
     const changes = this.take((object, entries, before) => system.take(object, entries, before));
+    // A summary is about the objects that existed before the turn.
+    if (!this.isSummary) for (const [name, service] of system.born) changes.push(...initialFields(name, service));
     for (const [name, service] of allServices({ services: (root as NodeState).services }))
       this.paths.name(service, name);
     const input = born ? "birth" : runText(head.run, system.input ?? this.#otherInput(head, system));
@@ -195,6 +197,8 @@ type DescribeEntry = (what: "new" | "gone", key: unknown, value: any) => void;
 /** Describes the changes that one turn made in the system's tables. */
 class SystemDescriber {
   readonly kept: Kept[] = [];
+  /** The services that this turn has created, by name. */
+  readonly born = new Map<string, object>();
   input: string | undefined;
   /** The request, if it had an idempotency key. */
   keyed: string | undefined;
@@ -296,15 +300,18 @@ class SystemDescriber {
     return new Map<object, DescribeEntry>([
       [
         services,
-        (what, key) =>
-          this.#keep(what === "new" ? `service ${String(key)} born` : `service ${String(key)} removed`, String(key)),
+        (what, key, service: object) => {
+          if (what === "new") this.#birth(String(key), service);
+          else this.#keep(`service ${String(key)} removed`, String(key));
+        },
       ],
       [
         keyed,
         (what, key, service: object) => {
           if (what === "new") this.#paths.name(service, String(key));
           if (this.#takenKeys.has(String(key))) return;
-          this.#keep(`service ${String(key)} ${what === "new" ? "born" : "ended"}`, String(key));
+          if (what === "new") this.#birth(String(key), service);
+          else this.#keep(`service ${String(key)} ended`, String(key));
         },
       ],
       [timers, (what, _, timer: TimerState) => this.#timer(what, timer)],
@@ -335,6 +342,12 @@ class SystemDescriber {
           ),
       ],
     ]);
+  }
+
+  /** `service` is undefined if the same turn has removed it again. */
+  #birth(name: string, service: object | undefined): void {
+    if (service !== undefined) this.born.set(name, service);
+    this.#keep(`service ${name} born`, name);
   }
 
   #callsEnded(entries: Entries): boolean {

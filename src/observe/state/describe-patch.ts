@@ -140,9 +140,7 @@ export class PatchDescriber implements LoaderWatch {
       for (const report of this.#changesOf(object, before, entries))
         if (++found <= maxPerObject) changes.push(report());
       if (found > 0) this.#countChanged(object, changes.slice(first));
-      const path = this.paths.of(object);
-      const more = found - maxPerObject;
-      if (more > 0) changes.push({ path, what: "content", count: more, text: `${path}: … ${more} more changes` });
+      if (found > maxPerObject) changes.push(moreChanges(this.paths.of(object), found - maxPerObject));
     }
     for (const { count, one } of this.#alike.values()) {
       const known = this.changed.get(kindOf(one));
@@ -181,6 +179,17 @@ export class PatchDescriber implements LoaderWatch {
           changeOf(path, "content", phrase`${path}: ${long(before as string)} -> ${long(after)}`, before, after);
     }
   }
+}
+
+/** The fields with which a new service is first stored, each as a change. */
+export function initialFields(name: string, service: object): Change[] {
+  const all = [...fieldChanges(name, new Map(), new Map(fieldsOf(service)))];
+  const changes = all.slice(0, maxPerObject).map((describe) => describe());
+  return all.length > maxPerObject ? [...changes, moreChanges(name, all.length - maxPerObject)] : changes;
+}
+
+function moreChanges(path: string, count: number): Change {
+  return { path, what: "content", count, text: `${path}: … ${count} more changes` };
 }
 
 function kindOf(object: object): string {
