@@ -9,7 +9,7 @@ import { loadCommands } from "#maceken/cli/commands.js";
 import { exitCode, exitCodeOf } from "#maceken/cli/command/exit-codes.js";
 import { optionHelp, optionUsage, usageOf } from "#maceken/cli/command/help.js";
 import { withLogOption } from "#maceken/cli/command/log-option.js";
-import { statusOf } from "#maceken/node/http/http-errors.js";
+import { refusalStatusOf, statusOf } from "#maceken/node/http/http-errors.js";
 import { metricsPage, partsPage, standbyPage } from "./metrics-page.ts";
 import { publicEntries, type Entry, type PublicName } from "./public-names.ts";
 
@@ -122,6 +122,7 @@ function errorsPage(): string {
         ...(error.certainlyDidNotRun ? [] : ["may have run"]),
         ...(exit === exitCode.failure ? [] : [`exit ${exit}`]),
         ...(statusOf(error) === 500 ? [] : [`HTTP ${statusOf(error)}`]),
+        ...(refusalStatusOf(error) === statusOf(error) ? [] : [`HTTP ${refusalStatusOf(error)} for a request's body`]),
       ].join(", "),
     ];
   });

@@ -20,6 +20,7 @@ import { errorAnswer, faultAnswer, lostInJson, outcomeAnswer, type AnswerOptions
 import { nothingAt, type AdminPages } from "./http-admin.ts";
 import { statusChooser, type StatusChooser } from "./chosen-status.ts";
 import { isTooLarge, BodyMemory } from "./http-body.ts";
+import { refusalStatusOf } from "./http-errors.ts";
 import { identify, webRequest, type Identified } from "./authenticate.ts";
 import {
   ParsedBody,
@@ -434,8 +435,8 @@ export class HttpEdge implements HttpHandler {
   #refusal(error: unknown, format: BodyFormat, isRepeated: boolean): HttpAnswer {
     // Any other error is a bug in MaceKen, and must end the node and not only this request.
     if (!(error instanceof MaceKenError)) throw error;
-    const status = error.code === "MK_TOO_LARGE" ? { status: 413 } : {};
-    return this.#counted(errorAnswer(error, { ...this.#answerOptions(format), ...status, isRepeated }));
+    const status = refusalStatusOf(error);
+    return this.#counted(errorAnswer(error, { ...this.#answerOptions(format), status, isRepeated }));
   }
 
   #counted(answer: HttpAnswer): HttpAnswer {

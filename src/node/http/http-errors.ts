@@ -37,6 +37,11 @@ export function statusOf(error: Rejection | MaceKenError): number {
   return isInvalidCursor(error) ? 400 : 409;
 }
 
+/** The status of a request that is refused before it runs. A value that is too large later is the program's mistake. */
+export function refusalStatusOf(error: MaceKenError): number {
+  return error.code === "MK_TOO_LARGE" ? 413 : statusOf(error);
+}
+
 /** The one Rejection that the node throws, and not the program. */
 export function isInvalidCursor({ details }: Rejection): boolean {
   return (details as { readonly code?: unknown } | null | undefined)?.code === "MK_CURSOR_INVALID";
