@@ -37,7 +37,8 @@ writeFiles(folder, {
   ),
 });
 mkdirSync(join(folder, "node_modules"));
-symlinkSync(join(repository, "node_modules/pg"), join(folder, "node_modules/pg"));
+for (const name of ["pg", "zod"])
+  symlinkSync(join(repository, "node_modules", name), join(folder, "node_modules", name));
 
 /** Its types are in the page's text. */
 type Anything = any;
@@ -434,4 +435,19 @@ test("the order that is compared with other systems is shipped when it is paid, 
   await system.advance("2 d");
   assert.equal(await unpaid, "expired");
   assert.deepEqual(asked, ["reserve 1", "reserve 2", "ship 1", "release 2"]);
+});
+
+test("only an operator corrects a value, and not over a later change", async () => {
+  await using system = await startSystem({ a: await appOf("correct-a-value/clinic") });
+  const patientFor = (id: string, isOperator: boolean): Anything =>
+    (system.client("a/patients", { user: { id, isOperator } }) as Anything)("17");
+  const [vet, operator] = [patientFor("vera", false), patientFor("otto", true)];
+  await vet.admit("Rxe", "Ann");
+  await assert.rejects(vet.correct("name", "Rxe", "Rex"), /only for operators/);
+  await assert.rejects(operator.correct("corrections", "", ""), { code: "MK_ARGUMENTS_INVALID" });
+  await operator.correct("name", "Rxe", "Rex");
+  system.crash("a");
+  await system.advance("1 min");
+  await assert.rejects(operator.correct("name", "Rxe", "Max"), /name is now "Rex"/);
+  assert.deepEqual([...(system.read("a/patients") as Anything)("17").corrections], ["otto: name Rxe -> Rex"]);
 });
