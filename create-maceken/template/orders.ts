@@ -30,6 +30,7 @@ export class Customer extends Service {
   }
 }
 
-export default app({ version: 1, failure: "hold" }) // bugs wait for the fix
+// "hold": after a bug, calls wait until you deploy a fix and retry them.
+export default app({ version: 1, failure: "hold" })
   .keyed("customers/:customer", Customer)
   .keyed("customers/:customer/orders/:id", Order);

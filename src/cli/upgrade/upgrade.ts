@@ -273,10 +273,10 @@ function rollbackRows({ fromVersion, services, classes, changed = [] }: UpgradeT
   );
   return [
     needed.length === 0
-      ? `version ${fromVersion} can go on with --take-back, unless this version has stored something that it does not know`
-      : `closed as soon as an object lacks ${shortList(needed)}, which version ${fromVersion} needs`,
-    ...services.born.map((name) => `it would lose ${name}`),
-    ...changed.map(({ service }) => `it would find ${service} as upgraded(${fromVersion}) leaves it: see "changes"`),
+      ? `version ${fromVersion} can start with --take-back, unless the new version stores a class, method or await that version ${fromVersion} lacks`
+      : `version ${fromVersion} needs ${shortList(needed)}, so --take-back is refused as soon as a stored object lacks such a field`,
+    ...services.born.map((name) => `a rollback would delete the service ${name}`),
+    ...changed.map(({ service }) => `a rollback would not undo the changes to ${service}: see "changes"`),
   ];
 }
 
