@@ -191,7 +191,7 @@ test("what the programming model keeps, and what the input was", () => {
     ["request bank.later", 'deferred: bank.later("deferred")'],
     ["request bank.do2", "bank.open: false -> true"],
     ['deferred message bank.later("deferred")', 'bank.log.push("deferred")'],
-    ['request bank.keyed with key "k1"', 'bank.log.push("keyed")'],
+    ['request bank.keyed with idempotency key "k1"', 'bank.log.push("keyed")'],
     ["request bank.do3", "to itself: bank.fail()"],
     ["own message bank.fail()", "dead letter N: Error: no"],
   ]);
@@ -301,4 +301,44 @@ test("the turn that creates a key shows the values of its fields", () => {
     wordsOf(a, from).map((turn) => lines(turn).slice(1)),
     [['t1.title = "No sound"', 't1.#tags = [ "new" ]', "service t1 born"], ['t1.title: "No sound" -> "No picture"']],
   );
+});
+
+test("a request that erases a key is the input of its turn, although the turn ends the wait of a job", () => {
+  const program = `
+    class Job extends Service {
+      static messages = { start: true, leave: true, leaveLater: true };
+      start() { void this.run(); }
+      async run() { await ref("b/shelf").put(); }
+      leave() { this.turn.erase(); }
+      leaveLater() { this.turn.send(this.leave); }
+    }
+    exports.default = app({ version: 1 }).keyed(() => new Job());`;
+  const test = new TestWorld();
+  const a = test.node("a", programVersion(program), ["b"]);
+  for (const [method, options, input] of [
+    ["leave", {}, /^request \S+\.leave$/],
+    ["leave", { key: "k" }, /^request with idempotency key "k"$/],
+    ["leaveLater", {}, /^own message j\.leave\(\)$/],
+  ] as const) {
+    a.value("j.start");
+    const from = a.kernel.executed + 1;
+    a.call(`j.${method}`, [], options);
+    test.pass(10);
+    const turn = wordsOf(a, from)
+      .map(lines)
+      .find((each) => each.includes("service j ended"))!;
+    assert.match(turn[0]!, input);
+    assert.equal(turn.at(-1), "the wait for b/shelf.put ends");
+  }
+});
+
+test("a cycle that was cut off from its old path is named by its new path", () => {
+  const { next } = node(
+    "const ring = { n: 0 }; ring.next = { back: ring }; this.chain = { ring }",
+    "const { ring } = this.chain; this.chain.ring = null; this.flags.held = [[ring]]; ring.next = { back: ring }",
+    "this.flags.held[0][0].n++",
+  );
+  next();
+  next();
+  assert.deepEqual(next(), ["bank.flags.held[0][0].n: 0 -> 1"]);
 });

@@ -12,7 +12,7 @@ import { decodeAnswer } from "../../turn/state/kept-answers.ts";
 import {
   type DeadLetter,
   DeferredState,
-  type EffectState,
+  EffectState,
   KeyState,
   type NodeState,
   ReplyState,
@@ -24,6 +24,7 @@ import {
 import { handlerInFingerprint } from "../../turn/state/request-keys.ts";
 import { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import { TimedPromise } from "../../turn/state/timed-promises.ts";
+import { YieldedValues } from "../../turn/state/yielded-values.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import { whoWaitsFor } from "../../turn/running/who-waits.ts";
 import { initialFields, PatchDescriber, type Change, type ChangedObjects } from "../state/describe-patch.ts";
@@ -116,7 +117,11 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
     if (!this.isSummary) for (const [name, service] of system.born) changes.push(...initialFields(name, service));
     for (const [name, service] of allServices({ services: (root as NodeState).services }))
       this.paths.name(service, name);
-    const input = born ? "birth" : runText(head.run, system.input ?? this.#otherInput(head, system));
+    const request = this.#requestOf(head, system);
+    const input = born ? "birth" : runText(head.run, request ?? system.input ?? this.#otherInput(head, system));
+    // A request that erases a key or cancels a call removes replies from their table, as their outcomes would.
+    const dropped =
+      request === undefined ? [] : system.endedWaits.map((what) => ({ text: `the wait for ${what} ends` }));
     this.#onTurn({
       turn: head.turn,
       atMs: now,
@@ -125,7 +130,7 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
       ...(this.isPart && { isPart: true }),
       ...(this.isSummary && { objects: this.changed }),
       changes: born ? this.#birth(root as NodeState) : changes,
-      kept: system.kept,
+      kept: [...system.kept, ...dropped],
       sent: head.sent.map(({ index, payload }) => ({ to: this.#peer(index), ...describePayload(payload) })),
     });
     this.isPart = false;
@@ -153,10 +158,16 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
     });
   }
 
-  /** The input of a turn that removed nothing from a table. */
+  /** The input of the turn, if it is known to be a request. The entries that such a turn removes are not its input. */
+  #requestOf({ consumed, label }: RecordHead, { keyed, ownRequest }: SystemDescriber): string | undefined {
+    if (label === undefined) return consumed === undefined ? (keyed ?? ownRequest) : undefined;
+    if (consumed !== undefined) return `message from ${this.#peer(consumed)}: ${label}`;
+    return label.startsWith("request ") ? label : undefined;
+  }
+
+  /** The input of any other turn that removed nothing from a table. */
   #otherInput({ consumed, label }: RecordHead, { keyed }: SystemDescriber): string {
-    if (consumed !== undefined) return `message from ${this.#peer(consumed)}${label === undefined ? "" : `: ${label}`}`;
-    return keyed ?? label ?? "request";
+    return consumed === undefined ? (keyed ?? label ?? "request") : `message from ${this.#peer(consumed)}`;
   }
 
   /** The names of the node's services, as they are now. */
@@ -192,7 +203,7 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
 }
 
 /** Describes an entry that came into one of the system's tables, or left it. */
-type DescribeEntry = (what: "new" | "gone", key: unknown, value: any) => void;
+type DescribeEntry = (what: "new" | "gone", key: unknown, value: any, isReplaced?: boolean) => void;
 
 /** Describes the changes that one turn made in the system's tables. */
 class SystemDescriber {
@@ -202,6 +213,10 @@ class SystemDescriber {
   input: string | undefined;
   /** The request, if it had an idempotency key. */
   keyed: string | undefined;
+  /** The first request that the turn has removed from the node's messages to itself. */
+  ownRequest: string | undefined;
+  /** The calls and effects whose replies the turn has removed. */
+  readonly endedWaits: string[] = [];
   readonly #paths: PatchDescriber["paths"];
   readonly #state: NodeState;
   readonly #now: number;
@@ -239,6 +254,9 @@ class SystemDescriber {
     if (object === state) return this.#root(before as Map<string, unknown>);
     if (object instanceof TimerState) return this.#timerMoved(object, before as Map<string, unknown>);
     if (object instanceof ReplyState) return this.#reply(object, before as Map<string, unknown>);
+    if (object instanceof EffectState && object.yielded !== undefined)
+      return this.#yielded(object, before as Map<string, unknown>);
+    if (object instanceof YieldedValues) return true;
     if (object instanceof KeyState || object instanceof SessionState || object instanceof DeferredState)
       return this.#answered(object);
     // Frames and promises are not described: the next thing a call waits for, or its end, already shows that it went on.
@@ -265,9 +283,10 @@ class SystemDescriber {
       return true;
     const report = entries === undefined ? undefined : this.#tables.get(object);
     if (report === undefined) return this.#tables.has(object);
-    for (const { kind, key, before: was } of entries!) {
+    for (const { kind, key, had, before: was } of entries!) {
       if (kind === operation.delete) report("gone", key, was);
-      else if (kind === operation.set) report("new", key, Map.prototype.get.call(object as Map<unknown, unknown>, key));
+      else if (kind === operation.set)
+        report("new", key, Map.prototype.get.call(object as Map<unknown, unknown>, key), had);
     }
     return true;
   }
@@ -321,11 +340,13 @@ class SystemDescriber {
       [effects, (what, _, effect: EffectState) => this.#effect(what, effect)],
       [
         keys,
-        (what, key, entry: KeyState) => {
+        (what, key, entry: KeyState, isReplaced) => {
           const handler = handlerInFingerprint(entry.fingerprint);
           if (what === "gone") this.#keep(`${keyName(key)} forgotten`);
-          else if (handler === undefined) this.#keep(`${keyName(key)} is of an erased key`);
-          else this.keyed = `request ${handler} with ${keyName(key)}`;
+          else if (handler !== undefined) this.keyed = `request ${handler} with ${keyName(key)}`;
+          // The entry of an erasing request is a tombstone from its own turn on, and no longer names the handler.
+          else if (!isReplaced && entry.at === this.#now) this.keyed = `request with ${keyName(key)}`;
+          else this.#keep(`${keyName(key)} belonged to an erased service`);
         },
       ],
       [
@@ -399,6 +420,7 @@ class SystemDescriber {
 
   #call(what: "new" | "gone", reply: ReplyState): void {
     const name = this.#nameOf(reply.service);
+    if (what === "gone") this.endedWaits.push(reply.what);
     if (reply.promise !== undefined) {
       if (what === "new") this.#keep(`${whoWaitsFor(reply.promise, this.#state.services)} waits for ${reply.what}`);
       else this.input = `outcome of ${reply.what} for a call that waited`;
@@ -421,7 +443,10 @@ class SystemDescriber {
   #local(what: "new" | "gone", message: LocalMessage): void {
     const text = "request" in message ? requestText(message.request) : `outcome of call ${message.call}`;
     if (what === "new") this.#keep(`to itself: ${text}`, "request" in message ? message.request.service : undefined);
-    else this.input ??= "request" in message ? `own message ${text}` : `${text}, which nobody waits for`;
+    else if ("request" in message) {
+      this.ownRequest ??= `own message ${text}`;
+      this.input ??= this.ownRequest;
+    } else this.input ??= `${text}, which nobody waits for`;
   }
 
   #deferred(what: "new" | "gone", request: RequestMessage): void {
@@ -434,10 +459,16 @@ class SystemDescriber {
     else this.input ??= `outcome of outside ${name}`;
   }
 
+  #yielded({ name, yielded, last }: EffectState, before: Map<string, unknown>): boolean {
+    if (before.get("yielded") !== yielded)
+      this.#keep(`outside ${name} has yielded value ${yielded}: ${formatValue(last)}`);
+    return true;
+  }
+
   #answered(object: KeyState | SessionState | DeferredState): boolean {
     if (object instanceof KeyState && object.outcome !== null && typeof object.answer !== "number")
       this.#keep(
-        `a keyed request is answered: ${outcomeText(object.answer === undefined ? object.outcome : decodeAnswer(object.answer))}`,
+        `a request with an idempotency key is answered: ${outcomeText(object.answer === undefined ? object.outcome : decodeAnswer(object.answer))}`,
       );
     if (object instanceof DeferredState && object.settled) this.#keep("a deferred reply is settled");
     return true;
@@ -479,6 +510,6 @@ function letterText({ input, error }: DeadLetter): string {
 function keyName(key: unknown): string {
   const text = String(key);
   const [, user, given] = /^u ("(?:[^"\\]|\\.)*") (.*)$/s.exec(text) ?? [];
-  if (given !== undefined) return `key ${JSON.stringify(given)} of ${user}`;
-  return `${text.startsWith("k ") ? "key" : "session key"} ${JSON.stringify(text.slice(2))}`;
+  if (given !== undefined) return `idempotency key ${JSON.stringify(given)} of ${user}`;
+  return `${text.startsWith("k ") ? "idempotency key" : "session key"} ${JSON.stringify(text.slice(2))}`;
 }

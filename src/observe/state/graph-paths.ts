@@ -57,13 +57,18 @@ export class GraphPaths {
     if (known === undefined || !this.#isAnchored(child)) this.#visits.set(child, { container, step });
   }
 
-  /** Whether the known links lead from the object to a named one. After `maxSteps` steps, they are assumed to. */
+  /**
+   * Whether the known links lead from the object to a named one. After `maxSteps` steps without a cycle, they are
+   * assumed to.
+   */
   #isAnchored(object: object): boolean {
+    const passed: object[] = [];
     let at = object;
-    for (let steps = 0; steps < maxSteps; steps++) {
+    while (passed.length < maxSteps) {
       if (this.#names.has(at)) return true;
       const visit = this.#visits.get(at);
-      if (visit === undefined || !isAt(visit, at)) return false;
+      if (visit === undefined || passed.includes(at) || !isAt(visit, at)) return false;
+      passed.push(at);
       at = visit.container;
     }
     return true;
@@ -72,12 +77,15 @@ export class GraphPaths {
   /** The path of an object. It begins with a class in parentheses if the known links do not lead to a named object. */
   of(object: object): string {
     const steps: string[] = [];
+    const passed: object[] = [];
     let at = object;
     for (;;) {
       const name = this.#names.get(at);
       if (name !== undefined) return name + steps.reverse().join("");
       const visit = this.#visits.get(at);
-      if (visit === undefined || !isAt(visit, at)) return `(${classNameOf(at) ?? "object"})${steps.reverse().join("")}`;
+      passed.push(at);
+      if (visit === undefined || passed.includes(visit.container) || !isAt(visit, at))
+        return `(${classNameOf(at) ?? "object"})${steps.reverse().join("")}`;
       if (steps.length === maxSteps) return `…${steps.reverse().join("")}`;
       steps.push(stepText(visit.step));
       at = visit.container;
