@@ -5,7 +5,7 @@ import { formatName } from "../base/service-key.ts";
 import type { DeadLetterReports } from "../node/operators/dead-letters.ts";
 import type { DeferredReports } from "../observe/state/deferred.ts";
 import type { EffectReport, EffectReports } from "../observe/state/effects.ts";
-import { letterText, waitText } from "../observe/format/phrase.ts";
+import { callTitle, letterText, waitText } from "../observe/format/phrase.ts";
 import type { SuspendedCallReports } from "../observe/state/suspended.ts";
 import type { TimerReports } from "../observe/state/timers.ts";
 import { announce, useKeptFocus } from "./announce.ts";
@@ -44,8 +44,8 @@ function PauseButtons({
             <ActionButton
               done={again}
               action={{
-                label: isPaused ? "Resume" : "Pause",
-                about: `all effects ${shown(name)}`,
+                label: isPaused ? "Resume effects" : "Pause effects",
+                about: `named ${shown(name)}`,
                 command: { command: isPaused ? "effects resume" : "effects pause", names: [name] },
                 result: `${shown(name)} ${isPaused ? "goes on" : "is paused"}`,
               }}
@@ -205,13 +205,13 @@ function SuspendedCalls() {
     >
       {(calls, again) => (
         <Table name="Calls" heads={["ID", "Call", "Waits", ""]}>
-          {calls.map(({ id, what, since, waitsFor, join, functions }) => (
+          {calls.map(({ id, what, service, since, waitsFor, join, functions }) => (
             <tr key={id}>
               <th scope="row" class="id">
                 {idInPart(id)}
               </th>
               <td class="what">
-                <code>{what === "" ? "a call that nobody awaits" : shownWithKeys(what)}</code>
+                <code>{shownWithKeys(callTitle(what, service))}</code>
                 {functions.map(({ function: title, file, line, locals }, i) => (
                   // biome-ignore lint/suspicious/noArrayIndexKey: a function may call itself
                   <div key={i} class="frame">

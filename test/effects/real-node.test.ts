@@ -182,9 +182,12 @@ test("an effect that is found at a start may have run, and one that is cancelled
   await until("the second try", () => tries.length === 2);
   assert.deepEqual(tries, [[false], [true]]);
   await run.node.client("job").stop();
-  const notes = () => run.notes.filter((note) => note.includes(" with the key "));
+  const notes = () => run.notes.filter((note) => note.includes(" with the idempotency key "));
   await until("the note", () => notes().length > 0);
-  assert.match(notes().join("\n"), /^warn effect charge with the key order 17 was abandoned while it ran[^\n]*$/);
+  assert.match(
+    notes().join("\n"),
+    /^warn effect charge with the idempotency key order 17 was abandoned while it ran[^\n]*$/,
+  );
   assert.deepEqual(await run.node.client("job").seen(), ["hello"]);
 });
 

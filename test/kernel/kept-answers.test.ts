@@ -147,7 +147,7 @@ describe("answers that are kept for idempotency keys", () => {
     const refused = a.call("maker.run", [make, 2_000], { key: "more" });
     assert.ok(
       !refused.ok &&
-        /^the stored answers to requests with keys have 10\d\d\d bytes, which is the limit$/.test(
+        /^the stored answers to requests with idempotency keys have 10\d\d\d bytes, which is the limit$/.test(
           refused.error.message,
         ),
     );

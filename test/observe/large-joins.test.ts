@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, Service, type Messages } from "#maceken/index.js";
 import { waitText } from "#maceken/observe/format/phrase.js";
-import { suspendedCallReports } from "#maceken/observe/state/suspended.js";
+import { suspendedCallReports, suspendedCallText } from "#maceken/observe/state/suspended.js";
 import { TestWorld } from "../lib/test-world.ts";
 
 class Poll extends Service {
@@ -24,8 +24,10 @@ test("a large join is described by its total, and a small one by what it waits f
   node.ask("poll.ask", [1_500, 300]);
   node.ask("poll.ask", [2, 1]);
   world.pass(10);
+  const { calls } = suspendedCallReports(node.kernel.state, 0, 10);
+  assert.match(suspendedCallText(calls[0]!), /waits for 1,200 of 1,500 answers, such as an event\n/);
   assert.deepEqual(
-    suspendedCallReports(node.kernel.state, 0, 10).calls.map(({ waitsFor, join }) => waitText(waitsFor, join)),
+    calls.map(({ waitsFor, join }) => waitText(waitsFor, join)),
     ["1,200 of 1,500 answers, such as an event", "an event"],
   );
 });

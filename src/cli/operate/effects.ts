@@ -140,7 +140,18 @@ function isMeant(action: "retry" | "drop"): (effect: EffectReport) => boolean {
 function listText(effects: readonly InPart<EffectReport>[]): string {
   const hasLast = effects.some(({ last }) => last !== undefined);
   return table(
-    ["ID", "EFFECT", "SERVICE", "STATE", "SINCE", "TRIES", "NEXT TRY", "KEY", ...(hasLast ? ["LAST"] : []), "ERROR"],
+    [
+      "ID",
+      "EFFECT",
+      "SERVICE",
+      "STATE",
+      "SINCE",
+      "TRIES",
+      "NEXT TRY",
+      "IDEMPOTENCY KEY",
+      ...(hasLast ? ["LAST"] : []),
+      "ERROR",
+    ],
     effects.map(({ what, service, state, paused, since, tries, nextTry, key, last, error, ...numbered }) => [
       idText(numbered),
       formatNames(what),

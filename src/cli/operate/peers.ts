@@ -41,7 +41,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
     else
       await print(
         table(
-          ["NAME", "STATE", "SENT", "ACKNOWLEDGED", "WAITING", "BYTES", "RECEIVED", "CONSUMED", "DATA ID", "KEY"],
+          ["NAME", "STATE", "SENT", "ACKNOWLEDGED", "WAITING", "BYTES", "RECEIVED", "CONSUMED", "DATA ID", "TLS KEY"],
           answer.map(row),
         ),
       );

@@ -28,6 +28,8 @@ export const command: CommandSpec = {
   description: [
     "Asks the node if it is running; otherwise reads the directory from disk.",
     "The data id (`incarnation` in JSON) is new whenever the node starts with an empty or a restored directory.",
+    "`awaited replies` (`waitingCalls` in JSON) counts the messages and effects whose outcome the node waits for.",
+    "`suspended handlers` (`suspendedCalls`) leaves out the calls that no code awaits; `maceken calls ls` lists those too.",
     "For a node with parts, it shows the totals, a line for each part and, with --log, a line for each machine.",
     "If parts hang, have no process, cannot reach each other or run different versions, the output ends with cause and remedy.",
   ].join("\n"),
@@ -100,12 +102,22 @@ function keyLines(
   return lines;
 }
 
-/** Turns `deadLetters` into `dead letters`. Some fields of the JSON have plainer names here. */
+/** The fields of the JSON that have plainer names in the text. */
+const labels: ReadonlyMap<string, string> = new Map([
+  ["key", "TLS key"],
+  ["incarnation", "data id"],
+  ["executed", "turns executed"],
+  ["durable", "turns on disk"],
+  ["waitingCalls", "awaited replies"],
+  ["suspendedCalls", "suspended handlers"],
+  ["deferred", "deferred messages"],
+  ["records since start", "turns written since start"],
+  ["parked since start", "dead letters since start"],
+]);
+
+/** Turns `deadLetters` into `dead letters`. */
 function words(name: string): string {
-  if (name === "incarnation") return "data id";
-  if (name === "records since start") return "turns written since start";
-  if (name === "parked since start") return "dead letters since start";
-  return name.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
+  return labels.get(name) ?? name.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
 }
 
 function show(value: unknown): string {

@@ -102,11 +102,11 @@ export class AnswerStorage {
     const { answerMemoryBytes, answersQuotaBytes } = this.#limits;
     if (answers === undefined) return undefined;
     if (answers.memoryBytes >= waitingFactor * answerMemoryBytes)
-      return `${answers.memoryBytes} bytes of answers to requests with keys are waiting to be written to disk`;
+      return `${answers.memoryBytes} bytes of answers to requests with idempotency keys are waiting to be written to disk`;
     const bytes = answers.memoryBytes + answers.fileBytes + (idempotency?.answerBytes ?? 0);
     return bytes < answersQuotaBytes
       ? undefined
-      : `the stored answers to requests with keys have ${bytes} bytes, which is the limit`;
+      : `the stored answers to requests with idempotency keys have ${bytes} bytes, which is the limit`;
   }
 
   /** Called when a turn has given a long answer. */

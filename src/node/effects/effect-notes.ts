@@ -46,7 +46,7 @@ export function abandonmentNotes(onNote: (note: Note) => void): NonNullable<Effe
     onNote({
       // Leaving a loop is the usual way to end an effect that yields.
       level: what === "call" ? "warn" : "info",
-      message: `effect ${effect} with the key ${idempotencyKey} ${abandonments[what]}`,
+      message: `effect ${effect} with the idempotency key ${idempotencyKey} ${abandonments[what]}`,
       fields: { effect, idempotencyKey },
     });
 }

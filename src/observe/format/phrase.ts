@@ -98,6 +98,12 @@ export interface JoinProgress {
   readonly all: number;
 }
 
+/** Names a suspended call. `what` is empty if nobody awaits the call, and `service` is then its keyed service, if any. */
+export function callTitle(what: string, service: string | undefined): string {
+  if (what !== "") return what;
+  return service === undefined ? "a call that nobody awaits" : `a call that nobody awaits, in ${service}`;
+}
+
 /** What a suspended call waits for: `reply of stock.take`, or `45,238 of 50,000 answers, such as reply of stock.take`. */
 export function waitText(waitsFor: readonly string[], join?: JoinProgress): string {
   if (waitsFor.length === 0) return "nothing";

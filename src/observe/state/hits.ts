@@ -5,7 +5,7 @@ import type { FoundValue } from "./search-state.ts";
 import type { SuspendedCallReport } from "./suspended.ts";
 import { rhythmOf, type TimerReport } from "./timers.ts";
 import { merged } from "./merged.ts";
-import { waitText } from "../format/phrase.ts";
+import { callTitle, waitText } from "../format/phrase.ts";
 
 export type HitKind = "state" | "call" | "reply" | "deferred" | "timer" | "effect" | "message" | "dead" | "turn";
 
@@ -84,8 +84,16 @@ export function valueHit({ path, text, within }: FoundValue): Hit {
   return { kind: "state", what: path, about: [within === undefined ? text : `${text} in ${within}`] };
 }
 
-export function callHit({ id, what, since, waitsFor, functions }: SuspendedCallReport<number | string>): Hit {
-  const sources = waitText(waitsFor);
+export function callHit({
+  id,
+  what,
+  service,
+  since,
+  waitsFor,
+  join,
+  functions,
+}: SuspendedCallReport<number | string>): Hit {
+  const sources = waitText(waitsFor, join);
   const frames = functions.map(({ function: title, file, line, locals }) => {
     const values = Object.entries(locals).map(([name, value]) => `${name}=${value}`);
     return [`at ${title}`, ...values, ...(file === "" ? [] : [`(${file}:${line})`])].join(" ");
@@ -94,7 +102,7 @@ export function callHit({ id, what, since, waitsFor, functions }: SuspendedCallR
   return {
     kind: "call",
     ...(typeof id === "number" ? { id } : { callId: id }),
-    what: what || "a call that nobody awaits",
+    what: callTitle(what, service),
     about: [waits, ...frames],
   };
 }

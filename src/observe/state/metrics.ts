@@ -98,7 +98,7 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
   gauge("info", "The node, by name.", [[`{name=${quoted(kernel.options.name)}}`, 1]]);
   if (driver.live !== undefined) liveMetrics(counter, gauge, driver.live);
   if (driver.standbyAgeMs !== undefined) {
-    gauge("standby_age_seconds", "How old the state is that this standby knows.", driver.standbyAgeMs / 1000);
+    gauge("standby_age_seconds", "The age of this standby's copy of the state.", driver.standbyAgeMs / 1000);
     return text + processText([]);
   }
   gauge("app_version", "The version of the app that this process runs.", kernel.options.app.version);
@@ -156,7 +156,7 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
   );
   gauge(
     "deferred_messages",
-    "Calls that have not begun, because their guard is closed or their exclusive group is locked.",
+    "Calls that have not begun, because their guard returns false or their exclusive group is locked.",
     kernel.hasState ? kernel.state.deferred.size : 0,
   );
   gauge(
@@ -235,8 +235,8 @@ export function keyMetricsText({ kinds = [], lists = [], erasing = [] }: KeyFigu
   const byList = (valueOf: (list: ListFigures) => number | boolean): Sample[] =>
     lists.map((list) => [`{list=${quoted(list.name)}}`, Number(valueOf(list))]);
   const gauges: Parameters<Metric>[] = [
-    ["keys", "Keys, awake and asleep, by kind. The kind is empty for keys of keyed(make).", byKind],
-    ["erasures", "Erased keys below which keys are still being removed.", erasing.length],
+    ["keys", "Keyed services, awake and asleep, by kind. The kind is empty for the services of keyed(make).", byKind],
+    ["erasures", "Erased owners whose keyed services are still being removed.", erasing.length],
     ["list_rows", "Rows of the list, for all owners together.", byList(({ rows }) => rows)],
     [
       "list_rebuilding",
@@ -368,11 +368,11 @@ function logMetrics(counter: Metric, gauge: Metric, log: TurnLog): void {
   const { archive } = log;
   if (archive === undefined) return;
   gauge("archive_failing", "1 while the archive cannot be written.", archive.trouble === null ? 0 : 1);
-  gauge("archive_uncleaned", "1 while what is too old cannot be removed from the archive.", archive.uncleaned ? 1 : 0);
+  gauge("archive_uncleaned", "1 while expired objects cannot be removed from the archive.", archive.uncleaned ? 1 : 0);
   gauge("archive_turn", "The last turn in the archive.", archive.turn);
   gauge(
     "archive_behind_seconds",
-    "How long the oldest turn has waited that is not in the archive; 0 if it has all.",
+    "The age of the oldest turn that is not yet in the archive; 0 if all turns are archived.",
     archive.waitingSinceMs === null ? 0 : Math.max(0, wallMs() - archive.waitingSinceMs) / 1000,
   );
 }

@@ -7,9 +7,11 @@ import type { CallFrame } from "../../async/call-frame.ts";
 import type { DurablePromise } from "../../async/durable-promise.ts";
 import { describeFrame, framesBelow } from "../../async/suspended-calls.ts";
 import { idOf } from "../../heap/objects/mark.ts";
+import { ownerOfCall } from "../../turn/keys/promise-owners.ts";
+import { nameOfService } from "../../turn/state/service-table.ts";
 import { EventState, ReplyState, TimerState, type NodeState } from "../../turn/state/node-state.ts";
 import { waitingCalls, type WaitingCall } from "../../turn/state/suspended-call.ts";
-import { type JoinProgress, waitText } from "../format/phrase.ts";
+import { callTitle, type JoinProgress, waitText } from "../format/phrase.ts";
 import { formatValue } from "../format/print-view.ts";
 import { firstItems } from "./first-items.ts";
 
@@ -27,6 +29,8 @@ export interface SuspendedCallReport<Id = number> {
   readonly id: Id;
   /** `bank.transfer`; empty for a call that nobody awaits. */
   readonly what: string;
+  /** Given for a call that nobody awaits, if it belongs to a keyed service: the stored name of that service. */
+  readonly service?: string;
   readonly since: string | null;
   /** `reply of north/depot.move`, `until 2026-01-01T00:00:00.000Z`, `an operator …` for a held call that has failed */
   readonly waitsFor: readonly string[];
@@ -59,9 +63,12 @@ export function suspendedCallReports(state: NodeState, after: number, max: numbe
 export function suspendedCallReport({ promise, call }: WaitingCall, state: NodeState): SuspendedCallReport {
   const frames = firstFew(framesBelow(promise));
   const join = largeJoinOf(promise, frames);
+  const owner = call === undefined && state.keyed !== undefined ? ownerOfCall(state, promise) : undefined;
+  const service = owner && nameOfService(state, owner);
   return {
     id: idOf(promise),
     what: call?.what ?? "",
+    ...(service !== undefined && { service }),
     since: call === undefined ? null : new Date(call.since).toISOString(),
     waitsFor: sourcesOfCall(promise, frames, state).slice(0, maxPerCall),
     ...(join !== undefined && { join }),
@@ -139,8 +146,10 @@ function sourcesOf(awaited: DurablePromise | null, state: NodeState): string[] {
 export function suspendedCallText({
   id,
   what,
+  service,
   since,
   waitsFor,
+  join,
   functions,
 }: SuspendedCallReport<number | string>): string {
   const lines = functions.map(({ function: title, file, line, locals }) => {
@@ -150,8 +159,8 @@ export function suspendedCallText({
       .join(" ");
     return `    at ${title}${location}${values === "" ? "" : `  ${values}`}`;
   });
-  const sources = waitText(waitsFor);
+  const sources = waitText(waitsFor, join);
   const waits = sources.startsWith("until ") ? `waits ${sources}` : `waits for ${sources}`;
-  const head = `${id}  ${what === "" ? "a call that nobody awaits" : what}${since === null ? "" : `, since ${since}`}, ${waits}`;
+  const head = `${id}  ${callTitle(what, service)}${since === null ? "" : `, since ${since}`}, ${waits}`;
   return [head, ...lines].map((line) => `${visibleLine(line)}\n`).join("");
 }

@@ -1,0 +1,49 @@
+/** Goal: an operator sees whose job runs and what it has yielded. Method: the real commands, on a node with a job under way. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+import { test } from "node:test";
+import { app, effect, Service, startNode, type EffectContext, type Messages } from "maceken";
+import { removeDirectory, repository, temporaryDirectory } from "../lib/consumer-project.ts";
+import { until } from "../lib/until.ts";
+
+const effects = {
+  count: effect(async function* ({ last = 0, signal }: EffectContext<number>) {
+    for (let value = last + 1; value <= 3; value++) yield value;
+    await new Promise((done) => signal.addEventListener("abort", done));
+  }),
+};
+
+class Job extends Service<typeof effects> {
+  static readonly messages: Messages<Job> = { start: true, progress: { readOnly: true } };
+  done = 0;
+  start(): void {
+    void this.run();
+  }
+  progress(): number {
+    return this.done;
+  }
+  private async run(): Promise<void> {
+    for await (const value of this.turn.outside("count")) this.done = value;
+  }
+}
+
+test("the commands name the key of a job and its values, and no internal object", async (t) => {
+  const folder = temporaryDirectory("jobs");
+  t.after(() => removeDirectory(folder));
+  const data = join(folder, "data");
+  const jobs = app({ version: 1 }).keyed("jobs/:id", Job).outside(effects);
+  const node = await startNode({ app: jobs, name: "a", data, onNote() {} });
+  const job = node.client("jobs")("north");
+  await job.start();
+  await until("the values have arrived", async () => (await job.progress()) === 3);
+  await node.stop();
+  const run = (...args: string[]): string =>
+    execFileSync(process.execPath, [join(repository, "dist/bundle/maceken.js"), ...args, data], { encoding: "utf8" });
+
+  assert.match(run("calls", "ls"), /a call that nobody awaits, in jobs\/north, waits for/);
+  assert.match(run("status"), /^TLS key .*^awaited replies +1\nsuspended handlers +0$/ms);
+  const log = run("log");
+  assert.match(log, /outside count has yielded value 3: 3$/m);
+  assert.doesNotMatch(log, /EffectState|YieldedValues|\.promise/);
+});
