@@ -5,7 +5,7 @@ import { KeyTables, SleepTable } from "./key-tables.tsx";
 import { MachineList, PartList } from "./node-parts.tsx";
 import { Table } from "./components.tsx";
 import { PeerDashboard } from "./peer-dashboard.tsx";
-import { Plot } from "./plot.tsx";
+import { minSeconds, Plot } from "./plot.tsx";
 import { added, beforeLast, countOf, mean, p99, rate, together } from "./samples.ts";
 import { bytesText, counted, figure, secondsText, shown, shownWithKeys, spanText } from "./format.ts";
 
@@ -104,8 +104,18 @@ function changes<T>(samples: readonly Overview[], visit: (from: Overview, to: Ov
 }
 
 function Plots({ samples }: { readonly samples: readonly Overview[] }) {
-  // Rates need two samples.
+  const first = samples[0]!;
+  // Rates need two samples. Until then, the figures are the means since the start.
   const isFirst = samples.length === 1;
+  const span = { firstAt: first.atMs / 1_000, startedAt: (first.atMs - first.uptimeMs) / 1_000 };
+  const meanRate = (count: number): number => (count * 1_000) / Math.max(1, first.uptimeMs);
+  const earlier = {
+    turns: meanRate(first.counters.turns),
+    sent: meanRate(first.counters.sent),
+    received: meanRate(first.counters.received),
+    turnTime: mean(together(first.turnTimes)) ?? null,
+    syncTime: mean(first.syncTimes) ?? null,
+  };
   const times = changes(samples, (_, { atMs }) => atMs / 1_000);
   const rates = (valueOf: (sample: Overview) => number): number[] =>
     changes(samples, (from, to) => rate(from, to, valueOf));
@@ -117,45 +127,51 @@ function Plots({ samples }: { readonly samples: readonly Overview[] }) {
     (from, to) => mean(added(together(from.turnTimes), together(to.turnTimes))) ?? null,
   );
   const syncTimes = changes(samples, (from, to) => mean(added(from.syncTimes, to.syncTimes)) ?? null);
-  const perSecond = (values: readonly number[]): string => (isFirst ? "…" : figure(values.at(-1)!));
-  const taken = (values: readonly (number | null)[]): string => {
-    if (isFirst) return "…";
-    const value = values.at(-1)!;
+  const perSecond = (values: readonly number[], before: number): string => figure(values.at(-1) ?? before);
+  const taken = (values: readonly (number | null)[], before: number | null): string => {
+    const value = isFirst ? before : values.at(-1)!;
     return value === null ? "none now" : secondsText(value);
   };
   return (
     <section class="plots" aria-label="Now">
       <Plot
         title="Turns per second"
-        now={perSecond(turns)}
+        now={perSecond(turns, earlier.turns)}
         times={times}
-        lines={[{ name: "turns", colour: "--one", values: turns }]}
+        {...span}
+        lines={[{ name: "turns", colour: "--one", values: turns, earlier: earlier.turns }]}
         write={figure}
       />
       <Plot
         title="Time for a turn"
-        now={taken(turnTimes)}
+        now={taken(turnTimes, earlier.turnTime)}
         times={times}
-        lines={[{ name: "turn", colour: "--one", values: turnTimes }]}
+        {...span}
+        lines={[{ name: "turn", colour: "--one", values: turnTimes, earlier: earlier.turnTime }]}
         write={secondsText}
       />
       <Plot
         title="Messages per second"
-        now={isFirst ? "…" : `${perSecond(sent)} out, ${perSecond(received)} in`}
+        now={`${perSecond(sent, earlier.sent)} out, ${perSecond(received, earlier.received)} in`}
         times={times}
+        {...span}
         lines={[
-          { name: "out", colour: "--one", values: sent },
-          { name: "in", colour: "--two", values: received },
+          { name: "out", colour: "--one", values: sent, earlier: earlier.sent },
+          { name: "in", colour: "--two", values: received, earlier: earlier.received },
         ]}
         write={figure}
       />
       <Plot
         title="Time for a sync of the disk"
-        now={taken(syncTimes)}
+        now={taken(syncTimes, earlier.syncTime)}
         times={times}
-        lines={[{ name: "sync", colour: "--one", values: syncTimes }]}
+        {...span}
+        lines={[{ name: "sync", colour: "--one", values: syncTimes, earlier: earlier.syncTime }]}
         write={secondsText}
       />
+      {samples.at(-1)!.atMs - first.atMs < minSeconds * 1_000 && (
+        <p>A dashed line is the mean from the start of the process until you opened this page.</p>
+      )}
     </section>
   );
 }

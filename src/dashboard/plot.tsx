@@ -8,10 +8,12 @@ export interface Line {
   /** The name of a CSS variable in page.css. */
   readonly colour: string;
   readonly values: readonly (number | null)[];
+  /** The mean from the start of the process until the first sample. */
+  readonly earlier: number | null;
 }
 
 const height = 130;
-const minSeconds = 60;
+export const minSeconds = 60;
 
 /** The time axis spans at least `minSeconds`, so that its scale does not change with each of the first samples. */
 function rangeOf(from: number | null, to: number | null): [number, number] {
@@ -23,6 +25,8 @@ export function Plot({
   title,
   now,
   times,
+  firstAt,
+  startedAt,
   lines,
   write,
 }: {
@@ -31,6 +35,9 @@ export function Plot({
   readonly now: string;
   /** In seconds since 1970. */
   readonly times: readonly number[];
+  /** When the first sample was taken, and when the process started, in the same unit. */
+  readonly firstAt: number;
+  readonly startedAt: number;
   readonly lines: readonly Line[];
   write(value: number): string;
 }) {
@@ -65,15 +72,16 @@ export function Plot({
         ],
         series: [
           {},
-          ...lines.map((line) => ({
-            label: line.name,
-            stroke: () => colour(line.colour),
-            width: 2,
-            points: { show: false },
-          })),
+          ...lines.flatMap((line) => {
+            const series = { label: line.name, stroke: () => colour(line.colour), points: { show: false } };
+            return [
+              { ...series, width: 2 },
+              { ...series, width: 1, dash: [4, 4] },
+            ];
+          }),
         ],
       },
-      [[], ...lines.map(() => [])],
+      [[], ...lines.flatMap(() => [[], []])],
       element,
     );
     plot.current = made;
@@ -89,10 +97,14 @@ export function Plot({
     };
   }, []);
   useEffect(() => {
-    // A line needs two points. The first value was measured over about a second, so it is also drawn a second earlier.
-    const [first = Date.now() / 1_000, ...later] = times;
-    const doubled = ([value = null, ...rest]: Line["values"]): (number | null)[] => [value, value, ...rest];
-    plot.current?.setData([[first - 1, first, ...later], ...lines.map(({ values }) => doubled(values))]);
+    // The node keeps no history, so the mean since its start fills the time before the first sample.
+    const from = Math.min(firstAt, Math.max(startedAt, (times.at(-1) ?? firstAt) - minSeconds));
+    const series = lines.flatMap(({ values, earlier }) => [
+      // The first value was measured from the first sample on, so its line begins there.
+      [null, values[0] ?? null, ...values],
+      [earlier, earlier, ...values.map(() => null)],
+    ]);
+    plot.current?.setData([[from, firstAt, ...times], ...series]);
   }, [times]);
   const course = lines.flatMap(({ name, values }) => {
     const known = values.filter((value) => value !== null);

@@ -35,7 +35,7 @@ test("the page is one file that names no other, with the licences of what is in 
     /default-src 'none'; script-src 'sha256-[^']+'; style-src 'sha256-[^']+'; connect-src 'self' http: https:;/,
   );
   assert.match(page, /preact:\n.*MIT.*uplot:\n.*MIT/s);
-  assert.ok(page.length < 130_000, `${page.length} bytes`);
+  assert.ok(page.length < 135_000, `${page.length} bytes`);
 });
 
 const program = findBrowser();
@@ -112,6 +112,25 @@ describe("in a browser", {
     await until(/Needs attention/);
     assert.equal(await focused(), "Needs attention");
     browser.errors.length = 0;
+  });
+
+  test("the charts have a figure and a line from the first sample on", async () => {
+    // The charts are drawn after the page has been rendered.
+    await becomes(`document.querySelectorAll(".plot canvas").length === 4`);
+    await browser.evaluate("new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))");
+    const charts = await browser.evaluate<[figure: string, painted: number][]>(`
+      [...document.querySelectorAll(".plot")].map((plot) => {
+        const canvas = plot.querySelector("canvas");
+        const { data } = canvas.getContext("2d").getImageData(0, 0, canvas.width, canvas.height);
+        let painted = 0;
+        // The axes are grey, and the lines are not.
+        for (let at = 0; at < data.length; at += 4) if (data[at + 3] > 60 && Math.abs(data[at] - data[at + 2]) > 60) painted++;
+        return [plot.querySelector("b").textContent, painted];
+      })`);
+    assert.equal(charts.length, 4);
+    for (const [figure, painted] of charts)
+      assert.ok(/\d|none now/.test(figure) && painted > 0, `${figure}: ${painted}`);
+    assert.match(await text(), /A dashed line is the mean/);
   });
 
   test("each view shows its part, fits a phone, and shows what users typed as text", async () => {
