@@ -106,7 +106,10 @@ const exitCodes: Readonly<Record<keyof typeof exitCode, readonly [meaning: strin
     "yes, and fix the handler that the last line on stderr names",
   ],
   violated: ["`check` found a violated property", ""],
-  incomplete: ["`check` found nothing, but some states were not visited", ""],
+  incomplete: [
+    "the result is incomplete: `check` or `simulate` left something open, or a command did not reach every node or part",
+    "",
+  ],
   bug: ["a bug in MaceKen", "yes, and report it"],
 };
 
@@ -131,7 +134,7 @@ function errorsPage(): string {
     "Every error of MaceKen has a code that never changes. Its page, which `maceken explain CODE` prints, says what happened, what to do, and common mistakes.",
     [
       "- **retriable**: the same call may succeed later.",
-      "- **may have run**: as the outcome of a call, it may have had an effect, or have one later. With the other codes it did not, unless its handler had waited: `certainlyDidNotRun` of the error says what is true of this call.",
+      "- **may have run**: a call that fails with this code may have changed something, or may still run later. A call that fails with another code has changed nothing, unless its handler had already passed an `await`. The error's `certainlyDidNotRun` says which is true of a particular call.",
       "- **exit**: the [exit code](commands.md#exit-codes) of a command that ends with this error, if it is not 1.",
       "- **HTTP**: the status of the answer to a request that ends with this error, if it is not 500.",
     ].join("\n"),

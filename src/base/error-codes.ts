@@ -30,7 +30,7 @@ export const errorCodes = {
     "Do less in one turn: split the work into several turns with this.turn.send or schedule, or move it to an effect.",
   ),
   MK_TURN_TOO_LONG: code(
-    "Start the node again: the data are intact, and a message that ends its process five or six times is moved to the dead letters (`maceken dead ls DIR`). Fix the handler or split its work into several turns; --max-turn-ms N allows more time, 0 removes the limit.",
+    "Start the node again: the data are intact, and a message that keeps ending the process becomes a dead letter after six crashes at the latest (`maceken dead ls DIR`). Fix the handler or split its work into several turns; --max-turn-ms N allows more time, 0 removes the limit.",
   ),
   MK_AWAIT_UNCOMPILED: code(
     "Await replies in async methods of services, or in functions that are wrapped in durable(…). Elsewhere, use this.turn.when(reply, this.method).",
@@ -68,7 +68,7 @@ export const errorCodes = {
     "Find the code that writes to the object: code that was not compiled (eval, a native module), or a built-in method that MaceKen does not track. `maceken explain MK_HEAP_UNTRACKED_WRITE` lists the causes.",
   ),
   MK_VALUE_NOT_PERSISTENT: code(
-    "Store its content as a string or a plain object, and write functions as methods. Use a field marked with volatile(() => …) only for values that each start can create again, such as a cache: its content is lost.",
+    "Store the content of the value as a string or a plain object, and write functions as methods. Use a field marked with volatile(() => …) only for values that each start can create again, such as a cache: its content is lost.",
   ),
   MK_VALUE_NOT_SENDABLE: code(
     "Send plain values, built-ins, errors, refs, and values of classes for which both programs call persistent(…).",
@@ -323,7 +323,7 @@ export const errorCodes = {
     true,
     false,
   ),
-  MK_PATH_UNKNOWN: code('Give a path as service.field["key"]; `maceken inspect DIR` lists the services.'),
+  MK_PATH_UNKNOWN: code('Give a path as service.field["name"]; `maceken inspect DIR` lists the services.'),
   MK_QUERY_FAILED: code(
     "Correct the expression; `maceken inspect DIR` lists services and fields. Methods and getters need the app: add --app FILE.",
   ),
