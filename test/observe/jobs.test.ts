@@ -1,11 +1,14 @@
 /** Goal: an operator sees whose job runs and what it has yielded. Method: the real commands, on a node with a job under way. */
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
+import { promisify } from "node:util";
 import { app, effect, Service, startNode, type EffectContext, type Messages } from "maceken";
 import { removeDirectory, repository, temporaryDirectory } from "../lib/consumer-project.ts";
 import { until } from "../lib/until.ts";
+
+const command = join(repository, "dist/bundle/maceken.js");
 
 const effects = {
   count: effect(async function* ({ last = 0, signal }: EffectContext<number>) {
@@ -39,11 +42,37 @@ test("the commands name the key of a job and its values, and no internal object"
   await until("the values have arrived", async () => (await job.progress()) === 3);
   await node.stop();
   const run = (...args: string[]): string =>
-    execFileSync(process.execPath, [join(repository, "dist/bundle/maceken.js"), ...args, data], { encoding: "utf8" });
+    execFileSync(process.execPath, [command, ...args, data], { encoding: "utf8" });
 
   assert.match(run("calls", "ls"), /a call that nobody awaits, in jobs\/north, waits for/);
   assert.match(run("status"), /^TLS key .*^awaited replies +1\nsuspended handlers +0$/ms);
   const log = run("log");
   assert.match(log, /outside count has yielded value 3: 3$/m);
   assert.doesNotMatch(log, /EffectState|YieldedValues|\.promise/);
+});
+
+test("`log --last` shows no more turns than were asked for, although a job keeps adding turns", async (t) => {
+  class Clock extends Service {
+    ticks = 0;
+    born(): void {
+      this.turn.every(this.tick.bind(this), 10);
+    }
+    private tick(): void {
+      this.ticks++;
+    }
+  }
+  const folder = temporaryDirectory("jobs");
+  const data = join(folder, "data");
+  const node = await startNode({
+    app: app({ version: 1 }).service("clock", () => new Clock()),
+    name: "a",
+    data,
+    onNote() {},
+  });
+  t.after(async () => {
+    await node.stop();
+    removeDirectory(folder);
+  });
+  const { stdout } = await promisify(execFile)(process.execPath, [command, "log", data, "--last", "1", "--json"]);
+  assert.equal(stdout.trim().split("\n").length, 1);
 });

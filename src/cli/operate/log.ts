@@ -44,7 +44,7 @@ export const command: CommandSpec = {
   options: {
     service: { type: "string", value: "NAME", help: "show only this service or service key, such as orgs/acme" },
     from: { type: "number", value: "TURN", help: "start with this turn" },
-    last: { type: "number", value: "N", help: "show only the last N turns" },
+    last: { type: "number", value: "N", help: "show only the last N turns of the node; --service selects among these" },
     app: {
       type: "string",
       value: "FILE",
@@ -135,7 +135,8 @@ async function openLog(path: string, { numbers: { from = 1, last } }: CommandInp
   const { lastTurn, problem } = verifyLog(disk, directory, manifest.salt, manifest.born);
   if (problem !== null) throw problem;
   const first = last === undefined ? from : Math.max(from, lastTurn - last + 1);
-  return { name: manifest.name, read: describeTurns(disk, directory, manifest, first), first, lastTurn };
+  const read = describeTurns(disk, directory, manifest, first, last === undefined ? {} : { upTo: lastTurn });
+  return { name: manifest.name, read, first, lastTurn };
 }
 
 function replacedText({ snapshotTurn }: TurnsRead): string {

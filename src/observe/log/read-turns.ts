@@ -30,6 +30,8 @@ export interface TurnsRead {
 }
 
 export interface TurnsAsked {
+  /** The last turn to describe. Without it, the turns that a running node adds during the reading are described too. */
+  readonly upTo?: number;
   /** The limit for objects of one shape whose changes are described in one turn. */
   readonly maxPerShape?: number;
   /** The record of a dry run, which is not in the log. It replaces the log's turns from this number on. */
@@ -41,7 +43,7 @@ export function describeTurns(
   directory: string,
   manifest: Manifest,
   first: number,
-  { maxPerShape, tried }: TurnsAsked = {},
+  { upTo = Infinity, maxPerShape, tried }: TurnsAsked = {},
 ): TurnsRead {
   const kernel = kernelWithoutApp(manifest);
   const loader = new KernelLoader(kernel);
@@ -52,7 +54,7 @@ export function describeTurns(
   const describer = new TurnDescriber(
     (index) => kernel.view.channels.at(index)?.peer,
     (turn) => {
-      if (turn.turn >= first) described.push(turn);
+      if (turn.turn >= first && turn.turn <= upTo) described.push(turn);
     },
     maxPerShape,
   );
