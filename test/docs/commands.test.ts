@@ -114,7 +114,7 @@ test("those that look at data find them", async () => {
     .filter(([name, what]) => ["inspect", "log", "query"].includes(name!) || what === "ls")
     .map((words) => words.map((word) => (/^(?:DIR|(?:\.|data)\/[\w/-]+)$/.test(word) ? "data" : word)))
     // A letter or a keyed service of the page's own.
-    .filter((words) => !/^\d+$/.test(words.at(-1)!) && !words.at(-1)!.includes("services.get("));
+    .filter((words) => !/(?:^|\/)\d+$/.test(words.at(-1)!) && !words.at(-1)!.includes("services.get("));
   const different = new Map(looks.map((words) => [words.join(" "), words]));
   assert.ok(different.size >= 8, [...different.keys()].join("\n"));
   for (const [line, words] of different) {

@@ -9,6 +9,7 @@ import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { span } from "#maceken/base/span.js";
 import { TurnDescriber, type TurnDescription } from "#maceken/observe/log/describe-turn.js";
+import { GraphPaths } from "#maceken/observe/state/graph-paths.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
@@ -332,13 +333,16 @@ test("a request that erases a key is the input of its turn, although the turn en
   }
 });
 
-test("a cycle that was cut off from its old path is named by its new path", () => {
-  const { next } = node(
-    "const ring = { n: 0 }; ring.next = { back: ring }; this.chain = { ring }",
-    "const { ring } = this.chain; this.chain.ring = null; this.flags.held = [[ring]]; ring.next = { back: ring }",
-    "this.flags.held[0][0].n++",
-  );
-  next();
-  next();
-  assert.deepEqual(next(), ["bank.flags.held[0][0].n: 0 -> 1"]);
+test("a cycle that was out of reach for a while gets a path again", () => {
+  const paths = new GraphPaths();
+  const root: { reply?: object } = {};
+  const reply = { promise: {} };
+  Object.assign(reply.promise, { source: reply });
+  paths.name(root, "job");
+  paths.note(reply, { kind: "field", key: "promise" }, reply.promise);
+  paths.note(reply.promise, { kind: "field", key: "source" }, reply);
+  assert.equal(paths.of(reply), "(object).source");
+  root.reply = reply;
+  paths.note(root, { kind: "field", key: "reply" }, reply);
+  assert.equal(paths.of(reply.promise), "job.reply.promise");
 });
