@@ -19,7 +19,12 @@ const effects = {
 
 class Job extends Service<typeof effects> {
   static readonly messages: Messages<Job> = { start: true, progress: { readOnly: true } };
+  readonly id: string;
   done = 0;
+  constructor(id: string) {
+    super();
+    this.id = id;
+  }
   start(): void {
     void this.run();
   }
