@@ -70,7 +70,7 @@ test("effects that fail", async (t) => {
     assert.equal(bob.key, "order 17");
     assert.match(
       await effects("ls", "data", String(hang.id)),
-      /^ID +EFFECT +SERVICE +STATE +SINCE +TRIES +NEXT TRY +IDEMPOTENCY KEY +ERROR\n *\d+ +hang\(\) +shop +runs +\S+Z +1 +- +\S+ +-\n$/,
+      /^ID +EFFECT +SERVICE +STATE +SINCE +TRIES +NEXT TRY +KEY +ERROR\n *\d+ +hang\(\) +shop +runs +\S+Z +1 +- +\S+ +-\n$/,
     );
   });
 

@@ -21,7 +21,7 @@ export const command: CommandSpec = {
   description: [
     "`ls` lists the effects that are waiting, are running or have failed at every try. It leaves out effects whose failure was",
     "already reported to the program. For an effect that yields, it shows the last value. Such an effect is not listed while",
-    "the body of its loop waits.",
+    "the body of its loop waits. The column KEY has the idempotency key of the effect.",
     "`retry` starts an effect again at once, with as many tries as the first time and with the same idempotency key.",
     "`drop` gives an effect up: the call that waits for it gets an error, although the effect may have happened.",
     "`retry` and `drop` need either IDs, --effect or --all.",
@@ -140,18 +140,7 @@ function isMeant(action: "retry" | "drop"): (effect: EffectReport) => boolean {
 function listText(effects: readonly InPart<EffectReport>[]): string {
   const hasLast = effects.some(({ last }) => last !== undefined);
   return table(
-    [
-      "ID",
-      "EFFECT",
-      "SERVICE",
-      "STATE",
-      "SINCE",
-      "TRIES",
-      "NEXT TRY",
-      "IDEMPOTENCY KEY",
-      ...(hasLast ? ["LAST"] : []),
-      "ERROR",
-    ],
+    ["ID", "EFFECT", "SERVICE", "STATE", "SINCE", "TRIES", "NEXT TRY", "KEY", ...(hasLast ? ["LAST"] : []), "ERROR"],
     effects.map(({ what, service, state, paused, since, tries, nextTry, key, last, error, ...numbered }) => [
       idText(numbered),
       formatNames(what),

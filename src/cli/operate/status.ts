@@ -106,11 +106,8 @@ function keyLines(
 const labels: ReadonlyMap<string, string> = new Map([
   ["key", "TLS key"],
   ["incarnation", "data id"],
-  ["executed", "turns executed"],
-  ["durable", "turns on disk"],
   ["waitingCalls", "awaited replies"],
   ["suspendedCalls", "suspended handlers"],
-  ["deferred", "deferred messages"],
   ["records since start", "turns written since start"],
   ["parked since start", "dead letters since start"],
 ]);

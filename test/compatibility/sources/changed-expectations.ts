@@ -94,11 +94,6 @@ export const unpromisedExpectations: readonly {
   },
   {
     about: "wording",
-    why: "Since 0.4.0, the column KEY of `effects ls` is called IDEMPOTENCY KEY, because services have keys too.",
-    at: { "0.2.0": inFile("cli/effects", 82), "0.3.0": inFile("cli/effects", 71) },
-  },
-  {
-    about: "wording",
     why: "Since 0.4.0, the first record also describes the code. `log` shows its size in KiB, where the test expects bytes.",
     at: { "0.3.0": inFile("cli/directory", 176) },
   },
