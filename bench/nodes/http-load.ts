@@ -1,6 +1,6 @@
 /**
  * The client process of the HTTP cases: as little as a client can do, so that the server is what is measured. One request at a
- * time on each connection, every one with an Idempotency-Key of its own.
+ * time on each connection, every one with an Idempotency-Key of its own unless the caller says otherwise.
  */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
@@ -37,11 +37,12 @@ class HttpConnection {
     return new HttpConnection(socket);
   }
 
-  post(path: string, key: string, body: string): Promise<string> {
+  post(path: string, key: string | undefined, body: string): Promise<string> {
     return new Promise((resolve, reject) => {
       this.#answered = resolve;
       this.#failed = reject;
-      const head = `POST ${path} HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: ${body.length}\r\nidempotency-key: ${key}\r\n\r\n`;
+      const keyHeader = key === undefined ? "" : `idempotency-key: ${key}\r\n`;
+      const head = `POST ${path} HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: ${body.length}\r\n${keyHeader}\r\n`;
       this.#socket.write(head + body);
     });
   }
@@ -80,6 +81,13 @@ async function connected(port: number, count: number): Promise<readonly HttpConn
   return open;
 }
 
+async function checkAnswer(answer: Promise<string>, expected: string): Promise<void> {
+  const body = await answer;
+  if (body === expected) return;
+  load?.halt();
+  throw new Error(`the answer is ${body}, but must be ${expected}`);
+}
+
 obey({
   /** `{key}` in path and body stands for one of so many names, or for one of the `names` of the connection. */
   async drive({
@@ -90,6 +98,8 @@ obey({
     firstKey = 0,
     isRandom = false,
     names,
+    expected,
+    hasIdempotencyKeys = true,
     connections,
     ...extent
   }: {
@@ -102,6 +112,9 @@ obey({
     /** The names are chosen at random, and not in turn. */
     isRandom?: boolean;
     names?: readonly (readonly string[])[];
+    /** The body that every answer must have, with `{key}` for the name. Any other body ends the load with an error. */
+    expected?: string;
+    hasIdempotencyKeys?: boolean;
     connections: number;
   } & Extent): Promise<LoadResult> {
     const lanes = await connected(port, connections);
@@ -110,7 +123,9 @@ obey({
       lastKey++;
       const number = isRandom ? Math.floor(Math.random() * keys) : firstKey + (lastKey % (keys - firstKey));
       const name = own === undefined ? `key${number}` : own[lastKey % own.length]!;
-      return lanes[lane]!.post(path.replace("{key}", name), `${process.pid}-${lastKey}`, body.replace("{key}", name));
+      const key = hasIdempotencyKeys ? `${process.pid}-${lastKey}` : undefined;
+      const answer = lanes[lane]!.post(path.replace("{key}", name), key, body.replace("{key}", name));
+      return expected === undefined ? answer : checkAnswer(answer, expected.replace("{key}", name));
     });
     return load.run(connections, extent);
   },

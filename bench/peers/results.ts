@@ -1,8 +1,10 @@
 /** What a run of all systems found, and the tables that it is shown in. */
 import type { Machine } from "../lib/machine.ts";
 import { round } from "../lib/report.ts";
-import { quantile } from "../lib/statistics.ts";
-import type { Measured, MeasuredOrders } from "./workloads.ts";
+import { summarise, type Summary } from "../lib/statistics.ts";
+import type { Measured, MeasuredOrders, MeasuredWorkflows } from "./workloads.ts";
+
+type Figures = MeasuredOrders & MeasuredWorkflows;
 
 export interface PeerResults {
   readonly at: string;
@@ -14,24 +16,25 @@ export interface PeerResults {
     readonly name: string;
     readonly title: string;
     /** By workload, the figure of each run. */
-    readonly figures: Readonly<Record<string, readonly (Measured & Partial<MeasuredOrders>)[]>>;
+    readonly figures: Readonly<Record<string, readonly (Measured & Partial<Figures>)[]>>;
   }[];
   /** What could not be measured, and why. */
   readonly failures: readonly string[];
 }
 
-/** NaN where it was not measured. */
-export function medianOf(
+/** The median is NaN where it was not measured. */
+export function summaryOf(
   { systems }: PeerResults,
   system: string,
   workload: string,
-  what: keyof MeasuredOrders = "perSecond",
-): number {
+  what: keyof Figures = "perSecond",
+): Summary {
   const measured = systems.find(({ name }) => name === system)?.figures[workload] ?? [];
-  return quantile(
-    measured.map((each) => each[what] ?? NaN),
-    0.5,
-  );
+  return summarise(measured.map((each) => each[what] ?? NaN));
+}
+
+export function medianOf(...which: Parameters<typeof summaryOf>): number {
+  return summaryOf(...which).median;
 }
 
 /** A line for each system: how many a second, and in brackets how many times more MaceKen does. */
@@ -63,7 +66,9 @@ export function flushesOf(results: PeerResults): string[][] {
   ];
 }
 
-const orderColumns: readonly (readonly [keyof MeasuredOrders, string])[] = [
+type Columns = readonly (readonly [keyof Figures, string])[];
+
+const orderColumns: Columns = [
   ["perSecond", "writes a second"],
   ["p99Ms", "p99, ms"],
   ["processorMsPerWrite", "processor ms a write"],
@@ -73,14 +78,33 @@ const orderColumns: readonly (readonly [keyof MeasuredOrders, string])[] = [
   ["asleepPercent", "% asleep"],
 ];
 
-/** The table of a run with `--keys`, which has only one workload. */
+const workflowColumns: Columns = [
+  ["perSecond", "finished a second"],
+  ["p99Ms", "p99, ms"],
+  ["processorMsPerWorkflow", "processor ms each"],
+  ["stepsPerWorkflow", "steps each"],
+  ["flushes", "flushes each"],
+  ["aloneMs", "one alone, ms"],
+  ["singleClientFlushes", "flushes alone"],
+];
+
+/** The table of a run with `--keys`. */
 export function ordersOf(results: PeerResults): string[][] {
+  return tableOfSoleWorkload(results, orderColumns);
+}
+
+/** The table of a run with `--workflows`. */
+export function workflowsOf(results: PeerResults): string[][] {
+  return tableOfSoleWorkload(results, workflowColumns);
+}
+
+function tableOfSoleWorkload(results: PeerResults, columns: Columns): string[][] {
   const workload = results.workloads[0]!;
   return [
-    [workload, ...orderColumns.map(([, heading]) => heading)],
+    [workload, ...columns.map(([, heading]) => heading)],
     ...results.systems.map(({ name, title }) => [
       title,
-      ...orderColumns.map(([what]) => round(medianOf(results, name, workload, what))),
+      ...columns.map(([what]) => round(medianOf(results, name, workload, what))),
     ]),
   ];
 }

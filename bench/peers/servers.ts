@@ -4,6 +4,7 @@
  */
 import { spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { chownSync, mkdirSync, statSync } from "node:fs";
+import { createRequire } from "node:module";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -149,4 +150,31 @@ export async function startRedis(directory: string): Promise<Server> {
     ],
     port,
   });
+}
+
+/** `port` is that of the admin API, and `ingress` that of requests. Restate syncs its log by default. */
+export async function startRestate(directory: string): Promise<Server & { readonly ingress: number }> {
+    const [ingress, admin, fabric] = [await freePort(), await freePort(), await freePort()];
+    const server = await startServer({
+      program: createRequire(import.meta.url).resolve("@restatedev/restate-server-linux-x64/bin/restate-server"),
+      args: [
+        "--no-logo",
+        "--base-dir",
+        directory,
+        "--bind-ip",
+        "127.0.0.1",
+        "--listen-mode",
+        "tcp",
+        "--bind-port",
+        String(fabric),
+      ],
+      port: admin,
+      environment: {
+        RESTATE_INGRESS__BIND_PORT: String(ingress),
+        RESTATE_ADMIN__BIND_PORT: String(admin),
+        RESTATE_DISABLE_TELEMETRY: "true",
+        DO_NOT_TRACK: "1",
+      },
+    });
+  return { ...server, ingress };
 }

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { freePort } from "../../test/lib/free-ports.ts";
 import { Child } from "../lib/child.ts";
 import { copyOrders } from "./copy-objects.ts";
-import { startPostgres, startRedis, startServer, type Server } from "./servers.ts";
+import { startPostgres, startRedis, startRestate, startServer, type Server } from "./servers.ts";
 
 export interface Started {
   readonly port: number;
@@ -50,7 +50,7 @@ const require = createRequire(import.meta.url);
 const plainLoader = new URL("../programs/plain-loader.mjs", import.meta.url).href;
 
 /** A program of systems/, without MaceKen's compiler. */
-function startProgram(name: string, args: readonly (string | number)[]): Promise<Child> {
+export function startProgram(name: string, args: readonly (string | number)[]): Promise<Child> {
   return Child.start({
     module: new URL(`systems/${name}.ts`, import.meta.url),
     args: args.map(String),
@@ -123,29 +123,8 @@ const restate: System = {
   name: "restate",
   title: "Restate, virtual objects",
   async start(directory) {
-    const [ingress, admin, fabric] = [await freePort(), await freePort(), await freePort()];
-    const server = await startServer({
-      program: require.resolve("@restatedev/restate-server-linux-x64/bin/restate-server"),
-      args: [
-        "--no-logo",
-        "--base-dir",
-        directory,
-        "--bind-ip",
-        "127.0.0.1",
-        "--listen-mode",
-        "tcp",
-        "--bind-port",
-        String(fabric),
-      ],
-      port: admin,
-      environment: {
-        RESTATE_INGRESS__BIND_PORT: String(ingress),
-        RESTATE_ADMIN__BIND_PORT: String(admin),
-        RESTATE_DISABLE_TELEMETRY: "true",
-        DO_NOT_TRACK: "1",
-      },
-    });
-    return withServer(server, "restate", [ingress, admin], { path: "/counter/{key}/add", body: "" });
+    const server = await startRestate(directory);
+    return withServer(server, "restate", [server.ingress, server.port], { path: "/counter/{key}/add", body: "" });
   },
 };
 

@@ -55,6 +55,19 @@ export interface MeasuredOrders extends Measured {
   readonly singleClientFlushes: number;
 }
 
+/** The figures of one run of workflows (workflows.ts). All but the last two are measured under load. */
+export interface MeasuredWorkflows extends Measured {
+  readonly p99Ms: number;
+  /** Of all processes of the system, without the client. */
+  readonly processorMsPerWorkflow: number;
+  /** More than three if steps were repeated. */
+  readonly stepsPerWorkflow: number;
+  /** The median time of a workflow that runs alone. */
+  readonly aloneMs: number;
+  /** The flushes for each workflow that runs alone. */
+  readonly singleClientFlushes: number;
+}
+
 /** How much more is done after the wait than before. */
 async function during(done: () => Promise<number>, wait: () => Promise<unknown>): Promise<Measured> {
   const [before, flushesBefore, at] = [await done(), diskFlushes() ?? NaN, performance.now()];

@@ -1,9 +1,10 @@
-/** Restate: virtual objects, called through the server's ingress. A ball goes from object to object by one-way sends, which the server keeps. */
+/** Restate: virtual objects and a workflow, called through the server's ingress. A ball goes from object to object by one-way sends, which the server keeps. */
 import { createServer } from "node:http2";
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import * as restate from "@restatedev/restate-sdk";
 import { obey } from "../../lib/obey.ts";
+import { countSteps, steps } from "../../programs/steps.ts";
 
 // The SDK expects what Node 22 brings.
 Promise.withResolvers ??= function withResolvers<T>() {
@@ -58,8 +59,19 @@ const order = restate.object({
   },
 });
 
+const workflow = restate.workflow({
+  name: "workflow",
+  handlers: {
+    run: async (ctx: restate.WorkflowContext) => {
+      const reserved = await ctx.run("reserve", () => steps.reserve(ctx.key));
+      const charged = await ctx.run("charge", () => steps.charge(reserved));
+      return ctx.run("ship", () => steps.ship(charged));
+    },
+  },
+});
+
 const [, , ingress, admin] = process.argv;
-const server = createServer(restate.createEndpointHandler({ services: [counter, player, order] }));
+const server = createServer(restate.createEndpointHandler({ services: [counter, player, order, workflow] }));
 server.listen(0, "127.0.0.1");
 await once(server, "listening");
 const { port } = server.address() as AddressInfo;
@@ -81,4 +93,5 @@ obey({
     }
   },
   turns: () => turns,
+  steps: countSteps,
 });
