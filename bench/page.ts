@@ -1,20 +1,21 @@
 /**
- * `npm run bench:page`: docs/benchmarks/results.md and the plots of other systems, from the results that are committed beside them:
- * suite.json, sweeps.json, parts.json and peers.json. Measures nothing.
+ * `npm run bench:page`: docs/benchmarks/results.md, the plots of other systems, and the figures in other pages (passages.ts), from the
+ * JSON files that are committed in docs/benchmarks. Measures nothing.
  */
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import type { TopLevelSpec } from "vega-lite";
 import { campaignOptions } from "../test/lib/campaign-command.ts";
 import { svgOf } from "./lib/plot.ts";
-import { round } from "./lib/report.ts";
+import { roughly } from "./lib/report.ts";
 import { benchmarks, compared, readCommitted, resultsPage } from "./lib/results-page.ts";
+import { passagesOf, withPassage } from "./passages.ts";
 import { medianOf } from "./peers/results.ts";
 
 campaignOptions({
   command: "npm run bench:page",
   about:
-    "Writes docs/benchmarks/results.md and its plots from the results that are committed beside it. Measures nothing.",
+    "Writes docs/benchmarks/results.md, its plots, and the figures in README.md and other pages, from the committed results. Measures nothing.",
   options: {},
   again:
     "New results come from `npm run bench -- --save FILE`, `npm run bench:plots`, `npm run bench:parts` and `npm run bench:peers -- --save FILE`.",
@@ -28,6 +29,11 @@ for (const [name, workload] of Object.entries(compared))
 const page = new URL("results.md", benchmarks);
 writeFileSync(page, resultsPage(committed));
 console.log(`written: ${fileURLToPath(page)}`);
+for (const [path, passage] of Object.entries(passagesOf(committed))) {
+  const file = new URL(`../${path}`, import.meta.url);
+  writeFileSync(file, withPassage(readFileSync(file, "utf8"), passage));
+  console.log(`written: ${fileURLToPath(file)}`);
+}
 process.exit(0);
 
 function barsOf(workload: string): TopLevelSpec {
@@ -39,7 +45,7 @@ function barsOf(workload: string): TopLevelSpec {
   return {
     width: 420,
     height: { step: 26 },
-    data: { values: values.map((each) => ({ ...each, label: round(each.perSecond) })) },
+    data: { values: values.map((each) => ({ ...each, label: roughly(each.perSecond) })) },
     encoding: {
       y,
       x: { field: "perSecond", type: "quantitative", title: "a second", axis: { format: "~s", tickCount: 5 } },

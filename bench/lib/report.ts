@@ -1,6 +1,7 @@
 /** The results as a table for people: aligned, every number with its unit, spread, floor, bound and sync policy beside it. */
 import { isKept, type Figure } from "./figure.ts";
 import type { Machine } from "./machine.ts";
+import type { Summary } from "./statistics.ts";
 
 export interface Results {
   readonly suite: "quick" | "full";
@@ -65,6 +66,19 @@ export function round(value: number): string {
     minimumFractionDigits: Math.min(digits, 3),
     maximumFractionDigits: 3,
   });
+}
+
+/** Two significant digits, which is all that a comparison of systems on a shared machine can tell. */
+export function roughly(value: number): string {
+  if (!Number.isFinite(value)) return "-";
+  return value.toLocaleString("en-US", { minimumSignificantDigits: 2, maximumSignificantDigits: 2 });
+}
+
+/** The median, and in brackets the least and the greatest value. */
+export function withSpread({ median, min, max, runs }: Summary): string {
+  return runs > 1 && Number.isFinite(median)
+    ? `${roughly(median)} (${roughly(min)} to ${roughly(max)})`
+    : roughly(median);
 }
 
 export function describeRun({ suite, machine, seconds }: Results): string {

@@ -1,6 +1,6 @@
 /** docs/benchmarks/results.md as text, from the results that are committed beside it. Draws and measures nothing. */
 import { existsSync, readFileSync } from "node:fs";
-import { flushesOf, ratesOf, type PeerResults } from "../peers/results.ts";
+import { flushesOf, leadsOf, ordersOf, ratesOf, workflowCostsOf, type PeerResults } from "../peers/results.ts";
 import { isKept } from "./figure.ts";
 import type { Machine } from "./machine.ts";
 import { mostCost, type PartsResults, partsTable } from "./parts-table.ts";
@@ -13,6 +13,8 @@ export const compared = { counter: "64 clients", messages: "100 in flight" } as 
 export interface Committed {
   readonly suite: Results;
   readonly peers: PeerResults;
+  readonly orders: PeerResults;
+  readonly workflows: PeerResults;
   readonly parts: PartsResults | undefined;
   readonly sweeps: Readonly<Record<string, { readonly at: string; readonly machine: Machine; readonly axis: string }>>;
 }
@@ -20,10 +22,17 @@ export interface Committed {
 export function readCommitted(): Committed {
   const read = (name: string): unknown => JSON.parse(readFileSync(new URL(name, benchmarks), "utf8"));
   const parts = existsSync(new URL("parts.json", benchmarks)) ? read("parts.json") : undefined;
-  return { suite: read("suite.json"), peers: read("peers.json"), sweeps: read("sweeps.json"), parts } as Committed;
+  return {
+    suite: read("suite.json"),
+    peers: read("peers.json"),
+    orders: read("peers-orders.json"),
+    workflows: read("peers-workflows.json"),
+    sweeps: read("sweeps.json"),
+    parts,
+  } as Committed;
 }
 
-export function resultsPage({ suite, peers, sweeps, parts }: Committed): string {
+export function resultsPage({ suite, peers, orders, workflows, sweeps, parts }: Committed): string {
   const figures = suite.figures.map((each) => {
     const { name, median, unit, min, max, floor, ratio, note } = each;
     const kept = isKept(each);
@@ -41,20 +50,31 @@ export function resultsPage({ suite, peers, sweeps, parts }: Committed): string 
     ([name, { axis }]) =>
       `By ${axis}:\n\n![Throughput by ${axis}](${name}-throughput.svg) ![Latency by ${axis}](${name}-latency.svg)`,
   );
-  const where = ({ processor, cores, node, fileSystem, loadBefore }: Machine): string =>
-    `${cores} x ${processor}, Node ${node}, ${fileSystem}, load before ${loadBefore}`;
   return `${[
     "# Benchmark results",
     "`npm run bench:page` writes this page from the JSON files in this folder. [What the figures mean](README.md) and [how each is measured](../../bench/README.md#how-it-is-measured) are on pages of their own.",
     "## Compared with other systems",
-    `Measured on ${peers.at.slice(0, 10)}: median of ${peers.runs} runs of ${peers.measureMs / 1_000} s. Machine: ${where(peers.machine)}. Data: [peers.json](peers.json). [What is compared, and what is not equal](../../bench/peers/README.md)`,
+    "[What is compared, and what is not equal](../../bench/peers/README.md).",
+    "### Workflows of three steps",
+    "[When to use it](../guide/when-to-use.md#speed) has the rates and the method. This table shows what one workflow costs in the same run, with 100 under way. Processor time is that of all the system's processes, without the client. More than three steps mean that the system has repeated some. Data: [peers-workflows.json](peers-workflows.json)",
+    markdown(workflowCostsOf(workflows)),
+    ...failuresOf(workflows),
+    "### Counters and messages",
+    `${peersRun(peers, "runs")} Data: [peers.json](peers.json)`,
+    "MaceKen is measured again here, with the comparison's own program and in the same minutes as the other systems. Its row serves for the ratios; [the suite](#the-suite) has the figures to quote for MaceKen alone.",
     `Requests a second to a durable counter over HTTP, ${compared.counter}:\n\n![Requests a second, by system](peers-counter.svg)`,
     `Durable messages a second between two entities, ${compared.messages}:\n\n![Messages a second, by system](peers-messages.svg)`,
-    "All workloads. In brackets: how many times as many MaceKen handles.",
+    "All workloads:",
     markdown(ratesOf(peers)),
+    "How many times as many requests or messages MaceKen handles, from the medians:",
+    markdown(leadsOf(peers)),
     "How often each system flushed the disk for one request or message:",
     markdown(flushesOf(peers)),
-    ...peers.failures.map((failure) => `Not measured: ${failure}`),
+    ...failuresOf(peers),
+    "### Writes to many keys",
+    `Each client writes to orders that it chooses at random. ${peersRun(orders, "periods")} Data: [peers-orders.json](peers-orders.json)`,
+    markdown(ordersOf(orders)),
+    ...failuresOf(orders),
     "## Messages between two nodes",
     "Two nodes send durable messages back and forth.",
     ...drawn,
@@ -68,6 +88,23 @@ export function resultsPage({ suite, peers, sweeps, parts }: Committed): string 
   ].join("\n\n")}\n`;
 }
 
+function where({ processor, cores, node, fileSystem, loadBefore }: Machine): string {
+  return `${cores} x ${processor}, Node ${node}, ${fileSystem}, load before ${loadBefore}`;
+}
+
+function peersRun({ at, runs, measureMs, machine }: PeerResults, repetitions: string): string {
+  return `Each figure is the median of ${runs} ${repetitions} of ${measureMs / 1_000} s, with the least and the greatest in brackets. Measured on ${at.slice(0, 10)}. Machine: ${where(machine)}.`;
+}
+
+/** The method, the machine and the software of a run with `--workflows`. */
+export function workflowsRun(workflows: PeerResults): string {
+  return `${peersRun(workflows, "rounds")} Software: ${workflows.software!.join("; ")}.`;
+}
+
+function failuresOf({ failures }: PeerResults): string[] {
+  return failures.map((failure) => `Not measured: ${failure}`);
+}
+
 function partsSection(parts: PartsResults, machine: string): string[] {
   return [
     "## A node in parts",
@@ -77,7 +114,7 @@ function partsSection(parts: PartsResults, machine: string): string[] {
   ];
 }
 
-function markdown([head, ...rows]: readonly (readonly string[])[]): string {
+export function markdown([head, ...rows]: readonly (readonly string[])[]): string {
   return [head!, head!.map((_, column) => (column === 0 ? "---" : "--:")), ...rows]
     .map((cells) => `| ${cells.join(" | ")} |`)
     .join("\n");

@@ -7,7 +7,9 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 
-export async function front(handle: (name: string, request: string, body: string) => Promise<number | string>): Promise<number> {
+export async function front(
+  handle: (name: string, request: string, body: string) => Promise<number | string>,
+): Promise<number> {
   const server = createServer((request, response) => {
     let received = "";
     request.on("data", (chunk: Buffer) => {

@@ -10,7 +10,16 @@ import { describeMachine } from "../lib/machine.ts";
 import { Progress } from "../lib/progress.ts";
 import { round } from "../lib/report.ts";
 import { pageErrors } from "./page-code.ts";
-import { flushesOf, medianOf, ordersOf, ratesOf, workflowsOf, type PeerResults } from "./results.ts";
+import {
+  flushesOf,
+  leadsOf,
+  medianOf,
+  ordersOf,
+  ratesOf,
+  workflowCostsOf,
+  workflowsOf,
+  type PeerResults,
+} from "./results.ts";
 import { installPeers, MissingError } from "./servers.ts";
 import { orderSystems, systems, type System } from "./systems.ts";
 import { measureWorkflows, workflowsUnderWay, workflowSystems } from "./workflows.ts";
@@ -44,7 +53,7 @@ const { only, workload, keys, workflows, seconds, runs, save } = campaignOptions
     keys: { default: 0, help: "measures writes to this many orders instead of the other workloads; try 100000" },
     workflows: { default: false, help: "measures workflows of three steps instead of the other workloads" },
     seconds: { default: 4, help: "how long each workload is measured" },
-    runs: { default: 3, help: "figures are the medians of so many" },
+    runs: { default: 3, help: "figures are the medians of so many runs or rounds" },
     save: { default: "bench/results/peers-last.json", help: "where the results go", value: "FILE" },
   },
   again: "A system that could not be measured is reported with the reason. Repeat it alone with --only.",
@@ -57,18 +66,24 @@ const ordersName = `${keys.toLocaleString("en-US")} orders, ${orderConnections} 
 const workflowsName = `workflows of three steps, ${workflowsUnderWay} under way`;
 const isChosen = ({ name }: { readonly name: string }): boolean => only.length === 0 || only.includes(name);
 if (hasOrders && workflows) wrong(command, "--keys and --workflows are different workloads, so choose one of them");
-const offered: readonly Pick<System, "name" | "title">[] = hasOrders ? orderSystems : workflows ? workflowSystems : systems;
+const offered: readonly Pick<System, "name" | "title">[] = hasOrders
+  ? orderSystems
+  : workflows
+    ? workflowSystems
+    : systems;
 /** Undefined if the counters and messages are measured. */
 const soleWorkload = hasOrders ? ordersName : workflows ? workflowsName : undefined;
 const wanted = offered.filter(isChosen);
 if (only.some((name) => !offered.some((system) => system.name === name)))
   wrong(command, `--only takes ${namesOf(offered)}`);
-if (soleWorkload !== undefined && workload.length > 0) wrong(command, `${hasOrders ? "--keys" : "--workflows"} has only one workload, so leave out --workload`);
+if (soleWorkload !== undefined && workload.length > 0)
+  wrong(command, `${hasOrders ? "--keys" : "--workflows"} has only one workload, so leave out --workload`);
 if (!Number.isInteger(keys)) wrong(command, "--keys takes a whole number");
 const isWanted = ({ name }: { readonly name: string }): boolean =>
   workload.length === 0 || workload.some((text) => name.includes(text));
 const [wantedCounters, wantedBounces] = [counters.filter(isWanted), bounces.filter(isWanted)];
-const workloads = soleWorkload !== undefined ? [soleWorkload] : [...wantedCounters, ...wantedBounces].map(({ name }) => name);
+const workloads =
+  soleWorkload !== undefined ? [soleWorkload] : [...wantedCounters, ...wantedBounces].map(({ name }) => name);
 if (workloads.length === 0)
   wrong(command, `--workload takes a part of: ${[...counters, ...bounces].map(({ name }) => name).join("; ")}`);
 if (seconds === 0 || runs === 0) wrong(command, "--seconds and --runs take numbers greater than 0");
@@ -83,6 +98,7 @@ const progress = new Progress(process.stderr);
 /** By system and workload, the figure of each run. */
 const figures = new Map<string, Map<string, Measured[]>>(wanted.map(({ name }) => [name, new Map()]));
 const failures: string[] = [];
+const software = new Set<string>();
 const client = await Child.start({ module: new URL("../nodes/http-load.ts", import.meta.url) });
 
 /** Gives the measurement a directory, and notes its failure. */
@@ -98,42 +114,42 @@ async function attempt(name: string, measure: (directory: string) => Promise<voi
   rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
 }
 
-function note(system: string, workload: string, measured: Measured): void {
-  const all = figures.get(system)!;
-  all.set(workload, [...(all.get(workload) ?? []), measured]);
-}
-
-/** The systems take turns in each run, so that a machine that gets slower does so for all. A system that has failed is left out. */
-async function runInTurn<S extends Pick<System, "name" | "title">>(
-  all: readonly S[],
-  measure: (system: S, directory: string) => Promise<void>,
-): Promise<void> {
-  for (let run = 1; run <= runs; run++) {
-    for (const [at, system] of all.filter(isChosen).entries()) {
-      if (failures.some((failure) => failure.startsWith(`${system.name}:`))) continue;
-      progress.begin(`run ${run} of ${runs}: ${system.title}`, at + 1, wanted.length);
-      await attempt(system.name, (directory) => measure(system, directory));
-    }
-  }
-}
-
 async function runCountersAndBounces(): Promise<void> {
   const minutes = (runs * wanted.length * workloads.length * (measureMs + warmUpMs + usualStartMs)) / 60_000;
   console.error(`about ${Math.max(1, Math.round(minutes))} min, longer on a busy machine`);
   const typeErrors = pageErrors();
   if (typeErrors !== "") failures.push(`examples/same-order does not compile:\n${typeErrors}`);
-  await runInTurn(systems, async (system, directory) => {
-    for (const each of wantedCounters)
-      note(system.name, each.name, await measureCounters(system, each, { directory: directoryIn(directory), measureMs, client }));
-    for (const each of wantedBounces)
-      note(system.name, each.name, await measureBounces(system, each, { directory: directoryIn(directory), measureMs }));
-  });
+  // In turn, so that a machine that gets slower does so for all.
+  for (let run = 1; run <= runs; run++) {
+    for (const [at, system] of systems.filter(isChosen).entries()) {
+      if (failures.some((failure) => failure.startsWith(`${system.name}:`))) continue;
+      progress.begin(`run ${run} of ${runs}: ${system.title}`, at + 1, wanted.length);
+      const note = (workload: string, measured: Measured): void => {
+        const all = figures.get(system.name)!;
+        all.set(workload, [...(all.get(workload) ?? []), measured]);
+      };
+      await attempt(system.name, async (directory) => {
+        for (const each of wantedCounters)
+          note(
+            each.name,
+            await measureCounters(system, each, { directory: directoryIn(directory), measureMs, client }),
+          );
+        for (const each of wantedBounces)
+          note(each.name, await measureBounces(system, each, { directory: directoryIn(directory), measureMs }));
+      });
+    }
+  }
 }
 
-function runWorkflows(): Promise<void> {
-  return runInTurn(workflowSystems, async (system, directory) =>
-    note(system.name, workflowsName, await measureWorkflows(system, { directory, measureMs, client })),
-  );
+async function runWorkflows(): Promise<void> {
+  for (const [at, system] of workflowSystems.filter(isChosen).entries()) {
+    const onProgress = (text: string): void => progress.begin(`${system.name}: ${text}`, at + 1, wanted.length);
+    await attempt(system.name, async (directory) => {
+      const measured = await measureWorkflows(system, { directory, measureMs, client, rounds: runs, onProgress });
+      figures.get(system.name)!.set(workflowsName, measured);
+      software.add(system.software());
+    });
+  }
 }
 
 async function runOrders(): Promise<void> {
@@ -165,6 +181,7 @@ const results: PeerResults = {
   runs,
   workloads,
   systems: wanted.map(({ name, title }) => ({ name, title, figures: Object.fromEntries(figures.get(name)!) })),
+  ...(workflows ? { software: [...software] } : {}),
   failures,
 };
 const show = (table: readonly (readonly string[])[]): void => {
@@ -178,9 +195,10 @@ const show = (table: readonly (readonly string[])[]): void => {
 };
 // A client that waits for each answer needs a flush for each, or for each step of a workflow: who has less does not sync.
 for (const { name } of wanted) {
-  const each = soleWorkload !== undefined
-    ? medianOf(results, name, soleWorkload, "singleClientFlushes")
-    : medianOf(results, name, counters[0]!.name, "flushes");
+  const each =
+    soleWorkload !== undefined
+      ? medianOf(results, name, soleWorkload, "singleClientFlushes")
+      : medianOf(results, name, counters[0]!.name, "flushes");
   const least = workflows ? workflowSystems.find((system) => system.name === name)!.leastFlushes : 1;
   if (each < 0.9 * least)
     failures.push(
@@ -188,12 +206,17 @@ for (const { name } of wanted) {
     );
 }
 console.log(
-  `${machine.cores} x ${machine.processor}, Node ${machine.node}, ${machine.fileSystem}, load before ${machine.loadBefore}; median of ${runs}${soleWorkload !== undefined ? "" : "; in brackets, how many times more MaceKen does"}\n`,
+  `${machine.cores} x ${machine.processor}, Node ${machine.node}, ${machine.fileSystem}, load before ${machine.loadBefore}; median of ${runs}, with the least and the greatest in brackets\n`,
 );
 if (hasOrders) show(ordersOf(results));
-else if (workflows) show(workflowsOf(results));
-else {
+else if (workflows) {
+  show(workflowsOf(results));
+  console.log();
+  show(workflowCostsOf(results));
+} else {
   show(ratesOf(results));
+  console.log();
+  show(leadsOf(results));
   console.log();
   show(flushesOf(results));
 }

@@ -1,6 +1,6 @@
 /** What a run of all systems found, and the tables that it is shown in. */
 import type { Machine } from "../lib/machine.ts";
-import { round } from "../lib/report.ts";
+import { roughly, withSpread } from "../lib/report.ts";
 import { summarise, type Summary } from "../lib/statistics.ts";
 import type { Measured, MeasuredOrders, MeasuredWorkflows } from "./workloads.ts";
 
@@ -18,6 +18,8 @@ export interface PeerResults {
     /** By workload, the figure of each run. */
     readonly figures: Readonly<Record<string, readonly (Measured & Partial<Figures>)[]>>;
   }[];
+  /** The names and versions of what was measured. Only runs with `--workflows` record them. */
+  readonly software?: readonly string[];
   /** What could not be measured, and why. */
   readonly failures: readonly string[];
 }
@@ -37,74 +39,88 @@ export function medianOf(...which: Parameters<typeof summaryOf>): number {
   return summaryOf(...which).median;
 }
 
-/** A line for each system: how many a second, and in brackets how many times more MaceKen does. */
-export function ratesOf(results: PeerResults): string[][] {
-  const { systems, workloads } = results;
+type Column = readonly [heading: string, cellOf: (system: string) => string];
+
+function tableOf(results: PeerResults, corner: string, columns: readonly Column[]): string[][] {
   return [
-    ["per second", ...workloads],
-    ...systems.map(({ name, title }) => [
-      title,
-      ...workloads.map((workload) => {
-        const value = medianOf(results, name, workload);
-        const own = medianOf(results, "maceken", workload);
-        return name === "maceken" || !Number.isFinite(own / value)
-          ? round(value)
-          : `${round(value)} (${round(own / value)}x)`;
-      }),
-    ]),
+    [corner, ...columns.map(([heading]) => heading)],
+    ...results.systems.map(({ name, title }) => [title, ...columns.map(([, cellOf]) => cellOf(name))]),
   ];
+}
+
+function byWorkload(
+  results: PeerResults,
+  corner: string,
+  cellOf: (system: string, workload: string) => string,
+): string[][] {
+  return tableOf(
+    results,
+    corner,
+    results.workloads.map((workload) => [workload, (system) => cellOf(system, workload)]),
+  );
+}
+
+export function ratesOf(results: PeerResults): string[][] {
+  return byWorkload(results, "per second", (system, workload) => withSpread(summaryOf(results, system, workload)));
+}
+
+/** How many times as much MaceKen does as each of the others. */
+export function leadsOf(results: PeerResults): string[][] {
+  const others = { ...results, systems: results.systems.filter(({ name }) => name !== "maceken") };
+  return byWorkload(others, "MaceKen's lead, times", (system, workload) =>
+    roughly(medianOf(results, "maceken", workload) / medianOf(results, system, workload)),
+  );
 }
 
 export function flushesOf(results: PeerResults): string[][] {
-  const { systems, workloads } = results;
-  return [
-    ["disk flushes for each", ...workloads],
-    ...systems.map(({ name, title }) => [
-      title,
-      ...workloads.map((workload) => round(medianOf(results, name, workload, "flushes"))),
-    ]),
-  ];
+  return byWorkload(results, "disk flushes for each", (system, workload) =>
+    roughly(medianOf(results, system, workload, "flushes")),
+  );
 }
 
-type Columns = readonly (readonly [keyof Figures, string])[];
-
-const orderColumns: Columns = [
-  ["perSecond", "writes a second"],
-  ["p99Ms", "p99, ms"],
-  ["processorMsPerWrite", "processor ms a write"],
-  ["memoryMebibytes", "memory, MiB"],
-  ["flushes", "flushes a write"],
-  ["placedPerSecond", "new orders a second"],
-  ["asleepPercent", "% asleep"],
-];
-
-const workflowColumns: Columns = [
-  ["perSecond", "finished a second"],
-  ["p99Ms", "p99, ms"],
-  ["processorMsPerWorkflow", "processor ms each"],
-  ["stepsPerWorkflow", "steps each"],
-  ["flushes", "flushes each"],
-  ["aloneMs", "one alone, ms"],
-  ["singleClientFlushes", "flushes alone"],
-];
+/** The columns of a run that has only one workload. */
+function columnsOf(results: PeerResults) {
+  const summary = (system: string, what: keyof Figures) => summaryOf(results, system, results.workloads[0]!, what);
+  return {
+    spread: (heading: string, what: keyof Figures): Column => [heading, (system) => withSpread(summary(system, what))],
+    median: (heading: string, what: keyof Figures): Column => [
+      heading,
+      (system) => roughly(summary(system, what).median),
+    ],
+  };
+}
 
 /** The table of a run with `--keys`. */
 export function ordersOf(results: PeerResults): string[][] {
-  return tableOfSoleWorkload(results, orderColumns);
+  const { spread, median } = columnsOf(results);
+  return tableOf(results, results.workloads[0]!, [
+    spread("writes a second", "perSecond"),
+    median("99th percentile, ms", "p99Ms"),
+    median("processor ms a write", "processorMsPerWrite"),
+    median("flushes a write", "flushes"),
+    median("memory, MiB", "memoryMebibytes"),
+    median("new orders a second", "placedPerSecond"),
+    median("% asleep", "asleepPercent"),
+  ]);
 }
 
-/** The table of a run with `--workflows`. */
+/** The main table of a run with `--workflows`. */
 export function workflowsOf(results: PeerResults): string[][] {
-  return tableOfSoleWorkload(results, workflowColumns);
+  const { spread } = columnsOf(results);
+  return tableOf(results, results.workloads[0]!, [
+    spread("finished each second", "perSecond"),
+    spread("time of one workflow alone, ms", "aloneMs"),
+  ]);
 }
 
-function tableOfSoleWorkload(results: PeerResults, columns: Columns): string[][] {
-  const workload = results.workloads[0]!;
-  return [
-    [workload, ...columns.map(([, heading]) => heading)],
-    ...results.systems.map(({ name, title }) => [
-      title,
-      ...columns.map(([what]) => round(medianOf(results, name, workload, what))),
-    ]),
-  ];
+/** What one workflow costs in a run with `--workflows`. */
+export function workflowCostsOf(results: PeerResults): string[][] {
+  const { spread, median } = columnsOf(results);
+  return tableOf(results, "for each workflow", [
+    spread("processor time, ms", "processorMsPerWorkflow"),
+    median("99th percentile, ms", "p99Ms"),
+    median("steps run", "stepsPerWorkflow"),
+    median("disk flushes", "flushes"),
+    median("disk flushes when alone", "singleClientFlushes"),
+  ]);
 }

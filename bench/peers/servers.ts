@@ -3,7 +3,7 @@
  * this process. What is not installed is an error that says how to install it.
  */
 import { spawn, spawnSync, type ChildProcess } from "node:child_process";
-import { chownSync, mkdirSync, statSync } from "node:fs";
+import { chownSync, mkdirSync, readFileSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { connect } from "node:net";
 import { join } from "node:path";
@@ -38,6 +38,21 @@ export function installPeers(): void {
 /** 0 if there is no such file. */
 function writtenMs(path: string): number {
   return statSync(new URL(path, import.meta.url), { throwIfNoEntry: false })?.mtimeMs ?? 0;
+}
+
+/** The version in the package.json of a folder, whose path is relative to this file. */
+export function versionIn(folder: string): string {
+  const text = readFileSync(new URL(`${folder}package.json`, import.meta.url), "utf8");
+  return (JSON.parse(text) as { version: string }).version;
+}
+
+export function packageVersion(name: string): string {
+  return versionIn(`node_modules/${name}/`);
+}
+
+export function postgresVersion(): string {
+  const { stdout } = spawnSync(join(findPostgres() ?? "", "postgres"), ["--version"], { encoding: "utf8" });
+  return /\d+\.\d+/.exec(stdout)?.[0] ?? "of unknown version";
 }
 
 const startMs = 60_000;
@@ -154,27 +169,27 @@ export async function startRedis(directory: string): Promise<Server> {
 
 /** `port` is that of the admin API, and `ingress` that of requests. Restate syncs its log by default. */
 export async function startRestate(directory: string): Promise<Server & { readonly ingress: number }> {
-    const [ingress, admin, fabric] = [await freePort(), await freePort(), await freePort()];
-    const server = await startServer({
-      program: createRequire(import.meta.url).resolve("@restatedev/restate-server-linux-x64/bin/restate-server"),
-      args: [
-        "--no-logo",
-        "--base-dir",
-        directory,
-        "--bind-ip",
-        "127.0.0.1",
-        "--listen-mode",
-        "tcp",
-        "--bind-port",
-        String(fabric),
-      ],
-      port: admin,
-      environment: {
-        RESTATE_INGRESS__BIND_PORT: String(ingress),
-        RESTATE_ADMIN__BIND_PORT: String(admin),
-        RESTATE_DISABLE_TELEMETRY: "true",
-        DO_NOT_TRACK: "1",
-      },
-    });
+  const [ingress, admin, fabric] = [await freePort(), await freePort(), await freePort()];
+  const server = await startServer({
+    program: createRequire(import.meta.url).resolve("@restatedev/restate-server-linux-x64/bin/restate-server"),
+    args: [
+      "--no-logo",
+      "--base-dir",
+      directory,
+      "--bind-ip",
+      "127.0.0.1",
+      "--listen-mode",
+      "tcp",
+      "--bind-port",
+      String(fabric),
+    ],
+    port: admin,
+    environment: {
+      RESTATE_INGRESS__BIND_PORT: String(ingress),
+      RESTATE_ADMIN__BIND_PORT: String(admin),
+      RESTATE_DISABLE_TELEMETRY: "true",
+      DO_NOT_TRACK: "1",
+    },
+  });
   return { ...server, ingress };
 }

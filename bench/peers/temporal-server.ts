@@ -1,5 +1,5 @@
 /**
- * Temporal's development server on a SQLite file, tuned as README.md explains. Temporal publishes no server on npm, so the command comes
+ * Temporal's development server on a SQLite file, with its default settings or tuned as README.md explains. Temporal publishes no server on npm, so the command comes
  * from conda-forge, into a folder beside this file that Git ignores.
  */
 import { spawnSync } from "node:child_process";
@@ -9,6 +9,8 @@ import { fileURLToPath } from "node:url";
 import { freePort } from "../../test/lib/free-ports.ts";
 import { MissingError, startServer, type Server } from "./servers.ts";
 
+export type Tuning = "tuned" | "default";
+
 /** It contains version 1.31.0 of the server. */
 const condaPackage = "temporalio-cli=1.7.0";
 const prefix = fileURLToPath(new URL(".maceken-temporal", import.meta.url));
@@ -17,7 +19,6 @@ const prefix = fileURLToPath(new URL(".maceken-temporal", import.meta.url));
 const pragmas = ["journal_mode=WAL", "synchronous=FULL", "cache_size=-262144", "locking_mode=EXCLUSIVE"];
 
 const dynamicConfig = {
-  "frontend.enableServerVersionCheck": false,
   // The server hands a task to the worker in an answer, which saves the task queue and one write.
   "system.enableEagerWorkflowStart": true,
   "system.enableActivityEagerExecution": true,
@@ -26,7 +27,15 @@ const dynamicConfig = {
   "matching.numTaskqueueWritePartitions": 1,
 };
 
-export async function startTemporal(directory: string): Promise<Server> {
+const tunedArguments = [
+  ...pragmas.flatMap((pragma) => ["--sqlite-pragma", pragma]),
+  ...Object.entries(dynamicConfig).flatMap(([name, value]) => ["--dynamic-config-value", `${name}=${value}`]),
+];
+
+/** Go collects garbage less often, and takes more memory for that. */
+const tunedEnvironment = { GOGC: "800" };
+
+export async function startTemporal(directory: string, tuning: Tuning): Promise<Server> {
   const program = findTemporal();
   const port = await freePort();
   return startServer({
@@ -34,13 +43,19 @@ export async function startTemporal(directory: string): Promise<Server> {
     args: [
       ...["server", "start-dev", "--headless", "--ip", "127.0.0.1", "--port", String(port)],
       ...["--db-filename", join(directory, "temporal.db")],
-      ...pragmas.flatMap((pragma) => ["--sqlite-pragma", pragma]),
-      ...Object.entries(dynamicConfig).flatMap(([name, value]) => ["--dynamic-config-value", `${name}=${value}`]),
+      // The server would otherwise ask Temporal's site for newer versions.
+      ...["--dynamic-config-value", "frontend.enableServerVersionCheck=false"],
+      ...(tuning === "tuned" ? tunedArguments : []),
     ],
     port,
-    // Go collects garbage less often, and takes more memory for that.
-    environment: { GOGC: "800", TEMPORAL_VERSION_CHECK_DISABLED: "1" },
+    environment: { TEMPORAL_VERSION_CHECK_DISABLED: "1", ...(tuning === "tuned" ? tunedEnvironment : {}) },
   });
+}
+
+/** The version of the server, which differs from that of the command. */
+export function temporalVersion(): string {
+  const { stdout } = spawnSync(findTemporal(), ["--version"], { encoding: "utf8" });
+  return /Server ([\d.]+)/.exec(stdout)?.[1] ?? "of unknown version";
 }
 
 /** Installs the command if micromamba is here. Otherwise a `temporal` on the PATH is used, whatever its version. */

@@ -8,9 +8,9 @@ import { diskFlushes } from "../lib/disk-flushes.ts";
 import type { Extent, LoadResult } from "../lib/load.ts";
 import { expectedAnswer, steps } from "../programs/steps.ts";
 import { processorMsOf } from "./process-usage.ts";
-import { startPostgres, startRestate, type Server } from "./servers.ts";
+import { packageVersion, postgresVersion, startPostgres, startRestate, versionIn, type Server } from "./servers.ts";
 import { startProgram, type Started } from "./systems.ts";
-import { startTemporal } from "./temporal-server.ts";
+import { startTemporal, temporalVersion, type Tuning } from "./temporal-server.ts";
 import type { MeasuredWorkflows } from "./workloads.ts";
 
 interface RunningWorkflows extends Started {
@@ -25,6 +25,8 @@ export interface WorkflowSystem {
   /** A workflow that runs alone is not durable with fewer flushes of the disk than this. */
   readonly leastFlushes: number;
   start(directory: string): Promise<RunningWorkflows>;
+  /** The names and versions of the installed software. */
+  software(): string;
 }
 
 const stepCount = Object.keys(steps).length;
@@ -56,9 +58,15 @@ async function overServer(
   }
 }
 
-async function overTemporal(directory: string, workflow: string): Promise<RunningWorkflows> {
-  const server = await startTemporal(directory);
-  return overServer(server, "temporal", [server.port, workflow]);
+/** `workflow` is the name of a function in systems/temporal-order.ts. */
+function onTemporal(workflow: string, tuning: Tuning): Pick<WorkflowSystem, "start" | "software"> {
+  return {
+    async start(directory) {
+      const server = await startTemporal(directory, tuning);
+      return overServer(server, "temporal", [server.port, workflow, tuning]);
+    },
+    software: () => `Temporal ${temporalVersion()} with its SDK ${packageVersion("@temporalio/worker")}`,
+  };
 }
 
 export const workflowSystems: readonly WorkflowSystem[] = [
@@ -80,6 +88,7 @@ export const workflowSystems: readonly WorkflowSystem[] = [
         stop: () => node.kill(),
       };
     },
+    software: () => `MaceKen ${versionIn("../../")}`,
   },
   {
     name: "restate",
@@ -89,6 +98,8 @@ export const workflowSystems: readonly WorkflowSystem[] = [
       const server = await startRestate(directory);
       return overServer(server, "restate", [server.ingress, server.port], "/workflow/{key}/run");
     },
+    software: () =>
+      `Restate ${packageVersion("@restatedev/restate-server")} with its SDK ${packageVersion("@restatedev/restate-sdk")}`,
   },
   {
     name: "dbos",
@@ -98,34 +109,53 @@ export const workflowSystems: readonly WorkflowSystem[] = [
       const server = await startPostgres(directory);
       return overServer(server, "dbos-workflows", [server.port]);
     },
+    software: () => `DBOS ${packageVersion("@dbos-inc/dbos-sdk")} on PostgreSQL ${postgresVersion()}`,
   },
   {
     name: "temporal",
-    title: "Temporal's development server on SQLite",
+    title: "Temporal's development server on SQLite, tuned",
     leastFlushes: flushForEachStep,
-    start: (directory) => overTemporal(directory, "order"),
+    ...onTemporal("order", "tuned"),
   },
   {
     name: "temporal-local",
-    title: "the same with local activities",
+    title: "the same with local activities, which are recorded only at the end",
     // One for the start, and one for the end.
     leastFlushes: 2,
-    start: (directory) => overTemporal(directory, "localOrder"),
+    ...onTemporal("localOrder", "tuned"),
+  },
+  {
+    name: "temporal-default",
+    title: "Temporal's development server on SQLite, with default settings",
+    leastFlushes: flushForEachStep,
+    ...onTemporal("order", "default"),
   },
 ];
 
 export const workflowsUnderWay = 100;
-/** A slow system needs longer until its code is compiled, so the warm-up is a number of workflows, unless that takes too long. */
-const warmUp: Extent = { requests: 5_000, ms: 8_000 };
-/** In this time, a system finishes the background work that the load has left, and a single workflow's path is compiled. */
-const settleMs = 1_500;
-const aloneMs = 2_000;
+/** The warm-up lets V8 compile the code. A slow system needs longer for that, so it is a number of workflows, unless they take too long. */
+const warmUp: Extent = { requests: 20_000, ms: 15_000 };
+/** In this time, a system finishes the background work that the load has left. */
+const settleMs = 2_000;
+const aloneMs = 1_000;
+/** The workflows that are under way at the end of a round have this long to finish. */
+const finishTimeoutMs = 300_000;
 
-/** Starts the system, measures it under load and then with one workflow at a time, and stops it. Throws if a result is wrong. */
-export async function measureWorkflows(
-  system: WorkflowSystem,
-  { directory, measureMs, client }: { readonly directory: string; readonly measureMs: number; readonly client: Child },
-): Promise<MeasuredWorkflows> {
+interface Measuring {
+  readonly directory: string;
+  readonly measureMs: number;
+  readonly client: Child;
+  readonly rounds: number;
+  onProgress(text: string): void;
+}
+
+/**
+ * Starts the system once, because its warm-up takes long. Measures the rounds under load, and then as many with one workflow at a time.
+ * A round ends when all its workflows have finished. Throws if an answer is wrong or a step has not run.
+ */
+export async function measureWorkflows(system: WorkflowSystem, measuring: Measuring): Promise<MeasuredWorkflows[]> {
+  const { directory, measureMs, client, rounds, onProgress } = measuring;
+  onProgress("starting");
   const running = await system.start(directory);
   const { port, pids, request } = running;
   // The client takes the names in turn, so that no ID comes twice.
@@ -133,27 +163,37 @@ export async function measureWorkflows(
   const drive = async (connections: number, extent: Extent) => {
     const stepsBefore = await running.countSteps();
     const [flushesBefore, processorMsBefore] = [diskFlushes() ?? NaN, processorMsOf(pids)];
-    const result = await client.call<LoadResult>("drive", { ...load, connections, ...extent });
+    const timeoutMs = (extent.ms ?? 0) + finishTimeoutMs;
+    const result = await client.call<LoadResult>("drive", { ...load, connections, ...extent }, timeoutMs);
     const flushes = ((diskFlushes() ?? NaN) - flushesBefore) / result.answered;
     const processorMs = (processorMsOf(pids) - processorMsBefore) / result.answered;
     const stepsRun = ((await running.countSteps()) - stepsBefore) / result.answered;
     if (stepsRun < stepCount) throw new Error(`only ${stepsRun} of ${stepCount} steps ran for each workflow`);
     return { ...result, flushes, processorMs, stepsRun };
   };
+  const driveRounds = async (connections: number, ms: number) => {
+    const results = [];
+    for (let round = 1; round <= rounds; round++) {
+      onProgress(`${connections} under way, round ${round} of ${rounds}`);
+      results.push(await drive(connections, { ms }));
+    }
+    return results;
+  };
   try {
+    onProgress("warming up");
     await drive(workflowsUnderWay, warmUp);
-    const loaded = await drive(workflowsUnderWay, { ms: measureMs });
+    const loaded = await driveRounds(workflowsUnderWay, measureMs);
     await drive(1, { ms: settleMs });
-    const alone = await drive(1, { ms: aloneMs });
-    return {
-      perSecond: loaded.perSecond,
-      flushes: loaded.flushes,
-      p99Ms: loaded.p99Us / 1_000,
-      processorMsPerWorkflow: loaded.processorMs,
-      stepsPerWorkflow: loaded.stepsRun,
-      aloneMs: alone.p50Us / 1_000,
-      singleClientFlushes: alone.flushes,
-    };
+    const alone = await driveRounds(1, aloneMs);
+    return loaded.map(({ perSecond, flushes, p99Us, processorMs, stepsRun }, round) => ({
+      perSecond,
+      flushes,
+      p99Ms: p99Us / 1_000,
+      processorMsPerWorkflow: processorMs,
+      stepsPerWorkflow: stepsRun,
+      aloneMs: alone[round]!.p50Us / 1_000,
+      singleClientFlushes: alone[round]!.flushes,
+    }));
   } finally {
     await running.stop();
   }

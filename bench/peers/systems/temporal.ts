@@ -1,6 +1,7 @@
 /**
  * Temporal's worker and client in one process, behind HTTP. They share a connection, so that the server can hand a new workflow to the
- * worker in its answer to the client ("eager start"). Arguments: the server's port, and the name of a workflow in temporal-order.ts.
+ * worker in its answer to the client ("eager start"). Arguments: the server's port, the name of a workflow in temporal-order.ts, and
+ * "tuned" or "default".
  */
 import { fileURLToPath } from "node:url";
 import { Client } from "@temporalio/client";
@@ -9,10 +10,18 @@ import { obey } from "../../lib/obey.ts";
 import { countSteps, steps } from "../../programs/steps.ts";
 import { front } from "../front.ts";
 
-const [, , serverPort, workflow] = process.argv;
+const [, , serverPort, workflow, tuning] = process.argv;
+const isTuned = tuning === "tuned";
 const taskQueue = "orders";
 /** More than the workflows under way, because an eager task that finds no free slot goes through the task queue. */
 const slots = 200;
+const tunedOptions = {
+  maxConcurrentWorkflowTaskExecutions: slots,
+  maxConcurrentActivityTaskExecutions: slots,
+  maxConcurrentLocalActivityExecutions: slots,
+  // A workflow that stays in the cache is not replayed.
+  maxCachedWorkflows: 1_000,
+};
 
 Runtime.install({ logger: new DefaultLogger("ERROR") });
 const connection = await NativeConnection.connect({ address: `127.0.0.1:${serverPort}` });
@@ -21,9 +30,7 @@ const worker = await Worker.create({
   taskQueue,
   workflowsPath: fileURLToPath(new URL("temporal-order.ts", import.meta.url)),
   activities: steps,
-  maxConcurrentWorkflowTaskExecutions: slots,
-  maxConcurrentActivityTaskExecutions: slots,
-  maxConcurrentLocalActivityExecutions: slots,
+  ...(isTuned ? tunedOptions : {}),
 });
 const client = new Client({ connection });
 const port = await front((id) =>
@@ -31,7 +38,7 @@ const port = await front((id) =>
     taskQueue,
     workflowId: id,
     args: [id],
-    requestEagerStart: true,
+    requestEagerStart: isTuned,
   }),
 );
 
