@@ -109,7 +109,7 @@ export const workflowSystems: readonly WorkflowSystem[] = [
       const server = await startPostgres(directory);
       return overServer(server, "dbos-workflows", [server.port]);
     },
-    software: () => `DBOS ${packageVersion("@dbos-inc/dbos-sdk")} on PostgreSQL ${postgresVersion()}`,
+    software: () => `DBOS ${packageVersion("dbos-sdk-5")} on PostgreSQL ${postgresVersion()}`,
   },
   {
     name: "temporal",

@@ -1,5 +1,5 @@
 /** DBOS Transact on PostgreSQL in the workload of workflows: a workflow of three steps, started with its ID. The argument is PostgreSQL's port. */
-import { DBOS } from "@dbos-inc/dbos-sdk";
+import { DBOS } from "dbos-sdk-5";
 import { obey } from "../../lib/obey.ts";
 import { countSteps, steps } from "../../programs/steps.ts";
 import { front } from "../front.ts";
