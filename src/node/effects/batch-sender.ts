@@ -85,7 +85,7 @@ export class BatchSender {
 
   #add(value: unknown): void {
     this.#last = copyValue(value, `a value of ${this.#name}`);
-    this.#bytes += typeof value === "string" ? value.length : copiedLength();
+    this.#bytes += copiedLength();
     this.#values.push(this.#last);
   }
 

@@ -49,11 +49,10 @@ import {
   copiedBytes,
   copiedLength,
   copyArguments,
-  copyValue,
+  copyOutcome,
   failurePayload,
   finishRequest,
   markForFallback,
-  nameOfOutcome,
   outcomePayload,
   shortError,
 } from "../state/payload.ts";
@@ -520,6 +519,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
         return;
       case "external": {
         const copy = copyOutcome(outcome, what);
+        const bytes = copiedLength();
         if (copy.ok && origin === this.origin) this.unacceptable ??= this.accepts?.(copy.value, this.sawSender);
         const isLong = origin.key !== null && this.#keepAnswerForKey(origin.key, copy, hasCommitted);
         this.outputs.answers = appended(this.outputs.answers, {
@@ -527,6 +527,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
           key: origin.key,
           outcome: copy,
           isLong,
+          bytes,
         });
       }
     }
@@ -541,7 +542,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   /** The request was not carried out yet. A repetition gets the same `outcome`, until the call goes on. */
   answerHeld({ request, key }: Extract<Origin, { kind: "external" }>, outcome: Outcome<unknown>): void {
     touch(this.state.keys.get(key!)!).outcome = outcome;
-    this.outputs.answers = appended(this.outputs.answers, { request, key, outcome, isLong: false });
+    this.outputs.answers = appended(this.outputs.answers, { request, key, outcome, isLong: false, bytes: 0 });
   }
 
   /**
@@ -574,7 +575,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     const entry = this.state.keys.get(key);
     if (entry === undefined || isErasedOutcome(entry.outcome)) return false;
     if (!hasCommitted && !bindsKey(outcome)) this.state.keys.delete(key);
-    else if (!needsNoCopy(outcome) && copiedLength() > longAnswerBytes) {
+    else if (copiedLength() > longAnswerBytes) {
       keepLongAnswer(this.state, entry, encodeAnswer(outcome, copiedBytes()));
       return true;
     } else touch(entry).outcome = outcome;
@@ -674,26 +675,4 @@ function bytesByNode(sends: readonly PendingSend[]): Map<string, number> {
   const bytes = new Map<string, number>();
   for (const { node, start, end } of sends) bytes.set(node, (bytes.get(node) ?? 0) + end - start);
   return bytes;
-}
-
-/** Most answers are small primitives, which cannot be changed and fit into any message. */
-function needsNoCopy({ ok, value }: Outcome<unknown>): boolean {
-  return ok && (value === undefined || value === null || typeof value === "number" || typeof value === "boolean");
-}
-
-/**
- * A copy through the message codec. An outcome that leaves a turn shares nothing with the heap, and one that cannot be
- * sent is refused here.
- */
-function copyOutcome(outcome: Outcome<unknown>, what: string): Outcome<unknown> {
-  if (needsNoCopy(outcome)) return outcome;
-  const value = copyValue(outcome.ok ? outcome.value : outcome.error, `${what}: ${nameOfOutcome(outcome)}`);
-  if (outcome.ok) return { ok: true, value };
-  const error = value as MaceKenError;
-  // The message codec drops these two fields, and the caller needs them: the remedy may name the line of code that is missing.
-  if (outcome.error instanceof MaceKenError) {
-    const { remedy, certainlyDidNotRun } = outcome.error;
-    Object.assign(error, { remedy, certainlyDidNotRun });
-  }
-  return { ok: false, error };
 }

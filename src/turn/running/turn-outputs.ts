@@ -19,6 +19,8 @@ export interface RequestAnswer {
   readonly outcome: Outcome<unknown>;
   /** The key keeps the answer as bytes (kept-answers.ts). */
   readonly isLong: boolean;
+  /** The length of the outcome in the message codec; 0 for a small primitive. */
+  readonly bytes: number;
 }
 
 export interface TurnNote {

@@ -109,11 +109,34 @@ const maxCopiedLength = 1024 * 1024;
  * `what`.
  */
 export function copyValue(value: unknown, what: string): unknown {
-  // A string cannot change, and a second copy of a very long one may not fit into a heap that is nearly full.
-  if (typeof value === "string" && value.length > maxCopiedLength) return value;
   scratch.reset();
   writeMessageValue(scratch, value, what);
+  // A string cannot change, and a second copy of a very long one may not fit into a heap that is nearly full.
+  if (typeof value === "string" && value.length > maxCopiedLength) return value;
   return readMessageValue(new Reader(scratch.bytes, 0, scratch.length));
+}
+
+/** Most answers are small primitives, which cannot be changed and fit into any message. */
+function needsNoCopy({ ok, value }: Outcome<unknown>): boolean {
+  return ok && (value === undefined || value === null || typeof value === "number" || typeof value === "boolean");
+}
+
+/**
+ * A copy through the message codec. An outcome that leaves a turn shares nothing with the heap, and one that cannot be
+ * sent is refused here. Afterwards `copiedLength` is its length, or 0 for a small primitive.
+ */
+export function copyOutcome(outcome: Outcome<unknown>, what: string): Outcome<unknown> {
+  scratch.reset();
+  if (needsNoCopy(outcome)) return outcome;
+  const value = copyValue(outcome.ok ? outcome.value : outcome.error, `${what}: ${nameOfOutcome(outcome)}`);
+  if (outcome.ok) return { ok: true, value };
+  const error = value as MaceKenError;
+  // The message codec drops these two fields, and the caller needs them: the remedy may name the line of code that is missing.
+  if (outcome.error instanceof MaceKenError) {
+    const { remedy, certainlyDidNotRun } = outcome.error;
+    Object.assign(error, { remedy, certainlyDidNotRun });
+  }
+  return { ok: false, error };
 }
 
 export function outcomePayload(call: number, outcome: Outcome<unknown>, what: string): Uint8Array {
