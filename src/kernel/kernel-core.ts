@@ -31,8 +31,8 @@ import {
 } from "./contract/kernel-input.ts";
 import {
   defaultLimits,
+  newCounters,
   outboxLimits,
-  type KernelCounters,
   type KernelLimits,
   type KernelOptions,
   type MemoryVerdict,
@@ -62,6 +62,7 @@ import { auditSlice, StrictAudit } from "./audits.ts";
 import { isPostponed, type Need, Unready } from "../turn/running/postponing.ts";
 import { KernelSleep } from "./sleep/kernel-sleep.ts";
 import { KeyMemory } from "./requests/key-memory.ts";
+import { UnsentAnswers } from "./requests/unsent-answers.ts";
 import { KeyExpiry } from "./requests/key-expiry.ts";
 import { turnPortsOf } from "./turn-ports-of.ts";
 import type { TurnInput } from "../turn/running/turn-input.ts";
@@ -88,17 +89,7 @@ export class KernelCore implements KernelView {
   readonly storage: OutboxStorage;
   readonly #answers: AnswerStorage;
   readonly #strictAudit: StrictAudit | undefined;
-  readonly counters: KernelCounters = {
-    turns: 0,
-    records: 0,
-    failures: 0,
-    parked: 0,
-    retransmitted: 0,
-    duplicates: 0,
-    received: 0,
-    sent: 0,
-    untrackedWrites: 0,
-  };
+  readonly counters = newCounters();
   readonly executor: TurnExecutor;
   readonly queue: TurnQueue;
   readonly memory: MemoryUse;
@@ -112,6 +103,7 @@ export class KernelCore implements KernelView {
   readonly recorder: TurnCommit;
   readonly #requests: ClientRequests;
   readonly #unsynced: UnsyncedTurns<Output>;
+  readonly unsentAnswers = new UnsentAnswers(this);
   readonly #clockKeeper = new ClockKeeper(this);
   readonly #effectStarts = new EffectStarts(this, (effect) => this.emit(effect));
   readonly peers: Peers;
@@ -145,6 +137,7 @@ export class KernelCore implements KernelView {
       emit: (effect) => this.emit(effect),
       answer: (request, outcome) => this.emitWhenDurable({ kind: "answer", request, outcome }),
       addSystem: (input) => this.queue.addSystem(input),
+      unsentAnswers: this.unsentAnswers,
     });
     this.#requests = new ClientRequests(this, this.#answers);
     this.#unsynced = new UnsyncedTurns(
@@ -433,6 +426,7 @@ export class KernelCore implements KernelView {
       writer.reset();
       if (!this.options.durable) this.#becomeDurable(this.executed);
     }
+    this.unsentAnswers.endStep();
     // Each component has a flag for pending work, because in most steps none has any.
     let tickAt = this.peers.hasWork ? this.peers.flush() : Infinity;
     if (this.outboxes.hasWork) this.storage.flush();
@@ -455,7 +449,7 @@ export class KernelCore implements KernelView {
 
   /** Whether turns have to wait until more turns are durable (backpressure from the disk). */
   #waitsForDisk(): boolean {
-    return this.#unsynced.isFull || this.filter?.isWaiting === true;
+    return this.#unsynced.isFull || this.unsentAnswers.isFull || this.filter?.isWaiting === true;
   }
 
   #runTurns(): void {
@@ -465,7 +459,7 @@ export class KernelCore implements KernelView {
   }
 
   #runReadyTurns(): void {
-    for (let count = 0; count < this.limits.turnsPerStep; count++) {
+    for (let count = 0; count < this.limits.turnsPerStep && !this.unsentAnswers.isFull; count++) {
       const next = this.filter === undefined ? this.queue.next() : this.filter.next();
       if (next === undefined) return;
       this.#runTurn(next);
@@ -623,6 +617,7 @@ export class KernelCore implements KernelView {
 
   #emitOutputs(outputs: TurnOutputs): void {
     for (const answer of outputs.answers) {
+      this.unsentAnswers.add(answer.bytes);
       if (answer.isLong) this.#answers.kept(answer.key!);
       for (const request of this.#requests.recipients(answer))
         this.emitWhenDurable({ kind: "answer", request, outcome: answer.outcome });

@@ -31,6 +31,8 @@ export interface Growth {
   readonly waits?: true;
   /** The client never reads its answers. */
   readonly deaf?: true;
+  /** All requests reach the node at once, because its process is suspended while they are sent. */
+  readonly burst?: true;
   /** Asked of a peer with a heap of the usual size, which asks the node in turn. */
   readonly byPeer?: true;
 }
@@ -141,13 +143,30 @@ export const growths: readonly Growth[] = [
     codes: full,
     deaf: true,
   },
+  {
+    name: "a burst of requests for large answers",
+    message: "scripted/run",
+    args: () => [make, 10_000_000],
+    most: 60,
+    deaf: true,
+    burst: true,
+  },
+  {
+    name: "a burst of repetitions of a request with a large answer",
+    message: "scripted/run",
+    args: () => [make, 10_000_000],
+    key: () => ({ "idempotency-key": "same" }),
+    most: 60,
+    deaf: true,
+    burst: true,
+  },
 ];
 
 const atOnce = 16;
 
 /** Answers what became of the requests. */
 export async function grow(growth: Growth): Promise<string> {
-  const { message, args, key, most, codes = [], mustSee, waits, deaf, byPeer } = growth;
+  const { message, args, key, most, codes = [], mustSee, waits, deaf, burst, byPeer } = growth;
   const root = mkdtempSync(join(tmpdir(), "maceken-memory-"));
   const [port, peerPort, listenPort] = (await freePorts(3)) as [number, number, number];
   const seen = new Map<string, number>();
@@ -185,7 +204,7 @@ export async function grow(growth: Growth): Promise<string> {
     const one = async (): Promise<void> => {
       const i = next++;
       if (deaf === true) {
-        node.askDeaf(message, args(i));
+        node.askDeaf(message, args(i), key?.(i));
         await new Promise((resolve) => setTimeout(resolve, 2));
         return;
       }
@@ -202,7 +221,12 @@ export async function grow(growth: Growth): Promise<string> {
         else await Promise.race([one(), new Promise((resolve) => setTimeout(resolve, 50))]);
       }
     };
+    if (burst === true) {
+      first = (await node.ask(message, args(0), key?.(0))).body;
+      node.process.kill("SIGSTOP");
+    }
     await Promise.all(Array.from({ length: atOnce }, worker));
+    if (burst === true) node.process.kill("SIGCONT");
     await new Promise((resolve) => setTimeout(resolve, 500));
     assert.equal(node.ended, "", `the node has ended (${told()}): ${node.errors.slice(0, 3_000)}`);
     for (const what of seen.keys())
@@ -212,7 +236,7 @@ export async function grow(growth: Growth): Promise<string> {
       );
     if (mustSee !== undefined) assert.ok(seen.has(mustSee), told());
     const { status } = await node.ask("counter/add", []);
-    assert.ok(status === 200 || status === 503, `it answers ${status}`);
+    assert.ok(status === 200 || status === 503, `it answers ${status}: ${node.errors.slice(0, 3_000)}`);
     await node.assertTakesCommands("hang");
     await node.kill();
     node = start();

@@ -16,6 +16,11 @@ for (const name of ofTheDay(["answers of a megabyte that are kept for keys", "th
   });
 }
 
+for (const growth of growths.filter(({ burst }) => burst === true))
+  test(`a heap of 128 MB outlives ${growth.name}`, async () => {
+    await grow(growth);
+  });
+
 const always = ["timers replace small objects", "messages add one shared string", "effects add 500 KB"];
 const others = ownWorks.filter(({ name }) => !always.includes(name));
 for (const own of [...ownWorks.filter(({ name }) => always.includes(name)), ...ofTheDay(others, 6)])

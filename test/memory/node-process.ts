@@ -79,12 +79,13 @@ export class NodeProcess {
     });
   }
 
-  askDeaf(message: string, args: readonly unknown[]): void {
+  askDeaf(message: string, args: readonly unknown[], headers: object = {}): void {
     const body = JSON.stringify(args);
+    const further = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
     const socket = connect(this.#port, "127.0.0.1");
     socket.on("error", () => {}).pause();
     socket.write(
-      `POST /${message} HTTP/1.1\r\nhost: x\r\ncontent-type: application/json\r\ncontent-length: ${body.length}\r\n\r\n${body}`,
+      `POST /${message} HTTP/1.1\r\nhost: x\r\n${further.join("")}content-type: application/json\r\ncontent-length: ${body.length}\r\n\r\n${body}`,
     );
     this.#deaf.push(socket);
   }

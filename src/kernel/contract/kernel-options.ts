@@ -189,6 +189,8 @@ export interface KernelLimits {
   readonly inboxSpareBytes: number;
   /** Limit for records that are not durable yet. Above it, no turn runs. */
   readonly unsyncedBytes: number;
+  /** Limit for large answers that have not left the kernel yet. Above it, no turn runs. */
+  readonly unsentAnswerBytes: number;
   /** Limit for requests from outside that wait for their turns. When it is reached, new ones are refused. */
   readonly maxWaitingRequests: number;
 }
@@ -220,6 +222,7 @@ export const defaultLimits: KernelLimits = {
   nodeInboxMemoryBytes: 64 * 1024 * 1024,
   inboxSpareBytes: 64 * 1024,
   unsyncedBytes: 64 * 1024 * 1024,
+  unsentAnswerBytes: 64 * 1024 * 1024,
   maxWaitingRequests: 100_000,
 };
 
@@ -235,6 +238,20 @@ export interface KernelCounters {
   sent: number;
   /** The number of writes that the audit has found and the barrier had missed. */
   untrackedWrites: number;
+}
+
+export function newCounters(): KernelCounters {
+  return {
+    turns: 0,
+    records: 0,
+    failures: 0,
+    parked: 0,
+    retransmitted: 0,
+    duplicates: 0,
+    received: 0,
+    sent: 0,
+    untrackedWrites: 0,
+  };
 }
 
 /** Without a log there are no blocks either, so all messages stay in memory. */

@@ -22,6 +22,7 @@ import {
 import type { KeyState, NodeState } from "../../turn/state/node-state.ts";
 import type { KernelEffect } from "../contract/kernel-effect.ts";
 import type { SystemInput } from "../../turn/running/turn-input.ts";
+import type { UnsentAnswers } from "./unsent-answers.ts";
 
 export interface AnswerLimits {
   /**
@@ -39,6 +40,7 @@ export interface AnswerPorts {
   /** Answers a request from outside, as soon as the contents of the answer are durable. */
   answer(request: number, outcome: Outcome<unknown>): void;
   addSystem(input: SystemInput): void;
+  readonly unsentAnswers: UnsentAnswers;
 }
 
 /** A file that is being written, and the answers in it, in order. */
@@ -200,6 +202,8 @@ export class AnswerStorage {
   /** Reads the answer to this request from its file. */
   read(request: number, position: number): void {
     const file = Math.floor(position / answersInFile);
+    // The answer's own length is not known before it is read, so the length of its file stands for it.
+    this.#ports.unsentAnswers.add(this.#ports.state().answers?.files.get(file)?.bytes ?? 0);
     const waiting = this.#reading.get(file);
     const one = { request, at: position % answersInFile };
     if (waiting !== undefined) {
@@ -214,6 +218,7 @@ export class AnswerStorage {
   haveRead(file: number, bytes: Uint8Array | MaceKenError): void {
     const waiting = this.#reading.get(file) ?? [];
     this.#reading.delete(file);
+    if (!(bytes instanceof MaceKenError)) this.#ports.unsentAnswers.add(bytes.length * waiting.length);
     for (const { request, at } of waiting)
       this.#ports.answer(request, bytes instanceof MaceKenError ? { ok: false, error: bytes } : answerAt(bytes, at));
   }

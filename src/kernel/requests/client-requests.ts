@@ -26,6 +26,7 @@ import type { ExternalRequest } from "../contract/kernel-input.ts";
 import type { KeyMemory } from "./key-memory.ts";
 import { KeysOnDisk, type KeysOnDiskPorts, type KnownKey } from "./keys-on-disk.ts";
 import { PageKeys } from "./page-keys.ts";
+import type { UnsentAnswers } from "./unsent-answers.ts";
 import { keyTooLong } from "../../base/service-key.ts";
 
 export interface RequestLimits {
@@ -37,6 +38,7 @@ export interface RequestPorts extends KeysOnDiskPorts {
   readonly limits: RequestLimits;
   readonly options: { readonly app: Pick<AppDefinition, "nameOf" | "usualSpelling"> };
   readonly keyMemory: KeyMemory;
+  readonly unsentAnswers: UnsentAnswers;
 }
 
 type AnswerReader = Pick<AnswerStorage, "refusal" | "read">;
@@ -50,7 +52,7 @@ export type Admission =
    * read from its file.
    */
   | { readonly kind: "join" }
-  /** The request stays at the head of its lane, until a read is done or keys have left the heap. */
+  /** The request stays at the head of its lane, until a read is done, or keys or answers have left the heap. */
   | { readonly kind: "wait"; readonly need: Need };
 
 /** How many requests a client may be ahead of the last answer that it has acknowledged. */
@@ -65,6 +67,7 @@ export class ClientRequests {
   readonly #answers: AnswerReader;
   readonly #app: Pick<AppDefinition, "nameOf" | "usualSpelling">;
   readonly #memory: KeyMemory;
+  readonly #unsent: UnsentAnswers;
   readonly #onDisk: KeysOnDisk;
 
   constructor(ports: RequestPorts, answers: AnswerReader) {
@@ -72,6 +75,7 @@ export class ClientRequests {
     this.#answers = answers;
     this.#app = ports.options.app;
     this.#memory = ports.keyMemory;
+    this.#unsent = ports.unsentAnswers;
     this.#onDisk = new KeysOnDisk(ports);
   }
 
@@ -122,17 +126,23 @@ export class ClientRequests {
     if (known === undefined) return forgetsOne(request, state) ? { kind: "run", input } : this.#admitNew(input, state);
     if (known.fingerprint !== fingerprint && known.fingerprint !== erasedFingerprint(fingerprint, service))
       return refuse("MK_KEY_REUSED", "this Idempotency-Key was used for another request");
-    const { answer } = known;
-    if (typeof answer === "number") {
-      this.#answers.read(request.request, answer);
-      return { kind: "join" };
-    }
-    if (answer !== undefined) return { kind: "answer", outcome: decodeAnswer(answer) };
+    if (known.answer !== undefined) return this.#repeatAnswer(request.request, known.answer);
     if (request.repetition?.reportWaiting === true && isOpenOutcome(known.outcome))
       return refuse("MK_CLIENT_WAITING", "the request has arrived before, and has no answer yet", false);
     if (known.outcome !== null) return { kind: "answer", outcome: known.outcome };
     this.#join(key, request.request);
     return { kind: "join" };
+  }
+
+  /** `answer`: the bytes of a kept answer, or its position in a file. */
+  #repeatAnswer(request: number, answer: Uint8Array | number): Admission {
+    if (this.#unsent.isFull) return { kind: "wait", need: { kind: "room" } };
+    if (typeof answer === "number") {
+      this.#answers.read(request, answer);
+      return { kind: "join" };
+    }
+    this.#unsent.add(answer.length);
+    return { kind: "answer", outcome: decodeAnswer(answer) };
   }
 
   #admitNew(input: TurnInput, state: NodeState): Admission {

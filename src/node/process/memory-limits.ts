@@ -21,6 +21,8 @@ export interface MemoryLimits {
   readonly cacheBytes: number;
   /** Limit for dead letters. */
   readonly letterBytes: number;
+  /** Limit for answers that wait for a sync, by their encoded length. As objects they may take far more. */
+  readonly unsentAnswerBytes: number;
   /** Limit for one request from outside, after parsing. */
   readonly parsedBytes: number;
   /** Limit for the bodies and answers of all requests in progress. */
@@ -46,6 +48,7 @@ export function memoryLimits(givenBytes?: number): MemoryLimits {
     awakeBytes: Math.min(heapBytes / 4, awakeRoomBytes),
     cacheBytes: Math.min(heapBytes / 8, 128 * mebibyte),
     letterBytes: Math.min(heapBytes / 8, 256 * mebibyte),
+    unsentAnswerBytes: heapBytes / 64,
     parsedBytes: heapBytes / 4,
     bodiesBytes: Math.min(heapBytes / 2, 256 * mebibyte),
   };

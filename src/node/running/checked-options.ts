@@ -221,10 +221,11 @@ function limitsOf({
     throw new MaceKenError("MK_USAGE", `keepAnswers is a time such as "7 d", not ${JSON.stringify(keepAnswers)}`, {
       remedy: durationRemedy,
     });
-  const { keyBytes, letterBytes, awakeBytes } = memoryLimits();
+  const { keyBytes, letterBytes, awakeBytes, unsentAnswerBytes } = memoryLimits();
   return {
     keyMemoryBytes: keyBytes,
     awakeBytes,
+    unsentAnswerBytes,
     maxDeadLetterBytes: letterBytes,
     ...(idempotencyKeepMs === undefined ? {} : { idempotencyKeepMs }),
     ...Object.fromEntries(given),
