@@ -52,7 +52,7 @@ let maxStallMs = 0;
 
 function startOrders(): Promise<Child> {
   const module = new URL("nodes/orders.ts", import.meta.url);
-  const nodeArgs = [`--max-old-space-size=${heap}`, ...(profile ? ["--cpu-prof"] : [])];
+  const nodeArgs = [`--max-old-space-size=${heap}`, "--max-semi-space-size=16", ...(profile ? ["--cpu-prof"] : [])];
   return Child.start({ module, published: true, args: [data, String(port)], nodeArgs });
 }
 

@@ -245,7 +245,7 @@ export const orderSystems: readonly OrderSystem[] = [
         module: new URL("../nodes/peer-orders.ts", import.meta.url),
         published: true,
         args: [join(directory, "shop")],
-        nodeArgs: [`--max-old-space-size=${heapMebibytes}`],
+        nodeArgs: [`--max-old-space-size=${heapMebibytes}`, "--max-semi-space-size=16"],
       });
       return {
         port: await node.call<number>("port"),

@@ -30,6 +30,7 @@ import { clientOrKeys } from "./clients/client-target.ts";
 import type { CallOptions } from "./clients/local-client.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
 import { engineHeap } from "./process/engine-heap.ts";
+import { youngGenerationWarning } from "./process/heap-size.ts";
 import { memoryLimits } from "./process/memory-limits.ts";
 import type { HttpAddresses, HttpPort } from "./server/node-http.ts";
 import { machineTime, nodeScheduler } from "./process/node-time.ts";
@@ -143,6 +144,8 @@ export async function start<S>(
     crashNote: effectWatch,
     sorted,
   };
+  const heapWarning = youngGenerationWarning();
+  if (heapWarning !== undefined) onNote({ level: "warn", message: heapWarning });
   const memory: MemoryGuard = new MemoryGuard({
     engine: engineHeap,
     limits: memoryLimits(),

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { oldGenerationBytes } from "#maceken/node/process/heap-size.js";
+import { oldGenerationBytes, youngGenerationWarning } from "#maceken/node/process/heap-size.js";
+import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 
 const mebibyte = 1024 * 1024;
 
@@ -33,6 +34,45 @@ test("the young generation never counts as room for the state", () => {
     });
     assert.equal(bytes / mebibyte, expected, `Node ${nodeMajor} ${flags}`);
   }
+});
+
+test("a young generation that is too large for the heap gives a warning, which its remedy ends", () => {
+  for (const [nodeMajor, limit, flags, warns] of [
+    [24, 320, "--max-old-space-size=128", true],
+    [24, 176, "--max-old-space-size=128 --max-semi-space-size=16", false],
+    [24, 448, "--max-old-space-size=256", false],
+    [26, 160, "--max-old-space-size=64", true],
+    [26, 224, "--max-old-space-size=128", false],
+    [20, 80, "--max-old-space-size=32", false],
+    [20, 320, "--max-old-space-size=128 --max-semi-space-size=64", true],
+    [24, 280, "", false],
+    [24, 4288, "", false],
+  ] as const) {
+    const warning = youngGenerationWarning({
+      limitBytes: limit * mebibyte,
+      flags: flags.split(" "),
+      nodeMajor,
+      machineBytes: () => 24_000 * mebibyte,
+      workerMebibytes: () => undefined,
+    });
+    assert.equal(warning !== undefined, warns, `Node ${nodeMajor} ${flags}`);
+  }
+});
+
+test("a node warns of such a young generation when it starts", (t) => {
+  const data = temporaryDirectory("young");
+  t.after(() => removeDirectory(data));
+  const program = `
+    const { app, startNode } = await import("maceken");
+    const onNote = ({ level, message }) => level === "warn" && console.log(message);
+    const node = await startNode({ app: app({ version: 1 }), name: "small", data: process.argv[1], onNote });
+    await node.stop();`;
+  const warningsWith = (semiSpace: number): string => {
+    const flags = ["--max-old-space-size=128", `--max-semi-space-size=${semiSpace}`, "--input-type=module"];
+    return execFileSync(process.execPath, [...flags, "-e", program, data], { encoding: "utf8" });
+  };
+  assert.match(warningsWith(64), /a heap of 128 MiB is too small .* --max-semi-space-size=16\n$/);
+  assert.equal(warningsWith(16), "");
 });
 
 test("a process finds the size that its arguments, NODE_OPTIONS or its thread's limits give it", () => {

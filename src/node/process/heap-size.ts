@@ -5,6 +5,8 @@
 const mebibyte = 1024 * 1024;
 /** The young generation has three spaces of the size that `--max-semi-space-size` sets. */
 const youngSpaces = 3;
+/** The default of Node 20 and 22, which suits small heaps. */
+const smallSemiSpaceMebibytes = 16;
 
 /** The facts about the start of the process that decide the size of its heap. */
 export interface EngineStart {
@@ -36,6 +38,18 @@ export function oldGenerationBytes(start: EngineStart = thisStart()): number {
   if (givenYoungBytes !== undefined && givenYoungBytes < limitBytes) return limitBytes - givenYoungBytes;
   // Where the engine divides the memory itself, the young generation gets less than an eighth.
   return limitBytes - Math.min(usualYoungBytes, limitBytes / 8);
+}
+
+/**
+ * Returns a warning if the young generation is too large for this heap. The engine reserves room in the heap for all young
+ * objects, and without that room nearly every garbage collection is a full one. With Node 24 and a heap of 128 MiB, that made
+ * `npm run bench:sleep` 2.5 times slower. A running process cannot change the size.
+ */
+export function youngGenerationWarning(start: EngineStart = thisStart()): string | undefined {
+  const oldBytes = oldGenerationBytes(start);
+  const semiSpaceBytes = (start.limitBytes - oldBytes) / youngSpaces;
+  if (semiSpaceBytes <= Math.max(oldBytes / 4, smallSemiSpaceMebibytes * mebibyte)) return undefined;
+  return `a heap of ${Math.round(oldBytes / mebibyte)} MiB is too small for Node's young generation, so garbage collection may take most of the time; give Node the option --max-semi-space-size=${smallSemiSpaceMebibytes}`;
 }
 
 /** The last positive value of a flag. The engine reads `_` as `-`, and accepts one dash at the beginning. */
