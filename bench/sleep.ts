@@ -22,6 +22,7 @@ const {
   heap,
   steps,
   profile,
+  "fill-without-idempotency": fillsWithoutIdempotency,
 } = campaignOptions({
   command: "npm run bench:sleep",
   about: "Measures a node whose orders sleep on disk. Each million orders takes about twelve minutes and 2 GB of disk.",
@@ -30,6 +31,7 @@ const {
     data: { default: "", help: "keeps the orders here; a later run adds to them", value: "DIRECTORY" },
     heap: { default: 128, help: "the node's --max-old-space-size" },
     steps: { default: 20_000, help: "the requests of each measurement" },
+    "fill-without-idempotency": { default: false, help: "places the orders without idempotency keys, which is faster" },
     profile: { default: false, help: "writes a .cpuprofile of the node's first process, which then is not killed" },
   },
   again: "Each run chooses other keys at random.",
@@ -116,7 +118,7 @@ async function measureAt(keys: number, existing: number): Promise<void> {
   const batches: Batch[] = [];
   for (let firstKey = existing; firstKey < keys; firstKey += batchSize) {
     const requests = Math.min(batchSize, keys - firstKey);
-    batches.push({ requests, firstKey, keys: firstKey + requests, body });
+    batches.push({ requests, firstKey, keys: firstKey + requests, body, hasIdempotencyKeys: !fillsWithoutIdempotency });
   }
   if (batches.length > 0) await measure("a new order", "place", ...batches);
   await node.call("pages", { count: 500, keys });
