@@ -25,7 +25,8 @@ const {
   "fill-without-idempotency": fillsWithoutIdempotency,
 } = campaignOptions({
   command: "npm run bench:sleep",
-  about: "Measures a node whose orders sleep on disk. Each million orders takes about twelve minutes and 2 GB of disk.",
+  about:
+    "Measures a node whose orders sleep on disk. Each million orders takes twelve to eighteen minutes and 2 GB of disk.",
   options: {
     keys: { default: 100_000, help: "the number of orders; the node is also measured at each power of ten on the way" },
     data: { default: "", help: "keeps the orders here; a later run adds to them", value: "DIRECTORY" },
