@@ -7,6 +7,14 @@ import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts"
 
 const mebibyte = 1024 * 1024;
 
+const startOf = (nodeMajor: number, limit: number, flags: string, worker?: number) => ({
+  limitBytes: limit * mebibyte,
+  flags: flags.split(" "),
+  nodeMajor,
+  machineBytes: () => 24_000 * mebibyte,
+  workerMebibytes: () => worker,
+});
+
 test("the young generation never counts as room for the state", () => {
   for (const [nodeMajor, limit, flags, expected, worker] of [
     [20, 176, "--max-old-space-size=128", 128],
@@ -25,13 +33,7 @@ test("the young generation never counts as room for the state", () => {
     [20, 4144, "--max-old-space-size=8192", 4096],
     [20, 4144, "--max-old-space-size=0 --max-semi-space-size=x", 4096],
   ] as const) {
-    const bytes = oldGenerationBytes({
-      limitBytes: limit * mebibyte,
-      flags: flags.split(" "),
-      nodeMajor,
-      machineBytes: () => 24_000 * mebibyte,
-      workerMebibytes: () => worker,
-    });
+    const bytes = oldGenerationBytes(startOf(nodeMajor, limit, flags, worker));
     assert.equal(bytes / mebibyte, expected, `Node ${nodeMajor} ${flags}`);
   }
 });
@@ -48,13 +50,7 @@ test("a young generation that is too large for the heap gives a warning, which i
     [24, 280, "", false],
     [24, 4288, "", false],
   ] as const) {
-    const warning = youngGenerationWarning({
-      limitBytes: limit * mebibyte,
-      flags: flags.split(" "),
-      nodeMajor,
-      machineBytes: () => 24_000 * mebibyte,
-      workerMebibytes: () => undefined,
-    });
+    const warning = youngGenerationWarning(startOf(nodeMajor, limit, flags));
     assert.equal(warning !== undefined, warns, `Node ${nodeMajor} ${flags}`);
   }
 });
