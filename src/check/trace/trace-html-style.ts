@@ -27,6 +27,7 @@ const dark = [
 
 const variables = (colours: readonly string[]): string => colours.map((colour, i) => `--n${i}:${colour};`).join("");
 
+// The rows of #steps have `display:block`. As list items, 2,000 rows take Chromium 0.7 s to style, instead of 0.08 s.
 export const pageStyle = `
 :root{color-scheme:light dark;--back:#fbfbfa;--panel:#fff;--ink:#1d2329;--soft:#5b6672;--line:#dfe3e7;--hover:#f0f3f6;--pick:#e2edff;--pickline:#2463d6;--bad:#b3261e;--badback:#fdeceb;--warn:#8a5a00;--warnback:#fff3d6;--loop:#6b3fa0;--loopback:#f5effc;--gone:#b3261e;--new:#15703a;${variables(light)}}
 @media (prefers-color-scheme:dark){:root{--back:#14181c;--panel:#1b2026;--ink:#e3e8ed;--soft:#98a4b0;--line:#313942;--hover:#20262d;--pick:#1d3354;--pickline:#7fb0ff;--bad:#ff8a80;--badback:#3a1d1c;--warn:#f0c265;--warnback:#37290c;--loop:#c79bff;--loopback:#271d38;--gone:#ff9d94;--new:#6fdc9a;${variables(dark)}}}
@@ -64,7 +65,7 @@ main{flex:1;min-height:0;display:flex}
 #sheet{position:relative;min-width:calc(var(--lanes,0px) + 240px)}
 #diagram{position:absolute;left:0;top:0;z-index:1;pointer-events:none;overflow:visible}
 #steps{list-style:none;margin:0;padding:0 0 24px;outline:none}
-#steps li{height:24px;line-height:24px;white-space:nowrap;padding-left:var(--lanes,0);position:relative;cursor:default;content-visibility:auto;contain-intrinsic-size:auto 24px}
+#steps li{display:block;height:24px;line-height:24px;white-space:nowrap;padding-left:var(--lanes,0);position:relative;cursor:default;content-visibility:auto;contain-intrinsic-size:auto 24px}
 #steps li:hover{background:var(--hover)}
 #steps li.circle{background:var(--loopback)}
 #steps li.critical{background:var(--warnback)}
