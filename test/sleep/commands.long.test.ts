@@ -29,11 +29,11 @@ class Shop {
     this.#options = [...(place.length === 1 ? ["--data", ...place] : place.slice(1)), "--parts", String(parts)];
   }
 
-  async up(sleeps: boolean): Promise<void> {
+  async up(sleeps: boolean, module = "shop.ts"): Promise<void> {
     const [admin] = await freePorts(1);
     const ports = ["--http", "0", "--admin", `127.0.0.1:${admin}`];
     const env = { NODE_ENV: sleeps ? "development" : "production" };
-    this.#node = folder.start(["run", "shop.ts", "--name", "shop", "--audit", "off", ...ports, ...this.#options], env);
+    this.#node = folder.start(["run", module, "--name", "shop", "--audit", "off", ...ports, ...this.#options], env);
     this.#url = await this.#node.url();
     folder.write("nodes.txt", `shop 127.0.0.1:${admin}\n`);
   }
@@ -202,6 +202,39 @@ for (const [where, parts] of [
     assert.doesNotMatch(await shop.text("log"), /\(node\)|\(object\)|\(Map\)|\(Set\)| ended|rows of .* removed/);
     assert.match(await shop.text("log", "--service", "orders/9", "--last", "1"), /^no/m);
   });
+
+test("the log shows the erasure of a sleeping key with timers and calls", async () => {
+  folder.write(
+    "owners.ts",
+    `import { app, Service } from "maceken";
+    import { Gate, Order } from "./shop.ts";
+    export class Org extends Service {
+      static messages = { leave: true };
+      leave() { this.turn.erase(); }
+    }
+    export class Item extends Order {
+      busy() {
+        this.remind(1);
+        void this.ask();
+      }
+    }
+    export default app({ version: 1 })
+      .service("gate", () => new Gate())
+      .keyed("orgs/:org", Org)
+      .keyed("orgs/:org/items/:id", Item);`,
+  );
+  const shop = new Shop(["owners"], 1);
+  await shop.up(true, "owners.ts");
+  await shop.post("/orgs/acme/items/1/place", "bolt", 1);
+  await shop.post("/orgs/acme/items/1/busy");
+  await shop.untilAsleep(1);
+  await shop.post("/orgs/acme/leave");
+  await until("the item is erased", async () => (await shop.json("status")).keyedServices === 0);
+  await shop.down();
+  const history = await shop.text("log");
+  assert.match(history, /items\/1 falls asleep.*service orgs\/acme\/items\/1 ended/s);
+  assert.doesNotMatch(history, /outcome of/);
+});
 
 test("listings and queries go through more keys than the heap of the command holds", async () => {
   const shop = new Shop(["large"], 1);

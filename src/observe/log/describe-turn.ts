@@ -283,10 +283,13 @@ class SystemDescriber {
       return true;
     const report = entries === undefined ? undefined : this.#tables.get(object);
     if (report === undefined) return this.#tables.has(object);
+    const hasServices = object === state.services || object === state.keyed;
     for (const { kind, key, had, before: was } of entries!) {
-      if (kind === operation.delete) report("gone", key, was);
-      else if (kind === operation.set)
-        report("new", key, Map.prototype.get.call(object as Map<unknown, unknown>, key), had);
+      const value = kind === operation.set ? Map.prototype.get.call(object as Map<unknown, unknown>, key) : was;
+      // An entry may come and go in one turn, as the timers and calls of a sleeping key do when it is erased.
+      if (value === undefined && !hasServices) continue;
+      if (kind === operation.delete) report("gone", key, value);
+      else if (kind === operation.set) report("new", key, value, had);
     }
     return true;
   }
