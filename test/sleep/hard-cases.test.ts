@@ -104,6 +104,19 @@ describe("a file that is being written", () => {
     node.pass(10_000);
     assert.equal(countSleepers(node.kernel.state), 1);
   });
+
+  for (const isPaused of [false, true])
+    test(`keys that wake during a shortage fall asleep again, while turns ${isPaused ? "wait" : "run"}`, () => {
+      const node = new Store();
+      node.call(`${box("a")}.ring`, [1_000]);
+      node.setMemory({ shortage: "memory is short", isPaused: false });
+      assert.equal(countSleepers(node.kernel.state), 1);
+      node.pass(1_000);
+      assert.equal(countSleepers(node.kernel.state), 0);
+      node.setMemory({ shortage: "memory is still short", isPaused });
+      node.pass(10_000);
+      assert.equal(countSleepers(node.kernel.state), 1);
+    });
 });
 
 describe("timers", () => {

@@ -12,6 +12,8 @@ import { StuckNotes } from "./stuck-notes.ts";
 
 /** After a file could not be written, no sweep begins for this long. */
 const backoffMs = 5_000;
+/** While memory stays short, the next sweep of all keys begins this long after the last sweep has ended. */
+const shortageIntervalMs = 2_000;
 /** A key with a timer that is due this soon stays awake, unless all keys are to sleep. */
 const soonMs = 5_000;
 /** The entry of a timer is rounded down to this. A key whose timer is due sooner would wake again at once. */
@@ -57,6 +59,8 @@ export class HeapSweeper {
   #deletedSince = Infinity;
   #noSweepBefore = 0;
   #hasSweptForShortage = false;
+  /** When the last sweep ended, in node time. */
+  #endedAt = 0;
 
   constructor(ports: SleepPorts, files: SortedFileList, firstTimerEntry: () => string) {
     this.#ports = ports;
@@ -91,7 +95,20 @@ export class HeapSweeper {
   get dueAt(): number {
     if (this.#sweep !== undefined) return Infinity;
     const { now } = this.#ports.clock;
-    return now < this.#noSweepBefore ? this.#noSweepBefore : this.#deletedSince + maxDeletedMs;
+    if (now < this.#noSweepBefore) return this.#noSweepBefore;
+    return Math.min(this.#repeatAt, this.#deletedSince + maxDeletedMs);
+  }
+
+  /**
+   * When a lasting shortage needs another sweep, in node time. Timers and messages go on waking keys while requests are
+   * refused. If keys take more memory than their stored size suggests, as with volatile fields, nothing else would
+   * begin a sweep for them, and the shortage would never end.
+   */
+  get #repeatAt(): number {
+    const { memory, executor } = this.#ports;
+    if (memory.verdict.shortage === undefined) return Infinity;
+    const recent = executor.keyIndexes?.recent;
+    return recent?.hasNewUse === true && recent.size > 0 ? this.#endedAt + shortageIntervalMs : Infinity;
   }
 
   /** Calls back when all entries that are deleted now have their tombstones. */
@@ -127,7 +144,8 @@ export class HeapSweeper {
     const isNewShortage = isShort && !this.#hasSweptForShortage;
     this.#hasSweptForShortage = isShort;
     const hasNewData = executor.keyIndexes?.recent.hasNewUse === true || keyMemory.hasNewAnswers;
-    if (isNewShortage || (hasNewData && options.sleepsNow?.(!queue.hasReady) === true)) return "all";
+    if (isNewShortage || clock.now >= this.#repeatAt) return "all";
+    if (hasNewData && options.sleepsNow?.(!queue.hasReady) === true) return "all";
     if (memory.addedBytes >= this.#dueAtBytes) return "memory";
     if (keyMemory.isMoveDue) return "flush";
     return clock.now >= this.#deletedSince + maxDeletedMs ? "flush" : undefined;
@@ -200,6 +218,7 @@ export class HeapSweeper {
     const { queue, clock } = this.#ports;
     steps.return();
     this.#sweep = undefined;
+    this.#endedAt = clock.now;
     queue.resumeUnready();
     for (const listed of waiting) listed(failure);
     if (failure instanceof MaceKenError) {
