@@ -30,7 +30,7 @@ const readAhead = 64;
 export class KernelSleep {
   readonly files: SortedFileList;
   readonly sweeper: HeapSweeper;
-  /** How many keys have woken in this process. */
+  /** How many keys have woken for an input in this process. */
   wokenCount = 0;
   readonly #ports: SleepPorts;
   readonly #timers: SleepingTimers;

@@ -266,7 +266,12 @@ export function sleepMetricsText(figures: SleepFigures, isMemoryShort: boolean):
     ["gauge", "keys_upgrade_failed", "Sleeping keys that an upgrade could not wake.", figures.upgradeFailed],
     ["gauge", "keys_stuck", "Idle keys that the last sweep could not put to sleep, by reason.", byReason],
     ["gauge", "memory_short", "1 while the node is short of memory.", Number(isMemoryShort)],
-    ["counter", "key_wakings", "How often a sleeping key came back into memory.", wakings],
+    [
+      "counter",
+      "key_wakings",
+      "How often an input woke a sleeping key. Upgrades and rebuilds of lists do not count.",
+      wakings,
+    ],
     ["counter", "key_sleeps", "How often a key fell asleep.", sleeps],
     ["gauge", "idempotency_keys_on_disk", "Idempotency keys that are in the sorted files.", figures.idempotencyKeys],
     ["gauge", "sorted_files", "Sorted files that belong to the state.", figures.files],
