@@ -9,7 +9,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { Browser, findBrowser } from "../test/lib/browser.ts";
+import { campaignOptions } from "../test/lib/campaign-command.ts";
 import { repository } from "../test/lib/consumer-project.ts";
+
+campaignOptions({
+  command: "npm run site:picture",
+  about: "Takes the pictures of the demo for the README and the website. It needs Chromium.",
+  options: {},
+  again: "Each run overwrites the pictures.",
+});
 
 const zoom = 1.25;
 const size = { width: 784 * zoom, height: 572 * zoom };

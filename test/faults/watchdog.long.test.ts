@@ -66,7 +66,7 @@ function threadsOf(pid: number): number | undefined {
 
 const named = (name: string): RegExp =>
   new RegExp(
-    `^MK_TURN_TOO_LONG: ${name} ran for \\d+ ms, longer than maxTurnMs \\(300\\).*\\n(?:    at .*\\n)*  remedy: Start the node again.*five or six times.*$`,
+    `^MK_TURN_TOO_LONG: ${name} ran for \\d+ ms, longer than maxTurnMs \\(300\\).*\\n(?:    at .*\\n)*  remedy: Start the node again.*after six crashes at the latest.*$`,
     "m",
   );
 
