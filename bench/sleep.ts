@@ -1,15 +1,19 @@
 /**
  * `npm run bench:sleep`: a node with far more orders than its heap holds. Requests over HTTP make the orders, each with an idempotency key.
  * Then it measures writes and reads of sleeping orders, pages of a list, and the time from `kill -9` to the first answer.
+ * With `--new-machine`, it also measures a start that has to download the orders from a log in PostgreSQL.
  */
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
+import { execFile, spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import { campaignOptions } from "../test/lib/campaign-command.ts";
 import { freePort } from "../test/lib/free-ports.ts";
 import { postUntilAnswered } from "../test/lib/keyed-requests.ts";
+import { createPair } from "../test/lib/postgres.ts";
 import { pause } from "./lib/case.ts";
 import { Child } from "./lib/child.ts";
 import { summarise } from "./lib/statistics.ts";
@@ -23,6 +27,7 @@ const {
   steps,
   profile,
   "fill-without-idempotency": fillsWithoutIdempotency,
+  "new-machine": measuresNewMachine,
 } = campaignOptions({
   command: "npm run bench:sleep",
   about:
@@ -33,6 +38,7 @@ const {
     heap: { default: 128, help: "the node's --max-old-space-size" },
     steps: { default: 20_000, help: "the requests of each measurement" },
     "fill-without-idempotency": { default: false, help: "places the orders without idempotency keys, which is faster" },
+    "new-machine": { default: false, help: "at the end, copies the node into PostgreSQL and starts it from there" },
     profile: { default: false, help: "writes a .cpuprofile of the node's first process, which then is not killed" },
   },
   again: "Each run chooses other keys at random.",
@@ -53,10 +59,11 @@ let node = await startOrders();
 let peakBytes = 0;
 let maxStallMs = 0;
 
-function startOrders(): Promise<Child> {
+function startOrders(location = data, environment: Record<string, string> = {}): Promise<Child> {
   const module = new URL("nodes/orders.ts", import.meta.url);
   const nodeArgs = [`--max-old-space-size=${heap}`, "--max-semi-space-size=16", ...(profile ? ["--cpu-prof"] : [])];
-  return Child.start({ module, published: true, args: [data, String(port)], nodeArgs });
+  const args = [location, String(port)];
+  return Child.start({ module, published: true, args, nodeArgs, environment, startTimeoutMs: hourMs });
 }
 
 function print(what: string, figure: number, unit: string): void {
@@ -95,6 +102,11 @@ function dropFromPageCache(): boolean {
   return dropped.includes(true);
 }
 
+async function writeOnce(): Promise<void> {
+  const request = { url: `http://127.0.0.1:${port}/orders/key0/toggle`, key: crypto.randomUUID(), body: "[]" };
+  assert.equal((await postUntilAnswered(request, () => true))!.status, 200);
+}
+
 /** The kill comes in the middle of writes. */
 async function restartMs(keys: number): Promise<number> {
   const load = { port, path: "/orders/{key}/toggle", body: "[]", keys, connections, isRandom: true, ms: hourMs };
@@ -105,8 +117,7 @@ async function restartMs(keys: number): Promise<number> {
   await node.kill();
   await writing;
   node = await startOrders();
-  const request = { url: `http://127.0.0.1:${port}/orders/key0/toggle`, key: `after ${began}`, body: "[]" };
-  assert.equal((await postUntilAnswered(request, () => true))!.status, 200);
+  await writeOnce();
   return performance.now() - began;
 }
 
@@ -145,6 +156,34 @@ async function measureAt(keys: number, existing: number): Promise<void> {
   print("the data directory", sizes.reduce((sum, size) => sum + size, 0) / mebibyte, "MiB");
 }
 
+/** The node must be stopped. A process with an empty `TMPDIR` has no working copy of the log, like a new machine. */
+async function measureNewMachine(keys: number): Promise<void> {
+  console.log(`\n${keys} orders in PostgreSQL, with a synchronous replica`);
+  const { primary, replica, url } = await createPair();
+  const machine = mkdtempSync(join(tmpdir(), "maceken-machine-"));
+  try {
+    const command = fileURLToPath(new URL("../bin/maceken.js", import.meta.url));
+    await promisify(execFile)(process.execPath, [command, "restore", data, "shop", "--log", url]);
+    const [stored] = await primary.run("SELECT sum(length(bytes)) AS bytes FROM maceken_pieces");
+    print("the files in the database", Number(stored!["bytes"]) / mebibyte, "MiB");
+    for (const what of ["a new machine", "the same machine again"]) {
+      const began = performance.now();
+      node = await startOrders(url, { TMPDIR: machine });
+      await writeOnce();
+      const seconds = (performance.now() - began) / 1_000;
+      const memory = Math.round((await usage()).peakBytes / mebibyte);
+      print(`${what}: from the start to the first answer`, seconds, `s (peak memory ${memory} MiB)`);
+      const { total } = await node.call<{ total: number }>("pages", { count: 0, keys });
+      assert.equal(total, keys);
+      await node.stop();
+    }
+  } finally {
+    await node.kill();
+    await Promise.all([primary.remove(), replica.remove()]);
+    rmSync(machine, { recursive: true, force: true });
+  }
+}
+
 console.log(`Orders of ${JSON.stringify(content).length} bytes, a heap of ${heap} MiB, ${connections} connections`);
 const { total } = await node.call<{ total: number }>("pages", { count: 0, keys: 0 });
 let existing = total - (total % batchSize);
@@ -156,3 +195,4 @@ do {
 } while (existing < maxKeys);
 await node.stop();
 await client.stop();
+if (measuresNewMachine) await measureNewMachine(maxKeys);

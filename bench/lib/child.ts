@@ -18,6 +18,8 @@ export interface ChildOptions {
   readonly plain?: boolean;
   /** `#maceken/index.js` is the bundle that users install. The module must import no other file of the product. */
   readonly published?: boolean;
+  /** How long the module may take until it is ready. The default is 30 s. */
+  readonly startTimeoutMs?: number;
 }
 
 interface Waiting {
@@ -83,7 +85,7 @@ export class Child {
   /** Resolves when the module has said that it is ready. */
   static async start(options: ChildOptions): Promise<Child> {
     const child = new Child(options);
-    await child.#wait(0, startMs, "start");
+    await child.#wait(0, options.startTimeoutMs ?? startMs, "start");
     return child;
   }
 

@@ -1,4 +1,4 @@
-/** The node of `npm run bench:sleep`, as a process. Its arguments are the data directory and the HTTP port. */
+/** The node of `npm run bench:sleep`, as a process. Its arguments are the data directory or the URL of a database, and the HTTP port. */
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { startNode } from "maceken";
 import { obey } from "../lib/obey.ts";
@@ -11,8 +11,9 @@ export interface OrdersUsage {
   readonly maxStallMs: number;
 }
 
-const [data, port] = process.argv.slice(2) as [string, string];
-const node = await startNode({ app: shop, name: "shop", data, http: `127.0.0.1:${port}`, slowTurnMs: 0 });
+const [location, port] = process.argv.slice(2) as [string, string];
+const storage = location.startsWith("postgres:") ? { log: location } : { data: location };
+const node = await startNode({ app: shop, name: "shop", ...storage, http: `127.0.0.1:${port}`, slowTurnMs: 0 });
 const delays = monitorEventLoopDelay({ resolution: 5 });
 delays.enable();
 
