@@ -21,15 +21,18 @@ import { copyMoved } from "./loading/field-moves.ts";
 import { FieldRisks, type LastCode } from "./loading/field-risks.ts";
 import type { StoredGrowth } from "./loading/growth.ts";
 import { ImageReader, isProgramConstant } from "./loading/image-reader.ts";
+import type { LastUses } from "./loading/last-uses.ts";
 import { LoadedGrowths } from "./loading/loaded-growths.ts";
 import type { LoadedObjects } from "./loading/loaded-objects.ts";
 import type { LoaderWatch } from "./loading/loader-watch.ts";
 import { OutdatedObjects } from "./loading/outdated-objects.ts";
 import { ReachableObjects } from "./loading/reachable-objects.ts";
-import { mark, unmark } from "./objects/mark.ts";
+import { idOf, mark, unmark } from "./objects/mark.ts";
 import { restoreIntegrity } from "./objects/own-properties.ts";
 import type { Constant, Shape } from "./objects/shapes.ts";
 import { makeVolatiles } from "./loading/make-volatiles.ts";
+
+export type { LastUses };
 
 type Type = abstract new (...args: never[]) => object;
 
@@ -116,6 +119,34 @@ export class HeapLoader {
     this.#growths.repeat(stored, loaded, (index, growth) => this.#images.setClass(index, growth));
     // The marks of the grown objects must change too, and their classes may have changed again since.
     loaded.prepared = loaded.changed.length = 0;
+  }
+
+  // ---- between patches, in a log that is read twice
+
+  /** See ImageReader.noteUsesOnly. */
+  noteUsesOnly(): LastUses {
+    return this.#images.noteUsesOnly();
+  }
+
+  /**
+   * Forgets the objects that neither the state nor any patch after `turn` can reach. Unlike `sweep`, it is safe after any
+   * turn, because another loader has read the later patches into `uses`.
+   */
+  dropGarbage(uses: LastUses, turn: number): void {
+    this.#images.replaceReleased();
+    const { loaded, watch } = this.#images;
+    markUnprepared(loaded);
+    const ordinary: object[] = [];
+    loaded.each("all", (object, shape) => {
+      if (!isProgramConstant(shape)) ordinary.push(object);
+    });
+    const reachable = this.#reachable(ordinary);
+    reachable.search([this.root, ...ordinary.filter((object) => uses.turnOf(idOf(object)) > turn)]);
+    this.#images.loaded = loaded.filter((object, shape) => isProgramConstant(shape) || reachable.has(object));
+    for (const object of ordinary) {
+      if (!reachable.has(object)) watch?.dropped?.(object);
+      unmark(object);
+    }
   }
 
   // ---- between patches, on a standby

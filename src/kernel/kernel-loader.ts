@@ -6,7 +6,7 @@ import { assert } from "../base/assert.ts";
 import { Reader } from "../codec/reader.ts";
 import type { Channel } from "../protocol/channel.ts";
 import { touch } from "../heap/changes/barrier.ts";
-import { HeapLoader } from "../heap/heap-loader.ts";
+import { HeapLoader, type LastUses } from "../heap/heap-loader.ts";
 import type { LastCode } from "../heap/loading/field-risks.ts";
 import type { ClassChange } from "../heap/loading/outdated-objects.ts";
 import type { TurnClock } from "../turn/running/turn-ports.ts";
@@ -45,7 +45,7 @@ import {
   RecordNames,
 } from "./records/record.ts";
 
-export type { RecordHead, SleeperPlan, SleeperTrials, UpgradeFacts, UpgradeWarning };
+export type { LastUses, RecordHead, SleeperPlan, SleeperTrials, UpgradeFacts, UpgradeWarning };
 
 /** Observes the turns of the log while they are loaded, for tools that describe them to people. */
 export interface LogWatch extends LoaderWatch {
@@ -275,6 +275,16 @@ export class KernelLoader {
   /** See HeapLoader.renewVolatiles. */
   renewVolatiles(): void {
     this.#heap.renewVolatiles(this.state.keyed !== undefined);
+  }
+
+  /** See HeapLoader.noteUsesOnly. */
+  noteUsesOnly(): LastUses {
+    return this.#heap.noteUsesOnly();
+  }
+
+  /** See HeapLoader.dropGarbage. */
+  dropGarbage(uses: LastUses): void {
+    this.#heap.dropGarbage(uses, this.#kernel.executed);
   }
 
   /** See HeapLoader.sweep. */

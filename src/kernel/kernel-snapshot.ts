@@ -11,6 +11,7 @@ import { writeChannel } from "./records/record.ts";
 
 /** Writing a slice of this size takes a quarter of a millisecond, with the audit on. */
 const sliceBytes = 16 * 1024;
+const stoppedSliceBytes = 64 * 1024;
 
 export interface SnapshotOptions {
   /** Which channels the snapshot has. Default: all. */
@@ -74,6 +75,11 @@ export class KernelSnapshot {
     if (this.#heap.done && answers !== undefined)
       this.answers = { last: answers.lastFile, needed: new Set(answers.files.keys()) };
     return chunk;
+  }
+
+  /** All chunks in a row, for a kernel in which no turns run. */
+  *chunks(): Iterable<Uint8Array> {
+    while (!this.done) yield this.slice(stoppedSliceBytes);
   }
 
   #writeBeginning(): Uint8Array {

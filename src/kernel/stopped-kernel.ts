@@ -14,6 +14,7 @@ import { coreOf, type KernelCore } from "./kernel-core.ts";
 import type { RunEvent } from "./records/run-ledger.ts";
 import { operationTurn } from "./operations.ts";
 import type { KernelLoader } from "./kernel-loader.ts";
+import type { KernelSnapshot } from "./kernel-snapshot.ts";
 import type { SystemInput } from "../turn/running/turn-input.ts";
 
 export class StoppedKernel {
@@ -74,6 +75,11 @@ export class StoppedKernel {
     recorder.commit(kernel.executed, result.lastId, result.outputs.messages, undefined, this.#event);
     if (this.#event !== undefined) ledger.note(this.#event, clock.now, clock.now);
     this.#event = undefined;
+  }
+
+  /** Begins a snapshot of the state after the last turn. */
+  beginSnapshot(): KernelSnapshot {
+    return this.#kernel.beginSnapshot();
   }
 
   /** The records of all operations, for the log; empty if nothing has changed. */

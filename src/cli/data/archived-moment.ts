@@ -44,6 +44,8 @@ export interface PeerMarks {
 
 export interface ArchivedMoment {
   readonly directory: string;
+  /** The last group of the log in the directory. */
+  readonly lastGroup: number;
   /** The last turn of this incarnation in the archive, and when it ran. Part 0 includes the turns of parts that the node got by growing later. */
   readonly last: { readonly turn: number; readonly ms: number };
   /** The time of the moment, if the archive of this log ends with it; otherwise Infinity. */
@@ -148,6 +150,7 @@ async function fetchOne(
   const isLast = newest.to.turn === fetched.turn;
   return {
     directory,
+    lastGroup: fetched.group,
     last: withLaterParts(all, stretch, newest.to),
     completeUntilMs: stretch.to.turn === fetched.turn ? fetched.ms : Infinity,
     peers: isLast || !hasPeers ? new Map() : await readLastState(store, newest, dirname(directory), marksOf),

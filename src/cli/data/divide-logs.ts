@@ -163,7 +163,7 @@ export class LogDivider {
     const { node, before, count } = this.#plan;
     const kernel = kernelWithoutApp(log.manifest, undefined, { node, index, count }, this.#readers[index]);
     const loader = new KernelLoader(kernel);
-    loadInto(loader, this.#disk, log.directory, log.manifest.salt, log.turn);
+    loadInto(loader, this.#disk, log.directory, log.manifest, log.turn);
     loader.finishForInspection();
     const { state } = kernel.view;
     if (state.keyed === undefined)
@@ -281,12 +281,9 @@ export class LogDivider {
     const isOtherNode = (peer: string): boolean =>
       count === 1 || indexOfPart({ node, index: 0, count }, peer) === undefined;
     const snapshot = kernel.beginSnapshot({ hasChannelTo: (peer) => part === 0 && isOtherNode(peer) });
-    function* chunks(): Iterable<Uint8Array> {
-      while (!snapshot.done) yield snapshot.slice(chunkBytes);
-    }
     const { atTurn: turn, blocks } = snapshot;
     this.#disk.makeDirectory(directory);
-    writeLoneSnapshot(this.#disk, directory, manifest.salt, { turn, chunks: chunks(), blocks });
+    writeLoneSnapshot(this.#disk, directory, manifest.salt, { turn, chunks: snapshot.chunks(), blocks });
     // The heap must not forget the objects of the other parts.
     snapshot.abandon();
     const also = part === 0 && manifest.meta.length > 0 ? [identityName] : [];
@@ -302,8 +299,6 @@ export class LogDivider {
     };
   }
 }
-
-const chunkBytes = 64 * 1024;
 
 function knowsOtherIncarnation(end: ChannelEnd, other: ChannelEnd): boolean {
   return end.known !== "" && end.known !== other.self;

@@ -3,7 +3,13 @@
  * receives a copy of its log. The logs of any other node are made anew (restore-division.ts). Planning writes nothing
  * to the target.
  */
-import { readDirectory } from "../../observe/log/read-directory.ts";
+import { StoppedKernel } from "../../kernel/stopped-kernel.ts";
+import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { snapshotName } from "../../log/disk/file-names.ts";
+import { withLogErrors } from "../../log/disk/log-error.ts";
+import { newestSnapshot } from "../../log/reading/snapshot-reader.ts";
+import { writeLoneSnapshot } from "../../log/writing/lone-snapshot.ts";
+import { type DirectoryState, readDirectory } from "../../observe/log/read-directory.ts";
 import type { GrowthPlan } from "./growth.ts";
 import { requireIntactFiles } from "./listed-files.ts";
 import { assertComplete, type Restored, type RestoreSource, whatIsLost, wrongPart } from "./restore-report.ts";
@@ -25,7 +31,8 @@ export interface RestorePlan {
 /** `keyFiles`: the names of the files with the node's key. Errors: MK_PARTS_DIFFER, and those of reading a log. */
 export async function planCopy(source: RestoreSource, keyFiles: readonly string[]): Promise<RestorePlan> {
   const { directory, manifest, archived } = source;
-  const { kernel, sorted: reader } = readDirectory(directory);
+  const loaded = readDirectory(directory);
+  const { kernel, sorted: reader } = loaded;
   reader.close();
   const { view } = kernel;
   if (view.state.part !== undefined) throw wrongPart(source, view.state.part, true);
@@ -39,6 +46,32 @@ export async function planCopy(source: RestoreSource, keyFiles: readonly string[
     turns: [view.executed],
     time: { at: manifest.backup === undefined ? null : new Date(manifest.backup.wallMs).toISOString() },
     forPeers: { peers },
-    withLogs: (action) => action([{ directory, manifest, also: keyFiles, sorted }]),
+    withLogs(action) {
+      const replaced = withLogErrors(() => endWithSnapshot(source, loaded));
+      return action([{ directory, manifest, also: [...keyFiles, ...replaced], sorted }]);
+    },
   };
+}
+
+/**
+ * An archive has only some of a node's snapshots, and with sleeping keys the log between them is too long for a start in
+ * the node's heap. So a log that was fetched from an archive gets a snapshot of its last turn. Returns the name of the
+ * replaced snapshot, if there is one, which `maceken log` needs to show the turns since then.
+ */
+function endWithSnapshot({ directory, manifest, archived }: RestoreSource, loaded: DirectoryState): string[] {
+  const { state, executed: turn } = loaded.kernel.view;
+  if (archived === undefined || state.sorted === undefined) return [];
+  const disk = new NodeDisk();
+  const replaced = newestSnapshot(disk, directory, manifest.salt)!;
+  if (replaced.atTurn === turn) return [];
+  const snapshot = new StoppedKernel(loaded.kernel, loaded).beginSnapshot();
+  writeLoneSnapshot(disk, directory, manifest.salt, {
+    turn,
+    chunks: snapshot.chunks(),
+    blocks: snapshot.blocks,
+    sequence: replaced.sequence + 1,
+    lastGroup: archived.lastGroup,
+  });
+  snapshot.end();
+  return [snapshotName(replaced.sequence)];
 }

@@ -54,7 +54,7 @@ export interface RestoreTarget {
 export interface ReadyLog {
   readonly directory: string;
   readonly manifest: Manifest;
-  /** The names of the files with the node's key. */
+  /** The names of further files to copy, such as those with the node's key. */
   readonly also: readonly string[];
   /** The sorted files that the state lists. Default: all in the directory. */
   readonly sorted?: readonly { readonly number: number }[];

@@ -135,7 +135,8 @@ async function openLog(path: string, { numbers: { from = 1, last } }: CommandInp
   const { lastTurn, problem } = verifyLog(disk, directory, manifest.salt, manifest.born);
   if (problem !== null) throw problem;
   const first = last === undefined ? from : Math.max(from, lastTurn - last + 1);
-  const read = describeTurns(disk, directory, manifest, first, last === undefined ? {} : { upTo: lastTurn });
+  const upTo = last === undefined ? Infinity : lastTurn;
+  const read = describeTurns(disk, directory, manifest, first, { upTo, dropsGarbage: true });
   return { name: manifest.name, read, first, lastTurn };
 }
 

@@ -153,7 +153,7 @@ function tryWith(
     },
   });
   disk.pin(directory);
-  loadInto(loader, disk, resolve(directory), manifest.salt);
+  loadInto(loader, disk, resolve(directory), manifest);
   disk.pin(directory);
   const stored = loader.state.part;
   // Only the state says which part a directory has.

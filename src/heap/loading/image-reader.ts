@@ -34,6 +34,7 @@ import { StoredClasses } from "./class-resolver.ts";
 import type { DecodedValues } from "./decode-loaded.ts";
 import { EmptyObjects, fillsPlainly } from "./empty-objects.ts";
 import type { Growth } from "./growth.ts";
+import { LastUses } from "./last-uses.ts";
 import { announced, empty, LoadedObjects, noImage, notLoaded } from "./loaded-objects.ts";
 import { type LoaderWatch, watched } from "./loader-watch.ts";
 import { replaceReferences } from "./replace-references.ts";
@@ -96,6 +97,15 @@ export class ImageReader {
   release(): void {
     this.loaded = new LoadedObjects();
     this.#strings.clear();
+  }
+
+  /** From now on, patches change nothing, and only the IDs that they name are noted. The root must be loaded. */
+  noteUsesOnly(): LastUses {
+    // The table keeps this reader in memory, which must not keep the state.
+    this.#root = {};
+    const uses = new LastUses(this.loaded.shapes.at(0), () => this.#turn);
+    this.loaded = uses;
+    return uses;
   }
 
   snapshotChunk(reader: Reader): void {
@@ -316,12 +326,12 @@ export class ImageReader {
    */
   #readChangesOnly(reader: Reader, object: object, { kind }: Shape, applies: boolean): boolean {
     if (kind === "arrayChanges") {
-      if (!Array.isArray(object)) reader.fail("elements of something that is no array");
+      if (applies && !Array.isArray(object)) reader.fail("elements of something that is no array");
       readArrayChanges(reader, this.#slot(reader), applies ? (object as unknown[]) : undefined);
     } else if (kind === "dictionaryChanges")
       readKeyedChanges(reader, this.#slot(reader), applies ? keyedTarget(object) : undefined, true);
     else if (kind === "byteChanges") {
-      if (!(object instanceof ArrayBuffer)) reader.fail("bytes of something that is no buffer");
+      if (applies && !(object instanceof ArrayBuffer)) reader.fail("bytes of something that is no buffer");
       readByteChanges(reader, applies ? (object as ArrayBuffer) : undefined);
     } else return false;
     return true;

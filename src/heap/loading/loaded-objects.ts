@@ -92,13 +92,13 @@ export class LoadedObjects {
   }
 
   /** Adds an object whose ID `find` did not find. */
-  add(id: number, object: object, shape: Shape, state: typeof empty | typeof announced | typeof noImage): void {
+  add(id: number, object: object, shape: Shape, imageTurn: number): void {
     const index = this.ids.length;
     assert(index < 2 ** 30, "a heap has less than 2^30 objects");
     this.ids.push(id);
     this.objects.push(object);
     this.shapes.push(shape);
-    this.imageTurns.push(state);
+    this.imageTurns.push(imageTurn);
     if (index * 2 >= this.#slots.length) this.#grow();
     else this.#enter(id, index);
   }
@@ -156,6 +156,18 @@ export class LoadedObjects {
     }
     living.prepared = living.size;
     return living;
+  }
+
+  /** Returns a table with the objects for which `keeps` is true. No object may be prepared yet. */
+  filter(keeps: (object: object, shape: Shape) => boolean): LoadedObjects {
+    assert(this.prepared === 0, "a table with prepared objects is not filtered");
+    const kept = new LoadedObjects();
+    for (let index = 0; index < this.size; index++) {
+      const object = this.objects.at(index);
+      const shape = this.shapes.at(index);
+      if (keeps(object, shape)) kept.add(this.ids.at(index), object, shape, this.imageTurns.at(index));
+    }
+    return kept;
   }
 
   #enter(id: number, index: number): void {

@@ -9,6 +9,8 @@ export interface LoaderWatch {
   image(object: object, shape: Shape, made: boolean): void;
   /** Called before a key of a Map or Set changes. */
   entry(collection: object, kind: KeyedOperation, key: unknown, value: unknown): void;
+  /** Called when the loader drops an object that no later turn can reach. */
+  dropped?(object: object): void;
 }
 
 /** Notifies `watch` of each change before it is made. */

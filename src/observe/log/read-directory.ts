@@ -26,12 +26,15 @@ import { verifyLog } from "../../log/reading/verify.ts";
 import { AppDefinition } from "../../service/app.ts";
 // The state may contain refs. Here, no program is loaded that would import the module that creates them.
 import "../../service/ref.ts";
+import { isLongLog, LongLog } from "./long-log.ts";
 import { StoredReader } from "./stored-reader.ts";
 
 export interface DirectoryState {
   readonly kernel: Kernel;
   /** Node time of the last turn, ms. */
   readonly nowMs: number;
+  /** The clock in the last record, for a `StoppedKernel`. */
+  readonly recorded: KernelLoader["recorded"];
   /** Classes that the data mention but that no loaded module contains. */
   readonly unknownClasses: readonly string[];
   /** The kernel's reader of sorted files. A process that goes on must close it, or replaced files keep their space. */
@@ -95,7 +98,7 @@ export function readDirectory(path: string, upTo = Infinity, disk = new PinningD
   const sorted = new StoredReader(disk, directory);
   const kernel = kernelWithoutApp(manifest, undefined, undefined, sorted);
   const loader = new KernelLoader(kernel);
-  loadInto(loader, disk, directory, manifest.salt, upTo);
+  loadInto(loader, disk, directory, manifest, upTo);
   if (upTo !== Infinity && kernel.view.executed !== upTo)
     throw new MaceKenError("MK_USAGE", `the log does not show the state after turn ${upTo}`, {
       remedy: `It begins ${kernel.view.executed > upTo ? "after" : "before"} turn ${kernel.view.executed}: --history-quota says how much is kept of older turns.`,
@@ -104,7 +107,7 @@ export function readDirectory(path: string, upTo = Infinity, disk = new PinningD
   disk.pin(directory);
   const unknownClasses = loader.finishForInspection();
   if (upTo !== Infinity) sorted.showsPast(upTo, kernel.view.state.sorted?.files ?? []);
-  return { kernel, nowMs: loader.nowMs, unknownClasses, sorted };
+  return { kernel, nowMs: loader.nowMs, recorded: loader.recorded, unknownClasses, sorted };
 }
 
 /** The last turn that had run at this node time. Errors: those of `readDirectory`, and MK_USAGE if the log begins later. */
@@ -172,10 +175,24 @@ export function neverStarted(path: string): MaceKenError {
   });
 }
 
-export function loadInto(loader: KernelLoader, disk: Disk, directory: string, salt: number, upTo = Infinity): void {
-  const log = followFrom(disk, directory, salt, upTo);
+/** Reads the log once ahead of loading it, if it is long enough to need that (long-log.ts). */
+export function scanIfLong(manifest: Manifest, open: () => LogFollower): LongLog | undefined {
+  return isLongLog(open) ? new LongLog(open(), new KernelLoader(kernelWithoutApp(manifest))) : undefined;
+}
+
+export function loadInto(
+  loader: KernelLoader,
+  disk: Disk,
+  directory: string,
+  manifest: Manifest,
+  upTo = Infinity,
+): void {
+  const open = (): LogFollower => followFrom(disk, directory, manifest.salt, upTo);
+  // A node keeps its own log short enough for its heap, but a backup may have been made from an archive.
+  const long = manifest.backup === undefined ? undefined : scanIfLong(manifest, open);
+  const log = open();
   for (const chunk of log.chunks()) loader.snapshotChunk(chunk);
-  for (const { bytes, lastTurn } of log.entries()) {
+  for (const { bytes, lastTurn } of long?.entries(log, loader) ?? log.entries()) {
     loader.records(bytes, upTo);
     // Later records need the names in those that were skipped.
     if (lastTurn > upTo) break;

@@ -6,11 +6,12 @@ import type { Disk } from "../../log/disk/disk.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import { KernelLoader } from "../../kernel/kernel-loader.ts";
 import { followFrom } from "../../log/reading/history-start.ts";
+import type { LogFollower } from "../../log/reading/log-follower.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import { storedKinds } from "../state/key-figures.ts";
 import { TurnDescriber, type TurnDescription } from "./describe-turn.ts";
-import { kernelWithoutApp } from "./read-directory.ts";
+import { kernelWithoutApp, scanIfLong } from "./read-directory.ts";
 import { countTags } from "../../turn/keys/sleeper-work.ts";
 import { sleeperTag, spaceOf } from "../../turn/sorted/sleeper-format.ts";
 
@@ -34,6 +35,8 @@ export interface TurnsAsked {
   readonly upTo?: number;
   /** The limit for objects of one shape whose changes are described in one turn. */
   readonly maxPerShape?: number;
+  /** Saves memory in a long log by reading it twice. Turns that a running node adds meanwhile may then be left out. */
+  readonly dropsGarbage?: boolean;
   /** The record of a dry run, which is not in the log. It replaces the log's turns from this number on. */
   readonly tried?: { readonly turn: number; readonly record: Uint8Array };
 }
@@ -43,12 +46,14 @@ export function describeTurns(
   directory: string,
   manifest: Manifest,
   first: number,
-  { upTo = Infinity, maxPerShape, tried }: TurnsAsked = {},
+  { upTo = Infinity, maxPerShape, dropsGarbage = false, tried }: TurnsAsked = {},
 ): TurnsRead {
   const kernel = kernelWithoutApp(manifest);
   const loader = new KernelLoader(kernel);
   // One turn earlier than needed, so that `snapshotTurn` tells whether there are turns before `first`.
-  const log = followFrom(disk, directory, manifest.salt, first - 2);
+  const open = (): LogFollower => followFrom(disk, directory, manifest.salt, first - 2);
+  const long = dropsGarbage ? scanIfLong(manifest, open) : undefined;
+  const log = open();
   for (const chunk of log.chunks()) loader.snapshotChunk(chunk);
   const described: TurnDescription[] = [];
   const describer = new TurnDescriber(
@@ -66,7 +71,7 @@ export function describeTurns(
     if (root !== undefined) describer.begin(root);
   };
   function* turns(): Iterable<TurnDescription> {
-    for (const { bytes, lastTurn } of log.entries()) {
+    for (const { bytes, lastTurn } of long?.entries(log, loader) ?? log.entries()) {
       // Turns before `first` are applied but not described.
       if (lastTurn >= first) watch();
       loader.records(bytes, tried === undefined ? Infinity : tried.turn - 1);

@@ -84,6 +84,10 @@ export class PatchDescriber implements LoaderWatch {
     else if (!this.#before.has(object)) this.#before.set(object, contentOf(object));
   }
 
+  dropped(object: object): void {
+    this.paths.forget(object);
+  }
+
   #countAlike(object: object, shape: Shape): number {
     let alike = this.#alike.get(shape);
     if (alike === undefined) {

@@ -31,6 +31,12 @@ export class GraphPaths {
     this.#allNames.add(name);
   }
 
+  /** Releases an object that has left the graph for good. `hasName` still knows its name. */
+  forget(object: object): void {
+    this.#visits.delete(object);
+    this.#names.delete(object);
+  }
+
   hasName(name: string): boolean {
     return this.#allNames.has(name);
   }

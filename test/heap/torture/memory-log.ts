@@ -1,6 +1,6 @@
 /** A heap with its log in memory: the bytes of each turn's patch and of snapshots written in slices; what a crash leaves of them, loaded into another heap. */
 import { Heap } from "#maceken/heap/heap.js";
-import { HeapLoader } from "#maceken/heap/heap-loader.js";
+import { HeapLoader, type LastUses } from "#maceken/heap/heap-loader.js";
 import { HeapSnapshot } from "#maceken/heap/images/heap-snapshot.js";
 import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";
@@ -56,20 +56,32 @@ export class MemoryLog {
   recovered(turns: number, usesSnapshot: boolean): MemoryLog {
     const snapshots = this.#snapshots.filter(({ until }) => until <= turns);
     const copy = new MemoryLog(this.patches.slice(0, turns), snapshots);
-    const loader = new HeapLoader(copy.heap);
-    const { chunks, from } = usesSnapshot ? (snapshots.at(-1) ?? nothing) : nothing;
+    const start = usesSnapshot ? (snapshots.at(-1) ?? nothing) : nothing;
+    // Every third recovery reads the log twice, as a restore from an archive does, and drops garbage between the turns.
+    let uses: LastUses | undefined;
+    if (turns % 3 === 0)
+      new MemoryLog(copy.patches, []).#load(start, (scanner) => {
+        uses ??= scanner.noteUsesOnly();
+      });
+    const loader = copy.#load(start, (loading, turn) => uses && loading.dropGarbage(uses, turn));
+    loader.finish(() => {});
+    return copy;
+  }
+
+  #load({ chunks, from }: Snapshot, afterTurn: (loader: HeapLoader, turn: number) => void): HeapLoader {
+    const loader = new HeapLoader(this.heap);
     for (const chunk of chunks) {
       const reader = new Reader(chunk);
       loader.snapshotChunk(reader);
       reader.expectEnd();
     }
-    for (let turn = from; turn < turns; turn++) {
-      const reader = new Reader(copy.patches[turn]!);
+    for (let turn = from; turn < this.patches.length; turn++) {
+      const reader = new Reader(this.patches[turn]!);
       loader.patch(reader, turn + 1);
       reader.expectEnd();
+      afterTurn(loader, turn + 1);
     }
-    loader.finish(() => {});
-    return copy;
+    return loader;
   }
 }
 
