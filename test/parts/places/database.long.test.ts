@@ -209,7 +209,7 @@ describe("places in PostgreSQL", { skip: !isHere && "PostgreSQL is not installed
 
   test("a node that moves during an outage or after a failover is found", async (t) => {
     const { primary, replica, url } = await createPair({ fsync: "off" });
-    const { start, stopAll, sql } = await site(t, primary, `${url}?copies=1`);
+    const { start, stopAll, sql, notes } = await site(t, primary, `${url}?copies=1`);
     t.after(() => Promise.all([primary.remove(), replica.remove()]));
     const [a, b] = await both(start);
     await talk(a, b);
@@ -223,7 +223,11 @@ describe("places in PostgreSQL", { skip: !isHere && "PostgreSQL is not installed
     await primary.stop();
     replica.promote();
     const rows = `SELECT FROM site${schemas}.maceken_places`;
-    await until("both have published again", async () => (await replica.run(rows)).length === 2);
+    await until(
+      "both have published again",
+      async () => (await replica.run(rows)).length === 2,
+      () => notes.map(({ message }) => message).join("\n"),
+    );
     await second.stop();
     const third = await start("b", { listen: "127.0.0.1:0", accept: "any" });
     await talk(a, third);

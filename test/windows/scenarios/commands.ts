@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { until } from "../../lib/until.ts";
 import { anyError, command, enterProject, entriesOf, maceken, node, post, respelled, startBooks } from "./machine.ts";
 
 const project = enterProject();
@@ -37,6 +38,9 @@ test("on a running node", async () => {
     [["upgrade", "--dry-run", "--strict", other, "books.ts"], /would start/],
     [["backup", other, "Copie de sûreté"], /Copie de sûreté/],
   ]);
+  // The node is killed after this test, and its turns take up to ten seconds to reach the archive.
+  const hasTurns = async (): Promise<boolean> => /books/.test(await maceken("archive", "Archivé").ends());
+  await until("the archive has turns", hasTurns);
 });
 
 test("on a stopped node, its backup and its archive", async () => {
