@@ -222,7 +222,7 @@ describe("places in PostgreSQL", { skip: !isHere && "PostgreSQL is not installed
     await sql("DELETE FROM maceken_places");
     await primary.stop();
     replica.promote();
-    const rows = `SELECT FROM site${schemas}.maceken_places`;
+    const rows = `SELECT FROM site${schemas}.maceken_places WHERE node IN ('a', 'b')`;
     await until(
       "both have published again",
       async () => (await replica.run(rows)).length === 2,
