@@ -72,7 +72,9 @@ test("the same data open after the sources have got CRLF, and a saved file resta
 
   let from = dev.output.length;
   edit(join(template, "stock.ts"), (text) => text.replace("not enough", "too few"));
+  // orders.ts imports stock.ts, so both nodes restart.
   await dev.prints(/stock ready/, from);
+  await dev.prints(/orders ready/, from);
   await assert.rejects(post("customers/ann/place", ["apples", 1000]), /too few apples/);
 
   from = dev.output.length;
