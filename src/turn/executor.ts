@@ -565,6 +565,7 @@ export class TurnExecutor {
       this.#noteEnd();
       return { kind: "read", outputs: turn.outputs };
     }
+    if (!turn.outputs.isEmpty) turn.outputs.dropRemoved(turn.state);
     this.#keyed?.willCommit();
     this.#heap.commit(writer, raiseFormat);
     this.replies.settled(settledCall);

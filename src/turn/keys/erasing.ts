@@ -274,8 +274,9 @@ class KeyErasure {
   }
 
   #refuse(origin: Origin, what: string): void {
-    if (origin.kind === "local" && !this.#turn.isAnswered(origin)) return;
-    this.#turn.answer(origin, { ok: false, error: this.#failure() }, what);
+    // The reply of a message that this turn has sent may be stored, and would then wait for ever.
+    if (origin.kind === "local" && !this.#turn.isAnswered(origin)) this.#indexes.dropReply(origin.call);
+    else this.#turn.answer(origin, { ok: false, error: this.#failure() }, what);
   }
 
   /** Made on first use: most keys have no callers, and making an error costs more than erasing them. */

@@ -4,7 +4,7 @@
  */
 import type { Outcome } from "../../base/rejection.ts";
 import { appended, none } from "../../base/short-list.ts";
-import type { EffectState, TimerState } from "../state/node-state.ts";
+import type { EffectState, NodeState, TimerState } from "../state/node-state.ts";
 
 export interface OutgoingMessage {
   readonly node: string;
@@ -61,6 +61,17 @@ export class TurnOutputs {
     this.droppedCalls = appended(this.droppedCalls, call);
   }
 
+  /**
+   * Leaves out the work that the turn has started and removed again, as an erasure does. Call it at the commit. Readers can then rely on
+   * finding each timer, message and effect in its table.
+   */
+  dropRemoved({ timers, local, deferred, effects }: NodeState): void {
+    if (this.timers.length > 0) this.timers = this.timers.filter(({ id }) => timers.has(id));
+    this.localIds = keysIn(local, this.localIds);
+    this.deferredIds = keysIn(deferred, this.deferredIds);
+    this.effectKeys = keysIn(effects, this.effectKeys);
+  }
+
   /** Most turns have only messages and answers. */
   get hasOthers(): boolean {
     const { timers, localIds, deferredIds, unlocked, effectKeys, abandonedKeys, notes } = this;
@@ -78,4 +89,10 @@ export class TurnOutputs {
       0
     );
   }
+}
+
+/** Returns the list itself if the table has all of its keys, which is the usual case. */
+function keysIn<K>(table: ReadonlyMap<K, unknown>, keys: readonly K[]): readonly K[] {
+  for (let i = 0; i < keys.length; i++) if (!table.has(keys[i]!)) return keys.filter((key) => table.has(key));
+  return keys;
 }
