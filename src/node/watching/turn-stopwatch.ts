@@ -78,7 +78,6 @@ export class TurnStopwatch implements TurnWatch {
   }
 
   begins(service: string, method: string): void {
-    this.#running = true;
     if (service !== this.#service || method !== this.#method) {
       this.#service = service;
       this.#method = method;
@@ -87,7 +86,9 @@ export class TurnStopwatch implements TurnWatch {
     }
     // Turns of recovery come before the first step.
     if (this.#sinceMs === 0) this.#sinceMs = performance.now();
-    this.#watchdog?.begins(service, method);
+    // The watchdog counts beginnings against ends, and a turn ends only once.
+    if (!this.#running) this.#watchdog?.begins(service, method);
+    this.#running = true;
   }
 
   unknown(): void {

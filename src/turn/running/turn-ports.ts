@@ -10,7 +10,8 @@ import type { SortedReader } from "../../base/sorted-files.ts";
 export interface TurnWatch {
   /**
    * Code of the program is about to run: schemas of arguments, the guard, the handler, aspects. Not called for the
-   * system's own turns. `service` is empty if the name of what runs has no dot.
+   * system's own turns. `service` is empty if the name of what runs has no dot. A turn that wakes keys calls it again
+   * for each of them, and still calls `ends` only once.
    */
   begins(service: string, method: string): void;
   /** There is no such message: the caller has made up the names that `begins` got. */
