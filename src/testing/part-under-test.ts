@@ -15,7 +15,7 @@ import { LazyHttp } from "../node/running/lazy-http.ts";
 import type { SubmittedRequest } from "../node/http/http-edge.ts";
 import type { AppDefinition } from "../service/app.ts";
 import type { Consumed } from "../sim/machines/kernel-tap.ts";
-import { SimulatedMachine } from "../sim/machines/simulated-machine.ts";
+import { type MachinePorts, SimulatedMachine } from "../sim/machines/simulated-machine.ts";
 import type { SimulatedNetwork } from "../sim/machines/simulated-network.ts";
 import { dataPath, type SimulatedProcess } from "../sim/machines/simulated-process.ts";
 import type { Timeline } from "../sim/time/timeline.ts";
@@ -44,6 +44,9 @@ export interface PartSettings {
   submit(request: SubmittedRequest): Promise<Outcome<unknown>>;
 }
 
+/** For the project's own tests: returns the settings that replace those of a machine, such as its limits. */
+export type MachineOverrides = (ports: MachinePorts) => Partial<MachinePorts>;
+
 export interface SystemPorts {
   readonly timeline: Timeline;
   readonly network: SimulatedNetwork;
@@ -56,6 +59,7 @@ export interface SystemPorts {
   readonly world: WorldDefinition | undefined;
   /** Called after each turn. */
   settled(): void;
+  readonly overrides: MachineOverrides | undefined;
 }
 
 /**
@@ -110,7 +114,7 @@ export class PartUnderTest {
     this.#given = app;
     this.#app = this.effects.appWithFakes(app);
     const self = this;
-    this.machine = new SimulatedMachine({
+    const ports: MachinePorts = {
       name,
       part,
       // The machine reads this at each start, so an upgrade takes effect.
@@ -184,7 +188,8 @@ export class PartUnderTest {
         else progress.fail(error);
       },
       onNote: (note) => this.#noted(note),
-    });
+    };
+    this.machine = new SimulatedMachine(Object.assign(ports, system.overrides?.(ports)));
     this.calls = new OutsideCalls(this.machine, timeline);
   }
 

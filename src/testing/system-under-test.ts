@@ -27,7 +27,7 @@ import { AskedCalls, TestLine } from "./asked-calls.ts";
 import type { NodeFakes } from "./faked-effects.ts";
 import { LivelockWatch } from "./livelock-watch.ts";
 import { NodeUnderTest } from "./node-under-test.ts";
-import { moment, type PartUnderTest, type SystemPorts } from "./part-under-test.ts";
+import { type MachineOverrides, moment, type PartUnderTest, type SystemPorts } from "./part-under-test.ts";
 import { productionData, type ProductionData } from "./production-data.ts";
 import { Progress } from "./progress.ts";
 import { SentMessages } from "./sent-messages.ts";
@@ -85,6 +85,7 @@ export class SystemUnderTest {
     data: ReadonlyMap<string, ProductionData>,
     { effects = {}, now, seed = 1, maxTurnsInARow }: SystemSettings,
     startLine: TestLine,
+    overrides: MachineOverrides | undefined,
   ) {
     this.#startLine = startLine;
     const livelocks = new LivelockWatch(maxTurnsInARow, () =>
@@ -132,6 +133,7 @@ export class SystemUnderTest {
       livelocks,
       world: definition,
       isFakeBusy,
+      overrides,
       settled() {
         try {
           world?.checkNow();
@@ -461,7 +463,11 @@ function validateParts(nodes: GivenNodes["nodes"]): void {
 }
 
 /** `given`: apps by the names of their nodes, or a world. Errors: those of startNode. */
-export async function systemOf(given: object, settings: SystemSettings = {}): Promise<SystemUnderTest> {
+export async function systemOf(
+  given: object,
+  settings: SystemSettings = {},
+  overrides?: MachineOverrides,
+): Promise<SystemUnderTest> {
   const line = new TestLine();
   const system =
     given instanceof WorldDefinition ? { nodes: given.nodes, definition: given } : { nodes: nodesIn(given) };
@@ -486,7 +492,7 @@ export async function systemOf(given: object, settings: SystemSettings = {}): Pr
     nodes.set(name, { ...node, parts: count === 1 ? undefined : count });
   }
   validateParts(nodes);
-  const started = new SystemUnderTest({ ...system, nodes }, data, settings, line);
+  const started = new SystemUnderTest({ ...system, nodes }, data, settings, line, overrides);
   try {
     await started.begun();
   } catch (error) {

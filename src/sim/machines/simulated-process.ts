@@ -20,6 +20,7 @@ import type { SnapshotPolicy } from "../../log/writing/snapshot-policy.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { HostPort } from "../../transport/transport.ts";
+import type { TurnWatch } from "../../turn/running/turn-ports.ts";
 import type { DiskFaults } from "./disk-faults.ts";
 import type { EventOwner, WorldEvent } from "../time/event-queue.ts";
 import { KernelTap, type TapListener } from "./kernel-tap.ts";
@@ -63,6 +64,7 @@ export interface SimulatedNode {
   /** Nobody waits for the effect any more. */
   abandonEffect?(process: SimulatedProcess, key: string): void;
   onNote(note: Note): void;
+  readonly watch?: TurnWatch;
   readonly tampering?: Tampering | undefined;
 }
 
@@ -314,7 +316,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
   }
 
   #makeKernel(restoredAs: string | undefined): Kernel {
-    const { name, app, part, peering, limits, audit, listener, clock, timeline, newIncarnation } = this.#ports;
+    const { name, app, part, peering, limits, audit, listener, clock, timeline, newIncarnation, watch } = this.#ports;
     let tap: KernelTap | undefined;
     const draw = (): number => timeline.choices.choose(1 << 30, "random") / (1 << 30);
     const kernel = new Kernel({
@@ -332,6 +334,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
       sorted: this.#sorted,
       sleepsNow: this.#ports.sleepsNow,
       ...(part === undefined ? {} : { part }),
+      ...(watch === undefined ? {} : { watch }),
       ...(restoredAs === undefined ? {} : { restoredAs }),
     });
     tap = new KernelTap({ kernel, listener, wallMs: () => clock.wallMs(), random: draw });
