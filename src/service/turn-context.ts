@@ -307,7 +307,7 @@ export interface Turn<O extends Outside, U = unknown> {
   /**
    * Deletes this key, the keys below it and all their waiting work when the turn is over: timers, suspended calls, deferred messages, effects and dead
    * letters. None of their code runs again, not even `catch` and `finally` blocks, and callers that wait get MK_ERASED (410). The answer, the messages
-   * and the effects of this turn still leave. Throws MK_SERVICE_INVALID in a named service.
+   * and the effects of this turn still leave, and no later erasure cancels these effects. Throws MK_SERVICE_INVALID in a named service.
    * @example
    * this.turn.erase();
    */

@@ -16,6 +16,7 @@ import { TimedPromise } from "../state/timed-promises.ts";
 import { dropSuspended } from "./erasing.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { type KeyWork, ownerOfLetter, ownerOfReply, ownerOfTimer, serviceIn } from "./key-work.ts";
+import { markEffectsOfEnded } from "./last-effects.ts";
 import { objectsOfKey, type OpenAnswer, openAnswersAmong } from "./open-answers.ts";
 import { isAwaited, reachableFrom } from "./promise-owners.ts";
 
@@ -48,6 +49,7 @@ export function settleEnded(turn: ActiveTurn, indexes: KeyIndexes, name: string,
   // What is left wakes no code, such as the timer that has lost a race, but would keep the service's data.
   for (const [id, timer] of work.timers.of(name)) if (ownerOfTimer(state, timer) === service) state.timers.delete(id);
   for (const [call, reply] of work.calls.of(name)) if (ownerOfReply(state, reply) === service) indexes.dropReply(call);
+  markEffectsOfEnded(work, name);
   state.ended?.delete(service);
 }
 

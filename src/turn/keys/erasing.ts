@@ -12,7 +12,6 @@ import { formatName } from "../../base/service-key.ts";
 import { appended } from "../../base/short-list.ts";
 import { isDamage } from "../../base/sorted-files.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import { isPersistent } from "../../heap/objects/mark.ts";
 import { type Kinds, prefixBelow } from "../../service/kinds.ts";
 import { batchCost, costOfKey } from "../lists/batches.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
@@ -38,6 +37,7 @@ import { eraseAnswers, eraseAnswersOnDisk } from "./erased-answers.ts";
 import { YieldedValues } from "../state/yielded-values.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { senderWithin } from "./key-work.ts";
+import { markLastEffects } from "./last-effects.ts";
 import { objectsOfKey, openAnswersAmong } from "./open-answers.ts";
 import { requireRestorable, restoreKey } from "./waking.ts";
 import { mergeSorted } from "../state/sorted-texts.ts";
@@ -230,8 +230,9 @@ class KeyErasure {
 
   #abortEffects(): void {
     const { outputs } = this.#turn;
-    // The effects that the erasing turn itself has asked for still run.
-    const earlier = this.#indexes.work.effects.of(this.#name).filter(([, effect]) => isPersistent(effect));
+    const { work } = this.#indexes;
+    markLastEffects(work, this.#name);
+    const earlier = work.effects.of(this.#name);
     for (const [key, { call }] of this.#counted(earlier).sort(([, a], [, b]) => a.call - b.call)) {
       this.#state.effects.delete(key);
       outputs.abandonedKeys = appended(outputs.abandonedKeys, key);

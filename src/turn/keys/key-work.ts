@@ -31,6 +31,7 @@ export class KeyWork {
   readonly timers: WorkTable<number, TimerState>;
   readonly calls: WorkTable<number, ReplyState>;
   readonly suspended: WorkTable<SuspendedCall, SuspendedCall>;
+  /** Without the last effects of erased keys (last-effects.ts). `dead` leaves out their letters. */
   readonly effects: WorkTable<string, EffectState>;
   readonly deferred: WorkTable<number, RequestMessage>;
   /** Only the messages that a key has sent to itself or within its path, by their receiver, and those for background work (upkeep.ts). */
@@ -67,7 +68,7 @@ export class KeyWork {
     );
     this.effects = new WorkTable(
       () => state().effects,
-      ({ service }) => ifKeyed(service),
+      ({ service, isLast }) => (isLast === true ? undefined : ifKeyed(service)),
       ordered,
     );
     this.deferred = new WorkTable(
@@ -82,7 +83,10 @@ export class KeyWork {
     );
     this.dead = new WorkTable(
       () => state().dead,
-      (letter) => nameOf(ownerOfLetter(state(), letter.input)) ?? ifKeyed(nameOfLetter(letter)),
+      (letter) =>
+        effectOfLetter(letter)?.isLast === true
+          ? undefined
+          : (nameOf(ownerOfLetter(state(), letter.input)) ?? ifKeyed(nameOfLetter(letter))),
       ordered,
     );
     this.ended = new WorkTable(
@@ -157,6 +161,12 @@ export function ownerOfInput(state: NodeState, input: TurnInput, reply: ReplySta
 export function ownerOfLetter(state: NodeState, input: unknown): object | undefined {
   const { promise } = input as { readonly promise?: DurablePromise };
   return promise && ownerOf(state, promise);
+}
+
+/** The effect that has failed while nobody waited for it; undefined for any other dead letter. */
+export function effectOfLetter({ input }: DeadLetter): EffectState | undefined {
+  const { kind, effect } = input as { readonly kind: string; readonly effect?: EffectState };
+  return kind === "effect" ? effect : undefined;
 }
 
 /** The name of the service that a dead letter belongs to. */

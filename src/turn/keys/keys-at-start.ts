@@ -8,6 +8,7 @@ import type { StoredKind } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { adoptEndedOfOldReleases, settleEnded } from "./ending.ts";
 import type { KeyedServices } from "./keyed-services.ts";
+import { adoptLastEffects } from "./last-effects.ts";
 import { adoptPromises } from "./promise-owners.ts";
 import { scheduleErasure, scheduleRebuild, scheduleUpgrade } from "./upkeep.ts";
 
@@ -22,6 +23,7 @@ export function beginKeys(turn: ActiveTurn, keys: KeyedServices, isBirth: boolea
   // The damaged file may have been replaced.
   if (state.sorted?.stalledErasures !== undefined) delete touch(state.sorted).stalledErasures;
   adoptEndedOfOldReleases(state);
+  adoptLastEffects(state, keys.indexes);
   keys.owner = undefined;
 }
 

@@ -390,6 +390,8 @@ export class EffectState {
   declare trace?: string;
   /** An operator has retried the effect after it had failed. Absent if not. */
   declare wasTried?: true;
+  /** True if the turn that erased its key has asked for it, and false if its key has ended (keys/last-effects.ts). Otherwise absent. */
+  declare isLast?: boolean;
   /** Only in an effect that yields: how many values its loop has received, the last of them, and the `plan` of its batch. */
   declare yielded?: number;
   declare last?: unknown;
