@@ -163,6 +163,8 @@ export class KernelCore implements KernelView {
       isPutOff: (method) => this.executor.isPutOff(method),
       sleep: () => this.sleep,
       maxAsideBytes: this.limits.inboxMemoryBytes,
+      outboxes: this.outboxes,
+      awaitsRows: (part) => this.executor.keyIndexes?.lists.awaitsRows(this.state, part) === true,
       state: () => this.state,
       now: () => this.clock.now,
       note: (note) => this.note(note),

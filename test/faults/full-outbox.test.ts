@@ -164,6 +164,21 @@ describe("a peer that never acknowledges", () => {
     assert.ok(a.kernel.channels.get("b")!.outbox.weightBytes <= softBytes);
   });
 
+  it("F28: has its acknowledgements read, although they are behind its messages that wait for room in the outbox", () => {
+    const test = new TestWorld();
+    const a = test.node("a", talkers, ["b"]);
+    const b = test.node("b", talkers, ["a"], { ...limits, inboxMemoryBytes: 2_000 });
+    test.pass(50);
+    away(test, b);
+    for (let i = 0; i < 20; i++) a.call("relay.tell", ["b/talker.tell", ...toA, "x".repeat(900)]);
+    away(test, a);
+    back(test, b);
+    const [fitted] = b.value("scripts.run", tellMany, "a") as [number];
+    back(test, a);
+    test.pass(20_000);
+    assert.deepEqual(a.service<Talker>("talker").heard, upTo(fitted + 20));
+  });
+
   it("F28: is heard all the same: two nodes that are full for each other drain each other, answers are exempt", () => {
     const { test, a, b } = world();
     away(test, b);

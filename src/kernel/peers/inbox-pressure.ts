@@ -1,8 +1,8 @@
 /**
  * Backpressure on peers, with a high and a low watermark: limits how much memory one peer's waiting messages may take.
  * When a peer's inbox holds more than its share, the node stops reading that peer's connection until the inbox is down
- * to half of the share. No message is refused, and nothing here waits for an outbox, so two nodes cannot end up waiting
- * for each other: turns go on, and they drain the inbox.
+ * to half of the share. No message is refused. The peer's acknowledgements are not read either, so a message that waits
+ * for room in the outbox to that peer always leaves the inbox (kernel/waiting/turn-queue.ts).
  */
 import type { Session } from "../../protocol/session.ts";
 import type { InboxShare } from "../../protocol/channel.ts";

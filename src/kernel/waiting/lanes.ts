@@ -85,6 +85,11 @@ export class Lanes {
     if (!counts) this.#uncounted.add(lane);
   }
 
+  /** Whether the lane is paused although its input has not failed, but waits for something else. */
+  isWaiting(lane: Lane): boolean {
+    return this.#uncounted.has(lane);
+  }
+
   /** Ends the pauses of the lanes whose input has not failed, but waits for something else. */
   resumeUncounted(): void {
     for (const lane of this.#uncounted) this.#resume(lane);

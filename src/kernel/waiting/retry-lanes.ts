@@ -22,7 +22,7 @@ type AsideInput = Exclude<TurnInput, { kind: "request" | "outcome" | "system" | 
 
 /**
  * The maximum number of a node's inputs that may wait in retry lanes. When there are more, peers' messages stay in
- * their channels.
+ * their channels, unless that could be a deadlock (turn-queue.ts).
  */
 const maxInputsAside = 10_000;
 

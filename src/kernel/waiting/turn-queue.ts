@@ -7,9 +7,10 @@
 import { LiveRead } from "../../turn/state/live-reads.ts";
 import { Queue } from "../../base/queue.ts";
 import { messageOf } from "../../base/error.ts";
-import type { NodePart } from "../../base/part.ts";
+import { indexOfPart, type NodePart } from "../../base/part.ts";
 import { DecodeError } from "../../codec/reader.ts";
 import type { Channel } from "../../protocol/channel.ts";
+import type { OutboxWatch } from "../../protocol/outbox-watch.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { messageInput, type TurnInput, type SystemInput } from "../../turn/running/turn-input.ts";
 import { readPayload } from "../../turn/state/payload.ts";
@@ -58,6 +59,9 @@ export interface TurnQueuePorts {
   now(): number;
   /** How many bytes of messages behind failed ones may leave their channels. */
   readonly maxAsideBytes: number;
+  readonly outboxes: Pick<OutboxWatch, "crowded">;
+  /** Whether the readers of a global list wait for rows from this part. */
+  awaitsRows(part: number): boolean;
   note(note: Note): void;
   /** Answers a request that needs no turn. The answer may repeat one that is not durable yet. */
   answer(request: number, outcome: Outcome<unknown>): void;
@@ -366,7 +370,8 @@ export class TurnQueue {
       if (channel === undefined) {
         lane.take(input);
         waiting = this.#aside.add(input, lane.name);
-      } else if (!this.#aside.isFull) waiting = this.#aside.expect(input, lane.name, channel.peer);
+      } else if (!this.#aside.isFull || this.#mustKeepMoving(channel))
+        waiting = this.#aside.expect(input, lane.name, channel.peer);
     }
     this.#lanes.pause(waiting, until, counts);
     if (waiting === lane) this.wakeChannels();
@@ -434,8 +439,19 @@ export class TurnQueue {
     const lane = this.#aside.laneFor(input, channel.peer);
     if (lane === undefined) return input;
     const runs = lane.pausedUntil === 0 && !lane.isEmpty();
-    const staysHere = this.#aside.isFull || this.#channelLanes.get(channel)!.attempts > 0;
+    const hasRoom = !this.#aside.isFull || (this.#lanes.isWaiting(lane) && this.#mustKeepMoving(channel));
+    const staysHere = !hasRoom || this.#channelLanes.get(channel)!.attempts > 0;
     return runs || staysHere ? undefined : stepAside(input);
+  }
+
+  /**
+   * Whether waiting inputs may need something that arrives behind the channel's messages: the rows of a list, or the
+   * acknowledgements that make room in the outbox. To stop such a channel at the limit of the retry lanes would be a
+   * deadlock, so only a shortage of memory stops it.
+   */
+  #mustKeepMoving({ peer, outbox }: Channel): boolean {
+    const part = indexOfPart(this.#ports.part, peer);
+    return this.#ports.outboxes.crowded.has(outbox) || (part !== undefined && this.#ports.awaitsRows(part));
   }
 
   #peekLocal(): TurnInput | undefined {

@@ -109,9 +109,9 @@ function requestRows(turn: ActiveTurn, id: string, part: number): void {
   void turn.send(new MethodAddress(`${nameOfPart(turn.ownNode, part)}/${upkeepService}`, "resend"), [id]);
 }
 
-/** The first part whose rows have not all arrived; undefined if the list is complete. */
-export function incompletePart(state: NodeState, list: StoredList): number | undefined {
-  return otherParts(state, list).find((part) => {
+/** The parts whose rows have not all arrived. */
+export function incompleteParts(state: NodeState, list: StoredList): number[] {
+  return otherParts(state, list).filter((part) => {
     const copy = list.copies?.get(part);
     return copy?.isComplete !== true || copy.source !== list.source;
   });

@@ -14,10 +14,11 @@ import type { AllKeyNames } from "../sorted/all-key-names.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import type { StoredRows } from "../state/key-tables.ts";
+import type { NodeState } from "../state/node-state.ts";
 import { mergeSorted } from "../state/sorted-texts.ts";
 import type { TableWatcher } from "../state/table-watcher.ts";
 import { computedRows, ScannedRows } from "./computed-rows.ts";
-import { incompletePart } from "./global-rows.ts";
+import { incompleteParts } from "./global-rows.ts";
 import { ListGroup } from "./list-group.ts";
 import { ListRebuild, hashOfFunction } from "./list-rebuild.ts";
 import { areSameRows, computeRows, encodeGroup, type ListedKey, rowsIn } from "./row-format.ts";
@@ -96,6 +97,11 @@ export class Lists implements TurnLists<ActiveTurn> {
     return new ListGroup(list.id, owner, encodeGroup(owner, group, refuse));
   }
 
+  /** Whether a global list cannot be read until more rows of this part have arrived. */
+  awaitsRows(state: NodeState, part: number): boolean {
+    return [...(state.lists?.values() ?? [])].some((list) => incompleteParts(state, list).includes(part));
+  }
+
   #readerOf(turn: ActiveTurn): Reader {
     const keys = turn.keys!;
     const name = keys.owner === null || keys.owner === undefined ? turn.constructing : turn.knownName(keys.owner);
@@ -160,7 +166,7 @@ export class Lists implements TurnLists<ActiveTurn> {
     const waking = wakingKeyOf(turn);
     if (waking !== undefined) return this.#sourcesWhileWaking(turn, list, prefix, waking, isDone);
     if (!isDone) throw postponeTurn(turn, `the list ${id} is being rebuilt, because ${stored.rebuild!.reason}`);
-    const part = incompletePart(turn.state, stored);
+    const [part] = incompleteParts(turn.state, stored);
     if (part !== undefined) throw postponeTurn(turn, `the list ${id} waits for the rows of part ${part}`);
     return this.stored.sourcesOf(turn, [stored, ...copies]);
   }
