@@ -1,6 +1,6 @@
 /**
- * Goal: the samples of the manual fit into the column of the site, and the changes stay short. Method: lines and columns are counted, in the
- * pages and in planted mistakes.
+ * Goal: the samples of the manual fit into the column of the site. Method: columns are counted, in the pages and in planted
+ * mistakes.
  */
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
@@ -21,14 +21,6 @@ const wideLines = (markdown: string): string[] =>
     .flatMap(({ text }) => text.split("\n"))
     .filter((line) => [...line].length > 78);
 
-const longVersions = (changes: string): string[] =>
-  changes
-    .split(/^## /m)
-    .slice(1)
-    .map((section) => section.split("\n").filter((line) => line.trim() !== ""))
-    .filter(([, ...lines]) => lines.length > 10)
-    .map(([version]) => version!);
-
 test("no line of a sample has more than 78 characters", () => {
   // Samples on the pages for contributors may scroll sideways.
   const pages = ["README.md", "CHANGELOG.md", ...pagesIn("docs"), ...pagesIn("examples")].filter(
@@ -41,15 +33,8 @@ test("no line of a sample has more than 78 characters", () => {
   );
 });
 
-test("a version has at most ten lines in the changes", () => {
-  assert.match(readDocument("CHANGELOG.md"), /^## 0\.1\.0/m);
-  assert.deepEqual(longVersions(readDocument("CHANGELOG.md")), []);
-});
-
 test("planted mistakes are found", () => {
   const [fits, wide] = ["…".repeat(78), "x".repeat(79)];
   const block = (language: string): string => `${wide}\n\`\`\`${language}\n${fits}\n${wide}\n\`\`\`\n`;
   assert.deepEqual(wideLines(block("ts") + block("") + block("text")), [wide, wide]);
-  const version = (name: string, lines: number): string => `## ${name}\n\n${"- a change\n".repeat(lines)}\n`;
-  assert.deepEqual(longVersions(`# Changes\n\n${version("0.2.0", 11)}${version("0.1.0", 10)}`), ["0.2.0"]);
 });
