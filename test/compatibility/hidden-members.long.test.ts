@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { releases } from "../fixtures/releases.ts";
+import { releasesBefore } from "../fixtures/releases.ts";
 import { writeFiles } from "../lib/consumer-project.ts";
 import { Installation } from "./installation.ts";
 
@@ -25,7 +25,8 @@ const withGetter = account("get balance() { return 0; }");
 const newest = new Installation("newest", "0.1.0");
 writeFiles(newest.directory, withGetter);
 
-for (const release of releases())
+// Later releases refuse to start with such a getter, so their data never have one.
+for (const release of releasesBefore("0.4.0"))
   test(`a field that hides a getter in data of ${release.version}`, async () => {
     const released = new Installation(release, "0.1.0");
     const data = join(released.directory, "account-data");

@@ -140,5 +140,6 @@ for (const release of releasesSince("0.2.0"))
       (await call(again, "desk", "outcomes")).includes("bob approval: approved bob"),
     );
     await again.kill();
-    await assert.rejects(start(installed, 1), /MK_DIRECTORY_FORMAT.*records of format 5/);
+    if (release.isBefore("0.4.0"))
+      await assert.rejects(start(installed, 1), /MK_DIRECTORY_FORMAT.*records of format 5/);
   });

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { releases } from "../fixtures/releases.ts";
+import { releasesBefore } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { eventually, Installation, type RunningNode } from "./installation.ts";
@@ -61,7 +61,7 @@ const call = async (node: RunningNode, method: string, ...args: unknown[]): Prom
   (await node.post(`page/${method}`, args)).body;
 const upgradeAdvice = /more than 128 characters.*upgrade the receiver to MaceKen 0\.4\.0/;
 
-for (const release of releases()) {
+for (const release of releasesBefore("0.4.0")) {
   const { version } = release;
   const installed = install(release, "0.1.0");
   const file = version === "0.1.0" ? "plain.ts" : "keyed.ts";

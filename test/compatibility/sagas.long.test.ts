@@ -80,8 +80,9 @@ for (const release of releases()) {
     const young = await newest.node("shop.ts", "new", newData, "--peer", `old=127.0.0.1:${port}`);
     assert.deepEqual(await buy(young, old, "old", "works"), ["bought", 0]);
     assert.deepEqual(await buy(old, young, "new", "works"), ["bought", 0]);
-    // A release does not say what a failed step has left.
-    assert.deepEqual(await buy(young, old, "old", "throws"), ["MK_PARKED", 1]);
+    // A release before 0.4.0 does not say what a failed step has left.
+    const refunds = release.isBefore("0.4.0") ? 1 : 0;
+    assert.deepEqual(await buy(young, old, "old", "throws"), ["MK_PARKED", refunds]);
     assert.deepEqual(await buy(young, old, "old", "changesAndThrows"), ["MK_HANDLER_FAILED", 1]);
 
     assert.deepEqual(await buy(young, young, "new", "throws"), ["MK_PARKED", 0]);

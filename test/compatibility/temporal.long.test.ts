@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { releases } from "../fixtures/releases.ts";
+import { releasesBefore } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { needsTemporal } from "../temporal/samples.ts";
@@ -49,7 +49,7 @@ function install(build: ConstructorParameters<typeof Installation>[0], hasOwnCod
 const call = async (node: RunningNode, method: string, ...args: unknown[]): Promise<any> =>
   (await node.post(`diary/${method}`, args)).body;
 
-for (const release of releases()) {
+for (const release of releasesBefore("0.4.0")) {
   const { version } = release;
 
   test(`${version} refuses messages and data with values of Temporal`, needsTemporal, async () => {
