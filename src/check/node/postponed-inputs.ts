@@ -4,7 +4,7 @@
  * sender to the same service, and a peer's message first leaves its channel.
  */
 import { keptFor } from "../../turn/set-aside.ts";
-import { incompletePart } from "../../turn/lists/global-rows.ts";
+import { incompleteParts } from "../../turn/lists/global-rows.ts";
 import { handlerOf, type TurnInput } from "../../turn/running/turn-input.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 
@@ -12,7 +12,7 @@ import type { NodeState } from "../../turn/state/node-state.ts";
 export function mayPostpone(state: NodeState): boolean {
   if (state.erasing !== undefined) return true;
   for (const list of state.lists?.values() ?? [])
-    if (list.rebuild !== undefined || incompletePart(state, list) !== undefined) return true;
+    if (list.rebuild !== undefined || incompleteParts(state, list)[0] !== undefined) return true;
   return false;
 }
 

@@ -4,7 +4,7 @@
  */
 import type { KernelView, KeyIndexesView } from "../../kernel/kernel-view.ts";
 import { Kinds } from "../../service/kinds.ts";
-import { incompletePart } from "../../turn/lists/global-rows.ts";
+import { incompleteParts } from "../../turn/lists/global-rows.ts";
 import { rowsIn } from "../../turn/lists/row-format.ts";
 import type { RowTable } from "../../turn/state/key-tables.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
@@ -96,7 +96,7 @@ function kindFigures(kernel: KernelView): KindFigures[] {
 
 export function listFigures(kernel: KernelView, name: string): ListFigures {
   const list = kernel.state.lists!.get(name)!;
-  const waitsForPart = incompletePart(kernel.state, list);
+  const waitsForPart = incompleteParts(kernel.state, list)[0];
   return {
     name,
     global: list.isGlobal,
