@@ -67,6 +67,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "stored-arrows",
     "tracked-collections",
     "uniform-fields",
+    "unstored-image",
     "unusual-objects",
     "volatile",
   ],

@@ -402,13 +402,18 @@ export class ShapeTable {
   /** Forgets shapes made since the table had `size` entries: the record that defined them was thrown away. */
   truncate(size: number): void {
     if (this.#shapes.length === size) return;
-    const gone = new Set(this.#shapes.splice(size));
-    this.#recent.clear();
-    for (const slot of this.#slots.values()) {
-      if (slot.last !== undefined && gone.has(slot.last)) slot.last = undefined;
-      for (const [text, shape] of slot.byKeys) if (gone.has(shape)) slot.byKeys.delete(text);
-      for (const shape of slot.planned?.values() ?? []) if (gone.has(shape)) markPlanned(shape);
-    }
+    for (const shape of this.#shapes.splice(size)) this.#forget(shape);
+  }
+
+  /** From now on, no search finds the shape. */
+  #forget(shape: Shape): void {
+    const { kind, record, keys, integrity, attributes, prototype } = shape;
+    const slot = this.#slotOf(kind, record);
+    const text = slotText(kind, keys, integrity, attributes);
+    if (slot.last === shape) slot.last = undefined;
+    if (slot.byKeys.get(text) === shape) slot.byKeys.delete(text);
+    if (slot.planned?.get(text) === shape) markPlanned(shape);
+    if (this.#recent.get(prototype)?.includes(shape) === true) this.#recent.delete(prototype);
   }
 
   /** Adds a definition from the log. If the number is already known, both definitions must agree. */

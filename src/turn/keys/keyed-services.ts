@@ -9,6 +9,7 @@ import { formatName, isPathName, keyOfName, shardName } from "../../base/service
 import { appended } from "../../base/short-list.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
+import { hasUnstoredObjects, UnstoredImage } from "../../heap/images/unstored-image.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import type { ServiceClass } from "../../service/messages.ts";
@@ -27,7 +28,6 @@ import { erasureOf, formatErasure, isBeingErased } from "../state/erasures.ts";
 import { LiveRead } from "../state/live-reads.ts";
 import type { NodeState, RequestMessage, TimerState } from "../state/node-state.ts";
 import { indexServiceNames, isNamed, lastNameOf, nameOfService, noteKeyed } from "../state/service-table.ts";
-import { ContentCopy, hasNewObjects } from "./content-copy.ts";
 import { endedOfOldReleases, settleEnded } from "./ending.ts";
 import { beginErasure, eraseKey } from "./erasing.ts";
 import { KeyIndexes } from "./key-indexes.ts";
@@ -203,6 +203,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     if (!this.#app.has(name) || this.#app.factories.has(name)) return undefined;
     const kind = this.kinds.keyOf(name)?.kind;
     if (kind !== undefined) requireCreating(kind.type, request);
+    const firstDirty = this.#heap.dirty.count;
     const service = this.#construct(turn, name);
     const type = classOfService(service);
     // Only its factory knows the class of a key without a kind.
@@ -215,7 +216,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     // What `born()` has made ready must not count as the doing of a handler that only reads.
     if (entry?.readOnly === true && hasAsyncWork()) turn.work.run();
     this.#aspects.enter(service, true);
-    this.#newborn = new Newborn(turn, this.#heap, service, name, entry);
+    this.#newborn = new Newborn(turn, this.#heap, service, name, entry, firstDirty);
     return service;
   }
 
@@ -313,7 +314,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
   newService(): NewService | undefined {
     const newborn = this.#newborn;
     if (newborn === undefined) return undefined;
-    return { isChanged: newborn.isChanged() !== false, content: [...(newborn.content?.objects.keys() ?? [])] };
+    return { isChanged: newborn.isChanged() !== false, content: [...(newborn.content?.objects ?? [])] };
   }
 
   /** Whether a handler that may only read has changed the service that the turn has made. */
@@ -379,10 +380,10 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     const key = this.kinds.keyOf(name);
     if (key === undefined || key.kind.lists.length === 0 || turn.state.keyed!.get(name) !== service) return;
     const listed = { name, params: key.params, service };
-    const before = hasNewObjects(service) ? new ContentCopy(service) : undefined;
+    const before = hasUnstoredObjects(service) ? new UnstoredImage(this.#heap, service) : undefined;
     for (const list of key.kind.lists) {
       this.lists.update(turn, list, listed);
-      if (before?.isChanged() === true) throw listFailed(list, name, "may only read, and changed its service");
+      if (before?.hasOtherValues() === true) throw listFailed(list, name, "may only read, and changed its service");
     }
   }
 

@@ -2,11 +2,11 @@
 import { MaceKenError } from "../../base/error.ts";
 import { formatName } from "../../base/service-key.ts";
 import type { Heap } from "../../heap/heap.ts";
+import { UnstoredImage } from "../../heap/images/unstored-image.ts";
 import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { entryOf, requireEntry } from "../running/dispatch.ts";
 import type { RequestMessage } from "../state/node-state.ts";
-import { ContentCopy } from "./content-copy.ts";
 
 const creatingMessages = new WeakMap<ServiceClass, readonly string[]>();
 
@@ -34,24 +34,35 @@ export class Newborn {
   readonly service: object;
   readonly name: string;
   /** The service as `born()` has left it. Undefined if the key is kept in any case. */
-  readonly content: ContentCopy | undefined;
+  readonly content: UnstoredImage | undefined;
   readonly #isReadOnly: boolean;
   readonly #heap: Heap;
   readonly #dirtyCount: number;
   readonly #timerCount: number;
 
-  /** Make it after `born()`, and before the handler runs. `entry`: that of the first message. */
-  constructor(turn: ActiveTurn, heap: Heap, service: object, name: string, entry: MessageEntry | undefined) {
+  /**
+   * Make it after `born()`, and before the handler runs. `entry`: that of the first message. `firstDirty`: how many objects were dirty
+   * before the constructor ran.
+   */
+  constructor(
+    turn: ActiveTurn,
+    heap: Heap,
+    service: object,
+    name: string,
+    entry: MessageEntry | undefined,
+    firstDirty: number,
+  ) {
     this.service = service;
     this.name = name;
     this.#isReadOnly = entry?.readOnly === true;
-    this.content = entry?.creates === true && !this.#isReadOnly ? undefined : new ContentCopy(service);
+    this.content =
+      entry?.creates === true && !this.#isReadOnly ? undefined : new UnstoredImage(heap, service, firstDirty);
     this.#heap = heap;
     this.#dirtyCount = heap.dirtyCount;
     this.#timerCount = turn.outputs.timers.length;
   }
 
-  /** Whether the service differs from how `born()` left it. Undefined if that is not known. */
+  /** Whether the service, or something else that its constructor or `born()` has written, differs from how they left it. Undefined if that is not known. */
   isChanged(): boolean | undefined {
     return this.content?.isChanged();
   }
