@@ -5,7 +5,7 @@ import { Lists } from "../lists/lists.ts";
 import { KeyNames } from "../state/key-names.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { indexServiceNames } from "../state/service-table.ts";
-import { TableWatcher } from "../state/table-watcher.ts";
+import { type TableIndex, TableWatcher } from "../state/table-watcher.ts";
 import { KeyWork } from "./key-work.ts";
 import { AllKeyNames } from "../sorted/all-key-names.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
@@ -29,6 +29,14 @@ export class KeyIndexes {
   readonly #heap: Heap;
   /** The calls whose replies the open turn has dropped. */
   readonly #dropped: number[] = [];
+  /** Follows the table of keys that are awake. */
+  readonly #awakeKeys: TableIndex<string, object> = {
+    add: (name) => this.names.add(name),
+    remove: (name) => {
+      this.names.remove(name);
+      this.recent.forget(name);
+    },
+  };
 
   constructor(heap: Heap, kinds: Kinds, sleepers: Sleepers, isLive: boolean) {
     this.sleepers = sleepers;
@@ -50,7 +58,7 @@ export class KeyIndexes {
     indexServiceNames(state);
     this.work.watch();
     if (keyed === undefined) return;
-    if (this.kinds.all.size > 0 && this.watcher.indexOf(keyed) === undefined) this.watcher.watch(keyed, this.names);
+    if (this.watcher.indexOf(keyed) === undefined) this.watcher.watch(keyed, this.#awakeKeys);
     this.lists.stored.indexAll(state);
   }
 

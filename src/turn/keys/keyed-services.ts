@@ -404,7 +404,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     if (this.#restarted !== undefined) this.#awake.add(this.#restarted);
     const isUse = this.#hasSleepingKeys && this.#sleeping.copy === undefined && !this.#isLiveQuery;
     const name = isUse ? this.ownerName : undefined;
-    if (name !== undefined) this.#noteUse(name);
+    if (name !== undefined && (this.#heap.root as NodeState).keyed!.has(name)) this.#noteUse(name);
     this.#sleeping.endTurn(this.indexes.isLive);
     this.undone();
   }

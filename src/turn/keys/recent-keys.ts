@@ -1,6 +1,6 @@
 /** The awake keys that may sleep, in the order of their last use (LRU). The order is not stored, and a start begins with any. */
 export class RecentKeys {
-  /** The least recently used first. A key that has ended or was erased stays until the next sweep. */
+  /** The least recently used first. */
   readonly #names = new Set<string>();
   /** The keys that were used since a sweep began; undefined between sweeps. */
   #usedInSweep: Set<string> | undefined;

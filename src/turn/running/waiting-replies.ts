@@ -4,7 +4,7 @@
  */
 import type { DurablePromise } from "../../async/durable-promise.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
-import type { NodeState, ReplyState } from "../state/node-state.ts";
+import { EventState, type NodeState, type ReplyState } from "../state/node-state.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { callOfInput, type TurnInput } from "./turn-input.ts";
 
@@ -17,12 +17,18 @@ export class WaitingReplies {
     this.#stateNow = stateNow;
   }
 
+  /** How many replies are indexed. */
+  get size(): number {
+    return this.#open.size;
+  }
+
   /**
-   * After recovery, for each loaded reply. One whose continuation has run may still be in the log, but it is no longer
-   * in the table.
+   * After recovery or waking, for each loaded reply. One whose continuation has run may still be in the log, but it is
+   * no longer in the table. Events are left out: the program may drop one at any time, and one whose outcome is on its
+   * way is in the table of calls.
    */
   loaded(reply: ReplyState): void {
-    if (!reply.isOpen) return;
+    if (!reply.isOpen || reply instanceof EventState) return;
     if (!reply.claimed || this.#stateNow().calls.get(reply.call) === reply) this.#open.set(reply.call, reply);
   }
 
