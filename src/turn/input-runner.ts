@@ -3,6 +3,7 @@
  * timer, the continuation of a reply, or the functions that have waited. The turn around it is executor.ts.
  */
 import { DurablePromise, subscribe } from "../async/durable-promise.ts";
+import { hasReadyJobs } from "../async/ready-jobs.ts";
 import { keepUnusedValues } from "../async/unused-values.ts";
 import { type Address, handlerName, MethodAddress } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
@@ -180,6 +181,8 @@ export class InputRunner {
     const onward = turn.onwardAddress(request.service);
     if (onward !== undefined) return this.#passOn(turn, request, onward);
     this.#ports.watch?.begins(request.service, request.method);
+    // Read before the key's `restarted()` runs: the count does not grow when the handler changes the same objects again.
+    const { dirtyCount } = this.#heap;
     let dispatched;
     try {
       dispatched = this.#dispatch(turn, request, target);
@@ -195,7 +198,6 @@ export class InputRunner {
       return this.#defer(turn, request, deferredId);
     if (this.#ports.keepsSpares !== false) keepUnusedValues(request.args);
     const { handler, service, args, isReadOnly } = dispatched;
-    const { dirtyCount } = this.#heap;
     if (turn.mustRead && !isReadOnly)
       return new MaceKenError("MK_HTTP_METHOD", `${formatRequest(request)} is not declared readOnly`);
     const run = (): HandlerResult => callHandler(turn, handler, service, args);
@@ -261,6 +263,8 @@ export class InputRunner {
   /** Whether the handler has done nothing except make the call whose reply it returns. */
   #onlyPassesOn(turn: ActiveTurn, reply: ReplyState, dirtyCountBefore: number): boolean {
     if (this.#heap.dirtyCount !== dirtyCountBefore || turn.keys?.hasRemovals === true) return false;
+    // A function that the handler has started may still run in this turn.
+    if (hasReadyJobs()) return false;
     return turn.onlyAsks(reply) && this.#keyed?.newService()?.isChanged !== true;
   }
 

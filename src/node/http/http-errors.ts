@@ -4,8 +4,9 @@
 import { type ErrorCode, errorCodes } from "../../base/error-codes.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Rejection } from "../../base/rejection.ts";
+import { asksToRepeat } from "../../turn/state/outcome-bytes.ts";
 
-/** All other codes are 500: the request was fine, but the node or the program was not. */
+/** Other codes are 503 if they ask the client to repeat, and otherwise 500: the request was fine, but the node or the program was not. */
 const statuses: Partial<Record<ErrorCode, number>> = {
   MK_ADDRESS_INVALID: 400,
   MK_ARGUMENTS_INVALID: 400,
@@ -24,16 +25,10 @@ const statuses: Partial<Record<ErrorCode, number>> = {
   MK_ERASED: 410,
   MK_HTTP_MEDIA_TYPE: 415,
   MK_KEY_REUSED: 422,
-  MK_HELD_BACK: 503,
-  MK_KEYS_FULL: 503,
-  MK_DEFER_FULL: 503,
-  MK_SUSPENDED_FULL: 503,
-  MK_OUTBOX_FULL: 503,
-  MK_CLIENT_STOPPED: 503,
 };
 
 export function statusOf(error: Rejection | MaceKenError): number {
-  if (error instanceof MaceKenError) return statuses[error.code as ErrorCode] ?? 500;
+  if (error instanceof MaceKenError) return asksToRepeat(error) ? 503 : (statuses[error.code as ErrorCode] ?? 500);
   return isInvalidCursor(error) ? 400 : 409;
 }
 

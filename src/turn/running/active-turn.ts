@@ -25,7 +25,7 @@ import { TurnWork, type LostCalls } from "./async-turn.ts";
 import { CleanCalls } from "./clean-calls.ts";
 import { withFinalMark } from "../state/final-calls.ts";
 import { putLetter } from "../state/dead-letters.ts";
-import { bindsKey, isErasedOutcome, encodeAnswer, keepLongAnswer, longAnswerBytes } from "../state/kept-answers.ts";
+import { asFinalAnswer, keepAnswer } from "../state/kept-answers.ts";
 import {
   DeadLetter,
   claim,
@@ -46,7 +46,6 @@ import {
 import type { AcceptsAnswer, MustRead } from "./turn-input.ts";
 import {
   beginRequest,
-  copiedBytes,
   copiedLength,
   copyArguments,
   copyOutcome,
@@ -518,10 +517,10 @@ export class ActiveTurn implements RunningTurn, StateTurn {
           });
         return;
       case "external": {
-        const copy = copyOutcome(outcome, what);
+        const copy = copyOutcome(origin.key === null ? outcome : asFinalAnswer(outcome), what);
         const bytes = copiedLength();
+        const isLong = origin.key !== null && keepAnswer(this.state, origin.key, copy);
         if (copy.ok && origin === this.origin) this.unacceptable ??= this.accepts?.(copy.value, this.sawSender);
-        const isLong = origin.key !== null && this.#keepAnswerForKey(origin.key, copy, hasCommitted);
         this.outputs.answers = appended(this.outputs.answers, {
           request: origin.request,
           key: origin.key,
@@ -568,18 +567,6 @@ export class ActiveTurn implements RunningTurn, StateTurn {
    */
   takeKey(key: string, fingerprint: string): void {
     this.state.keys.set(key, new KeyState(fingerprint, this.now));
-  }
-
-  /** Call it right after the outcome was copied. Returns whether the answer is long, and so is kept as bytes. */
-  #keepAnswerForKey(key: string, outcome: Outcome<unknown>, hasCommitted: boolean): boolean {
-    const entry = this.state.keys.get(key);
-    if (entry === undefined || isErasedOutcome(entry.outcome)) return false;
-    if (!hasCommitted && !bindsKey(outcome)) this.state.keys.delete(key);
-    else if (copiedLength() > longAnswerBytes) {
-      keepLongAnswer(this.state, entry, encodeAnswer(outcome, copiedBytes()));
-      return true;
-    } else touch(entry).outcome = outcome;
-    return false;
   }
 
   /** Whether the turn only makes the call of this reply, as far as messages, effects and timers show. */

@@ -12,8 +12,8 @@ import { ExcessError, Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { KeyState, NodeState } from "./node-state.ts";
-import { byteOf, outcomeFrom } from "./outcome-bytes.ts";
-import { unreadable } from "./payload.ts";
+import { asksToRepeat, byteOf, outcomeFrom } from "./outcome-bytes.ts";
+import { copiedBytes, copiedLength, unreadable } from "./payload.ts";
 
 /** A shorter answer is stored as a value beside its key: its bytes would take more memory. */
 export const longAnswerBytes = 256;
@@ -84,6 +84,37 @@ export function decodeAnswer(bytes: Uint8Array): Outcome<unknown> {
   return outcomeFrom(byte, value);
 }
 
+/**
+ * In a turn: stores the answer under its key, or frees the key. Call it right after the outcome was copied. Returns
+ * whether the answer is long, and so is kept as bytes.
+ */
+export function keepAnswer(state: NodeState, key: string, outcome: Outcome<unknown>): boolean {
+  const entry = state.keys.get(key);
+  if (entry === undefined || isErasedOutcome(entry.outcome)) return false;
+  if (freesKey(outcome)) {
+    forgetKey(state, key);
+    return false;
+  }
+  const isLong = copiedLength() > longAnswerBytes;
+  if (isLong) keepLongAnswer(state, entry, encodeAnswer(outcome, copiedBytes()));
+  else touch(entry).outcome = outcome;
+  return isLong;
+}
+
+/**
+ * The answer to a request with a key. An error that stays with the key must not ask the client to repeat the request:
+ * the client would do so until the key has expired, and then the request would run again.
+ */
+export function asFinalAnswer(outcome: Outcome<unknown>): Outcome<unknown> {
+  const { error } = outcome;
+  if (!(error instanceof MaceKenError) || !asksToRepeat(error) || freesKey(outcome)) return outcome;
+  const { details } = error;
+  return {
+    ok: false,
+    error: new MaceKenError("MK_HANDLER_FAILED", String(error), { details, certainlyDidNotRun: false }),
+  };
+}
+
 /** In a turn: keeps the answer of a key as bytes. */
 export function keepLongAnswer(state: NodeState, entry: KeyState, bytes: Uint8Array): void {
   const answers = touch(getOrCreateAnswers(state));
@@ -137,14 +168,15 @@ export function releaseFromFile(answers: KeptAnswers, number: number, count: num
 }
 
 /**
- * Whether an answer is kept for its key: only if a repetition would get the same one. After an error in `unboundCodes`
- * it may succeed.
+ * Whether a repetition of the request may run. Only `certainlyDidNotRun` says that this is safe, because an error with
+ * any code can come from a later step of the request. The code says whether a repetition may get a better answer.
  */
-export function bindsKey(outcome: Outcome<unknown>): boolean {
-  return outcome.ok || !(outcome.error instanceof MaceKenError) || !unboundCodes.has(outcome.error.code);
+function freesKey({ error }: Outcome<unknown>): boolean {
+  if (!(error instanceof MaceKenError) || !error.certainlyDidNotRun) return false;
+  return asksToRepeat(error) || curableCodes.has(error.code);
 }
 
-const unboundCodes: ReadonlySet<string> = new Set([
+const curableCodes: ReadonlySet<string> = new Set([
   "MK_ARGUMENTS_INVALID",
   "MK_SERVICE_UNKNOWN",
   "MK_METHOD_UNKNOWN",
@@ -152,13 +184,9 @@ const unboundCodes: ReadonlySet<string> = new Set([
   "MK_LIST_FAILED",
   "MK_LIST_REFUSED",
   "MK_HANDLER_FAILED",
-  "MK_HELD_BACK",
   "MK_GUARDED",
   "MK_HTTP_METHOD",
   "MK_HTTP_NOT_ACCEPTABLE",
   "MK_ORIGIN_REFUSED",
   "MK_READ_ONLY",
-  "MK_DEFER_FULL",
-  "MK_SUSPENDED_FULL",
-  "MK_OUTBOX_FULL",
 ]);

@@ -41,6 +41,20 @@ export function outcomeFrom(byte: number, value: unknown): Outcome<unknown> {
   return { ok: false, error: Object.assign(value, { certainlyDidNotRun }) };
 }
 
+/** Whether the error tells a client to send its request again later. Over HTTP, these errors have the status 503. */
+export function asksToRepeat({ code }: MaceKenError): boolean {
+  return repeatCodes.has(code);
+}
+
+const repeatCodes: ReadonlySet<string> = new Set([
+  "MK_HELD_BACK",
+  "MK_KEYS_FULL",
+  "MK_DEFER_FULL",
+  "MK_SUSPENDED_FULL",
+  "MK_OUTBOX_FULL",
+  "MK_CLIENT_STOPPED",
+]);
+
 /** The outcome of a call that has left something behind, or may run later. */
 export function mayHaveRun(outcome: Outcome<unknown>): Outcome<unknown> {
   const { error } = outcome;
