@@ -5,6 +5,7 @@
 import { MaceKenError, messageOf, stackOf } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { failureOutcome, type ParkOptions } from "./executor.ts";
+import { heldOutcome } from "./state/kept-answers.ts";
 
 /** How to consume an input that does not run any more. */
 export interface Parking {
@@ -30,14 +31,11 @@ export function parkingOf(
     return { outcome: { ok: false, error: new MaceKenError("MK_HELD_BACK", told) }, options: { mustRecord: false } };
   }
   const attempts = before + 1;
-  const told = holds
-    ? new MaceKenError("MK_HELD_BACK", `the handler failed, and the call waits for an operator: ${message}`, {
-        remedy: "Send the same request with the same key later: it gets the answer when the handler is repaired.",
-        certainlyDidNotRun: false,
-      })
-    : new MaceKenError("MK_PARKED", `the handler failed ${attempts} times: ${message}`);
+  const outcome: Outcome<unknown> = holds
+    ? heldOutcome(message)
+    : { ok: false, error: new MaceKenError("MK_PARKED", `the handler failed ${attempts} times: ${message}`) };
   return {
-    outcome: { ok: false, error: told },
+    outcome,
     options: { mustRecord: true, letter: { error: stackOf(error) ?? message, attempts, holds } },
   };
 }

@@ -3,8 +3,12 @@
  * nodes whose limits are small and whose days pass quickly.
  */
 import assert from "node:assert/strict";
-import { test } from "node:test";
-import { codeOf, TestWorld } from "../lib/test-world.ts";
+import { describe, test } from "node:test";
+import { touch } from "#maceken/heap/changes/barrier.js";
+import { app, MaceKenError, type Messages, Service } from "#maceken/index.js";
+import { encodeStoredOutcome, keepLongAnswer } from "#maceken/turn/state/kept-answers.js";
+import type { NodeState } from "#maceken/turn/state/node-state.js";
+import { codeOf, type TestNode, TestWorld } from "../lib/test-world.ts";
 import { appOf, Counter, FaultyCounter } from "../lib/services.ts";
 
 const hour = 3_600_000;
@@ -59,4 +63,123 @@ test("a session that is not used goes, one that is used stays, whichever is olde
     20 + number,
     "the same answer again",
   );
+});
+
+test("a key is kept for its whole time after the answer, however long its call has waited, and delays no other key", () => {
+  for (const hours of [0.01, 20, 30]) {
+    const test = new TestWorld();
+    const a = test.node("a", counterApp, [], { idempotencyKeepMs: 24 * hour });
+    test.pass(50);
+    a.ask("counter.addLater", [hours * hour], { key: "late" });
+    a.call("counter.add", [], { key: "early" });
+    test.pass((hours + 23.995) * hour);
+    a.restart();
+    assert.equal(a.call("counter.addLater", [hours * hour], { key: "late" }).value, 2);
+    if (hours > 1) assert.deepEqual([...a.kernel.state.keys.keys()], ["k late"]);
+    test.pass(0.1 * hour);
+    assert.equal(a.kernel.state.keys.size, 0);
+  }
+});
+
+let bug: string | undefined;
+
+class Payouts extends Service {
+  static readonly messages: Messages<Payouts> = { pay: true, payLater: true };
+  paid = 0;
+
+  pay(): number {
+    if (bug !== undefined) throw new Error(bug);
+    return ++this.paid;
+  }
+  async payLater(): Promise<number> {
+    await this.turn.sleep(10);
+    return this.pay();
+  }
+}
+
+function openPayouts(error: string): TestNode {
+  bug = error;
+  const payouts = app({ version: 1, failure: "hold" }).service("payouts", () => new Payouts());
+  const a = new TestWorld().node("a", payouts, [], { idempotencyKeepMs: hour });
+  a.test.pass(50);
+  return a;
+}
+
+function operateOnLetters(a: TestNode, kind: "retryDeadLetter" | "dropDeadLetter"): void {
+  for (const id of [...a.kernel.state.dead.keys()]) a.test.world.operate(a.node, { kind, id });
+  a.test.pass(5_000);
+}
+
+/** Changes the state as an earlier version would have, and starts this one. */
+function upgradeFrom(a: TestNode, change: (state: NodeState) => void): void {
+  const { queue, state } = a.kernel;
+  queue.addSystem({ kind: "system", what: "as before", run: () => change(state) });
+  a.call("payouts.unknown");
+  a.restart();
+}
+
+const whileHeld: Readonly<Record<string, (a: TestNode) => void>> = {
+  "for longer than keys are kept": (a) => a.test.pass(3 * hour),
+  "across a restart": (a) => a.restart({ downMs: 3 * hour }),
+  "after an earlier version has let its key expire": (a) => upgradeFrom(a, ({ keys }) => keys.delete("k 1")),
+  "after an earlier version has stored its 503 as a long answer": (a) =>
+    upgradeFrom(a, (state) => {
+      const entry = state.keys.get("k 1")!;
+      keepLongAnswer(state, entry, encodeStoredOutcome(entry.outcome!));
+    }),
+};
+
+describe("a call that is held", () => {
+  for (const method of ["pay", "payLater"]) {
+    for (const [when, happen] of Object.entries(whileHeld))
+      test(`${when} runs once, and its repetition gets the answer: ${method}`, () => {
+        const a = openPayouts("a bug with a long message ".repeat(20));
+        const repeat = () => a.call(`payouts.${method}`, [], { key: "1" });
+        a.ask(`payouts.${method}`, [], { key: "1" });
+        a.test.pass(5_000);
+        happen(a);
+        assert.equal(codeOf(repeat()), "MK_HELD_BACK");
+        operateOnLetters(a, "retryDeadLetter");
+        assert.equal(a.kernel.state.dead.size, 1, "it has failed again");
+        bug = undefined;
+        assert.equal(codeOf(repeat()), "MK_HELD_BACK");
+        operateOnLetters(a, "retryDeadLetter");
+        a.test.pass(0.9 * hour);
+        assert.deepEqual([repeat().value, a.service<Payouts>("payouts").paid], [1, 1]);
+        a.test.pass(0.2 * hour);
+        assert.equal(a.kernel.state.keys.size, 0);
+      });
+
+    test(`and dropped keeps its key for the whole time after that: ${method}`, () => {
+      const a = openPayouts("a bug");
+      a.ask(`payouts.${method}`, [], { key: "1" });
+      a.test.pass(3 * hour);
+      operateOnLetters(a, "dropDeadLetter");
+      a.test.pass(0.9 * hour);
+      assert.equal(codeOf(a.call(`payouts.${method}`, [], { key: "1" })), "MK_PARKED");
+      a.test.pass(0.2 * hour);
+      assert.equal(a.kernel.state.keys.size, 0);
+    });
+
+    test(`can fail again after its client has given it up: ${method}`, () => {
+      const a = openPayouts("a bug");
+      a.ask(`payouts.${method}`, [], { session: { id: "s", number: 1, acknowledged: 0 } });
+      a.test.pass(5_000);
+      a.call("payouts.unknown", [], { session: { id: "s", number: 2, acknowledged: 1 } });
+      operateOnLetters(a, "retryDeadLetter");
+      assert.deepEqual([a.kernel.state.dead.size, a.kernel.state.keys.size], [1, 0]);
+    });
+  }
+});
+
+test("a final MK_HELD_BACK that an earlier version has stored expires like any answer", () => {
+  const a = openPayouts("a bug");
+  bug = undefined;
+  a.call("payouts.pay", [], { key: "1" });
+  const error = new MaceKenError("MK_HELD_BACK", "the handler has thrown this", { certainlyDidNotRun: false });
+  upgradeFrom(a, ({ keys }) => {
+    touch(keys.get("k 1")!).outcome = { ok: false, error };
+  });
+  a.test.pass(1.1 * hour);
+  assert.equal(a.kernel.state.keys.size, 0);
 });

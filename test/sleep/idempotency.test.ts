@@ -236,6 +236,18 @@ describe("requests without an answer", () => {
 });
 
 describe("expiry", () => {
+  test("a key whose request has waited in a sleeper for days is kept for a day after its answer", () => {
+    const node = new KernelOnFiles(shopApp, atEveryChance);
+    node.ask(`${shop("a")}.wait`, [], { key: "late" });
+    node.settle();
+    node.pass(50 * hour);
+    node.call(`${shop("a")}.go`);
+    node.pass(23 * hour);
+    assert.equal(node.call(`${shop("a")}.wait`, [], { key: "late" }), "went after 1");
+    node.pass(2 * hour);
+    assert.deepEqual(counts(node), { inMemory: 0, onDisk: 0 });
+  });
+
   test("each key lasts for its time, and then leaves the disk of an idle node", () => {
     const node = new KernelOnFiles(shopApp, atEveryChance);
     node.call("till.echo", ["early secret"], { key: "early" });

@@ -16,6 +16,7 @@ import {
   decodeAnswer,
   getOrCreateAnswers,
   encodeAnswer,
+  isOpenKey,
   keepLongAnswer,
   longAnswerBytes,
 } from "../../turn/state/kept-answers.ts";
@@ -85,9 +86,9 @@ export class AnswerStorage {
   begin(): void {
     const { answers, keys } = this.#ports.state();
     this.#lastFile = answers?.lastFile ?? 0;
-    for (const [key, { outcome, answer }] of keys) {
-      if (typeof answer === "object") this.#inMemory.push(key);
-      else if (answer === undefined && outcome !== null && isLong(outcome)) this.#unconverted ??= keys.entries();
+    for (const [key, entry] of keys) {
+      if (typeof entry.answer === "object") this.#inMemory.push(key);
+      else if (hasLongValue(entry)) this.#unconverted ??= keys.entries();
     }
   }
 
@@ -246,10 +247,8 @@ export class AnswerStorage {
       const next = unconverted.next();
       if (next.done === true) return true;
       const [key, entry] = next.value;
-      const { outcome } = entry;
-      if (outcome === null || entry.answer !== undefined) continue;
-      if (!isLong(outcome)) continue;
-      keepLongAnswer(state, entry, encodeAnswer(outcome, scratch.view()));
+      if (!hasLongValue(entry)) continue;
+      keepLongAnswer(state, entry, encodeAnswer(entry.outcome!, scratch.view()));
       this.#inMemory.push(key);
     }
     return false;
@@ -258,8 +257,10 @@ export class AnswerStorage {
 
 const scratch = new Writer(1024);
 
-/** Whether the answer is long. If it is, its encoded bytes are left in `scratch`. */
-function isLong(outcome: Outcome<unknown>): boolean {
+/** Whether the key has a long answer that is stored as a value. If it has, the encoded bytes are left in `scratch`. */
+function hasLongValue(entry: KeyState): boolean {
+  if (entry.answer !== undefined || isOpenKey(entry)) return false;
+  const outcome = entry.outcome!;
   const value = outcome.ok ? outcome.value : outcome.error;
   if (typeof value === "number" || value === null || value === undefined) return false;
   scratch.reset();

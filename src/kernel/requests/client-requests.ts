@@ -9,14 +9,14 @@ import type { Outcome } from "../../base/rejection.ts";
 import { Queue } from "../../base/queue.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { type Need, Unready } from "../../turn/running/postponing.ts";
-import { decodeAnswer, isOpenOutcome } from "../../turn/state/kept-answers.ts";
+import { decodeAnswer, isOpenKey, type KnownKey } from "../../turn/state/kept-answers.ts";
 import { type NodeState, withTrace } from "../../turn/state/node-state.ts";
 import {
   acknowledgeSession,
-  erasedFingerprint,
   fingerprintOf,
   idempotencyKey,
   isPageKey,
+  isRepetition,
   sessionKey,
 } from "../../turn/state/request-keys.ts";
 import type { TurnInput } from "../../turn/running/turn-input.ts";
@@ -24,7 +24,7 @@ import type { RequestAnswer } from "../../turn/running/turn-outputs.ts";
 import type { AnswerStorage } from "./answer-storage.ts";
 import type { ExternalRequest } from "../contract/kernel-input.ts";
 import type { KeyMemory } from "./key-memory.ts";
-import { KeysOnDisk, type KeysOnDiskPorts, type KnownKey } from "./keys-on-disk.ts";
+import { KeysOnDisk, type KeysOnDiskPorts } from "./keys-on-disk.ts";
 import { PageKeys } from "./page-keys.ts";
 import type { UnsentAnswers } from "./unsent-answers.ts";
 import { keyTooLong } from "../../base/service-key.ts";
@@ -124,10 +124,10 @@ export class ClientRequests {
       return this.#afterFailedRead(error);
     }
     if (known === undefined) return forgetsOne(request, state) ? { kind: "run", input } : this.#admitNew(input, state);
-    if (known.fingerprint !== fingerprint && known.fingerprint !== erasedFingerprint(fingerprint, service))
+    if (!isRepetition(known.fingerprint, fingerprint, service))
       return refuse("MK_KEY_REUSED", "this Idempotency-Key was used for another request");
     if (known.answer !== undefined) return this.#repeatAnswer(request.request, known.answer);
-    if (request.repetition?.reportWaiting === true && isOpenOutcome(known.outcome))
+    if (request.repetition?.reportWaiting === true && isOpenKey(known))
       return refuse("MK_CLIENT_WAITING", "the request has arrived before, and has no answer yet", false);
     if (known.outcome !== null) return { kind: "answer", outcome: known.outcome };
     this.#join(key, request.request);

@@ -13,7 +13,8 @@ import {
   requestEntryKey,
 } from "../../turn/sorted/idempotency-format.ts";
 import type { SortedStore } from "../../turn/sorted/sorted-store.ts";
-import type { KeyState, NodeState } from "../../turn/state/node-state.ts";
+import type { KnownKey } from "../../turn/state/kept-answers.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
 import { isSessionKey, pageKeyIn } from "../../turn/state/request-keys.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 
@@ -25,9 +26,6 @@ export interface KeysOnDiskPorts {
   readonly executor: { readonly sorted: SortedStore };
   note(note: Note): void;
 }
-
-/** What admission needs of a key. */
-export type KnownKey = Pick<KeyState, "fingerprint" | "outcome"> & { readonly answer?: KeyState["answer"] };
 
 /** `find` and `holderOf` throw `Unready` if the request should wait for the disk, and the errors of a sorted file. */
 export class KeysOnDisk {

@@ -202,6 +202,14 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
   }
 }
 
+/** The keys whose entries have only moved to the end of the table, as an idempotency key does with a late answer. */
+function movedKeys(table: Map<unknown, unknown>, entries: Entries): ReadonlySet<unknown> {
+  const deleted = (entries ?? []).filter(({ kind }) => kind === operation.delete);
+  return new Set(
+    deleted.filter(({ key, before }) => Map.prototype.get.call(table, key) === before).map(({ key }) => key),
+  );
+}
+
 /** Describes an entry that came into one of the system's tables, or left it. */
 type DescribeEntry = (what: "new" | "gone", key: unknown, value: any, isReplaced?: boolean) => void;
 
@@ -284,7 +292,9 @@ class SystemDescriber {
     const report = entries === undefined ? undefined : this.#tables.get(object);
     if (report === undefined) return this.#tables.has(object);
     const hasServices = object === state.services || object === state.keyed;
+    const moved = object === state.keys ? movedKeys(state.keys, entries) : undefined;
     for (const { kind, key, had, before: was } of entries!) {
+      if (moved?.has(key) === true) continue;
       const value = kind === operation.set ? Map.prototype.get.call(object as Map<unknown, unknown>, key) : was;
       // An entry may come and go in one turn, as the timers and calls of a sleeping key do when it is erased.
       if (value === undefined && !hasServices) continue;

@@ -7,6 +7,7 @@
  * K9 and K10 of ARCHITECTURE.md).
  */
 import { MaceKenError, messageOf } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
 import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import { HeapLoader } from "../../heap/heap-loader.ts";
@@ -150,6 +151,11 @@ class ReferenceNode {
   #nextRandom = 0;
   /** The keys that have noticed the last restart or sleep. */
   readonly #awake = new WeakSet<object>();
+  /**
+   * The calls that must not run again, by key, each with the time of its answer, or Infinity while it has none. This
+   * follows only what clients were told, so it does not share a mistake with the node's table of keys.
+   */
+  readonly #begun = new Map<string, number>();
 
   constructor({ name, app, part }: Member, calls: EncodedCalls) {
     this.#part = part;
@@ -191,6 +197,22 @@ class ReferenceNode {
   }
 
   run(turn: RecordedTurn): TurnResult {
+    const result = this.#execute(turn);
+    if (result.kind !== "committed") return result;
+    const { consumed, clock } = turn;
+    if (consumed.kind === "call") this.#begun.set(sessionKey(consumed.client, consumed.number), Infinity);
+    for (const { key, outcome } of result.outputs.answers)
+      if (key !== null && this.#begun.get(key) === Infinity) this.#noteAnswer(key, outcome, clock.now);
+    return result;
+  }
+
+  #noteAnswer(key: string, { error }: Outcome<unknown>, now: number): void {
+    const told = error instanceof MaceKenError ? error : undefined;
+    if (told?.certainlyDidNotRun === true) this.#begun.delete(key);
+    else if (told?.code !== "MK_HELD_BACK") this.#begun.set(key, now);
+  }
+
+  #execute(turn: RecordedTurn): TurnResult {
     const { clock, consumed, randoms, wallMs, parked } = turn;
     this.#randoms = randoms;
     this.#nextRandom = 0;
@@ -256,13 +278,13 @@ class ReferenceNode {
   }
 
   /** Decides without the kernel whether the call may run, so that a call which the kernel has run twice is noticed (K10). */
-  #callInput({ client, number, acknowledged, request }: Extract<Consumed, { kind: "call" }>): TurnInput {
+  #callInput({ client, number, acknowledged, request }: Extract<Consumed, { kind: "call" }>, now: number): TurnInput {
     const { state } = this;
     const call = this.#calls.get(client)![number - 1]!;
     const { service } = call;
     const key = sessionKey(client, number);
-    const hasRun = state.keys.has(key) || number <= (state.sessions.get(client)?.acknowledged ?? acknowledged);
-    if (hasRun)
+    const keptUntil = (this.#begun.get(key) ?? -Infinity) + defaultLimits.idempotencyKeepMs;
+    if (now < keptUntil || number <= (state.sessions.get(client)?.acknowledged ?? acknowledged))
       throw new MaceKenError("MK_KEY_REUSED", `call ${number} of ${client} ran, and would not have without failures`);
     const { method } = call;
     const args = valuesOf(call.args);
@@ -270,7 +292,7 @@ class ReferenceNode {
       kind: "request",
       request: { service, method, args, origin: { kind: "external", request, key }, sender: { kind: "client" } },
       fingerprint: fingerprintOf({ service: askedName(this.#app, service), method, args }),
-      prepare: (now) => acknowledgeSession(state, { id: client, acknowledged }, now, defaultLimits.idempotencyKeepMs),
+      prepare: (at) => acknowledgeSession(state, { id: client, acknowledged }, at, defaultLimits.idempotencyKeepMs),
     };
   }
 
@@ -281,7 +303,7 @@ class ReferenceNode {
         return consumed.isSetAside ? stepAside(input) : input;
       }
       case "call":
-        return this.#callInput(consumed);
+        return this.#callInput(consumed, now);
       case "local":
       case "timer":
         return { kind: consumed.kind, id: consumed.id };

@@ -12,9 +12,11 @@ import { decodeEntry, isExpiredEntry, parseErasureEntryKey, requestEntryKey } fr
 import type { OnDamage, SortedStore } from "../sorted/sorted-store.ts";
 import {
   answersInFile,
+  beginKeeping,
   decodeAnswer,
   holdsNoData,
   isErasedOutcome,
+  isOpenKey,
   releaseAnswer,
   releaseFromFile,
 } from "../state/kept-answers.ts";
@@ -30,6 +32,8 @@ export function eraseAnswers(turn: ActiveTurn, work: KeyWork, name: string): num
   const { state, origin } = turn;
   const entries = work.answersOf(name);
   for (const [key, entry] of entries) {
+    // A request that the key has only forwarded is still open.
+    if (isOpenKey(entry)) beginKeeping(state, key, entry, turn.now);
     const tombstone = new KeyState(erasedFingerprint(entry.fingerprint, name), entry.at);
     // The request that erases keeps its answer, so that its caller can learn that the erasure has happened.
     const isOwn = origin?.kind === "external" && origin.key === key;

@@ -25,7 +25,7 @@ import { TurnWork, type LostCalls } from "./async-turn.ts";
 import { CleanCalls } from "./clean-calls.ts";
 import { withFinalMark } from "../state/final-calls.ts";
 import { putLetter } from "../state/dead-letters.ts";
-import { asFinalAnswer, keepAnswer } from "../state/kept-answers.ts";
+import { asFinalAnswer, keepAnswer, setOpenOutcome } from "../state/kept-answers.ts";
 import {
   DeadLetter,
   claim,
@@ -519,7 +519,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
       case "external": {
         const copy = copyOutcome(origin.key === null ? outcome : asFinalAnswer(outcome), what);
         const bytes = copiedLength();
-        const isLong = origin.key !== null && keepAnswer(this.state, origin.key, copy);
+        const isLong = origin.key !== null && keepAnswer(this.state, origin.key, copy, this.now);
         if (copy.ok && origin === this.origin) this.unacceptable ??= this.accepts?.(copy.value, this.sawSender);
         this.outputs.answers = appended(this.outputs.answers, {
           request: origin.request,
@@ -540,7 +540,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
 
   /** The request was not carried out yet. A repetition gets the same `outcome`, until the call goes on. */
   answerHeld({ request, key }: Extract<Origin, { kind: "external" }>, outcome: Outcome<unknown>): void {
-    touch(this.state.keys.get(key!)!).outcome = outcome;
+    setOpenOutcome(this.state, key!, outcome);
     this.outputs.answers = appended(this.outputs.answers, { request, key, outcome, isLong: false, bytes: 0 });
   }
 

@@ -6,13 +6,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import { maxParts, partOfName } from "../../base/part.ts";
-import {
-  encodeStoredOutcome,
-  holdsNoData,
-  isOpenOutcome,
-  longAnswerBytes,
-  releaseAnswer,
-} from "../state/kept-answers.ts";
+import { encodeStoredOutcome, holdsNoData, isOpenKey, longAnswerBytes, releaseAnswer } from "../state/kept-answers.ts";
 import { KeyState, type NodeState, type Origin } from "../state/node-state.ts";
 import {
   erasedFingerprint,
@@ -64,8 +58,7 @@ export class IdempotencyBatch implements SortedBatch {
 
   /** Returns false if the key stays in the heap. */
   add(key: string, known: KeyState): boolean {
-    const isFinal = known.answer !== undefined || !isOpenOutcome(known.outcome);
-    if (!isFinal || mustStayInMemory(this.#state, key)) return false;
+    if (isOpenKey(known) || mustStayInMemory(this.#state, key)) return false;
     // An undone turn may have put the key at the end of its table.
     if (this.entries.has(requestEntryKey(key))) return true;
     const packed = pack(this.#state, key, known);
@@ -106,7 +99,7 @@ function pack(state: NodeState, key: string, known: KeyState): PackedRequest {
   const bytes = typeof answer === "object" ? answer : undefined;
   const encoded = answer === undefined && outcome !== null ? encodeStoredOutcome(outcome) : bytes;
   const entry: IdempotencyEntry = {
-    // A request may have waited for longer than keys are kept. Its key then lasts until the next expiry, as in the heap.
+    // A key that is overdue lasts until the next expiry, as in the heap.
     at: Math.max(known.at, (state.idempotency?.expiredUpTo ?? 0) + 1),
     isUnfinished: outcome === null,
     home: name === undefined ? partInTombstone(fingerprint) : partOfName(name, maxParts),

@@ -13,7 +13,7 @@ import { Writer } from "../../codec/writer.ts";
 import { afterAll } from "../state/sorted-texts.ts";
 
 export interface IdempotencyEntry {
-  /** Node time of the request. */
+  /** Node time of the answer, or of the request while it has none. */
   readonly at: number;
   /** The request has no answer yet, so the entry does not expire. */
   readonly isUnfinished: boolean;

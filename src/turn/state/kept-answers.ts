@@ -36,6 +36,9 @@ export interface KeptAnswers {
   readonly elsewhere: Outcome<unknown>;
 }
 
+/** What is known of a key in the heap or in the sorted files. */
+export type KnownKey = Pick<KeyState, "fingerprint" | "outcome"> & { readonly answer?: KeyState["answer"] };
+
 /** Returns the counts; makes them on first use. Only in a turn. */
 export function getOrCreateAnswers(state: NodeState): KeptAnswers {
   if (state.answers === undefined)
@@ -86,19 +89,42 @@ export function decodeAnswer(bytes: Uint8Array): Outcome<unknown> {
 
 /**
  * In a turn: stores the answer under its key, or frees the key. Call it right after the outcome was copied. Returns
- * whether the answer is long, and so is kept as bytes.
+ * whether the answer is long, and so is kept as bytes. The first answer never changes.
  */
-export function keepAnswer(state: NodeState, key: string, outcome: Outcome<unknown>): boolean {
+export function keepAnswer(state: NodeState, key: string, outcome: Outcome<unknown>, now: number): boolean {
   const entry = state.keys.get(key);
-  if (entry === undefined || isErasedOutcome(entry.outcome)) return false;
+  if (entry === undefined || !isOpenKey(entry)) return false;
   if (freesKey(outcome)) {
     forgetKey(state, key);
     return false;
   }
+  beginKeeping(state, key, entry, now);
   const isLong = copiedLength() > longAnswerBytes;
   if (isLong) keepLongAnswer(state, entry, encodeAnswer(outcome, copiedBytes()));
   else touch(entry).outcome = outcome;
   return isLong;
+}
+
+/** A key that is answered within this time keeps its position in the table. It delays the expiry of later keys by as much. */
+const maxDisorderMs = 60_000;
+
+/** In the turn that gives an open key its answer: the time for which the key is kept begins now. */
+export function beginKeeping({ keys }: NodeState, key: string, entry: KeyState, now: number): void {
+  const waitedMs = now - entry.at;
+  if (waitedMs <= 0) return;
+  touch(entry).at = now;
+  if (waitedMs <= maxDisorderMs) return;
+  keys.delete(key);
+  keys.set(key, entry);
+}
+
+/**
+ * In a turn: sets what a repetition gets while the call is open. With null, it waits for the answer. The key is missing
+ * if a client has given up the call, and has acknowledged it.
+ */
+export function setOpenOutcome({ keys }: NodeState, key: string, outcome: Outcome<unknown> | null): void {
+  const entry = keys.get(key);
+  if (entry !== undefined && isOpenKey(entry)) touch(entry).outcome = outcome;
 }
 
 /**
@@ -139,9 +165,24 @@ export function isErasedOutcome(outcome: Outcome<unknown> | null): boolean {
   return outcome?.error instanceof MaceKenError && outcome.error.code === "MK_ERASED";
 }
 
-/** Whether the call with this stored outcome is still running, or is held for an operator. */
-export function isOpenOutcome(outcome: Outcome<unknown> | null): boolean {
-  return outcome === null || (outcome.error instanceof MaceKenError && outcome.error.code === "MK_HELD_BACK");
+/** Stored keys are recognised as held by this text, so it never changes. */
+const heldText = "the handler failed, and the call waits for an operator";
+
+/** What a client gets while its call is held. `why`: the handler's error. */
+export function heldOutcome(why: string): Outcome<unknown> {
+  const error = new MaceKenError("MK_HELD_BACK", `${heldText}: ${why}`, {
+    remedy: "Send the same request with the same key later: it gets the answer when the handler is repaired.",
+    certainlyDidNotRun: false,
+  });
+  return { ok: false, error };
+}
+
+/** Whether the key's call is still running, or is held for an operator. Such a key never expires. */
+export function isOpenKey({ outcome, answer }: KnownKey): boolean {
+  if (answer !== undefined) return false;
+  if (outcome === null) return true;
+  const { error } = outcome;
+  return error instanceof MaceKenError && error.code === "MK_HELD_BACK" && error.message.startsWith(heldText);
 }
 
 /** Whether an erasure leaves the answer as it is. */

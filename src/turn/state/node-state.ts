@@ -414,7 +414,8 @@ export interface PendingEffect {
 /** An idempotency key: what it is bound to, and the answer once there is one. */
 export class KeyState {
   readonly fingerprint: string;
-  readonly at: number;
+  /** The time of the answer, or of the request while it has none. */
+  at: number;
   outcome: Outcome<unknown> | null = null;
   /** A long answer in place of the outcome: its bytes, or its position in a file (kept-answers.ts). */
   declare answer?: Uint8Array | number;

@@ -8,7 +8,7 @@ import { isPathName, nameOfKey, pathSeparator } from "../../base/service-key.ts"
 import { writeArguments } from "../../codec/message-writer.ts";
 import { Writer } from "../../codec/writer.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import { forgetKey } from "./kept-answers.ts";
+import { forgetKey, isOpenKey } from "./kept-answers.ts";
 import { type NodeState, SessionState } from "./node-state.ts";
 
 interface RequestContents {
@@ -83,6 +83,16 @@ export function digestOfKey(key: string): string {
 /** Identifies the contents of a request, and its caller: nobody else gets the answers of a client's session. */
 export function fingerprintOf(request: RequestContents): string {
   return `${request.service}.${request.method} ${inDigits(hashOf(request))}`;
+}
+
+/** The fingerprint of a request whose contents are not known any more. Any request with its key counts as its repetition. */
+export function partialFingerprint(handler: string): string {
+  return `${handler} `;
+}
+
+/** Whether a request to the service `name` repeats the one whose fingerprint is `stored`. */
+export function isRepetition(stored: string, fingerprint: string, name: string): boolean {
+  return stored === fingerprint || stored.endsWith(" ") || stored === erasedFingerprint(fingerprint, name);
 }
 
 /**
@@ -174,15 +184,15 @@ export function oldestKeyAt({ keys, sessions }: NodeState): number {
 }
 
 /**
- * Runs inside a system turn. Removes keys and unused sessions that are older than `keepMs`, at most `max` of them; a
- * session may be kept for one renewal period longer. Both tables have the oldest entries first. Returns how many
- * entries were removed.
+ * Runs inside a system turn. Removes keys whose answers are older than `keepMs`, and sessions that were unused for as
+ * long, at most `max` of them; a session may be kept for one renewal period longer. Both tables have the oldest entries
+ * first. Returns how many entries were removed.
  */
 export function expireKeys(state: NodeState, now: number, keepMs: number, max: number): number {
   let gone = 0;
   for (const [key, entry] of state.keys) {
     if (gone >= max || entry.at + keepMs > now) break;
-    if (entry.outcome === null) continue;
+    if (isOpenKey(entry)) continue;
     forgetKey(state, key);
     gone++;
   }
