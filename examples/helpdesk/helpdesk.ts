@@ -133,7 +133,7 @@ function rowOf({ id, title, priority, status, openedAt }: Ticket): TicketRow {
 
 export default app({ version: 1 })
   .keyed("orgs/:org", Org)
-  .keyed("orgs/:org/tickets/:id", Ticket)
+  .keyed("orgs/:org/tickets/:id", Ticket, { needsOwner: true })
   .outside(effects)
   .http({
     authenticate(request, { key }) {

@@ -19,7 +19,7 @@ import type {
   OutsideOf,
   UserOf,
 } from "./kind-types.ts";
-import { type KindDefinition, type KindOptions, Kinds } from "./kinds.ts";
+import { type KindDefinition, type KindOptions, Kinds, needsOwnerRemedy } from "./kinds.ts";
 import type { FailureRule } from "./messages.ts";
 import { checkedMetrics, type Metrics } from "./metric-options.ts";
 import { isOfAnotherCopy, noteCopyBy, oneCopyRemedy } from "../base/other-copy.ts";
@@ -71,7 +71,8 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
   /**
    * Adds a kind of keys: a service of this class for each key of the path, made when it is first used. A path is `"orgs/:org"`, or below an owner
    * `"orgs/:org/tickets/:id"`. The constructor gets the parameters, which are texts of up to 512 characters. `ref(Ticket, org, id)` leads to a key, and
-   * over HTTP `/orgs/acme/tickets/17/METHOD`. The first parameter chooses the part, so a key lies with its owner.
+   * over HTTP `/orgs/acme/tickets/17/METHOD`. The first parameter chooses the part, so a key lies with its owner. With
+   * `needsOwner: true`, a key is created only while its owner exists.
    *
    * A key is not stored if its first message only reads. Idle keys sleep on disk when memory gets short, unless the options say
    * `sleep: false`. `restarted()` runs when a key is next used after a restart or a sleep. Throws MK_SERVICE_INVALID if the path is invalid, or its name is taken.
@@ -305,8 +306,13 @@ export class AppDefinition {
       throw new MaceKenError("MK_SERVICE_INVALID", "an app has only one `keyed` without a path", {
         remedy: 'Give the other keys a kind: keyed("orders/:id", Order).',
       });
+    const { sleep, needsOwner } = (type ?? {}) as KindOptions;
+    if (needsOwner === true)
+      throw new MaceKenError("MK_SERVICE_INVALID", "keyed(make) has `needsOwner`, but its keys have no owner", {
+        remedy: needsOwnerRemedy,
+      });
     const made = this.#with({ perKey: make });
-    made.perKeySleeps = (type as KindOptions | undefined)?.sleep === true;
+    made.perKeySleeps = sleep === true;
     return made;
   }
 

@@ -25,6 +25,11 @@ export interface KindOptions {
   readonly wasUnnamed?: true | undefined;
   /** Whether idle keys move to disk when memory gets short. Default: true, and false with `wasUnnamed`. */
   readonly sleep?: boolean | undefined;
+  /**
+   * For a kind below an owner: a key is created only while its owner exists. Otherwise the message fails with MK_NO_SUCH_KEY (404), and no code
+   * runs. So a late request cannot leave a key below an erased owner. Keys that exist already are not affected. Default: false.
+   */
+  readonly needsOwner?: boolean | undefined;
 }
 
 export type KindClass = ServiceClass & (new (...params: string[]) => object);
@@ -40,6 +45,7 @@ export interface KindDefinition {
   readonly type: KindClass;
   readonly wasUnnamed: boolean;
   readonly sleeps: boolean;
+  readonly needsOwner: boolean;
   readonly lists: readonly DeclaredList[];
 }
 
@@ -61,6 +67,8 @@ export interface KindKey {
 const word = "[A-Za-z][A-Za-z0-9_-]{0,63}";
 const level = `(${word})/:([A-Za-z_$][\\w$]*)`;
 const pathPattern = new RegExp(`^${level}(?:/${level})?$`);
+
+export const needsOwnerRemedy = 'Give `needsOwner` to the kinds below an owner, such as "orgs/:org/tickets/:id".';
 
 export class Kinds {
   /** By name, owners before the kinds below them. */
@@ -97,12 +105,14 @@ export class Kinds {
     if (firstParam === secondParam) throw invalid(path, `has two parameters that are called ${firstParam}`);
     if (typeof type !== "function" || type.prototype === undefined)
       throw invalid(path, "was not given a class", `Pass the class itself, as in keyed("${path}", Order).`);
-    const { wasUnnamed, sleeps } = readOptions(path, options);
-    if (wasUnnamed && (owner !== undefined || this.unnamed !== undefined))
+    const settings = readOptions(path, options);
+    if (settings.needsOwner && owner === undefined)
+      throw invalid(path, "has `needsOwner`, but no owner", needsOwnerRemedy);
+    if (settings.wasUnnamed && (owner !== undefined || this.unnamed !== undefined))
       throw invalid(path, "cannot have `wasUnnamed`", "Only one kind can have it, and its path has one parameter.");
     const params = secondParam === undefined ? [firstParam] : [firstParam, secondParam];
     const lists: DeclaredList[] = [];
-    const kind: KindDefinition = { name, path, params, owner, type: type as KindClass, wasUnnamed, sleeps, lists };
+    const kind: KindDefinition = { name, path, params, owner, type: type as KindClass, ...settings, lists };
     for (const [listName, value] of Object.entries((type as { readonly lists?: object }).lists ?? {})) {
       const definition = definitionOfList(value);
       if (definition === undefined) continue;
@@ -216,12 +226,13 @@ export function prefixBelow(kind: KindDefinition, owner: string): string {
   return [kind.owner!.name, escapeText(owner), kind.name, ""].join(pathSeparator);
 }
 
-function readOptions(path: string, options: KindOptions): Pick<KindDefinition, "wasUnnamed" | "sleeps"> {
-  const { wasUnnamed, sleep = wasUnnamed !== true, ...others } = options;
+function readOptions(path: string, options: KindOptions): Pick<KindDefinition, "wasUnnamed" | "sleeps" | "needsOwner"> {
+  const { wasUnnamed, sleep = wasUnnamed !== true, needsOwner = false, ...others } = options;
   const [other] = Object.keys(others);
   if (other !== undefined) throw invalid(path, `has no option ${JSON.stringify(other)}`);
   if (typeof sleep !== "boolean") throw invalid(path, "was given a `sleep` that is neither true nor false");
-  return { wasUnnamed: wasUnnamed === true, sleeps: sleep };
+  if (typeof needsOwner !== "boolean") throw invalid(path, "was given a `needsOwner` that is neither true nor false");
+  return { wasUnnamed: wasUnnamed === true, sleeps: sleep, needsOwner };
 }
 
 function invalid(path: string, why: string, remedy = "Correct the arguments of `keyed`."): MaceKenError {

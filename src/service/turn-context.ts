@@ -298,7 +298,7 @@ export interface Turn<O extends Outside, U = unknown> {
    * Removes this key when the turn is over, and lets its waiting calls go on. To delete a key with all its work, use `erase`.
    *
    * Its timers and its rows in lists are dropped. A call that waits in it, also in `sleep`, continues and may still run effects. When no such call is left,
-   * its open events and deferred replies are rejected with MK_CANCELLED. The keys below it stay. A later message to the key makes a new service, unless
+   * its open events and deferred replies are rejected with MK_CANCELLED. The keys below it stay, also with `needsOwner`. A later message to the key makes a new service, unless
    * the class has messages with `creates`. Throws MK_SERVICE_INVALID in a named service.
    * @example
    * this.turn.end();

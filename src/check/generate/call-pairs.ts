@@ -18,7 +18,7 @@ import { type SeedState, type Trial, Trials } from "./trials.ts";
 import { answerRoot } from "./values.ts";
 import { callKey, clientNames, firstClient, setupClient, type Workbench } from "./workbench.ts";
 import { listsAreRight } from "../../sim/judges/list-rules.ts";
-import { mustBeCreated, valuesOfKey } from "./targets.ts";
+import { needsCreatedOwner, valuesOfKey } from "./targets.ts";
 
 /** In how many seed states a pair with the same behaviours and the same serial outcomes is explored. */
 const maxSeedsPerPair = 2;
@@ -284,7 +284,7 @@ export class PairSearch {
     if (this.seedCount === 0) return "the nodes never come to rest, so no call was made";
     const owner = target.kind?.owner;
     const hasCreatedOwner = [...this.#succeeded].some((operation) => operation.target.kind === owner);
-    if (owner !== undefined && mustBeCreated(owner) && !hasCreatedOwner)
+    if (owner !== undefined && needsCreatedOwner(target.kind!) && !hasCreatedOwner)
       return `no call has created its owner, a key of ${owner.path}`;
     return "no values were found that its schemas accept";
   }

@@ -91,7 +91,7 @@ export function servicesToCall({ app, label, parameter, kind }: CallTarget, hint
       .flatMap((key) => nameOfKey(key) ?? []);
   const existing = existingKeys(state, app, kind).slice(0, maxExistingKeys);
   const fresh = stringsOf(parameter).filter((each) => each !== "");
-  const owners = kind.owner === undefined ? [[]] : ownersToUse(state, app, kind.owner);
+  const owners = kind.owner === undefined ? [[]] : ownersToUse(state, app, kind);
   const keys = [...existing, ...owners.flatMap((owner) => fresh.map((last) => ({ kind, params: [...owner, last] })))];
   return [...new Set(keys.map((key) => app.kinds.nameOf(key)))].slice(0, maxKeys);
 }
@@ -100,13 +100,19 @@ export function servicesToCall({ app, label, parameter, kind }: CallTarget, hint
  * The parameters of the owner below which new keys are made, or none. If an owner has to be created, no key is made below one that does not
  * exist, because no client of the real product would do that.
  */
-function ownersToUse(state: NodeState, app: AppDefinition, owner: KindDefinition): (readonly string[])[] {
+function ownersToUse(state: NodeState, app: AppDefinition, kind: KindDefinition): (readonly string[])[] {
+  const owner = kind.owner!;
   const [existing] = existingKeys(state, app, owner);
   if (existing !== undefined) return [existing.params];
-  return mustBeCreated(owner) ? [] : [stringsFor(owner.params[0]!, noHints).slice(0, 1)];
+  return needsCreatedOwner(kind) ? [] : [stringsFor(owner.params[0]!, noHints).slice(0, 1)];
 }
 
-export function mustBeCreated({ type }: KindDefinition): boolean {
+/** Whether the keys of this kind are called only below an owner that exists. */
+export function needsCreatedOwner({ owner, needsOwner }: KindDefinition): boolean {
+  return owner !== undefined && (needsOwner || mustBeCreated(owner));
+}
+
+function mustBeCreated({ type }: KindDefinition): boolean {
   return Object.keys(type.messages ?? {}).some((method) => entryOf(type, method)?.creates === true);
 }
 

@@ -51,14 +51,19 @@ const errors = {
 
 type ErrorStatus = keyof typeof errors;
 
-function errorResponse(status: ErrorStatus): object {
+function meaningOf(status: ErrorStatus, { kinds }: AppDefinition): string {
+  if (status !== 404 || ![...kinds.all.values()].some(({ needsOwner }) => needsOwner)) return errors[status][1];
+  return "The key does not exist, and either this message does not create it or its owner does not exist.";
+}
+
+function errorResponse(status: ErrorStatus, app: AppDefinition): object {
   const didNotRun = {
     description: "If true, the request has changed nothing and never will.",
     schema: { type: "boolean" },
   };
   const retryAfter = { description: "In seconds.", schema: { type: "integer" } };
   return {
-    description: errors[status][1],
+    description: meaningOf(status, app),
     headers: { [didNotRunHeader]: didNotRun, ...(status === 503 && { "retry-after": retryAfter }) },
     content: { [json]: { schema: { $ref: "#/components/schemas/MaceKenError" } } },
   };
@@ -99,7 +104,7 @@ export function describe(app: AppDefinition, classes: ServiceClasses, name: stri
           : operations.of(`${service}.${method}`, entry, service);
   for (const kind of app.kinds.all.values())
     for (const [method, entry] of httpMessagesOf(kind.type)) {
-      const keyErrors: ErrorStatus[] = needsKey(kind.type, entry) ? [404, 410] : [410];
+      const keyErrors: ErrorStatus[] = kind.needsOwner || needsKey(kind.type, entry) ? [404, 410] : [410];
       paths[`${pathTemplate(kind)}/${encodeURIComponent(method)}`] = {
         parameters: kind.params.map(pathParameter),
         ...operations.of(`${kind.name}.${method}`, entry, kind.name, keyErrors),
@@ -113,7 +118,7 @@ export function describe(app: AppDefinition, classes: ServiceClasses, name: stri
     components: {
       schemas: Object.fromEntries(operations.schemas.named),
       responses: Object.fromEntries(
-        Array.from(operations.errors, (status) => [errors[status][0], errorResponse(status)]),
+        Array.from(operations.errors, (status) => [errors[status][0], errorResponse(status, app)]),
       ),
       securitySchemes: schemes,
     },

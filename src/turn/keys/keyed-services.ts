@@ -39,6 +39,7 @@ import { Sleepers } from "../sorted/sleepers.ts";
 import type { SortedStore } from "../sorted/sorted-store.ts";
 import type { WaitingReplies } from "../running/waiting-replies.ts";
 import { copyBeforeUpgrade } from "./read-copies.ts";
+import { requireOwner } from "./required-owners.ts";
 import { SleepingKeys } from "./sleeping-keys.ts";
 import type { WakingWatch } from "./waking.ts";
 
@@ -138,6 +139,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     const erasure = erasureOf(turn.state, this.kinds, name);
     if (erasure !== undefined) {
       requireCreating(this.typeOf(name)!, request);
+      requireOwner(turn, this.indexes, request);
       throw postponeTurn(turn, formatErasure(turn.state, erasure));
     }
     this.#isLiveQuery = turn.mustRead instanceof LiveRead;
@@ -203,6 +205,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     if (!this.#app.has(name) || this.#app.factories.has(name)) return undefined;
     const kind = this.kinds.keyOf(name)?.kind;
     if (kind !== undefined) requireCreating(kind.type, request);
+    requireOwner(turn, this.indexes, request);
     const firstDirty = this.#heap.dirty.count;
     const service = this.#construct(turn, name);
     const type = classOfService(service);
