@@ -1,10 +1,10 @@
-/** The arguments of a call or a live query as JSON. Refuses what would arrive as something else. */
+/** The arguments of a call or a live query as JSON. Refuses a value whose data JSON would lose. */
 import { CallError } from "./call-error.ts";
 import type { Message } from "./message-path.ts";
 
 /**
- * A copy, because the caller may change the arguments later. `toJSON` applies, and properties that are undefined are left
- * out. Errors: a CallError with MK_ARGUMENTS_INVALID, or with MK_ADDRESS_INVALID for a parameter of the key.
+ * A copy, because the caller may change the arguments later. `toJSON` applies, a skipped argument or item becomes null, and
+ * properties without data are left out. Errors: a CallError with MK_ARGUMENTS_INVALID, or with MK_ADDRESS_INVALID for a parameter of the key.
  */
 export function copiedArguments({ service, params, method }: Message, args: readonly unknown[]): unknown[] {
   if (params?.some((param) => typeof param !== "string" || !param)) {
@@ -17,7 +17,7 @@ export function copiedArguments({ service, params, method }: Message, args: read
     return JSON.parse(JSON.stringify(given, refuseLoss)) as unknown[];
   } catch (error) {
     const message = `arguments of ${service}.${method}: ${(error as Error).message}`;
-    const remedy = "Pass JSON values, such as an array for a Set, and a value for a skipped argument.";
+    const remedy = "Pass JSON values, such as an array for a Set.";
     throw new CallError(0, { code: "MK_ARGUMENTS_INVALID", message, remedy }, true);
   }
 }
@@ -29,7 +29,9 @@ function refuseLoss(this: Record<string, unknown>, key: string, value: unknown):
   const isNumeric = kind === "Number" || (value === null && original instanceof Date);
   const isCarried = isNumeric
     ? Number.isFinite(Number(value ?? original))
-    : /^(Object|Array|String|Boolean|Null)$/.test(kind) || (value === undefined && !Array.isArray(this));
+    : /^(Object|Array|String|Boolean|Null|Undefined)$/.test(kind) ||
+      // A function or a symbol is no data of its object. An instance may have a tag that its own class has chosen.
+      (/^[fs]/.test(typeof value) ? !Array.isArray(this) : !(kind in globalThis) && Object.keys(value!).length);
   if (isCarried) return value;
   throw new Error(`JSON cannot represent the ${isNumeric ? original : kind} at "${key}"`);
 }

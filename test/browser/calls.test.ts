@@ -172,18 +172,18 @@ test("a repetition is judged by the part that has its key", async (t) => {
   assert.deepEqual((await Promise.all(both)).map(({ status }) => status).sort(), [200, 409]);
 });
 
-test("arguments that JSON would change are refused, in calls and in live questions", async (t) => {
+test("arguments whose data JSON would lose are refused, in calls and in live questions", async (t) => {
   const { front, desk } = await open(t);
   front.fault = 500;
   const cycle: unknown[] = [];
   cycle.push(cycle);
   const values = [new Map([[1, 2]]), new Set(), NaN, -Infinity, Object(NaN), 1n, new Uint8Array(1), new ArrayBuffer(1)];
-  const others = [new Date(NaN), /a/, new Error("no"), () => {}, Symbol(), [undefined], Array(1), cycle];
+  const others = [new Date(NaN), /a/, Object.assign(new Error("no"), { code: 1 }), new Set().values(), cycle];
   const lists = [...values, ...others, { toJSON: () => new Set() }].flatMap((value) => [
     [value],
     [{ in: [{ value }] }],
   ]);
-  for (const args of [...lists, [undefined, "tea"]]) {
+  for (const args of [...lists, [() => {}], [Symbol()], [{ in: [async () => {}] }]]) {
     assert.equal(await inWords(desk.echo(...args)), "MK_ARGUMENTS_INVALID not run");
     const live = listened(t, desk.echo.live(...args));
     assert.ok(live.now().error instanceof CallError && live === desk.echo.live(...args));
@@ -212,4 +212,20 @@ test("other arguments arrive as their JSON at the time of the call", async (t) =
   front.fault = undefined;
   assert.deepEqual(await answer, expected);
   await shows(live, expected);
+});
+
+test("absent values arrive as null, and properties that are no data are left out", async (t) => {
+  const { desk } = await open(t);
+  class Money {
+    cents = 5;
+    format = () => `${this.cents} cents`;
+    get [Symbol.toStringTag]() {
+      return "Money";
+    }
+  }
+  const form = { name: "ann", id: Symbol(), async submit() {} };
+  const args = [undefined, [undefined, 1], Array(1), form, new Money()];
+  const expected = [null, [null, 1], [null], { name: "ann" }, { cents: 5 }];
+  assert.deepEqual(await desk.echo(...args), expected);
+  await shows(listened(t, desk.echo.live(...args)), expected);
 });
