@@ -15,12 +15,18 @@ export type {
 } from "./browser-types.ts";
 export { CallError } from "./call-error.ts";
 
+/** A service or a key. Messages read it when they are sent. */
+interface Receiver {
+  readonly service: string;
+  params?: readonly string[];
+}
+
 const onLogin = new WeakMap<object, () => void>();
 
 /**
  * A typed client for the services at `url`, such as "/api". `api.orders.place("tea")` is repeated until it is answered, and runs once. When it
  * resolves, the page's live answers show what it has done. `api.orders.list.live()` listens to a message with `readOnly: true`.
- * A kind is a function of its key: `api.tickets(org, id).close()`. A parameter that is empty or no string fails with MK_ADDRESS_INVALID.
+ * A kind is a function of its key: `api.tickets(org, id).close()`. A parameter that is missing, empty or no string fails with MK_ADDRESS_INVALID.
  *
  * `A` is the type of the app: import it with `import type`. `C` may name classes of services, as `typeof Orders | typeof Stock`. If their `messages` are
  * declared with `satisfies Messages<…>`, only those with `readOnly` have `live`. Calls throw a CallError; its code is
@@ -46,21 +52,25 @@ export function browserClient<A, C = never>(url: string, options: BrowserOptions
   const requests = requestsTo(url, options);
   const listening = listeningOf(requests);
   const calls = pageCalls(requests, options, listening.shown);
-  const messagesOf = (service: string, params?: readonly string[], target?: object): object =>
+  const messagesOf = (receiver: Receiver, target?: object): object =>
     byName((method) => {
       if (isHook(method)) return undefined;
-      const message = { service, ...(params && { params }), method };
-      return Object.assign((...args: unknown[]) => calls.call(message, args), {
-        live: (...args: unknown[]) => listening.question(message, args),
+      return Object.assign((...args: unknown[]) => calls.call({ ...receiver, method }, args), {
+        live: (...args: unknown[]) => listening.question({ ...receiver, method }, args),
       });
     }, target);
   // Only types tell a kind from a service, so each name can be used as both.
   const api = byName((name) => {
-    if (isHook(name)) return messagesOf(name);
-    const ofKey = (...params: unknown[]): object =>
-      // React's `useState` and its setter call a function that they are given. A service must come out of that unchanged.
-      params.length > 1 || /string|number/.test(typeof params[0]) ? messagesOf(name, params as string[]) : service;
-    const service = messagesOf(name, undefined, withoutProperties(ofKey));
+    const named: Receiver = { service: name };
+    if (isHook(name)) return messagesOf(named);
+    const ofKey = (...params: string[]): object => {
+      if (params.length > 1 || /string|number/.test(typeof params[0])) return messagesOf({ service: name, params });
+      // React's `useState` and its setter call a function that they are given, and a service must come out of that
+      // unchanged. But the name may also be a kind whose key is missing, so from now on the node is asked to check that.
+      named.params = [];
+      return service;
+    };
+    const service = messagesOf(named, withoutProperties(ofKey));
     return service;
   });
   onLogin.set(api, () => {

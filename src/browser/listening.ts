@@ -164,7 +164,7 @@ export function listeningOf(requests: Requests): PageListening {
   /** A query in the list that the page sends. A key is its kind followed by its parameters. */
   const entryOf = (question: WatchedQuery): unknown[] => {
     const [{ service, params, method }, args] = question.asked;
-    return [params ? [service, ...params] : service, method, args, tickets.of(question), question.version];
+    return [params?.length ? [service, ...params] : service, method, args, tickets.of(question), question.version];
   };
 
   /** `unheard` has the positions of the queries that have had no news in this request. */

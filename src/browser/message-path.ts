@@ -1,18 +1,19 @@
 /** The path at which a page sends a message (node/http/router.ts). */
 import type { KeptCall } from "./browser-types.ts";
 
-/** A message of one service or key. */
+/** A message of one service or key. `params` is empty if the name was called like a kind, but without a key. */
 export type Message = Pick<KeptCall, "service" | "params" | "method">;
 
 /** A URL cannot have `.` or `..` as a segment, nor half of a surrogate pair. */
 const unfitForPath = /^\.\.?$|\p{Cs}/u;
 
+/** With empty `params`, the path has a query: see `noKeyParameter` in node/http/http-protocol.ts. */
 export function messagePath({ service, params, method }: Message): string {
-  // `params` is only set for a key of a kind. Any other key cannot be `.` or `..` over HTTP, so it becomes an empty
-  // segment, which gets a 404.
-  let segments = params ? [service, ...params] : [service.replace(/^\.\.?$/, "")];
+  // A key without a kind cannot be `.` or `..` over HTTP, so it becomes an empty segment, which gets a 404.
+  let segments = [service.replace(/^\.\.?$/, ""), ...(params ?? [])];
   if (params?.some((param) => unfitForPath.test(param))) segments = [segments.map(escapeText).join(".--")];
-  return [...segments, method].map(encodeURIComponent).join("/");
+  const path = [...segments, method].map(encodeURIComponent).join("/");
+  return params?.length === 0 ? `${path}?maceken-no-key=${encodeURIComponent(service)}` : path;
 }
 
 /** Must match `escapeText` of base/service-key.ts, which a page does not load. */

@@ -49,7 +49,7 @@ export function ticketsOf(requests: Requests, { mayRetry, onOutcome }: TicketPor
 
   const fetchTicket = async ({ asked: [message, args] }: WatchedQuery, signal: AbortSignal): Promise<Response> => {
     const path = messagePath(message);
-    const url = `${path}?args=${encodeURIComponent(JSON.stringify(args))}`;
+    const url = `${path}${path.includes("?") ? "&" : "?"}args=${encodeURIComponent(JSON.stringify(args))}`;
     try {
       // A node of version 0.3.0 refuses this content type. With JSON, it would take the request for a call and run it.
       const headers = { ...ticketHeaders, "content-type": ticketHeaders.accept };

@@ -211,6 +211,35 @@ test("a key of a kind with `wasUnnamed` keeps its route, and cannot pose as a na
   }
 });
 
+test("a page that gives no key reaches no key, also where the name of the kind could be one", async (t) => {
+  const carts = deskApp().keyed("carts/:customer", Cart, { wasUnnamed: true });
+  const mixed = deskApp().keyed("carts/:customer", Cart);
+  for (const shop of [carts, mixed.keyed((key) => new Cart(key)), mixed] as (typeof carts)[]) {
+    const { node, url } = await run(t, shop);
+    const mounted = await serve(t, (request, response) => node.middleware(request, response, () => response.end()));
+    const before = node.turn;
+    for (const [index, key] of [[undefined], [null], [], [{}], [true], [1n]].entries()) {
+      const cart = browserClient<typeof carts>(index % 2 ? url : mounted).carts(...(key as unknown as [string]));
+      await assert.rejects(cart.note("tea"), { code: "MK_ADDRESS_INVALID", status: 400 });
+      await shows(listened(t, cart.name.live()), "MK_ADDRESS_INVALID");
+    }
+    assert.equal(node.turn, before);
+    assert.equal(await browserClient<typeof carts>(url).carts("carts").name(), "cart of carts");
+  }
+});
+
+test("a service or a key without a kind still answers a page after React has called it", async (t) => {
+  const { url } = await run(
+    t,
+    deskApp().keyed((key) => new Cart(key)),
+  );
+  const api = browserClient<any>(url) as any;
+  assert.deepEqual(await api.reports(undefined).orgs(), await browserClient<Desk>(url).reports.orgs());
+  assert.equal(await api["a&b"](null).name(), "cart of a&b");
+  await shows(listened(t, api["a&b"].name.live()), "cart of a&b");
+  assert.equal(await api.orgs.name(), "cart of orgs");
+});
+
 test("beside kinds, a key of `keyed(make)` looks to `authenticate` as it always has", async (t) => {
   const seen: AskedMessage[] = [];
   const authenticate = (_: Request, asked: AskedMessage) => `${seen.push(asked)}`;

@@ -163,7 +163,7 @@ export class HttpEdge implements HttpHandler {
   handle(exchange: HttpExchange, mount?: Mount): void {
     const { admin } = this.#options;
     const path = pathOf(exchange.url);
-    const target = this.#router.find(path);
+    const target = this.#router.find(path, exchange.url);
     if (target === undefined && mount === undefined && admin?.has(path) === true)
       return admin.handle(exchange, "closed");
     if (this.#options.document !== undefined && this.#servesDocument(exchange, mount)) return;

@@ -32,6 +32,11 @@ export const userHeader = "maceken-user";
 /** A parameter of `accept`: a request whose key is known and has no answer yet gets MK_CLIENT_WAITING. */
 export const waitingParameter = "maceken-waiting=report";
 /**
+ * A parameter of the query. Its value is a name of the path that no key has followed, although the program may have meant to
+ * give one. Only the node knows whether that name is a kind, and if so it refuses the request.
+ */
+export const noKeyParameter = "maceken-no-key";
+/**
  * The maximum length of a session's id. It is short, because the node keeps the id of every client session, and there
  * may be many.
  */

@@ -13,6 +13,7 @@ import { nameOfPath } from "../../base/service-key.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { AskedMessage } from "../../service/http-options.ts";
 import type { KindDefinition, KindKey } from "../../service/kinds.ts";
+import { noKeyParameter } from "./http-protocol.ts";
 import { isDotSegment, decodedSegments, targetOf, withoutBase, type Target } from "./http-request.ts";
 
 export interface Route extends Target {
@@ -36,10 +37,23 @@ export class Router {
     this.#basePath = basePath;
   }
 
-  /** Returns undefined if the path is not that of a message. The base path may be missing, because frameworks remove it. */
-  find(path: string): Route | undefined {
+  /**
+   * Returns undefined if the path is not that of a message. The base path may be missing, because frameworks remove it. `url` is the
+   * path with its query.
+   */
+  find(path: string, url = path): Route | undefined {
     const below = this.#basePath === undefined ? undefined : withoutBase(path, this.#basePath);
-    return (below === undefined ? undefined : this.#match(below)) ?? this.#match(path);
+    const route = (below === undefined ? undefined : this.#match(below)) ?? this.#match(path);
+    const kind = route && this.#kindWithoutKey(url);
+    if (kind === undefined) return route;
+    return { service: kind.name, method: route!.method, kind, refusal: parameterIsMissing(kind) };
+  }
+
+  /** The kind whose parameter the client has not been given. The rest of such a path may name another service. */
+  #kindWithoutKey(url: string): KindDefinition | undefined {
+    if (!url.includes(noKeyParameter)) return undefined;
+    const names = new URLSearchParams(url.slice(url.indexOf("?"))).getAll(noKeyParameter);
+    return [...this.#app.kinds.all.values()].find(({ name }) => names.includes(name));
   }
 
   #match(path: string): Route | undefined {
@@ -127,6 +141,12 @@ export class Router {
 function keyIsMissing(kind: KindDefinition): MaceKenError {
   return new MaceKenError("MK_SERVICE_UNKNOWN", `${kind.name} is a kind, and the request names none of its keys`, {
     remedy: `Send it to ${pathTemplate(kind)}/METHOD.`,
+  });
+}
+
+function parameterIsMissing({ path }: KindDefinition): MaceKenError {
+  return new MaceKenError("MK_ADDRESS_INVALID", `a parameter of a key of ${path} is missing or invalid`, {
+    remedy: "Give a text that is not empty for each parameter of the path.",
   });
 }
 
