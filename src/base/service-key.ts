@@ -66,6 +66,15 @@ export function nameOfPath(segments: readonly unknown[]): string {
   return (segments as readonly string[]).map(escapeText).join(pathSeparator);
 }
 
+/**
+ * The segments that stand for the path of a key in a URL, before they are percent-encoded. A URL cannot have `.` or `..` as a
+ * segment, nor half of a surrogate pair, so such a path is written as its name. Errors: MK_ADDRESS_INVALID.
+ */
+export function segmentsInUrl(path: readonly string[]): readonly string[] {
+  const name = nameOfPath(path);
+  return path.some((segment) => /^\.\.?$|\p{Surrogate}/u.test(segment)) ? [name] : path;
+}
+
 function invalidParameter(kind: unknown, value: unknown): MaceKenError {
   const given =
     value === "" ? "an empty text" : value === undefined || value === null ? String(value) : `a ${typeof value}`;

@@ -6,7 +6,8 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { browserClient, type KeptCall } from "#maceken/browser/browser.js";
-import { app, type AskedMessage, client, type Messages, Service, sharedNode } from "#maceken/index.js";
+import { app, type AskedMessage, client, keyUrl, type Messages, Service, sharedNode } from "#maceken/index.js";
+import { client as pageClient } from "#maceken/node/clients/page-client.js";
 import { dataFolder, events, hears, listened, run, serve, shows } from "../browser/live-harness.ts";
 import { until } from "../lib/until.ts";
 import { deskApp, outcomeOf, type Ticket } from "./desk.ts";
@@ -49,6 +50,8 @@ test("every client reaches the same key, whatever its parameters contain", async
     const { title, self } = await node.client("tickets")(text, text).get();
     assert.deepEqual([title, self.params], ["by the page", { org: text, id: text }]);
     assert.equal((await client<Ticket>(`${url}/${self.service}`).get()).title, title);
+    assert.equal((await client<Ticket>(keyUrl(`${url}/`, "orgs", text, "tickets", text)).get()).title, title);
+    assert.equal((await fetch(`${keyUrl(url, "tickets", text, text)}/get`)).status, 200);
     if (!inUrls.includes(text)) continue;
     const encoded = encodeURIComponent(text);
     assert.equal((await client<Ticket>(`${url}/orgs/${encoded}/tickets/${encoded}`).get()).title, title);
@@ -60,6 +63,7 @@ test("an invalid parameter is refused by each client, with the status 400", asyn
   const api = browserClient<Desk>(url);
   for (const id of ["", 1, undefined, "x".repeat(513)] as string[]) {
     assert.throws(() => node.client("tickets")("acme", id), { code: "MK_ADDRESS_INVALID", status: 400 });
+    assert.throws(() => keyUrl(url, "orgs", "acme", "tickets", id), { code: "MK_ADDRESS_INVALID" });
     await assert.rejects(api.tickets("acme", id).get(), { code: "MK_ADDRESS_INVALID" });
     await shows(listened(t, api.tickets("acme", id).get.live()), "MK_ADDRESS_INVALID");
   }
@@ -227,6 +231,20 @@ test("a page that gives no key reaches no key, also where the name of the kind c
     assert.equal(await browserClient<typeof carts>(url).carts("carts").name(), "cart of carts");
   }
 });
+
+for (const [where, connect] of Object.entries({ "in Node": client, "in a page": pageClient as typeof client }))
+  test(`\`client\` ${where} reaches no other service if a parameter vanishes from its URL`, async (t) => {
+    const { node, url } = await run(t, deskApp().keyed("carts/:customer", Cart, { wasUnnamed: true }));
+    await node.client("orgs")("acme").signUp();
+    const before = node.turn;
+    for (const id of ["..", ".", "%2e%2E", ".%2e", "../", "..?a", ".. ", ".\n.", "1\\..\\.."])
+      assert.throws(() => connect(`${url}/orgs/acme/tickets/${id}`), { code: "MK_ADDRESS_INVALID" }, id);
+    for (const path of ["/carts/", "/tickets/../17", "/tickets/%2E%2E/reports"])
+      await assert.rejects(connect<Cart>(url + path).note("tea"), { code: "MK_ADDRESS_INVALID" }, path);
+    assert.equal(node.turn, before);
+    for (const path of ["/ann/", "/carts/ann/", "/old/../ann", "/./ann"])
+      assert.equal(await connect<Cart>(url + path).name(), "cart of ann", path);
+  });
 
 test("a service or a key without a kind still answers a page after React has called it", async (t) => {
   const { url } = await run(

@@ -16,6 +16,7 @@ import { encodeArgumentValues, formatSession, sessionHeader } from "../http/http
 import { validateIdempotencyKey, keyHeader } from "../http/idempotency-key.ts";
 import { methodProxy } from "./method-proxy.ts";
 import { randomName } from "../process/random-name.ts";
+import { queryForLostSegments } from "./service-url.ts";
 
 /**
  * Limits and headers of a client: the second argument of `client`.
@@ -69,16 +70,17 @@ export interface ClientSettings {
  * A typed client for the service at `http://HOST:PORT/SERVICE`, for programs outside of the node. Each method returns a promise that resolves with
  * the answer once the call is on disk. Calls are sent again until they are answered, and run at most once.
  *
- * The URL of a key has the path of its kind, such as `http://HOST:PORT/orgs/acme/tickets/17`. Encode each parameter with `encodeURIComponent`.
+ * The URL of a key has the path of its kind, such as `http://HOST:PORT/orgs/acme/tickets/17`. Build it with `keyUrl`, because
+ * `encodeURIComponent` leaves `.` and `..` as they are, and these mean folders in a URL.
  *
  * Calls throw the handler's Rejection, or a MaceKenError: after MK_CLIENT_UNREACHABLE the call may or may not have run. `client` itself throws
- * MK_ADDRESS_INVALID if the URL is invalid, and MK_USAGE if the key or a duration is. It keeps the process alive only while a call is in progress.
+ * MK_ADDRESS_INVALID if the URL is invalid or ends in `.` or `..`, and MK_USAGE if the key or a duration is. It keeps the process alive only while a call is in progress.
  * @example
  * const bank = client<Bank>("http://127.0.0.1:8080/bank");
  * console.log(await bank.balance("ann"));
  */
 export function client<T>(url: string, options: ClientOptions<DurationLike> = {}): Client<T> {
-  const { origin, path } = parseTarget(url);
+  const { origin, path, query } = parseTarget(url);
   const { deadlineMs = 30_000, retryDelayMs = 50, maxConnections = 256, reportWaiting = false } = options;
   const settings = {
     deadlineMs: optionMs("deadlineMs", deadlineMs),
@@ -99,7 +101,7 @@ export function client<T>(url: string, options: ClientOptions<DurationLike> = {}
       const asking = effects === undefined ? undefined : { [effectsHeader]: effects };
       const given = typeof headers === "function" ? await headers() : headers;
       const ask = async (head: () => HeaderValues): Promise<Outcome<unknown>> =>
-        (await exchange!).ask(`${path}/${encodeURIComponent(method)}`, body, () => ({
+        (await exchange!).ask(`${path}/${encodeURIComponent(method)}${query}`, body, () => ({
           ...given,
           ...asking,
           ...head(),
@@ -120,7 +122,7 @@ export function client<T>(url: string, options: ClientOptions<DurationLike> = {}
 }
 
 /** The path ends with the name of the service. */
-function parseTarget(url: string): { readonly origin: URL; readonly path: string } {
+function parseTarget(url: string): { readonly origin: URL; readonly path: string; readonly query: string } {
   const parsed = URL.canParse(url) ? new URL(url) : undefined;
   const path = parsed?.pathname.replace(/\/+$/, "") ?? "";
   if (parsed === undefined || (parsed.protocol !== "http:" && parsed.protocol !== "https:") || path === "") {
@@ -128,7 +130,12 @@ function parseTarget(url: string): { readonly origin: URL; readonly path: string
     const message = `${JSON.stringify(url)} is not the address of a service`;
     throw asMistake(new MaceKenError("MK_ADDRESS_INVALID", message, { remedy }));
   }
-  return { origin: parsed, path };
+  try {
+    return { origin: parsed, path, query: queryForLostSegments(String(url)) };
+  } catch (error) {
+    // The segment often comes from a request, so frameworks should answer with 400.
+    throw forCaller(error, client);
+  }
 }
 
 /**

@@ -1,5 +1,5 @@
 /**
- * The entry of `maceken` for bundlers that build for a browser: `client`, and the errors that it throws. Unlike
+ * The entry of `maceken` for bundlers that build for a browser: `client`, its errors and `keyUrl`. Unlike
  * `maceken/browser` it carries every value that a message can, for which it brings the codec into the page, and it has
  * no live queries.
  */
@@ -12,15 +12,18 @@ import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import type { ClientOptions } from "./client.ts";
 import { methodProxy } from "./method-proxy.ts";
+import { queryForLostSegments } from "./service-url.ts";
 import { userHeader, valueMediaType } from "../http/http-protocol.ts";
 import { validateIdempotencyKey, keyHeader } from "../http/idempotency-key.ts";
 import { outcomeFrom } from "../../turn/state/outcome-bytes.ts";
 
 export { MaceKenError } from "../../base/error.ts";
 export { Rejection } from "../../base/rejection.ts";
+export { keyUrl } from "./service-url.ts";
 
 /** `url` may be relative to the page, such as "/api/orders". Each call has an Idempotency-Key. */
 export function client(url: string, options: ClientOptions<DurationLike> = {}): object {
+  const query = queryForLostSegments(url);
   const { headers, idempotencyKey } = options;
   const deadlineMs = optionMs("deadlineMs", options.deadlineMs ?? 30_000);
   const retryDelayMs = optionMs("retryDelayMs", options.retryDelayMs ?? 50);
@@ -51,7 +54,7 @@ export function client(url: string, options: ClientOptions<DurationLike> = {}): 
     for (const untilMs = Date.now() + deadlineMs; Date.now() < untilMs; isRepeated = true) {
       const signal = AbortSignal.timeout(Math.ceil(Math.max(1, Math.min(untilMs - Date.now(), 60_000))));
       const request = { method: "POST", body, headers: isRepeated ? laterHeaders : firstHeaders, signal };
-      const result = await fetch(address, request)
+      const result = await fetch(address + query, request)
         .then((response) => {
           user = response.headers.get(userHeader) ?? user;
           return classifyResponse(response, isRepeated);

@@ -9,12 +9,12 @@
  * the key that was authorised is the key that runs.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { nameOfPath } from "../../base/service-key.ts";
+import { segmentsInUrl } from "../../base/service-key.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { AskedMessage } from "../../service/http-options.ts";
 import type { KindDefinition, KindKey } from "../../service/kinds.ts";
 import { noKeyParameter } from "./http-protocol.ts";
-import { isDotSegment, decodedSegments, targetOf, withoutBase, type Target } from "./http-request.ts";
+import { decodedSegments, targetOf, withoutBase, type Target } from "./http-request.ts";
 
 export interface Route extends Target {
   /** The kind of the key; undefined for other services. */
@@ -123,9 +123,12 @@ export class Router {
     if (key === undefined) return [service];
     const { kind, params } = key;
     const { owner, name } = kind;
-    const segments = owner === undefined ? [name, ...params] : [owner.name, params[0]!, name, params[1]!];
-    if (!params.every(fitsInPath)) return [nameOfPath(segments)];
-    return kind.wasUnnamed && service === params[0] ? [service] : segments;
+    const path = owner === undefined ? [name, ...params] : [owner.name, params[0]!, name, params[1]!];
+    const isBare = kind.wasUnnamed && service === params[0];
+    // The empty key of `keyed(make)` has no path.
+    if (isBare && service === "") return [service];
+    const segments = segmentsInUrl(path);
+    return isBare && segments === path ? [service] : segments;
   }
 
   /** The route as traces name it, with placeholders for what callers choose. `isKnown`: whether the message exists. */
@@ -153,9 +156,4 @@ function parameterIsMissing({ path }: KindDefinition): MaceKenError {
 /** Such as `/orgs/{org}/tickets/{id}`. */
 export function pathTemplate({ path }: KindDefinition): string {
   return `/${path.replace(/:([^/]+)/g, "{$1}")}`;
-}
-
-/** A URL cannot have `.` or `..` as a segment, nor half of a surrogate pair. */
-function fitsInPath(param: string): boolean {
-  return !isDotSegment(param) && !/\p{Surrogate}/u.test(param);
 }
