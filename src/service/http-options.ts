@@ -62,7 +62,7 @@ export interface HttpOptions<U> {
   /**
    * Returns the user who sends the request: a name, or an object with an `id`. Handlers get it as `this.turn.sender.user`. A request without a user
    * (undefined) is refused with 401, and a Response is sent as it is. Called before the body is read, so `request` has none. `asked` says which message
-   * will run.
+   * will run. Declare it as a plain parameter: a function with only one required parameter gets only the request.
    *
    * If it throws, the caller gets 500, and the reason is noted for the operator only. Idempotency keys belong to the user: if you add
    * `authenticate` to a running app, keys from before belong to nobody, and a repetition runs again.

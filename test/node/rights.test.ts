@@ -9,7 +9,9 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { runInNewContext } from "node:vm";
 import { app, Service, startNode, type AskedMessage, type MaceNode, type Messages } from "#maceken/index.js";
+import { missingArgumentNote } from "#maceken/node/http/authenticate-arguments.js";
 import { Raw } from "./http-harness.ts";
 
 interface Seen {
@@ -216,6 +218,40 @@ test("with a service for each key, `authenticate` learns the key and the service
   for (const path of ["..", "%2e%2E", ".", "%2e"])
     assert.equal((await send(port, `/${path}/add`, "Host: a\r\n"))[0], 400);
   assert.equal((await send(port, `/${"x".repeat(513)}/add`, "Host: a\r\n"))[0], 400);
+});
+
+test("the node warns at its start of an `authenticate` that reads a second argument, but gets none", async () => {
+  const withKeys = app({ version: 1 }).keyed("carts/:customer", Cart);
+  const withoutKeys = app({ version: 1 }).service("orders", () => new Orders());
+  const missing = [
+    "(request, { params } = {}) => params",
+    "async ({ headers } /* ) */, ...rest) => rest",
+    "({ async [String('check')](request, asked = {}) {} }).check",
+    "function (request) { return arguments[1]; }",
+    "((request, asked = {}) => asked).bind(null)",
+  ];
+  const complete = [
+    "(request, asked) => asked",
+    "(...all) => all",
+    "({ headers, url = '),' },) => f(headers, url)",
+    "async request => f(request, 'arguments')",
+  ];
+  const noteFor = (base: typeof withKeys | typeof withoutKeys, source: string) =>
+    missingArgumentNote(base.http({ authenticate: runInNewContext(`(${source})`) }) as never);
+  for (const source of missing) assert.ok(noteFor(withKeys, source), source);
+  for (const source of complete) assert.equal(noteFor(withKeys, source), undefined, source);
+  assert.ok(noteFor(withoutKeys, "(request, { message } = {}) => message"));
+  assert.equal(noteFor(withoutKeys, "(request, secret = 1) => secret"), undefined);
+
+  const warnings: string[] = [];
+  const started = await startNode({
+    app: withKeys.http({ authenticate: runInNewContext(missing[0]!) }),
+    name: "warns",
+    data: join(data, "warns"),
+    onNote: ({ level, message }) => void (level === "warn" && warnings.push(message)),
+  });
+  await started.stop();
+  assert.equal(warnings.filter((message) => message.startsWith("`authenticate` gets only the request")).length, 1);
 });
 
 test("an `authenticate` of an earlier version whose second parameter has a default gets that", async () => {

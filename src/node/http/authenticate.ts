@@ -3,6 +3,7 @@ import { MaceKenError, nameAndMessageOf, stackOf } from "../../base/error.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Caller } from "../../kernel/contract/kernel-input.ts";
 import type { AskedMessage, HttpOptions } from "../../service/http-options.ts";
+import { getsOnlyRequest } from "./authenticate-arguments.ts";
 import type { HttpAnswer, RequestHead } from "./http-exchange.ts";
 import { callerOf } from "./user.ts";
 import { pathOf, withoutOrigin } from "./http-request.ts";
@@ -22,9 +23,7 @@ export async function identify(
   onNote: (note: Note) => void,
 ): Promise<Identified> {
   try {
-    // Earlier versions passed only the request, so a function whose second parameter has a default must keep getting
-    // that default.
-    const given = authenticate.length === 1 ? [makeRequest()] : [makeRequest(), asked];
+    const given = getsOnlyRequest(authenticate) ? [makeRequest()] : [makeRequest(), asked];
     const found: unknown = await authenticate(...(given as [Request, AskedMessage]));
     if (isResponse(found)) return { refusal: await answerOf(found) };
     if (found !== undefined && found !== null) return { caller: callerOf(found) };

@@ -11,6 +11,7 @@ import type { AppDefinition } from "../../service/app.ts";
 import { openApiOptionsOf } from "../../service/http-options.ts";
 import type { Dashboard, DashboardOptions } from "../operators/dashboard.ts";
 import { isDev } from "../http/admin-access.ts";
+import { missingArgumentNote } from "../http/authenticate-arguments.ts";
 import { KnownMessages } from "../http/known-messages.ts";
 import { filesAreGone, loadedSoon } from "./loaded-soon.ts";
 import type { NodeHttp, NodeHttpOptions } from "../server/node-http.ts";
@@ -39,6 +40,9 @@ export class LazyHttp {
 
   constructor(options: LazyHttpOptions) {
     this.#options = options;
+    const isFirstPart = (options.kernel.options.part?.index ?? 0) === 0;
+    const note = isFirstPart ? missingArgumentNote(options.app) : undefined;
+    if (note !== undefined) options.onNote?.(note);
   }
 
   load(): Promise<NodeHttp> {
