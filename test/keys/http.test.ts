@@ -199,6 +199,7 @@ test("a key of a kind with `wasUnnamed` keeps its route, and cannot pose as a na
   await node.client("orgs")("acme").signUp();
   const paths = {
     "ann@shop.test": "/ann%40shop.test/name",
+    "#keys": "/%23keys/name",
     orgs: "/orgs/name",
     reports: "/carts/reports/name",
     "orgs.--acme": "/carts/orgs.--acme/name",
@@ -263,10 +264,11 @@ test("beside kinds, a key of `keyed(make)` looks to `authenticate` as it always 
   const authenticate = (_: Request, asked: AskedMessage) => `${seen.push(asked)}`;
   const mixed = deskApp().keyed((key) => new Cart(key));
   const { url } = await run(t, mixed.http({ authenticate }));
-  for (const path of ["/a%40b/name", "/reports/orgs", "/orgs.--acme/signUp"])
+  for (const path of ["/a%40b/name", "/%23keys/name", "/reports/orgs", "/orgs.--acme/signUp"])
     assert.equal((await post(url + path)).status, 200);
   assert.deepEqual(seen, [
     { service: "a.-40b", key: "a@b", message: "name" },
+    { service: "0.--.-23keys", key: "#keys", message: "name" },
     { service: "reports", message: "orgs" },
     { service: "orgs.--acme", key: "acme", kind: "orgs", params: { org: "acme" }, message: "signUp" },
   ]);
@@ -305,6 +307,16 @@ test("a framework keeps its own routes below the path of a kind", async (t) => {
   for (const path of ["/orgs/acme", "/orgs/acme/logo", "/orgs/acme/tickets/1", `/orgs/${"x".repeat(600)}/logo`])
     assert.equal((await fetch(url + path)).status, 299, path);
   assert.equal((await fetch(`${url}/orgs/acme/tickets/1/get`)).status, 200);
+});
+
+test("a framework passes on the requests for a new key that is spelt like the node's own service", async (t) => {
+  const { node } = await run(
+    t,
+    app({ version: 1 }).keyed((key) => new Cart(key)),
+  );
+  await node.client("ann").note("tea");
+  const url = await serve(t, (request, response) => node.middleware(request, response, () => response.end("0")));
+  assert.equal(await (await fetch(`${url}/%23keys/name`)).json(), "cart of #keys");
 });
 
 test("a live list follows the keys below its owner, and a live query follows the erasure and rebirth of its key", async (t) => {

@@ -8,7 +8,7 @@ import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { entryOf, requireEntry, requireMessageEntry } from "../../turn/running/dispatch.ts";
 import type { MessageKind } from "./http-edge.ts";
-import type { Route } from "./router.ts";
+import { asksForKey, type Route } from "./router.ts";
 import { copyOfSleeper, sleeperNamed } from "../../observe/state/sleeper-copies.ts";
 
 /** How many keys are searched for an *unnamed* one: a key that `keyed(make)` has made, and that belongs to no kind. */
@@ -69,7 +69,7 @@ export class KnownMessages {
   }
 
   #guessType({ service }: Route): ServiceClass | undefined {
-    if (!this.#kernel.options.app.isKeyed(service)) return undefined;
+    if (!asksForKey(this.#kernel.options.app, service)) return undefined;
     this.#sampledType ??= sampleUnnamedType(this.#kernel);
     return this.#sampledType;
   }

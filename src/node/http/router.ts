@@ -103,7 +103,7 @@ export class Router {
   /** The second argument of `authenticate`. Undefined if the key is too long. */
   askedMessage({ service: asked, method: message }: Target): AskedMessage | undefined {
     const app = this.#app;
-    if (!app.isKeyed(asked)) return { service: asked, message };
+    if (!asksForKey(app, asked)) return { service: asked, message };
     const service = app.nameOf(asked);
     if (service === undefined) return undefined;
     const key = app.kinds.keyOf(service);
@@ -136,9 +136,15 @@ export class Router {
     const message = isKnown ? encodeURIComponent(method) : "{message}";
     if (depth === 4) return `/${kind!.name}/{${kind!.params.join("}/{")}}/${message}`;
     if (depth > 2) return `${pathTemplate(kind!)}/${message}`;
-    if (this.#app.isKeyed(service)) return `/{key}/${message}`;
+    if (asksForKey(this.#app, service)) return `/{key}/${message}`;
     return `/${isKnown ? service : "{service}"}/${message}`;
   }
+}
+
+/** Whether a caller's text means a key. The text is no stored name: the key `#keys` is not the node's service of that name. */
+export function asksForKey(app: AppDefinition, asked: string): boolean {
+  const name = app.nameOf(asked);
+  return name === undefined || app.isKeyed(name);
 }
 
 function keyIsMissing(kind: KindDefinition): MaceKenError {
