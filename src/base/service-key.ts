@@ -52,7 +52,8 @@ export function keyOfName(name: string): string | undefined {
 }
 
 export function keyTooLong(): MaceKenError {
-  return new MaceKenError("MK_ADDRESS_INVALID", `a key has more than ${maxKeyLength} characters`, {
+  const message = `a key has more than ${maxKeyLength} characters, counted in UTF-16 code units (most emoji take two)`;
+  return new MaceKenError("MK_ADDRESS_INVALID", message, {
     remedy: "Use a hash or an ID as the key, and keep the long text in a field.",
   });
 }

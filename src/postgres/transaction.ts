@@ -175,7 +175,11 @@ function keyLiteral(effect: string, idempotencyKey: string): string {
     (unit) => `%${unit.charCodeAt(0).toString(16)};`,
   );
   if (key.length <= maxKeyLength) return `'${key}'`;
-  throw new MaceKenError("MK_USAGE", `the idempotency key of ${effect} has more than ${maxKeyLength} characters`);
+  const unit = "counted with the effect's name, and with up to six for each UTF-16 code unit that needs an escape";
+  throw new MaceKenError(
+    "MK_USAGE",
+    `the idempotency key of ${effect} has more than ${maxKeyLength} characters, ${unit}`,
+  );
 }
 
 /** Returns the result if the key is known. If another transaction is about to write it, waits for its end. */

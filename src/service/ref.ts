@@ -60,7 +60,7 @@ export function ref<T = never>(
 ): Ref<T>;
 /**
  * A reference to a key of this node: the class of its kind, and the parameters of the path. Throws MK_ADDRESS_INVALID if the app has no kind with
- * this class, or if a parameter is empty or has more than 512 characters. Throws MK_NO_TURN outside of handlers.
+ * this class, or if a parameter is empty or has more than 512 UTF-16 code units. Throws MK_NO_TURN outside of handlers.
  * @example
  * class Shelf extends Service {
  *   static readonly messages: Messages<Shelf> = { add: true, move: true };
@@ -84,7 +84,7 @@ export function ref<K extends KindParams, T extends Service<any, any>>(
 ): Ref<T>;
 /**
  * A reference to the service of a key, on a node whose app has `keyed(make)`. Any text is a key. Throws MK_ADDRESS_INVALID if it has more than 512
- * characters.
+ * UTF-16 code units.
  * @example
  * const cart = ref<Cart>("carts", "ann");
  */

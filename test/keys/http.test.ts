@@ -69,6 +69,18 @@ test("an invalid parameter is refused by each client, with the status 400", asyn
   }
 });
 
+test("the refusal of a long key names the unit of the limit, for each sort of key", async (t) => {
+  const shop = deskApp().keyed((key) => new Cart(key));
+  for (const http of [{}, { authenticate: () => "ann" }]) {
+    const { url } = await run(t, shop.http(http));
+    for (const path of ["/orgs/KEY/signUp", "/KEY/name"]) {
+      assert.equal((await post(url + path.replace("KEY", "🎫".repeat(256)))).status, 200);
+      const refusal = await post(url + path.replace("KEY", "🎫".repeat(257)));
+      assert.match(await refusal.text(), /more than 512 characters, counted in UTF-16 code units/);
+    }
+  }
+});
+
 test("a shared node has clients for kinds before it starts", async (t) => {
   const node = sharedNode({ app: deskApp(), name: "shared-desk", data: dataFolder(), onNote() {} });
   t.after(() => node.stop());

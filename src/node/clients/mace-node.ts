@@ -43,7 +43,7 @@ export interface MaceNode<S> extends AsyncDisposable {
    * option is invalid.
    *
    * For a kind, the result is a function of the key: `await node.client("tickets")(org, id).close()`. That function throws MK_ADDRESS_INVALID if a
-   * parameter is empty or has more than 512 characters.
+   * parameter is empty or has more than 512 UTF-16 code units.
    *
    * Work for a caller in this process runs in that caller's `AsyncLocalStorage` context, also through `fetch` and `middleware`: `authenticate`
    * and `status`; the handler with its guards, schemas and aspects, until the caller has the answer; its continuations and messages within the

@@ -7,6 +7,7 @@
 import { boundTo } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
+import { keyTooLong } from "../../base/service-key.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Caller, ExternalRequest, Repetition } from "../../kernel/contract/kernel-input.ts";
 import { isPageKey } from "../../turn/state/request-keys.ts";
@@ -222,10 +223,7 @@ export class HttpEdge implements HttpHandler {
     head: () => RequestHead,
   ): Promise<Identified> {
     const asked = this.#router.askedMessage(target);
-    if (asked === undefined) {
-      const error = new MaceKenError("MK_ADDRESS_INVALID", "the key of a service is too long");
-      return Promise.resolve({ refusal: undefined, error });
-    }
+    if (asked === undefined) return Promise.resolve({ refusal: undefined, error: keyTooLong() });
     // Not enumerable: programs log `asked`, and keep it with the user.
     if (mount !== undefined) Object.defineProperty(asked, "native", { value: exchange.native });
     const makeRequest = (): Request =>

@@ -10,7 +10,7 @@ const maxWordLength = 200;
 /** Errors: `code`. */
 export function validateWord(word: unknown, code: "MK_USAGE" | "MK_HTTP_BAD_REQUEST"): string {
   if (typeof word === "string" && word.trim() !== "" && word.length <= maxWordLength) return word;
-  throw new MaceKenError(code, `the word to find must have 1 to ${maxWordLength} characters`, {
+  throw new MaceKenError(code, `the word to find must have 1 to ${maxWordLength} characters (UTF-16 code units)`, {
     remedy: "Give a key or a value, such as the number of an order.",
   });
 }

@@ -91,7 +91,9 @@ function encodeRows(list: DeclaredList, params: readonly string[], returned: unk
     const { group, order, row } = checkedRow(each);
     const sortText = encodeGroup(owner, group, invalidSortable) + encodeOrder(order, invalidSortable);
     if (sortText.length > maxSortLength + (owner?.length ?? 0))
-      throw new InvalidRow(`returned a group and an order of more than ${maxSortLength} characters`);
+      throw new InvalidRow(
+        `returned a group and an order of more than ${maxSortLength} characters (UTF-16 code units)`,
+      );
     const duplicate = duplicates?.get(sortText) ?? 0;
     duplicates?.set(sortText, duplicate + 1);
     // Joining makes one flat string, where `+` would keep all pieces in memory.
