@@ -68,6 +68,8 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
   #restarted: object | undefined;
   /** A live query does not count as a use of its key, so listening keeps no key awake. */
   #isLiveQuery = false;
+  /** The method of the request, if it is for a key that existed before the turn. */
+  #method: string | undefined;
   #ended: Set<object> | undefined;
   #erased: Set<string> | undefined;
 
@@ -146,6 +148,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     const known = turn.state.keyed!.get(name);
     if (known === undefined) return this.#readCopy(turn, request) ?? this.#make(turn, request);
     if (!this.indexes.isLive) noteKeyed(known, name);
+    this.#method = request.method;
     this.#enterAwake(known);
     return known;
   }
@@ -384,8 +387,12 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     if (key === undefined || key.kind.lists.length === 0 || turn.state.keyed!.get(name) !== service) return;
     const listed = { name, params: key.params, service };
     const before = hasUnstoredObjects(service) ? new UnstoredImage(this.#heap, service) : undefined;
+    // A trial is strict, because it is there to find failures before a deployment.
+    const onlyWakes = this.#sleeping.woken !== undefined && !this.#sleeping.isTrial;
+    const onlyReads = this.#method !== undefined && entryOf(classOfService(service), this.#method)?.readOnly === true;
     for (const list of key.kind.lists) {
-      this.lists.update(turn, list, listed);
+      if (onlyWakes || onlyReads) this.lists.refresh(turn, list, listed);
+      else this.lists.update(turn, list, listed);
       if (before?.hasOtherValues() === true) throw listFailed(list, name, "may only read, and changed its service");
     }
   }
@@ -420,6 +427,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     this.#newborn = undefined;
     this.#restarted = undefined;
     this.#isLiveQuery = false;
+    this.#method = undefined;
     this.#ended = undefined;
     this.#erased = undefined;
     this.indexes.forgetTurn();

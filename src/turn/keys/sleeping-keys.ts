@@ -74,6 +74,11 @@ export class SleepingKeys {
     this.#ports.trial = watch;
   }
 
+  /** Whether the running turn only tries a waking, and will be undone. */
+  get isTrial(): boolean {
+    return this.#ports.trial !== undefined;
+  }
+
   /** Call it when an erasure begins. No copy is made of a key while it is being erased. */
   forgetCopies(): void {
     this.#copies = new ReadCopies();

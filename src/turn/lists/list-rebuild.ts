@@ -68,6 +68,11 @@ export class ListRebuild {
     this.begin(turn, list, reason);
   }
 
+  /** Whether the list's function is new in this process. */
+  isEdited(list: DeclaredList): boolean {
+    return this.#edited.has(list);
+  }
+
   /** At the end of that turn. Errors: MK_LIST_FAILED if a function that is new in this process throws. */
   checkSamples(turn: ActiveTurn): void {
     for (const kind of this.#lists.kinds.all.values())

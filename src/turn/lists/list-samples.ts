@@ -3,14 +3,14 @@
  * size, so the start takes no longer with more keys.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { type DeclaredList, type KindDefinition, prefixBelow } from "../../service/kinds.ts";
+import type { DeclaredList, KindDefinition } from "../../service/kinds.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { spacesOf } from "../sorted/all-key-names.ts";
 import { awaitsUpgrade } from "../sorted/code-tags.ts";
 import { type Sleeper, sleeperRange, sleeperTag } from "../sorted/sleeper-format.ts";
-import type { Rebuild, StoredList, StoredRows } from "../state/key-tables.ts";
+import type { StoredList, StoredRows } from "../state/key-tables.ts";
 import { areSameRows, computeRows, type ListedKey } from "./row-format.ts";
-import { storedList, type StoredLists } from "./stored-lists.ts";
+import { awaitsRebuild, storedList, type StoredLists } from "./stored-lists.ts";
 
 /** The number of keys of each kind. Sleepers (keys on disk) fill what the awake keys leave of it. */
 const sampleSize = 1_000;
@@ -43,17 +43,9 @@ export function findChangedLists(
         if (!(error instanceof MaceKenError) || edited.has(list)) throw error;
       }
       // During a rebuild only the keys count that it has already done, because it will not come back to them.
-      if (stored.rebuild === undefined || isDone(list, stored.rebuild, key)) changed.add(list);
+      if (!awaitsRebuild(list, stored, key)) changed.add(list);
     }
   return kind.lists.filter((list) => changed.has(list));
-}
-
-/**
- * Whether the rebuild has passed this key: in the order of names, or earlier, because a reader has asked for its
- * owner's list.
- */
-function isDone({ kind, isGlobal }: DeclaredList, { after, ahead }: Rebuild, { name, params }: ListedKey): boolean {
-  return name <= after || (!isGlobal && name <= (ahead.get(prefixBelow(kind, params[0]!)) ?? ""));
 }
 
 function* sampleOf(turn: ActiveTurn, lists: StoredLists, kind: KindDefinition): Iterable<SampledKey> {

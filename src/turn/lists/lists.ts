@@ -22,7 +22,7 @@ import { incompleteParts } from "./global-rows.ts";
 import { ListGroup } from "./list-group.ts";
 import { ListRebuild, hashOfFunction } from "./list-rebuild.ts";
 import { areSameRows, computeRows, encodeGroup, type ListedKey, rowsIn } from "./row-format.ts";
-import { storedList, StoredLists } from "./stored-lists.ts";
+import { awaitsRebuild, noteLeftOut, storedList, StoredLists, tryComputeRows } from "./stored-lists.ts";
 
 export interface SleeperCopy extends Pick<Sleeper, "name" | "rows"> {
   readonly service: object;
@@ -49,6 +49,21 @@ export class Lists implements TurnLists<ActiveTurn> {
   /** At the end of the key's turn. Errors: MK_LIST_FAILED. */
   update(turn: ActiveTurn, list: DeclaredList, key: ListedKey): void {
     this.stored.write(turn, list, key.name, computeRows(turn, list, key));
+  }
+
+  /**
+   * At the end of a turn that has only woken the key or read it. No message is to blame if the function fails, and a key that cannot wake
+   * could never be corrected. So the key is only left out of the list, as in a rebuild.
+   */
+  refresh(turn: ActiveTurn, list: DeclaredList, key: ListedKey): void {
+    const stored = storedList(turn.state, list.id);
+    // Waking keys read the stored rows during the rebuild for an upgrade, so only other rebuilds can be left to do this.
+    if (awaitsRebuild(list, stored, key) && stored.rebuild!.isForUpgrade !== true) return;
+    const rows = tryComputeRows(turn, list, key);
+    const hasFailed = rows instanceof MaceKenError;
+    if (hasFailed && (stored.rows.has(key.name) || stored.hasFailed !== true))
+      noteLeftOut(turn, stored, rows, `This key is missing from the list ${list.id} until the function is repaired`);
+    this.stored.write(turn, list, key.name, hasFailed ? undefined : rows);
   }
 
   /** Returns how many rows the key had. */
@@ -220,7 +235,10 @@ export class Lists implements TurnLists<ActiveTurn> {
       const sleeper = turn.state.keyed!.has(name) ? undefined : stored.sleepers.find(name);
       const key = sleeper === undefined ? stored.keyOf(turn.state, name) : stored.copyOf(turn, sleeper);
       if (key instanceof MaceKenError) throw key;
-      if (key !== undefined) yield computeRows(turn, list, key) ?? [];
+      const rows = key && tryComputeRows(turn, list, key);
+      // The rebuild reports the key and leaves it out. Only a start with a new function is refused, as after its sample.
+      if (!(rows instanceof MaceKenError)) yield rows ?? [];
+      else if (turn.sender.kind === "birth" && this.rebuild.isEdited(list)) throw rows;
     }
   }
 }

@@ -3,21 +3,19 @@
  * list's function runs on a copy, and the key wakes only if its rows change. A key for which anything fails gets no
  * rows, so that one key does not keep the whole list from its readers.
  */
-import { MaceKenError, stackOf } from "../../base/error.ts";
+import { MaceKenError } from "../../base/error.ts";
 import { isDamage } from "../../base/sorted-files.ts";
 import { formatName, upkeepService } from "../../base/service-key.ts";
-import { touch } from "../../heap/changes/barrier.ts";
 import type { DeclaredList } from "../../service/kinds.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { mustWait } from "../running/postponing.ts";
 import { awaitsUpgrade } from "../sorted/code-tags.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { StoredList, StoredRows } from "../state/key-tables.ts";
 import { batchCost, costOfKey } from "./batches.ts";
 import { replicateRows } from "./global-rows.ts";
-import { areSameRows, computeRows, type ListedKey, rowsIn } from "./row-format.ts";
+import { areSameRows, type ListedKey, rowsIn } from "./row-format.ts";
 import { rowsOfSleeper, withdrawRows } from "./sleeper-rows.ts";
-import { storedList, type StoredLists } from "./stored-lists.ts";
+import { noteLeftOut, storedList, type StoredLists, tryComputeRows } from "./stored-lists.ts";
 
 /** A batch also ends when the encoded objects of its sleepers have this size. */
 const maxImageBytes = 1024 * 1024;
@@ -130,13 +128,10 @@ export class RebuildBatch {
   }
 
   #compute(key: ListedKey): StoredRows | undefined {
-    try {
-      return computeRows(this.#turn, this.#list, key);
-    } catch (error) {
-      if (!(error instanceof MaceKenError) || mustWait(error)) throw error;
-      this.#failures.set(key.name, { error, toRepair: "function" });
-      return undefined;
-    }
+    const rows = tryComputeRows(this.#turn, this.#list, key);
+    if (!(rows instanceof MaceKenError)) return rows;
+    this.#failures.set(key.name, { error: rows, toRepair: "function" });
+    return undefined;
   }
 
   #noteFailures(): void {
@@ -153,11 +148,7 @@ export class RebuildBatch {
   }
 
   #note(error: MaceKenError, consequence: string): void {
-    touch(this.#stored).hasFailed = true;
-    const message = `${String(error)}. ${consequence}`;
-    // Only the stack of a list's function shows code of the program.
-    const fields = error.code === "MK_LIST_FAILED" ? { stack: stackOf(error) } : { remedy: error.remedy };
-    this.#turn.outputs.note({ level: "error", message, fields });
+    noteLeftOut(this.#turn, this.#stored, error, consequence);
   }
 }
 

@@ -1,8 +1,9 @@
 /** The stored rows of a node's lists: writes those of a key, and has the indexes from which they are read. */
 import { AssertionFailure } from "../../base/assert.ts";
-import { MaceKenError, messageOf } from "../../base/error.ts";
+import { MaceKenError, messageOf, stackOf } from "../../base/error.ts";
 import { formatName } from "../../base/service-key.ts";
-import type { DeclaredList, Kinds } from "../../service/kinds.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import { type DeclaredList, type Kinds, prefixBelow } from "../../service/kinds.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { mustWait } from "../running/postponing.ts";
 import type { RowSource } from "../running/turn-keys.ts";
@@ -16,7 +17,7 @@ import type { TableWatcher } from "../state/table-watcher.ts";
 import { replicateRows } from "./global-rows.ts";
 import { publishRows } from "./live-rows.ts";
 import { RowCounts } from "./row-counts.ts";
-import { areSameRows, type ListedKey } from "./row-format.ts";
+import { areSameRows, computeRows, type ListedKey } from "./row-format.ts";
 import { RowIndex } from "./row-index.ts";
 import { RowsOnDisk } from "./rows-on-disk.ts";
 
@@ -108,4 +109,36 @@ export class StoredLists {
 /** The first turn of each process stores every list of the app. */
 export function storedList({ lists }: NodeState, id: string): StoredList {
   return lists!.get(id)!;
+}
+
+/**
+ * Whether a rebuild has yet to reach this key. It reaches keys in the order of their names, or earlier, because a reader
+ * has asked for their owner's list.
+ */
+export function awaitsRebuild({ kind, isGlobal }: DeclaredList, { rebuild }: StoredList, key: ListedKey): boolean {
+  if (rebuild === undefined || key.name <= rebuild.after) return false;
+  return isGlobal || key.name > (rebuild.ahead.get(prefixBelow(kind, key.params[0]!)) ?? "");
+}
+
+/** Reports that keys are missing from a list, and has the next start try them again. */
+export function noteLeftOut(turn: ActiveTurn, list: StoredList, error: MaceKenError, consequence: string): void {
+  touch(list).hasFailed = true;
+  const message = `${String(error)}. ${consequence}`;
+  // Only the stack of a list's function shows code of the program.
+  const fields = error.code === "MK_LIST_FAILED" ? { stack: stackOf(error) } : { remedy: error.remedy };
+  turn.outputs.note({ level: "error", message, fields });
+}
+
+/** Like `computeRows`, but returns the failure of the list's function instead of throwing it. */
+export function tryComputeRows(
+  turn: ActiveTurn,
+  list: DeclaredList,
+  key: ListedKey,
+): StoredRows | undefined | MaceKenError {
+  try {
+    return computeRows(turn, list, key);
+  } catch (error) {
+    if (!(error instanceof MaceKenError) || mustWait(error)) throw error;
+    return error;
+  }
 }
