@@ -46,7 +46,6 @@ export interface KernelView {
    * is not ready until it has finished.
    */
   readonly isMakingRoom: boolean;
-  readonly queue: { readonly timerCount: number };
 
   readonly channels: {
     readonly size: number;

@@ -1,7 +1,7 @@
 /**
  * Finds the timer that is due next, with a binary heap of (due time, id). This queue is not durable: the durable timers
  * are in a table of the node's state. An entry whose timer was cancelled or set to another time is skipped when it
- * comes up.
+ * comes up, or is removed earlier by `compact`.
  */
 interface Entry {
   readonly dueAt: number;
@@ -33,6 +33,17 @@ export class TimerQueue {
   clear(): void {
     this.#entries.length = 0;
     this.dueAt = Infinity;
+  }
+
+  /**
+   * Removes outdated entries once they are most of the queue. Otherwise the entry of a cancelled timer would stay until its due
+   * time, which may be years away. The cost is constant for each entry that was added.
+   */
+  compact(timers: ReadonlyMap<number, Entry>): void {
+    if (this.#entries.length <= 2 * timers.size) return;
+    const current = this.#entries.filter(({ id, dueAt }) => timers.get(id)?.dueAt === dueAt);
+    this.clear();
+    for (const id of new Set(current.map((entry) => entry.id))) this.add(timers.get(id)!.dueAt, id);
   }
 
   get next(): Entry | undefined {

@@ -379,6 +379,7 @@ export class TurnQueue {
 
   /** Wakes the lanes whose timers or pauses are due. */
   advance(): void {
+    if (this.#timers.length > 0) this.#timers.compact(this.#ports.state().timers);
     if (this.#timersDueAt <= this.#ports.now()) this.#lanes.wake(this.#laneOf.timer);
     this.#lanes.resume(this.#ports.now());
   }
@@ -397,6 +398,7 @@ export class TurnQueue {
     return Math.min(this.#timers.dueAt, this.#ports.sleep()?.firstTimer?.dueAt ?? Infinity);
   }
 
+  /** The entries of the timer queue, including outdated ones. */
   get timerCount(): number {
     return this.#timers.length;
   }

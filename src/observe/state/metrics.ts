@@ -167,7 +167,7 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
   const paused = (driver.pausedEffects ?? []).map((name) => [`{effect=${quoted(name)}}`, 1] as const);
   gauge("effects_paused", "1 while an operator has paused the effect.", paused);
   const sleepingTimers = kernel.hasState ? countTags(kernel.state, workTag.timer, workTag.awaitedTimer) : 0;
-  gauge("timers", "Durable timers that are set.", kernel.queue.timerCount + sleepingTimers);
+  gauge("timers", "Durable timers that are set.", kernel.hasState ? kernel.state.timers.size + sleepingTimers : 0);
   gauge(
     "outbox_messages",
     "Messages that the peer has not acknowledged.",
