@@ -6,11 +6,12 @@
  */
 import { currentContext, runIn } from "../base/async-context.ts";
 import { type AwaitDetails, type AwaitSite, unusedValuesField } from "../base/frame-class.ts";
+import { none } from "../base/short-list.ts";
 import { type NamedPath, namePath } from "../codec/value-path.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";
 import { contextAbove } from "./context-above.ts";
-import { type DurablePromise, promiseOf, resolveWith, settle, subscribe } from "./durable-promise.ts";
+import { type DurablePromise, pending, promiseOf, resolveWith, settle, subscribe } from "./durable-promise.ts";
 import { pathInFrame, withoutCompilerNames } from "./frame-paths.ts";
 import { notePassage } from "./passages.ts";
 import { enqueue, noteThrown, type Waiter } from "./ready-jobs.ts";
@@ -76,6 +77,8 @@ export abstract class CallFrame implements Waiter {
   settled(ok: boolean, value: unknown, promise: DurablePromise | null): void {
     // Ignore any other promise: the frame was cancelled while it waited for that one, and has continued since.
     if (promise !== this.$awaits) return;
+    // Version 0.4.0 has stored frames that it had resumed after their end.
+    if (this.$result.state !== pending) return;
     // The current context may still be that of the handler that has just been called, so switch to the caller's.
     runIn(contextAbove(this.$result, currentContext()), () => run(this, value, !ok));
   }
@@ -84,11 +87,23 @@ export abstract class CallFrame implements Waiter {
 // Enumeration must show nothing but the frame's own fields.
 registerClass(CallFrame, "maceken#CallFrame");
 
-let running: CallFrame | undefined;
+/** The durable functions that are on the engine's stack, callers first. */
+const running: CallFrame[] = [];
+let afterSteps: readonly (() => void)[] = none;
 
 /** The durable function that runs now, also while it calls ordinary functions. */
 export function runningFrame(): CallFrame | undefined {
-  return running;
+  return running.at(-1);
+}
+
+/** Whether the function is between two awaits. Then its fields still describe the await that it has left. */
+export function isRunning(frame: CallFrame): boolean {
+  return running.includes(frame);
+}
+
+/** Calls `action` as soon as all running functions wait or have ended, before any other job. */
+export function whenNoneRuns(action: () => void): void {
+  afterSteps = [...afterSteps, action];
 }
 
 /**
@@ -96,15 +111,27 @@ export function runningFrame(): CallFrame | undefined {
  * nothing.
  */
 export function run(frame: CallFrame, value: unknown, failed: boolean): void {
+  running.push(frame);
+  try {
+    runStep(frame, value, failed);
+  } finally {
+    running.pop();
+    if (afterSteps.length > 0 && running.length === 0) runAfterSteps();
+  }
+}
+
+function runAfterSteps(): void {
+  const actions = afterSteps;
+  afterSteps = none;
+  for (const action of actions) action();
+}
+
+function runStep(frame: CallFrame, value: unknown, failed: boolean): void {
   let answer: unknown;
-  const caller = running;
-  running = frame;
   const unwindState = unwindingOf(frame);
   try {
     answer = frame.$facts.step.call(frame.$this, frame, value, failed);
-    running = caller;
   } catch (error) {
-    running = caller;
     if (error !== value) withoutCompilerNames(error, frame.$facts.details);
     // While functions are unwound (unwinding.ts), their errors do not undo the turn, and the path of the error has been
     // noted before.

@@ -13,7 +13,7 @@ import { enqueue, noteHandled, noteRejected, noteUnhandled, type Waiter } from "
 
 export const pending = 0;
 export const fulfilled = 1;
-const rejected = 2;
+export const rejected = 2;
 
 export class DurablePromise {
   state: typeof pending | typeof fulfilled | typeof rejected = pending;
@@ -218,7 +218,11 @@ export function resolveWith(promise: DurablePromise, value: unknown): void {
   }
   if (inner === undefined) settle(promise, true, value);
   else if (inner === promise) settle(promise, false, new TypeError("Chaining cycle detected for promise #<Promise>"));
-  else enqueue(new Adoption(promise, inner), true, undefined, null);
+  else {
+    // The source changes at once, so that a cancellation does not find the function that has ended.
+    if (promise.state === pending) touch(promise).source = inner;
+    enqueue(new Adoption(promise, inner), true, undefined, null);
+  }
 }
 
 /** The job in which one promise begins to follow another. Never persists: it runs in the turn that made it. */
@@ -232,7 +236,6 @@ class Adoption implements Waiter {
   }
 
   settled(): void {
-    if (this.#promise.state === pending) touch(this.#promise).source = this.#inner;
     subscribe(this.#inner, new Forward(this.#promise));
   }
 }

@@ -6,11 +6,11 @@
 import { splitClassName } from "../base/frame-class.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import { classOfInstance } from "../heap/classes/class-registry.ts";
-import { type CallFrame, frameFields } from "./call-frame.ts";
-import { DurablePromise, pending, settle, subscribe, unsubscribe, waitersOf } from "./durable-promise.ts";
+import { type CallFrame, frameFields, isRunning, whenNoneRuns } from "./call-frame.ts";
+import { DurablePromise, pending, rejected, settle, subscribe, unsubscribe, waitersOf } from "./durable-promise.ts";
 import { fileOf } from "./passages.ts";
 import { leave } from "./left-promises.ts";
-import type { Waiter } from "./ready-jobs.ts";
+import { enqueue, type Waiter, wasThrownHere } from "./ready-jobs.ts";
 import { beginUnwinding, type CaughtErrors } from "./unwinding.ts";
 
 /** The suspended functions that a promise waits for, callers before what they call. */
@@ -65,15 +65,54 @@ function cancelFrame(frame: CallFrame, error: unknown): void {
 
 /**
  * Cancels a call at the awaits of its innermost functions. The error reaches the outer functions as any error does. A
- * call whose function has ended, and has returned a promise, ends with the error.
+ * call whose function has ended, and has returned a promise, ends with the error. If a function of the call is running,
+ * it first goes on to its next await or to its end.
  */
 export function cancelCall(promise: DurablePromise, error: Error): void {
   const frames = [...framesBelow(promise)];
+  const running = frames.find(isRunning);
+  if (running !== undefined) {
+    const caller = waiterAbove(running, (waiter): waiter is CallFrame => frames.includes(waiter as CallFrame));
+    whenNoneRuns(() => cancelAfterStep(promise, error, running, caller));
+    return;
+  }
   if (frames.length === 0) {
     abandonCall(promise);
     settle(promise, false, error);
   }
   for (const frame of frames) if (isEmpty(framesBelow(frame.$awaits))) cancelFrame(frame, error);
+}
+
+/** `frame` has cancelled the call while it was running. `caller`: the function of that call that waited for it. */
+function cancelAfterStep(promise: DurablePromise, error: Error, frame: CallFrame, caller: CallFrame | undefined): void {
+  if (hasJustThrown(frame.$result)) {
+    enqueue(new LaterCancellation(promise, error), true, undefined, null);
+    return;
+  }
+  cancelCall(promise, error);
+  // The caller may wait for other functions too, and the result would still decide a `Promise.race`.
+  if (caller !== undefined && frame.$result.state !== pending) cancelFrame(caller, error);
+}
+
+function hasJustThrown(promise: DurablePromise | null): boolean {
+  return promise?.state === rejected && wasThrownHere(promise.value);
+}
+
+/** The job that cancels a call after a thrown error has reached its functions, so that it hides no bug. It never persists. */
+class LaterCancellation implements Waiter {
+  readonly #promise: DurablePromise;
+  readonly #error: Error;
+
+  constructor(promise: DurablePromise, error: Error) {
+    this.#promise = promise;
+    this.#error = error;
+  }
+
+  settled(): void {
+    const isUnderWay = [...framesBelow(this.#promise)].some(({ $awaits }) => hasJustThrown($awaits));
+    if (isUnderWay) enqueue(this, true, undefined, null);
+    else cancelCall(this.#promise, this.#error);
+  }
 }
 
 /**

@@ -10,7 +10,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { hasPolicy } from "../../service/effect.ts";
 import type { Outside } from "../../service/turn-context.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { ReplyState } from "../state/node-state.ts";
+import { type EffectState, type NodeState, ReplyState } from "../state/node-state.ts";
 
 /** To be called at the end of a turn, when no function is ready to go on. */
 export function endObsoleteEffects(turn: ActiveTurn, effects: Outside): void {
@@ -38,20 +38,23 @@ function drop(turn: ActiveTurn, effects: Outside, promise: DurablePromise, dropp
     for (const child of childrenOf(source)) if (child !== null) drop(turn, effects, child, dropped);
 }
 
-function end({ state, outputs }: ActiveTurn, effects: Outside, promise: DurablePromise, call: number): void {
-  for (const effect of state.effects.values()) {
-    if (effect.call !== call) continue;
-    const { key, name } = effect;
-    if (!hasPolicy(effects[name])) return;
-    state.effects.delete(key);
+function end(turn: ActiveTurn, effects: Outside, promise: DurablePromise, call: number): void {
+  const { state, outputs } = turn;
+  // An effect of this turn is not in the table yet.
+  const unstarted = turn.effects.find((each) => each.state.call === call);
+  const effect = unstarted?.state ?? effectOfCall(state, call);
+  if (effect === undefined || !hasPolicy(effects[effect.name])) return;
+  if (unstarted === undefined) {
+    state.effects.delete(effect.key);
     state.calls.delete(call);
     outputs.dropEffect(effect);
-    settle(
-      promise,
-      false,
-      new MaceKenError("MK_CANCELLED", `the effect ${name} was ended, because nobody waited for it`),
-    );
-    noteHandled(promise);
-    return;
-  }
+  } else turn.effects = turn.effects.filter((each) => each !== unstarted);
+  const message = `the effect ${effect.name} was ended, because nobody waited for it`;
+  settle(promise, false, new MaceKenError("MK_CANCELLED", message));
+  noteHandled(promise);
+}
+
+function effectOfCall({ effects }: NodeState, call: number): EffectState | undefined {
+  for (const effect of effects.values()) if (effect.call === call) return effect;
+  return undefined;
 }
