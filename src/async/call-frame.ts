@@ -15,7 +15,7 @@ import { type DurablePromise, pending, promiseOf, resolveWith, settle, subscribe
 import { pathInFrame, withoutCompilerNames } from "./frame-paths.ts";
 import { notePassage } from "./passages.ts";
 import { enqueue, noteThrown, type Waiter } from "./ready-jobs.ts";
-import { unwindingOf } from "./unwinding.ts";
+import { interruptionOf, noteEnded, unwindingOf } from "./unwinding.ts";
 
 /**
  * A step (the compiled code between two awaits) returns this symbol when the function suspends. Any other value is the
@@ -79,8 +79,11 @@ export abstract class CallFrame implements Waiter {
     if (promise !== this.$awaits) return;
     // Version 0.4.0 has stored frames that it had resumed after their end.
     if (this.$result.state !== pending) return;
+    const interruption = interruptionOf(this);
+    const isInterrupted = ok && interruption !== undefined;
+    const given = isInterrupted ? interruption.error : value;
     // The current context may still be that of the handler that has just been called, so switch to the caller's.
-    runIn(contextAbove(this.$result, currentContext()), () => run(this, value, !ok));
+    runIn(contextAbove(this.$result, currentContext()), () => run(this, given, isInterrupted || !ok));
   }
 }
 
@@ -132,6 +135,7 @@ function runStep(frame: CallFrame, value: unknown, failed: boolean): void {
   try {
     answer = frame.$facts.step.call(frame.$this, frame, value, failed);
   } catch (error) {
+    noteEnded(frame);
     if (error !== value) withoutCompilerNames(error, frame.$facts.details);
     // While functions are unwound (unwinding.ts), their errors do not undo the turn, and the path of the error has been
     // noted before.
@@ -143,6 +147,7 @@ function runStep(frame: CallFrame, value: unknown, failed: boolean): void {
     return;
   }
   if (answer === waiting) return;
+  noteEnded(frame);
   if (unwindState === undefined) resolveWith(frame.$result, answer);
   else settle(frame.$result, false, unwindState.error);
 }

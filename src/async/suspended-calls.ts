@@ -11,7 +11,7 @@ import { DurablePromise, pending, rejected, settle, subscribe, unsubscribe, wait
 import { fileOf } from "./passages.ts";
 import { leave } from "./left-promises.ts";
 import { enqueue, type Waiter, wasThrownHere } from "./ready-jobs.ts";
-import { beginUnwinding, type CaughtErrors } from "./unwinding.ts";
+import { beginUnwinding, type UndoneRuns } from "./unwinding.ts";
 
 /** The suspended functions that a promise waits for, callers before what they call. */
 export function* framesBelow(promise: DurablePromise | null): Generator<CallFrame, void> {
@@ -119,9 +119,9 @@ class LaterCancellation implements Waiter {
  * Ends a call after the turn in which `error` was thrown was undone: only `catch` and `finally` blocks run, to clean up
  * (unwinding.ts). Returns false if no function waits there.
  */
-export function unwindCall(promise: DurablePromise, error: unknown, caught: CaughtErrors): boolean {
+export function unwindCall(promise: DurablePromise, error: unknown, before: UndoneRuns): boolean {
   const frames = [...framesBelow(promise)];
-  beginUnwinding(frames, error, caught);
+  beginUnwinding(frames, error, before);
   for (const frame of frames)
     if (isEmpty(framesBelow(frame.$awaits)) && !frame.$facts.inBlocks.includes(frame.$at)) cancelFrame(frame, error);
   return frames.length > 0;

@@ -1,9 +1,10 @@
 /**
  * Runs `catch` and `finally` blocks again after an undone turn. An error that nobody caught undoes the turn, and with
  * it the cleaning up that these blocks did. So the turn is run again with the error thrown at the awaits of the
- * functions: their `finally` blocks run, and those `catch` blocks that ran before, each with the error it had then.
- * Other code after the await does not run. A block that waited itself continues to its end. This file knows which
- * blocks ran in this turn, and which functions are being ended in this way.
+ * functions, and the blocks around these awaits run. A `catch` block that ran before gets the error it had then. One
+ * that did not is skipped if the program has thrown the error and the function had ended, because the error then came
+ * from behind its `try`. Other code after the await does not run. A block that waited itself continues to its end.
+ * This file knows which blocks ran and which functions ended in this turn, and which functions are being unwound.
  */
 import { turnCount } from "../heap/changes/barrier.ts";
 import { isPersistent } from "../heap/objects/mark.ts";
@@ -13,21 +14,33 @@ import { withoutCompilerNames } from "./frame-paths.ts";
 /** The `catch` blocks that ran, by number in their function, each with its error. */
 export type CaughtErrors = ReadonlyMap<CallFrame, ReadonlyMap<number, unknown>>;
 
+/** What the functions did in the tries of a turn that were undone. */
+export interface UndoneRuns {
+  readonly caught: CaughtErrors;
+  /** The functions that had ended when the program threw. Only the `catch` blocks that they had entered run again. */
+  readonly ended: ReadonlySet<CallFrame>;
+}
+
 interface Unwinding {
   readonly caught: ReadonlyMap<number, unknown> | undefined;
+  readonly hadEnded: boolean;
+  isResumed: boolean;
   /** Thrown again at the end of each block. */
   readonly error: unknown;
 }
 
 let turn = 0;
 const caught = new Map<CallFrame, Map<number, unknown>>();
+const ended = new Set<CallFrame>();
 const unwinding = new Map<CallFrame, Unwinding>();
 
 function enterTurn(): void {
   if (turn === turnCount()) return;
   turn = turnCount();
-  caught.clear();
-  unwinding.clear();
+  // Clearing an empty collection still allocates a new table.
+  if (caught.size > 0) caught.clear();
+  if (ended.size > 0) ended.clear();
+  if (unwinding.size > 0) unwinding.clear();
 }
 
 /** The blocks that ran in the open turn, or in the one that was undone last. */
@@ -35,14 +48,40 @@ export function caughtErrors(): CaughtErrors {
   return new Map(turn === turnCount() ? caught : []);
 }
 
-/** For the remainder of this turn, these functions run only their `catch` and `finally` blocks. */
-export function beginUnwinding(frames: Iterable<CallFrame>, error: unknown, before: CaughtErrors): void {
+/** Called when a function returns or throws. One that began in this turn is undone as a whole. */
+export function noteEnded(frame: CallFrame): void {
+  if (!isPersistent(frame)) return;
   enterTurn();
-  for (const frame of frames) unwinding.set(frame, { caught: before.get(frame), error });
+  ended.add(frame);
+}
+
+/** Whether the function ended in the open turn, or in the one that was undone last. */
+export function hasEnded(frame: CallFrame): boolean {
+  return turn === turnCount() && ended.has(frame);
+}
+
+/** For the remainder of this turn, these functions run only their `catch` and `finally` blocks. */
+export function beginUnwinding(frames: Iterable<CallFrame>, error: unknown, before: UndoneRuns): void {
+  enterTurn();
+  for (const frame of frames) {
+    const hadEnded = before.ended.has(frame);
+    unwinding.set(frame, { caught: before.caught.get(frame), hadEnded, isResumed: false, error });
+  }
 }
 
 export function unwindingOf(frame: CallFrame): Unwinding | undefined {
   return unwinding.size === 0 || turn !== turnCount() ? undefined : unwinding.get(frame);
+}
+
+/**
+ * Call it before a function is resumed. Returns its unwinding if the await has to throw that error whatever its
+ * outcome: `Promise.allSettled` hides the errors of the functions below it.
+ */
+export function interruptionOf(frame: CallFrame): Unwinding | undefined {
+  const state = unwindingOf(frame);
+  if (state === undefined || state.isResumed) return undefined;
+  state.isResumed = true;
+  return frame.$facts.inBlocks.includes(frame.$at) ? undefined : state;
 }
 
 /**
@@ -52,8 +91,9 @@ export function unwindingOf(frame: CallFrame): Unwinding | undefined {
 export function enterCatch(frame: CallFrame, block: number, error: unknown): unknown {
   const state = unwindingOf(frame);
   if (state !== undefined) {
-    if (state.caught?.has(block) !== true) throw error;
-    return state.caught.get(block);
+    if (state.caught?.has(block) === true) return state.caught.get(block);
+    if (state.hadEnded) throw error;
+    return error;
   }
   withoutCompilerNames(error, frame.$facts.details);
   // A function that began in this turn is undone as a whole.

@@ -356,7 +356,7 @@ export class TurnExecutor {
         ? undefined
         : {
             errors: new Map([...outermost(awaited), awaited].map((promise) => [promise, outcome.error])),
-            caught: undefined,
+            undone: undefined,
             hasLetter: letter !== undefined,
           };
     const turn = this.#begin(this.state, this.#senderOf(input), clock, lost);

@@ -14,7 +14,7 @@ import {
   type SuspendedFunction,
   unwindCall,
 } from "../../async/suspended-calls.ts";
-import { caughtErrors, type CaughtErrors } from "../../async/unwinding.ts";
+import { caughtErrors, hasEnded, type UndoneRuns } from "../../async/unwinding.ts";
 import { MaceKenError, nameAndMessageOf, stackOf } from "../../base/error.ts";
 import { Rejection, type Outcome } from "../../base/rejection.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
@@ -25,7 +25,7 @@ import { DeferredState, releaseGroup } from "../state/node-state.ts";
 import { publicError } from "../state/payload.ts";
 import type { ActiveTurn } from "./active-turn.ts";
 import { requireRoomForLetter } from "../state/dead-letters.ts";
-import type { SuspendedCall } from "../state/suspended-call.ts";
+import { callsAbove, type SuspendedCall } from "../state/suspended-call.ts";
 import type { LostCall } from "./turn-input.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { whoWaitsFor } from "./who-waits.ts";
@@ -36,11 +36,10 @@ import { mustWait } from "./postponing.ts";
 export interface LostCalls {
   /** By the outermost promise of each call: no other function waits for it. */
   readonly errors: ReadonlyMap<DurablePromise, unknown>;
-  /**
-   * The `catch` blocks that ran before the turn was undone, with their errors: they run again. Undefined: none of the
-   * calls' code runs any more.
-   */
-  readonly caught: CaughtErrors | undefined;
+  /** Decides which `catch` blocks run. Undefined: none of the calls' code runs any more. */
+  readonly undone: UndoneRuns | undefined;
+  /** Why the turn failed again when the `catch` and `finally` blocks ran. */
+  readonly cleanUpFailure?: { readonly error: unknown };
   /** A dead letter already records the failure. */
   readonly hasLetter?: boolean;
   /** The errors are as a caller sees them, because something that the program threw could not be stored. */
@@ -49,6 +48,8 @@ export interface LostCalls {
 
 /** The limit for the jobs of one turn. This many jobs take a fraction of a second. */
 const maxJobs = 1_000_000;
+
+const unawaited = "a call that nobody waits for";
 
 /** Thrown inside `turn/` to undo a turn: some of its calls ended in errors that nobody caught. */
 class Uncaught extends Error {
@@ -70,6 +71,10 @@ export class TurnWork {
   #uncaught: Map<DurablePromise, unknown> | undefined;
   /** Where calls that failed had waited last. */
   readonly #waited = new Map<DurablePromise, SuspendedFunction>();
+  /** The calls that have returned an answer which cannot be sent. */
+  #unanswered: Set<DurablePromise> | undefined;
+  /** The calls that have got a dead letter in this turn. */
+  #reported: Set<DurablePromise> | undefined;
   /** The promise that the turn's input settled. */
   #resumed: DurablePromise | undefined;
   /** The failure of an effect: if nobody catches it, the call stays where it is. */
@@ -109,12 +114,13 @@ export class TurnWork {
    */
   endLost(): void {
     if (this.#lost === undefined) return;
-    const { errors, caught } = this.#lost;
+    const { errors, undone, cleanUpFailure } = this.#lost;
     for (const [promise, error] of errors) {
       watchCallsAbove(this.#turn, promise);
       const innermost = [...framesBelow(promise)].at(-1);
       if (innermost !== undefined) this.#waited.set(promise, describeFrame(innermost));
-      if (caught !== undefined && unwindCall(promise, error, caught)) continue;
+      if (undone !== undefined && unwindCall(promise, error, undone)) continue;
+      if (cleanUpFailure !== undefined && innermost !== undefined) this.#reportCleanUp(promise, cleanUpFailure.error);
       const isCall = promise.source !== null && Object.hasOwn(promise.source, "$at");
       const isAnswered = waitersOf(promise).length > 0;
       abandonCall(promise);
@@ -148,6 +154,8 @@ export class TurnWork {
         return;
       this.#turn.answer(origin, error === undefined ? { ok: true, value } : { ok: false, error }, what, true);
     } catch (error) {
+      this.#unanswered ??= new Set();
+      if (ok) this.#unanswered.add(promise);
       this.#fail(promise, error);
     }
   }
@@ -211,30 +219,41 @@ export class TurnWork {
    * errors of the `catch` and `finally` blocks.
    */
   lostBy(error: unknown): LostCalls | undefined {
-    const before: LostCalls = this.#lost ?? { errors: new Map(), caught: new Map() };
+    const before: LostCalls = this.#lost ?? { errors: new Map(), undone: { caught: new Map(), ended: new Set() } };
     if (error instanceof PutOff) return before;
     if (mustWait(error)) return undefined;
     const errors = new Map(before.errors);
-    if (error instanceof Uncaught)
-      for (const [promise, reason] of error.calls) if (isPersistent(promise)) errors.set(promise, reason);
+    const ended = new Set(before.undone?.ended);
+    for (const [promise, reason] of error instanceof Uncaught ? error.calls : []) {
+      if (!isPersistent(promise)) continue;
+      errors.set(promise, reason);
+      if (this.#unanswered?.has(promise) === true) continue;
+      for (const frame of framesBelow(promise)) if (hasEnded(frame)) ended.add(frame);
+    }
     if (errors.size === before.errors.size && this.#resumed !== undefined)
       for (const promise of outermost(this.#resumed)) if (!errors.has(promise)) errors.set(promise, causeOf(error));
-    const caught = before.caught && new Map([...before.caught, ...caughtErrors()]);
-    if (errors.size > before.errors.size) return { errors, caught };
-    if (before.arePublic !== true && isNotPersistent(error))
-      return {
-        errors: new Map(Array.from(errors, ([promise, reason]) => [promise, storable(reason)])),
-        caught,
-        arePublic: true,
-      };
-    return errors.size > 0 && caught !== undefined ? { errors, caught: undefined } : undefined;
+    const undone = before.undone && { caught: new Map([...before.undone.caught, ...caughtErrors()]), ended };
+    if (errors.size > before.errors.size) return { ...before, errors, undone, arePublic: false };
+    if (before.arePublic !== true && isNotPersistent(error)) {
+      const told = new Map(Array.from(errors, ([promise, reason]) => [promise, storable(reason)]));
+      return { ...before, errors: told, undone, arePublic: true };
+    }
+    if (errors.size === 0 || undone === undefined) return undefined;
+    return { errors, undone: undefined, cleanUpFailure: { error: causeOf(error) } };
+  }
+
+  /** The call ends without its `catch` and `finally` blocks. An operator has to know that, even if a caller gets the error. */
+  #reportCleanUp(promise: DurablePromise, error: unknown): void {
+    const [call] = callsAbove(promise);
+    const what = call?.what ?? unawaited;
+    this.#note(`a catch or finally block of ${what}`, error);
+    this.#addDeadLetter(promise, error, what, call?.caller ?? { kind: "self" }, call?.args);
   }
 
   /** A call that no code awaits has failed. */
   #reportUnawaited(promise: DurablePromise, error: unknown): void {
-    this.#note("a call that nobody waits for", error);
-    if (!(error instanceof Rejection))
-      this.#addDeadLetter(promise, error, "a call that nobody waits for", { kind: "self" });
+    this.#note(unawaited, error);
+    if (!(error instanceof Rejection)) this.#addDeadLetter(promise, error, unawaited, { kind: "self" });
   }
 
   /** Nobody else learns of the failure: a dead letter says what the call has left half done. */
@@ -245,7 +264,9 @@ export class TurnWork {
     sender: Sender,
     args?: readonly unknown[],
   ): void {
-    if (this.#lost?.hasLetter === true || isCancellation(error)) return;
+    if (this.#lost?.hasLetter === true || isCancellation(error) || this.#reported?.has(promise) === true) return;
+    this.#reported ??= new Set();
+    this.#reported.add(promise);
     if (this.#turn.comesAgain) requireRoomForLetter(this.#turn.state, this.#turn.ports, error);
     const letter: LostCall = {
       kind: "call",

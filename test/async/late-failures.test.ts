@@ -1,0 +1,210 @@
+/**
+ * Goal: when a turn fails after the handler's code has run, the `catch` blocks around the await run, or a dead letter says that they
+ * could not. Method: orders reserve an item before an await, and spoil the next turn in every way that is noticed only at its end.
+ * Simulated nodes.
+ */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { app, list, type Messages, Service, watch } from "#maceken/index.js";
+import { codeOf, TestWorld } from "../lib/test-world.ts";
+
+const codes = {
+  row: "MK_LIST_FAILED",
+  value: "MK_VALUE_NOT_PERSISTENT",
+  answer: "MK_VALUE_NOT_SENDABLE",
+  aspect: "MK_HANDLER_FAILED",
+  background: "MK_HANDLER_FAILED",
+} as const;
+
+type Flaw = keyof typeof codes;
+
+class Reservation {
+  readonly order: Order;
+
+  constructor(order: Order) {
+    this.order = order;
+    order.reserved++;
+  }
+  [Symbol.dispose](): void {
+    this.order.reserved--;
+  }
+}
+
+class Order extends Service {
+  static readonly messages: Messages<Order> = {
+    catches: true,
+    swallows: true,
+    awaitsInCatch: true,
+    catchesInCaller: true,
+    catchesAboveAllSettled: true,
+    catchesInLoop: true,
+    uses: true,
+    spoilsInCatch: true,
+    throwsBeside: true,
+    throwsAboveAllSettled: true,
+  };
+  static readonly lists = { all: list((order: Order) => ({ row: order.note })) };
+  static readonly aspects = [
+    watch(
+      (order: Order) => order.isOdd,
+      () => assert.fail("a bug"),
+    ),
+  ];
+  reserved = 0;
+  isPlaced = false;
+  isOdd = false;
+  note = "";
+  kept: unknown;
+
+  constructor(_id: string) {
+    super();
+  }
+  private async failInBackground(): Promise<void> {
+    throw new Error("a bug");
+  }
+  private place(flaw: Flaw): unknown {
+    this.isPlaced = true;
+    if (flaw === "row") this.note = "x".repeat(5_000);
+    if (flaw === "value") this.kept = new WeakMap();
+    if (flaw === "aspect") this.isOdd = true;
+    if (flaw === "background") void this.failInBackground();
+    return flaw === "answer" ? () => {} : undefined;
+  }
+  private async placeLater(flaw: Flaw): Promise<unknown> {
+    await this.turn.sleep(1);
+    return this.place(flaw);
+  }
+
+  async catches(flaw: Flaw): Promise<unknown> {
+    this.reserved++;
+    try {
+      await this.turn.sleep(1);
+      return this.place(flaw);
+    } catch (error) {
+      this.reserved--;
+      throw error;
+    }
+  }
+  async swallows(flaw: Flaw): Promise<unknown> {
+    this.reserved++;
+    try {
+      await this.turn.within(100, this.turn.sleep(1));
+      return this.place(flaw);
+    } catch {
+      this.reserved--;
+    }
+    this.isPlaced = true;
+    return undefined;
+  }
+  async awaitsInCatch(flaw: Flaw): Promise<unknown> {
+    this.reserved++;
+    try {
+      return await this.placeLater(flaw);
+    } catch (error) {
+      await this.turn.sleep(1);
+      this.reserved--;
+      throw error;
+    }
+  }
+  async catchesInCaller(flaw: Flaw): Promise<unknown> {
+    this.reserved++;
+    try {
+      return await this.catches(flaw);
+    } catch (error) {
+      this.reserved--;
+      throw error;
+    }
+  }
+  async catchesAboveAllSettled(flaw: Flaw): Promise<unknown> {
+    this.reserved++;
+    try {
+      await Promise.allSettled([this.placeLater(flaw)]);
+      return this.place(flaw);
+    } catch (error) {
+      this.reserved--;
+      throw error;
+    }
+  }
+  async catchesInLoop(flaw: Flaw): Promise<unknown> {
+    this.reserved++;
+    try {
+      for await (const _ of [this.turn.sleep(1)]) return this.place(flaw);
+      return undefined;
+    } catch (error) {
+      this.reserved--;
+      throw error;
+    }
+  }
+  async uses(flaw: Flaw): Promise<unknown> {
+    using _ = new Reservation(this);
+    await this.turn.sleep(1);
+    return this.place(flaw);
+  }
+
+  async spoilsInCatch(flaw: Flaw): Promise<void> {
+    this.reserved++;
+    try {
+      await this.turn.within(1, this.turn.sleep(10));
+    } catch {
+      this.reserved--;
+      this.place(flaw);
+    }
+  }
+  /** The second function is still inside its `try` when the first one throws. */
+  async throwsBeside(): Promise<void> {
+    const fail = async (): Promise<void> => {
+      await this.turn.sleep(0);
+      throw new Error("a bug");
+    };
+    await Promise.all([fail(), this.catches("row")]);
+  }
+  async throwsAboveAllSettled(): Promise<void> {
+    const wait = async (): Promise<void> => {
+      await this.turn.sleep(1);
+    };
+    await Promise.allSettled([wait()]);
+    this.isPlaced = true;
+    throw new Error("a bug");
+  }
+}
+
+const shop = app({ version: 1 }).keyed("orders/:id", Order);
+
+function order(method: string, flaw?: Flaw): { code: string; reserved: number; isPlaced: boolean; letters: number } {
+  const a = new TestWorld().node("a", shop);
+  const request = a.test.world.request(a.node, { service: "orders.--7", method, args: [flaw] });
+  a.test.pass(200);
+  const code = codeOf(a.answerOf(request)!);
+  const { keyed, dead, suspended } = a.kernel.state;
+  const [{ reserved, isPlaced }] = [...keyed!.values()] as [Order];
+  assert.equal(suspended!.size, 0);
+  return { code, reserved, isPlaced, letters: dead.size };
+}
+
+const cleanUps = [
+  "catches",
+  "swallows",
+  "awaitsInCatch",
+  "catchesInCaller",
+  "catchesAboveAllSettled",
+  "catchesInLoop",
+  "uses",
+];
+
+describe("a turn that fails at its end", () => {
+  for (const method of cleanUps)
+    it(`is undone, and the call cleans up: ${method}`, () => {
+      for (const [flaw, code] of Object.entries(codes))
+        assert.deepEqual(order(method, flaw as Flaw), { code, reserved: 0, isPlaced: false, letters: 0 }, flaw);
+    });
+
+  it("leaves a dead letter if the catch block cannot be committed", () => {
+    for (const flaw of ["row", "value", "aspect"] as const)
+      assert.deepEqual(order("spoilsInCatch", flaw), { code: codes[flaw], reserved: 1, isPlaced: false, letters: 1 });
+  });
+});
+
+for (const method of ["throwsBeside", "throwsAboveAllSettled"])
+  it(`a thrown error leaves nothing half done: ${method}`, () => {
+    assert.deepEqual(order(method), { code: "MK_HANDLER_FAILED", reserved: 0, isPlaced: false, letters: 0 });
+  });
