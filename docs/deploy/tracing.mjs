@@ -12,8 +12,10 @@
 //   effect        sendMail                 maceken.node, maceken.effect
 //
 // - Each span is below the one that caused it. A turn or effect that fails
-//   has error.type. A turn that finds its key asleep is named "loading from
-//   disk", and runs again in a span of its own.
+//   has error.type, and so has a turn in which an async call fails. A turn
+//   that finds its key asleep is named "loading from disk", and one that has
+//   to wait for an erasure, a list or room in a queue is named "waiting".
+//   Both run again in a span of their own.
 // - With a service for each key, the names are "POST /{key}/place" and
 //   "*.place", and the key is in maceken.key. Requests for messages that do
 //   not exist share the route /{service}/{message}.

@@ -75,9 +75,16 @@ import { SortedStore } from "./sorted/sorted-store.ts";
 export type TurnResult =
   /**
    * The turn is committed: its patch is in the record. `threw`: an error, other than a Rejection, that a resumed
-   * function threw in this turn and nobody caught.
+   * function threw in this turn and nobody caught. `callFailure`: such an error with which a call has ended, also one
+   * that came from an await or from an earlier turn.
    */
-  | { readonly kind: "committed"; readonly outputs: TurnOutputs; readonly lastId: number; readonly threw?: unknown }
+  | {
+      readonly kind: "committed";
+      readonly outputs: TurnOutputs;
+      readonly lastId: number;
+      readonly threw?: unknown;
+      readonly callFailure?: unknown;
+    }
   /** Nothing changed and nothing was sent, so no record is needed. */
   | { readonly kind: "read"; readonly outputs: TurnOutputs }
   /** The handler threw; everything is undone and the input is not consumed. */
@@ -574,7 +581,9 @@ export class TurnExecutor {
     this.#keyed?.didCommit(this.replies);
     if (this.liveReads.isActive) publishServices(turn);
     this.#noteEnd();
-    return { kind: "committed", outputs: turn.outputs, lastId: turn.lastId };
+    const result = { kind: "committed", outputs: turn.outputs, lastId: turn.lastId } as const;
+    const callFailure = turn.hasWork ? turn.work.failure : undefined;
+    return callFailure === undefined ? result : { ...result, callFailure };
   }
 
   /**

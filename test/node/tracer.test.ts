@@ -24,7 +24,7 @@ import { freePorts } from "../lib/free-ports.ts";
 import { appOf, Counter, script, Scripted } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
 import { nodeInternals } from "#maceken/node/node.js";
-import { app, type Messages, ref, Service, startNode } from "#maceken/index.js";
+import { app, type Messages, ref, Rejection, Service, startNode } from "#maceken/index.js";
 
 const exporter = new InMemorySpanExporter();
 trace.setGlobalTracerProvider(new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }));
@@ -304,4 +304,53 @@ test("a message that wakes its key has one span and one time under its name, and
   assert.ok(spans.every(({ status }) => status.code === SpanStatusCode.UNSET));
   const metrics = await (await fetch(`http://${at(node.address.admin!.port)}/metrics`)).text();
   assert.match(metrics, /^maceken_turn_seconds_count\{handler="tallies.add"\} 2$/m);
+});
+
+const errorsOfSpans = (): string[] =>
+  exporter
+    .getFinishedSpans()
+    .filter(({ status }) => status.code === SpanStatusCode.ERROR)
+    .map(({ name, attributes }) => `${name} ${attributes["error.type"]}`);
+
+test("a turn that waits for an erasure is no error", async () => {
+  await using node = await startNode({ app: deskApp(), name: "desk", data: join(directory, "erasure"), onNote() {} });
+  const acme = node.client("orgs")("acme");
+  await acme.signUp();
+  await acme.openMany(600);
+  await acme.open("the last one");
+  exporter.reset();
+  await Promise.all([acme.leave(), acme.signUp()]);
+  assert.ok(exporter.getFinishedSpans().some(({ name }) => name === "waiting"));
+  assert.deepEqual(errorsOfSpans(), []);
+});
+
+test("the turn in which an async call fails is an error, unless the call refuses or catches", async () => {
+  class Late extends Service {
+    static readonly messages: Messages<Late> = { throws: true, timesOut: true, refuses: true, catches: true };
+    async throws(): Promise<void> {
+      await this.turn.sleep(0);
+      throw new TypeError("a bug");
+    }
+    async timesOut(): Promise<void> {
+      await this.turn.within(1, this.turn.event());
+    }
+    async refuses(): Promise<void> {
+      await this.turn.sleep(0);
+      throw new Rejection("no");
+    }
+    async catches(): Promise<void> {
+      try {
+        await this.throws();
+      } catch {}
+    }
+  }
+  const data = join(directory, "late");
+  await using node = await startNode({ app: appOf({ late: Late }), name: "late", data, onNote() {} });
+  const late = node.client("late");
+  exporter.reset();
+  await assert.rejects(late.throws());
+  await assert.rejects(late.timesOut());
+  await assert.rejects(late.refuses());
+  await late.catches();
+  assert.deepEqual(errorsOfSpans(), ["late.throws TypeError", "late.timesOut MK_TIMED_OUT"]);
 });

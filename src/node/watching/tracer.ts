@@ -10,8 +10,8 @@ import { MaceKenError, messageOf } from "../../base/error.ts";
 import { keyOfName } from "../../base/service-key.ts";
 import { joinTrace, maxTraceStateLength, splitTrace } from "../../protocol/message-traces.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { Unready } from "../../turn/running/postponing.ts";
-import type { TurnTracer } from "../../turn/running/turn-ports.ts";
+import { mustWait, Unready } from "../../turn/running/postponing.ts";
+import type { TracedResult, TurnTracer } from "../../turn/running/turn-ports.ts";
 import { labelOf } from "./service-labels.ts";
 
 /** Every copy of the package keeps here what the program has registered. */
@@ -88,20 +88,27 @@ export class Tracer implements TurnTracer {
     }
   }
 
-  run<T extends object>(handler: string, cause: string | undefined, turn: () => T): T {
+  run<T extends TracedResult>(handler: string, cause: string | undefined, turn: () => T): T {
     const span = this.#beginTurn(handler, cause);
     this.#turn = span;
     try {
       const result = this.#context.with(this.#trace.setSpan(root, span), turn);
-      const isUnready = "error" in result && result.error instanceof Unready;
-      // Nothing has failed, and the input gets another span when it runs again.
-      if (isUnready) span.updateName("loading from disk");
-      else if ("error" in result) this.#fail(span, result.error);
+      this.#describeResult(span, result);
       return result;
     } finally {
       this.#turn = undefined;
       span.end();
     }
+  }
+
+  #describeResult(span: Otel.Span, { kind, error, threw, callFailure }: TracedResult): void {
+    if (kind !== "failed") {
+      const failure = threw ?? callFailure;
+      if (failure !== undefined) this.#fail(span, failure);
+    } else if (mustWait(error)) {
+      // Nothing has failed, and the input gets another span when it runs again.
+      span.updateName(error instanceof Unready ? "loading from disk" : "waiting");
+    } else this.#fail(span, error);
   }
 
   get current(): string | undefined {

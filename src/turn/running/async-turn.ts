@@ -80,6 +80,8 @@ export class TurnWork {
   /** The failure of an effect: if nobody catches it, the call stays where it is. */
   #held: unknown;
   #jobs = 0;
+  /** The first error with which a call has ended in this turn, other than a Rejection or a cancellation. */
+  failure: unknown;
 
   constructor(turn: ActiveTurn, lost: LostCalls | undefined) {
     this.#turn = turn;
@@ -281,6 +283,7 @@ export class TurnWork {
   #note(what: string, error: unknown): void {
     // The stack of a cancelled call shows no bug, so it is left out.
     const isCancelled = isCancellation(error);
+    if (!isCancelled && !(error instanceof Rejection)) this.failure ??= error;
     const fields = error instanceof Error && !isCancelled ? { stack: stackWithWaits(error) } : undefined;
     this.#turn.outputs.note({
       level: isCancelled ? "warn" : "error",

@@ -26,13 +26,21 @@ export interface TurnWatch {
   readonly isStepLong?: boolean;
 }
 
+/** What a tracer reads of a turn's result (executor.ts). */
+export interface TracedResult {
+  readonly kind: "committed" | "read" | "failed";
+  readonly error?: unknown;
+  readonly threw?: unknown;
+  readonly callFailure?: unknown;
+}
+
 /**
  * Follows what causes what, over turns, nodes and crashes. A trace is a short text that names the turn which caused
  * something. It is stored with what the turn begins, and travels with its messages.
  */
 export interface TurnTracer {
-  /** Calls `turn`. The result has an `error` if the turn failed. `cause`: the trace of what the handler runs for. */
-  run<T extends object>(handler: string, cause: string | undefined, turn: () => T): T;
+  /** Calls `turn`. `cause`: the trace of what the handler runs for. */
+  run<T extends TracedResult>(handler: string, cause: string | undefined, turn: () => T): T;
   /** The trace of the turn that runs; undefined if it has none. */
   readonly current: string | undefined;
 }
