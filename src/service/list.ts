@@ -47,11 +47,11 @@ export interface Bounds<O> {
 export interface Group<O, R> {
   /** The number of rows in the whole group. */
   count(): number;
-  /** One page. `next` is absent on the last page. Throws a Rejection if `after` is not a cursor. */
+  /** One page. `next` is absent on the last page. Throws a Rejection if `after` is not a cursor, or a rebuild has since moved the rows. */
   page(bounds?: Bounds<O>): { rows: R[]; next?: string };
   /**
    * All pages, each in a turn of its own, so not in a `readOnly` message. A row that stays in its place is seen once. A row that moves during the
-   * loop may be missed or seen twice.
+   * loop may be missed or seen twice. If a rebuild of the list moves rows during the loop, the loop throws MK_LIST_REFUSED.
    */
   pages(bounds?: Bounds<O>): AsyncIterable<R[]>;
 }

@@ -12,7 +12,7 @@
 import { type Address, nodeOfAddress } from "../base/address.ts";
 import { MaceKenError } from "../base/error.ts";
 import { indexOfPart, nameOfPart } from "../base/part.ts";
-import { upkeepService } from "../base/service-key.ts";
+import { nameOfKey, upkeepService } from "../base/service-key.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import type { ActiveTurn } from "./running/active-turn.ts";
 import { removeLetter } from "./state/dead-letters.ts";
@@ -362,8 +362,11 @@ function keepOwn(turn: ActiveTurn, whole: NodeState, owners: WorkOwners, part: n
 /** The rows of the part's own keys. Part 0 asks the other parts for theirs when it starts (lists/global-rows.ts). */
 function listsOf(lists: ReadonlyMap<string, StoredList>, isOwn: (name: string) => boolean): Map<string, StoredList> {
   const own = new Map<string, StoredList>();
-  for (const [id, { copies: _, partsToAsk: __, ...list }] of lists)
-    own.set(id, { ...list, rows: pick(list.rows, (_rows, name) => isOwn(name)) });
+  for (const [id, { copies: _, partsToAsk: __, movedOwners: allMoved, ...list }] of lists) {
+    const rows = pick(list.rows, (_rows, name) => isOwn(name));
+    const movedOwners = pick(allMoved, (_generation, owner) => isOwn(nameOfKey(owner)!));
+    own.set(id, { ...list, rows, ...(movedOwners.size > 0 && { movedOwners }) });
+  }
   return own;
 }
 

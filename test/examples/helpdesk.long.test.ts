@@ -176,3 +176,18 @@ for (const options of [[], ["--parts", "4"]])
     );
     assert.doesNotMatch(output(), /MK_(?!TURN_SLOW)\w+/);
   });
+
+test("the page returns to the first tickets when a deployment changes their order", { skip }, async (t) => {
+  const { project, url } = await startHelpdesk(t, []);
+  const { shows, click, submit, signUp } = await openPage(t, url);
+  await signUp("Acme", "help@acme.test");
+  for (let id = 1; id <= 12; id++) {
+    await submit("open", { subject: "No sound" });
+    await shows(new RegExp(`Open ${id} `));
+  }
+  await click("#older");
+  await shows(/#2 .* #1 [^#]* Page 2/);
+  const file = join(project, "helpdesk.ts");
+  writeFileSync(file, readFileSync(file, "utf8").replace("[ticket.status], order: ", "$&100 - "));
+  await shows(/Live .* Closed 0 #1 .* #10 [^#]* Page 1/);
+});

@@ -111,3 +111,39 @@ test("a take-over is refused if a sleeping key could not wake, and retired code 
   assert.deepEqual((await call(url, "/orders/4/get")).body, ["v1", 500]);
   await stop(node);
 });
+
+test("a dry run names the calls that hold a changed or removed list, whether their keys are awake or asleep", async () => {
+  const looping = (lists: string): string => `import { app, list, Service } from "maceken";
+export class Line extends Service {
+  static messages = { add: { creates: true } };
+  static lists = { ${lists} };
+  add() {}
+}
+export class Order extends Service {
+  static messages = { place: { creates: true } };
+  place() { void this.bill(); }
+  async bill() { for await (const rows of Line.lists.all().pages({ limit: 1 })) await this.turn.sleep("1 d"); }
+}
+export default app({ version: 1 }).keyed("orders/:id", Order).keyed("orders/:id/lines/:line", Line);`;
+  const first = "all: list(() => ({ order: 1, row: 1 }))";
+  for (const sleeps of [false, true]) {
+    const data = `held-${sleeps}`;
+    const reportOf = async (lists: string): Promise<unknown> => {
+      folder.write("shop.ts", looping(lists));
+      const { code, value } = await json("upgrade", "--dry-run", "--strict", data, "shop.ts");
+      return [code, value.heldLists];
+    };
+    folder.write("shop.ts", looping(first));
+    const [node, url] = await start(data, 0, sleeps);
+    for (const path of ["1/lines/a/add", "1/lines/b/add", "2/lines/a/add", "2/lines/b/add", "1/place", "2/place"])
+      await call(url, `/orders/${path}`);
+    if (sleeps) await untilAsleep(data);
+    await stop(node);
+    const held = { function: "Order.bill", list: "lines.all", count: 2 };
+    assert.deepEqual(await reportOf(first), [0, []]);
+    assert.deepEqual(await reportOf(first.replace("order: 1", "order: 2")), [0, [{ ...held, isRemoved: false }]]);
+    assert.deepEqual(await reportOf(first.replace("all", "renamed")), [0, [{ ...held, isRemoved: true }]]);
+    const { stdout } = await folder.run("upgrade", "--dry-run", data, "shop.ts");
+    assert.match(stdout, /Order\.bill \(2 times\) holds lines\.all, which is removed/);
+  }
+});

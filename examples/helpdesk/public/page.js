@@ -63,6 +63,8 @@ async function showDesk(accessKey) {
       const { value, error, isFresh } = live.now();
       if (error?.code === "MK_NO_SUCH_KEY")
         return logOut($("desk").hidden ? "No help desk has this access key." : "The help desk is deleted.");
+      // A deployment has changed the order of the tickets, so the cursors no longer mark their pages.
+      if (error?.code === "MK_CURSOR_INVALID") return listen(status, []);
       $("connection").textContent = error?.message ?? (isFresh ? "Live" : "Connecting…");
       $("connection").classList.toggle("live", isFresh && error === undefined);
       if (value === undefined) return;

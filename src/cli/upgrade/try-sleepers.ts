@@ -11,11 +11,13 @@ import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { SleeperTrials } from "../../kernel/kernel-loader.ts";
 import { PatchDescriber } from "../../observe/state/describe-patch.ts";
+import type { AppDefinition } from "../../service/app.ts";
 import { countSleepers } from "../../turn/keys/sleeper-work.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import { awaitsUpgrade, isOfFrame, isShapeOfProgram, serviceTagOf } from "../../turn/sorted/code-tags.ts";
 import type { Sleeper } from "../../turn/sorted/sleeper-format.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
+import { HeldLists } from "./held-lists.ts";
 import {
   changesByClass,
   changesByService,
@@ -46,6 +48,7 @@ export class SleeperFindings {
   /** By receiver. */
   readonly messages = new Map<string, number>();
   readonly notes = new Map<string, Note>();
+  readonly heldLists: HeldLists;
   readonly #failures: SleepersTried["failures"][number][] = [];
   #failed = 0;
   #due = 0;
@@ -57,7 +60,8 @@ export class SleeperFindings {
    */
   readonly #classes = new Map<string, ClassChange>();
 
-  constructor(state: NodeState, trials: SleeperTrials) {
+  constructor(state: NodeState, app: AppDefinition, trials: SleeperTrials) {
+    this.heldLists = new HeldLists(app);
     this.#state = state;
     this.#trials = trials;
     for (const { era, shape, news, isReported } of trials.plan.shapes)
@@ -85,6 +89,7 @@ export class SleeperFindings {
     let changes: KeyChanges | undefined;
     const error = this.#trials.try(sleeper, {
       loaded: (group) => {
+        this.heldLists.addSleeper(group);
         const hasChangedClass = this.#countObjects(sleeper, group);
         if (isDue || hasChangedClass) changes = new KeyChanges(sleeper.name, group);
       },

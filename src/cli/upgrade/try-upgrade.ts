@@ -22,6 +22,7 @@ import type { KernelView } from "../../kernel/kernel-view.ts";
 import { keyFigures } from "../../observe/state/key-figures.ts";
 import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
 import { StoredReader } from "../../observe/log/stored-reader.ts";
+import { type HeldList, HeldLists } from "./held-lists.ts";
 import { mergeTrialFindings } from "./merge-trials.ts";
 import { SleeperFindings, type SleepersTried, type TrialProgress } from "./try-sleepers.ts";
 import type { AppDefinition } from "../../service/app.ts";
@@ -61,6 +62,8 @@ export interface UpgradeTrial {
   readonly classes: UpgradeFacts["changes"];
   /** The lists that would be rebuilt after the start, with the number of their keys. */
   readonly rebuiltLists: readonly { readonly name: string; readonly keys: number; readonly reason: string }[];
+  /** The suspended functions that hold a list. The command reports only those whose list is removed, or rebuilt in any part. */
+  readonly heldLists: readonly HeldList[];
   readonly deadLetters: readonly string[];
   /** What becomes of the calls that are suspended in async functions. */
   readonly suspended: readonly SuspendedFate[];
@@ -169,7 +172,9 @@ function tryWith(
   let resume: readonly ResumeEntry[] = [];
   let waiting: PendingReport | undefined;
   let takenBack: number | undefined;
+  const heldLists = new HeldLists(app);
   loader.beforeCheck((state) => {
+    heldLists.addAwake(state);
     ({ takenBack } = state);
     waiting = pendingWithSleepers(kernel.view, maxWaiting, 0);
     suspended = suspendedFates(state, app, loader.sleeperPlan!);
@@ -212,6 +217,7 @@ function tryWith(
     },
     classes: facts.changes,
     rebuiltLists: error === null ? rebuiltLists(kernel.view) : [],
+    heldLists: heldLists.all,
     deadLetters: facts.lost,
     suspended,
     resume,
@@ -233,17 +239,23 @@ function tryWith(
   };
   const trials = loader.sleeperTrials;
   if (trials !== undefined && onProgress !== undefined)
-    return mergeTrialFindings([ofHeap, trySleepers(kernel.view, trials, onProgress)]);
+    return mergeTrialFindings([ofHeap, trySleepers(kernel.view, app, trials, onProgress)]);
   // Without a trial, each key counts as one object.
   return facts.changesAsleep.length === 0 ? ofHeap : mergeTrialFindings([ofHeap, { classes: facts.changesAsleep }]);
 }
 
-function trySleepers({ state }: KernelView, trials: SleeperTrials, onProgress: TrialProgress): Partial<UpgradeTrial> {
-  const findings = new SleeperFindings(state, trials);
+function trySleepers(
+  { state }: KernelView,
+  app: AppDefinition,
+  trials: SleeperTrials,
+  onProgress: TrialProgress,
+): Partial<UpgradeTrial> {
+  const findings = new SleeperFindings(state, app, trials);
   const sleeping = findings.tryAll(onProgress);
   return {
     sleeping,
     classes: findings.classes,
+    heldLists: findings.heldLists.all,
     changed: [...findings.changed.values()],
     changedObjects: [...findings.changedObjects.values()],
     messages: Array.from(findings.messages, ([to, count]) => ({ to, count })),

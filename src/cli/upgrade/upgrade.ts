@@ -18,6 +18,7 @@ import { whileRunning } from "../../observe/log/read-directory.ts";
 import type { PendingReport } from "../../observe/state/pending.ts";
 import type { ClassOfChanged, ServiceChanges } from "./upgrade-changes.ts";
 import { mapParts } from "../data/map-parts.ts";
+import { formatHeldList, type HeldList } from "./held-lists.ts";
 import { mergeTrials } from "./merge-trials.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
 
@@ -32,7 +33,8 @@ export const command: CommandSpec = {
     "Nothing is written, and the node can keep running. The upgrade itself happens when `maceken run` starts APP on DIR.",
     "",
     "`changes` counts, by class, the objects that this turn would change, for instance in `upgraded`, and shows the first few values.",
-    "`lists` names the lists that would be rebuilt in the background after the start, and why.",
+    "`lists` names the lists that would be rebuilt in the background after the start, and why,",
+    "and the suspended calls that hold a rebuilt or removed list.",
     "`classes` also counts objects that were removed from the state after the last snapshot.",
     "`warnings` names likely problems that do not prevent the start, such as a field that seems to be renamed. Use --strict in scripts.",
     "Every sleeping key is woken on the copy, one at a time. `sleeping` names the keys that could not wake; if there are any,",
@@ -76,18 +78,21 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
     return { ...own, error: inPart(index, own.error) };
   });
   const tried = mergeTrials(parts);
+  const changedLists = ({ heldLists }: UpgradeTrial): HeldList[] =>
+    heldLists.filter(({ list, isRemoved }) => isRemoved || tried.rebuiltLists.some(({ name }) => name === list));
   const trial = { ...tried, warnings: [...tried.warnings, ...resumeWarnings(tried.resume), ...ofCode] };
   const { error } = trial;
   if (input.flags["json"] === true) {
     const asJson = (one: UpgradeTrial): object => ({
       starts: one.error === null,
       ...one,
+      heldLists: changedLists(one),
       error: one.error && errorAsJson(one.error),
     });
     const shown = node.log === undefined ? resolve(directory) : directory;
     await printJson({ directory: shown, ...asJson(trial), ...(node.whole && { parts: parts.map(asJson) }) });
   } else {
-    await print(formatTrial(trial, directory, parts.length));
+    await print(formatTrial({ ...trial, heldLists: changedLists(trial) }, directory, parts.length));
     if (error !== null) printError(error, false);
   }
   if (error !== null) return exitCodeOf(error);
@@ -112,12 +117,12 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
   ]);
   section("classes", trial.classes.flatMap(classRows));
   section("changes", changedObjectRows(trial.changedObjects ?? []));
-  section(
-    "lists",
-    trial.rebuiltLists.map(
+  section("lists", [
+    ...trial.rebuiltLists.map(
       ({ name, keys, reason }) => `${name}  rebuilt from ${countOf(keys, "key")}, because ${reason}`,
     ),
-  );
+    ...trial.heldLists.map(formatHeldList),
+  ]);
   if (isRollback)
     section(
       "stays as is",

@@ -322,7 +322,8 @@ class SystemDescriber {
             this.#keep(`list ${id}: rows of ${key} ${kind === operation.delete ? "removed" : "written"}`, String(key));
         return true;
       }
-      if ([list.rebuild, list.rebuild?.ahead, list.copies, ...copies].includes(object as never)) return true;
+      if ([list.rebuild, list.rebuild?.ahead, list.movedOwners, list.copies, ...copies].includes(object as never))
+        return true;
     }
     return false;
   }

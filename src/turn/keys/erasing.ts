@@ -14,6 +14,7 @@ import { isDamage } from "../../base/sorted-files.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { type Kinds, prefixBelow } from "../../service/kinds.ts";
 import { batchCost, costOfKey } from "../lists/batches.ts";
+import { forgetMovesBelow } from "../lists/generations.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { erasureOf, nextErasure } from "../state/erasures.ts";
 import { removeLetter } from "../state/dead-letters.ts";
@@ -49,6 +50,7 @@ const objectsPerEntry = 4;
 export function beginErasure(turn: ActiveTurn, indexes: KeyIndexes, root: string): void {
   turn.liveReads.publish(topics.below(root));
   new KeyErasure(turn, indexes, root, root).run();
+  forgetMovesBelow(turn.state, indexes.kinds, root);
   if (eraseBatch(turn, indexes, root)) return;
   const { state } = turn;
   if (state.erasing === undefined) touch(state).erasing = new Set();

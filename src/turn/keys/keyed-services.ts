@@ -149,7 +149,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     if (known === undefined) return this.#readCopy(turn, request) ?? this.#make(turn, request);
     if (!this.indexes.isLive) noteKeyed(known, name);
     this.#method = request.method;
-    this.#enterAwake(known);
+    this.#enterAwake(turn, known);
     return known;
   }
 
@@ -158,7 +158,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     if (turn.ports.isCrowded?.() === true) throw waitUntilReady(turn, { kind: "room" });
     if (turn.state.sleep === undefined) return undefined;
     const copy = this.#sleeping.open(turn, request, this.kinds.keyOf(request.service)?.kind.type);
-    if (copy !== undefined) this.#enterAwake(copy);
+    if (copy !== undefined) this.#enterAwake(turn, copy);
     return copy;
   }
 
@@ -241,7 +241,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
 
   /** Call it before a timer or continuation of any service runs. */
   enter(turn: ActiveTurn, service: object): void {
-    if (!isNamed(turn.state, service)) this.#enterAwake(service);
+    if (!isNamed(turn.state, service)) this.#enterAwake(turn, service);
   }
 
   /** Call it before the functions that wait for the promise are resumed. */
@@ -260,12 +260,13 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
   enterOwner(turn: ActiveTurn, service: object | undefined): void {
     if (service === undefined) return;
     if (nameOfService(turn.state, service) === undefined) this.owner = service;
-    else this.#enterAwake(service);
+    else this.#enterAwake(turn, service);
   }
 
   /** Enters a key, and runs its `restarted()` if this is its first use since the process began or the key woke. */
-  #enterAwake(service: object): void {
+  #enterAwake(turn: ActiveTurn, service: object): void {
     this.owner = service;
+    this.lists.enter(turn, service);
     this.#aspects.enter(service);
     if (this.#awake.has(service)) return;
     callHook(service, "restarted");

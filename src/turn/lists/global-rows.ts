@@ -16,6 +16,7 @@ import type { ListCopy, StoredList, StoredRows } from "../state/key-tables.ts";
 import { topics } from "../state/live-reads.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { takeCopiedRows } from "./copies-on-disk.ts";
+import { nextGeneration, noteMoveOfAll } from "./generations.ts";
 import { publishRows } from "./live-rows.ts";
 import { newTable } from "./row-entries.ts";
 
@@ -23,7 +24,8 @@ import { newTable } from "./row-entries.ts";
 export type CopyMessage =
   | readonly [method: "begin", id: string, part: number, source: string]
   | readonly [method: "rows", id: string, part: number, name: string, rows: StoredRows | undefined]
-  | readonly [method: "end", id: string, part: number];
+  // A part that runs 0.4.0 does not say whether its rebuild has moved a row.
+  | readonly [method: "end", id: string, part: number, hasMoved?: boolean];
 
 /** Whether this part sends the rows of the list to part 0. */
 export function isReplicated({ part }: NodeState, { isGlobal }: StoredList): boolean {
@@ -49,7 +51,9 @@ export function replicateRows(
 export function receiveCopy(turn: ActiveTurn, store: SortedStore, message: CopyMessage): void {
   const { state, outputs } = turn;
   const [method, id, part] = message;
-  const copies = state.lists?.get(id)?.copies;
+  const list = state.lists?.get(id);
+  const copies = list?.copies;
+  if (method === "end" && message[3] === true && copies !== undefined) noteMoveOfAll(list!, nextGeneration(state));
   if (method === "begin") {
     copies?.set(part, { source: message[3], isComplete: false, ...newTable(state) });
     return;

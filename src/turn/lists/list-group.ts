@@ -4,6 +4,7 @@
  */
 import { DurablePromise, settle, subscribe } from "../../async/durable-promise.ts";
 import type { Waiter } from "../../async/ready-jobs.ts";
+import { MaceKenError } from "../../base/error.ts";
 import { describeAs } from "../../codec/value-path.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
@@ -11,8 +12,11 @@ import type { Bounds, Group } from "../../service/list.ts";
 import { activeTurn } from "../running/active-turn.ts";
 import { startSleep } from "../running/turn-facade.ts";
 import { listsOf, type RowSource } from "../running/turn-keys.ts";
-import { countRows, cursorOf, type Range, rangeAfter, rangeOf, readPage } from "./list-pages.ts";
+import type { NodeState } from "../state/node-state.ts";
+import { currentGeneration, hasMovedSince } from "./generations.ts";
+import { countRows, cursorOf, invalidCursor, type Range, rangeAfter, rangeOf, readPage } from "./list-pages.ts";
 import { noteRowsRead } from "./live-rows.ts";
+import { storedList } from "./stored-lists.ts";
 
 export class ListGroup implements Group<unknown, unknown> {
   readonly list: string;
@@ -35,9 +39,12 @@ export class ListGroup implements Group<unknown, unknown> {
 
   page(bounds?: Bounds<unknown>): { rows: unknown[]; next?: string } {
     const range = rangeOf(this.list, bounds);
-    const { rows, last, read } = readPage(sourcesOf(this), this.group, range);
-    noteRowsRead(activeTurn("a list"), this.list, this.group, read);
-    return last === undefined ? { rows } : { rows, next: cursorOf(last) };
+    const turn = activeTurn("a list");
+    const sources = sourcesOf(this);
+    if (isOutdated(turn.state, this, range)) throw outdatedCursor(this);
+    const { rows, last, read } = readPage(sources, this.group, range);
+    noteRowsRead(turn, this.list, this.group, read);
+    return last === undefined ? { rows } : { rows, next: cursorOf(last, currentGeneration(turn.state)) };
   }
 
   pages(bounds?: Bounds<unknown>): AsyncIterable<unknown[]> {
@@ -50,12 +57,40 @@ function sourcesOf({ list, owner }: ListGroup): readonly RowSource[] {
   return listsOf(turn).sources(turn, list, owner ?? undefined);
 }
 
+/** Call it after `sourcesOf`, which waits for the rebuild that may move the rows. */
+function isOutdated(state: NodeState, { list, owner }: ListGroup, { generation }: Range): boolean {
+  return generation !== undefined && hasMovedSince(storedList(state, list), owner, generation);
+}
+
+function outdatedCursor({ list }: ListGroup): Error {
+  return invalidCursor(`is a cursor from before a rebuild moved the rows of the list ${list}; begin at the first page`);
+}
+
+function outdatedLoop({ list }: ListGroup): Error {
+  const message = `a loop over the list ${list} cannot go on, because a rebuild has moved the rows since its last page`;
+  return new MaceKenError("MK_LIST_REFUSED", message, {
+    remedy: "Run the loop again, and let it skip the keys that it has already handled.",
+  });
+}
+
+/** The group that a value of the program is, or whose pages it reads. */
+export function groupIn(value: unknown): ListGroup | undefined {
+  if (value instanceof ListPages) return value.group;
+  return value instanceof ListGroup ? value : undefined;
+}
+
+/** The rows that a loop has left. It is a plain object, so that older releases keep the fields that they do not know. */
+interface LoopRange extends Range {
+  /** The loop has read a page. */
+  readonly hasBegun?: true;
+}
+
 class ListPages {
   readonly group: ListGroup;
   /** The rows that are left; null after the last page. */
-  range: Range | null;
+  range: LoopRange | null;
 
-  constructor(group: ListGroup, range: Range) {
+  constructor(group: ListGroup, range: LoopRange) {
     this.group = group;
     this.range = range;
   }
@@ -94,10 +129,15 @@ class PageRead implements Waiter {
   settled(ok: boolean, error: unknown): void {
     if (!ok) return settle(this.result, false, error);
     const { group, range } = this.pages;
-    const page = range === null ? undefined : readPage(sourcesOf(group), group.group, range);
-    touch(this.pages).range = page?.last === undefined ? null : rangeAfter(range!, page.last);
-    const isDone = page === undefined || page.rows.length === 0;
-    settle(this.result, true, isDone ? { done: true, value: undefined } : { done: false, value: page.rows });
+    if (range === null) return settle(this.result, true, { done: true, value: undefined });
+    const { state } = activeTurn("a list");
+    const sources = sourcesOf(group);
+    if (isOutdated(state, group, range))
+      return settle(this.result, false, range.hasBegun === true ? outdatedLoop(group) : outdatedCursor(group));
+    const { rows, last } = readPage(sources, group.group, range);
+    const generation = currentGeneration(state);
+    touch(this.pages).range = last === undefined ? null : { ...rangeAfter(range, last), generation, hasBegun: true };
+    settle(this.result, true, rows.length === 0 ? { done: true, value: undefined } : { done: false, value: rows });
   }
 }
 

@@ -1,4 +1,7 @@
-/** Reads a page of a group from ordered rows, with keyset pagination: a cursor is the position of the last row that was read. */
+/**
+ * Reads a page of a group from ordered rows, with keyset pagination. A cursor is a generation (generations.ts) in digits, followed by the
+ * escaped position of the last row that was read.
+ */
 import { MaceKenError } from "../../base/error.ts";
 import { Rejection } from "../../base/rejection.ts";
 import { escapeText, unescapeText } from "../../base/service-key.ts";
@@ -18,6 +21,8 @@ export interface Range {
   readonly below: string;
   readonly reverse: boolean;
   readonly limit: number;
+  /** The generation of the position from which the range goes on. Absent without such a position, and if 0.4.0 has made it. */
+  readonly generation?: number;
 }
 
 interface Page {
@@ -46,7 +51,7 @@ export function rangeOf(id: string, bounds: Bounds<unknown> | undefined): Range 
     reverse: Boolean(reverse),
     limit: size,
   };
-  return after === undefined || after === null || after === "" ? range : rangeAfter(range, positionOfCursor(id, after));
+  return after === undefined || after === null || after === "" ? range : rangeAfterCursor(id, range, after);
 }
 
 /** The rest of the range behind a position, in the direction of reading. */
@@ -57,15 +62,24 @@ export function rangeAfter(range: Range, position: string): Range {
   return from > range.from ? { ...range, from } : range;
 }
 
-export function cursorOf(position: string): string {
-  return escapeText(position);
+export function cursorOf(position: string, generation: number): string {
+  return `${generation}${escapeText(position)}`;
 }
 
-function positionOfCursor(id: string, cursor: unknown): string {
-  const position = typeof cursor === "string" ? unescapeText(cursor) : "";
-  if (position !== "" && endOfSequence(position + terminator, 0) === position.length + 1) return position;
-  // A cursor comes from callers, so a wrong one is no fault of the handler.
-  throw new Rejection(`\`after\` is not a cursor of the list ${id}`, { code: "MK_CURSOR_INVALID" });
+function rangeAfterCursor(id: string, range: Range, cursor: unknown): Range {
+  const text = typeof cursor === "string" ? cursor : "";
+  // An escaped position never begins with a digit.
+  const [digits] = /^\d{0,15}/.exec(text)!;
+  const position = unescapeText(text.slice(digits.length));
+  if (position === "" || endOfSequence(position + terminator, 0) !== position.length + 1)
+    throw invalidCursor(`is not a cursor of the list ${id}`);
+  const rest = rangeAfter(range, position);
+  return digits === "" ? rest : { ...rest, generation: Number(digits) };
+}
+
+/** A cursor comes from callers, so a wrong one is no fault of the handler. `why` continues the sentence "`after` …". */
+export function invalidCursor(why: string): Rejection {
+  return new Rejection(`\`after\` ${why}`, { code: "MK_CURSOR_INVALID" });
 }
 
 export function readPage(sources: readonly RowSource[], group: string, { from, below, reverse, limit }: Range): Page {

@@ -14,6 +14,7 @@ import { waitUntilReady } from "../running/postponing.ts";
 import type { Rebuild, StoredList } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { afterAll } from "../state/sorted-texts.ts";
+import { nextGeneration, noteMoveOfAll } from "./generations.ts";
 import { isReplicated, planRequests, sendRequests, sendToFirstPart, startWithEmptyCopies } from "./global-rows.ts";
 import { findChangedLists } from "./list-samples.ts";
 import { RebuildBatch } from "./rebuild-batch.ts";
@@ -54,13 +55,19 @@ export class ListRebuild {
         const made: StoredList = { source, isGlobal: list.isGlobal, ...newTable(state) };
         lists.set(list.id, made);
         if (isBirth) startWithEmptyCopies(state, made);
-        else this.#beginEdited(turn, list, "it is new");
+        else this.#beginNew(turn, list, made);
       } else if (stored.source !== source) {
         touch(stored).source = source;
         this.#beginEdited(turn, list, "its function has changed");
       } else if (stored.hasFailed === true) this.begin(turn, list, "its last rebuild failed for some keys");
       planRequests(state, lists.get(list.id)!);
     }
+  }
+
+  /** A cursor or loop from before the list existed has its position from another list, even if that had the same name. */
+  #beginNew(turn: ActiveTurn, list: DeclaredList, stored: StoredList): void {
+    noteMoveOfAll(stored, nextGeneration(turn.state));
+    this.#beginEdited(turn, list, "it is new");
   }
 
   #beginEdited(turn: ActiveTurn, list: DeclaredList, reason: string): void {
@@ -87,7 +94,14 @@ export class ListRebuild {
     const hasRightRows = isForUpgrade && (stored.rebuild === undefined || stored.rebuild.isForUpgrade === true);
     if (stored.hasFailed === true) delete touch(stored).hasFailed;
     if (keys === 0 && !isReplicated(turn.state, stored)) return;
-    touch(stored).rebuild = { reason, after: "", ahead: new Map(), ...(hasRightRows && { isForUpgrade: true }) };
+    touch(stored).rebuild = {
+      reason,
+      after: "",
+      ahead: new Map(),
+      generation: nextGeneration(turn.state),
+      ...(hasRightRows && { isForUpgrade: true }),
+      ...(stored.rebuild?.hasMoved === true && { hasMoved: true }),
+    };
     const message = `the list ${list.id} is rebuilt from ${keys === 1 ? "1 key" : `${keys} keys`}, because ${reason}`;
     if (keys > 0) turn.outputs.note({ level: "info", message, fields: undefined });
   }
@@ -106,9 +120,10 @@ export class ListRebuild {
   }
 
   hasWork({ lists }: NodeState): boolean {
-    return [...(lists?.values() ?? [])].some(
-      ({ rebuild, partsToAsk }) => rebuild !== undefined || partsToAsk !== undefined,
-    );
+    if (lists === undefined) return false;
+    for (const { rebuild, partsToAsk } of lists.values())
+      if (rebuild !== undefined || partsToAsk !== undefined) return true;
+    return false;
   }
 
   /** Does one turn's share of the work. */
@@ -150,7 +165,7 @@ export class ListRebuild {
     }
     delete touch(stored).rebuild;
     turn.outputs.endsPostponement = true;
-    if (part !== undefined) sendToFirstPart(turn, ["end", list.id, part]);
+    if (part !== undefined) sendToFirstPart(turn, ["end", list.id, part, rebuild.hasMoved === true]);
   }
 }
 

@@ -15,10 +15,12 @@ import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import type { StoredRows } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
+import { nameOfService } from "../state/service-table.ts";
 import { mergeSorted } from "../state/sorted-texts.ts";
 import type { TableWatcher } from "../state/table-watcher.ts";
 import { computedRows, ScannedRows } from "./computed-rows.ts";
-import { incompleteParts } from "./global-rows.ts";
+import { isMove, noteMove } from "./generations.ts";
+import { incompleteParts, isReplicated, sendToFirstPart } from "./global-rows.ts";
 import { ListGroup } from "./list-group.ts";
 import { ListRebuild, hashOfFunction } from "./list-rebuild.ts";
 import { areSameRows, computeRows, encodeGroup, type ListedKey, rowsIn } from "./row-format.ts";
@@ -36,6 +38,8 @@ export class Lists implements TurnLists<ActiveTurn> {
   readonly #isIndexed: boolean;
   /** The rows that a turn which cannot wait has computed for its readers, by list and owner. */
   readonly #computed = new WeakMap<ActiveTurn, Map<string, RowSource>>();
+  /** The lists in which the rebuild would have moved rows of the turn's key, had it come before the turn. */
+  readonly #movedAtEntry = new WeakMap<ActiveTurn, readonly DeclaredList[]>();
 
   constructor(kinds: Kinds, names: AllKeyNames, watcher: TableWatcher, sleepers: Sleepers, isIndexed: boolean) {
     this.#kinds = kinds;
@@ -46,8 +50,38 @@ export class Lists implements TurnLists<ActiveTurn> {
 
   // ---- writing
 
+  /**
+   * Call it before code of an awake key runs. A turn that comes before the rebuild does that rebuild's work for its key. At the turn's end
+   * nobody could tell any more whether the handler has moved a row, or the deployment.
+   */
+  enter(turn: ActiveTurn, service: object): void {
+    if (!this.#isIndexed || !this.rebuild.hasWork(turn.state)) return;
+    const name = nameOfService(turn.state, service);
+    const kind = name === undefined ? undefined : this.#kinds.keyOf(name)?.kind;
+    if (kind === undefined) return;
+    const key = this.stored.listedKey(name!, service);
+    const isMoved = (list: DeclaredList): boolean => {
+      const stored = storedList(turn.state, list.id);
+      if (!stored.rows.has(key.name) || !awaitsRebuild(list, stored, key)) return false;
+      const rows = tryComputeRows(turn, list, key);
+      return !(rows instanceof MaceKenError) && isMove(stored.rows.get(key.name), rows);
+    };
+    if (!this.#movedAtEntry.has(turn)) this.#movedAtEntry.set(turn, kind.lists.filter(isMoved));
+  }
+
+  #noteMoveAhead(turn: ActiveTurn, list: DeclaredList, key: ListedKey): void {
+    const { state } = turn;
+    const stored = storedList(state, list.id);
+    const { after, hasMoved } = stored.rebuild!;
+    // The readers in part 0 must wait from the first moved row on, and the rebuild may not have told them yet.
+    if (isReplicated(state, stored) && after === "" && hasMoved !== true)
+      sendToFirstPart(turn, ["begin", list.id, state.part!.index, stored.source]);
+    noteMove(state, list, stored, key);
+  }
+
   /** At the end of the key's turn. Errors: MK_LIST_FAILED. */
   update(turn: ActiveTurn, list: DeclaredList, key: ListedKey): void {
+    if (this.#movedAtEntry.get(turn)?.includes(list) === true) this.#noteMoveAhead(turn, list, key);
     this.stored.write(turn, list, key.name, computeRows(turn, list, key));
   }
 
@@ -58,11 +92,13 @@ export class Lists implements TurnLists<ActiveTurn> {
   refresh(turn: ActiveTurn, list: DeclaredList, key: ListedKey): void {
     const stored = storedList(turn.state, list.id);
     // Waking keys read the stored rows during the rebuild for an upgrade, so only other rebuilds can be left to do this.
-    if (awaitsRebuild(list, stored, key) && stored.rebuild!.isForUpgrade !== true) return;
+    const isAhead = awaitsRebuild(list, stored, key);
+    if (isAhead && stored.rebuild!.isForUpgrade !== true) return;
     const rows = tryComputeRows(turn, list, key);
     const hasFailed = rows instanceof MaceKenError;
     if (hasFailed && (stored.rows.has(key.name) || stored.hasFailed !== true))
       noteLeftOut(turn, stored, rows, `This key is missing from the list ${list.id} until the function is repaired`);
+    if (isAhead && !hasFailed && isMove(stored.rows.get(key.name), rows)) this.#noteMoveAhead(turn, list, key);
     this.stored.write(turn, list, key.name, hasFailed ? undefined : rows);
   }
 

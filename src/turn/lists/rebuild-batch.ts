@@ -12,6 +12,7 @@ import { awaitsUpgrade } from "../sorted/code-tags.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { StoredList, StoredRows } from "../state/key-tables.ts";
 import { batchCost, costOfKey } from "./batches.ts";
+import { isMove, noteMove } from "./generations.ts";
 import { replicateRows } from "./global-rows.ts";
 import { areSameRows, type ListedKey, rowsIn } from "./row-format.ts";
 import { rowsOfSleeper, withdrawRows } from "./sleeper-rows.ts";
@@ -97,6 +98,7 @@ export class RebuildBatch {
   #rebuildAwake(name: string): StoredRows | undefined {
     const key = this.#lists.keyOf(this.#turn.state, name);
     const rows = key && this.#compute(key);
+    if (isMove(this.#stored.rows.get(name), rows)) noteMove(this.#turn.state, this.#list, this.#stored, key!);
     this.#lists.write(this.#turn, this.#list, name, rows, true);
     return rows;
   }

@@ -46,6 +46,10 @@ export interface StoredList extends NumberedRows {
   hasFailed?: true;
   /** A rebuild has deleted the entries of a sleeper that could not wake, so a header may have rows that no longer count. */
   hasWithdrawnRows?: true;
+  /** Cursors and loops from before this generation are outdated (lists/generations.ts). Absent for 0. */
+  movedIn?: number;
+  /** The same for single owners, by the first parameter of their keys, the oldest first. */
+  movedOwners?: Map<string, number>;
   /** In part 0, for a global list: the rows of the other parts, by their number. */
   copies?: Map<number, ListCopy>;
   /** In part 0: these parts have yet to be asked for their rows. */
@@ -57,6 +61,10 @@ export interface Rebuild {
   readonly reason: string;
   /** The function is unchanged, and the rows are right for each key that has yet to run `upgraded`. */
   readonly isForUpgrade?: true;
+  /** Absent in a rebuild that 0.4.0 has begun. */
+  generation?: number;
+  /** It has moved a row, or a rebuild that it has replaced has done so. */
+  hasMoved?: true;
   /** The keys up to this stored name are done. Empty before the first step. */
   after: string;
   /** The same for owners that readers have moved to the front, by the prefix of their keys' names. */

@@ -47,6 +47,8 @@ export class NodeState {
   declare lists?: Map<string, StoredList>;
   /** The highest number that a table of rows has had (lists/row-entries.ts). Absent until there is a list. */
   declare lastRowTable?: number;
+  /** The highest generation that a rebuild of a list has had (lists/generations.ts). Absent for 0. */
+  declare listGeneration?: number;
   /** The sorted files that belong to the state (sorted/sorted-store.ts). Absent until there is one. */
   declare sorted?: SortedState;
   /** Facts about the keys that sleep in those files (sorted/sleepers.ts). Absent until one has slept. */
