@@ -30,7 +30,7 @@ export interface Listed<G, O, R> {
 export interface Bounds<O> {
   /** Only rows whose order is at least this, in either direction. */
   readonly from?: O | undefined;
-  /** Only rows whose order is less than this, in either direction. */
+  /** Only rows whose order is less than this, in either direction. An order that is null or undefined is less than all others. */
   readonly below?: O | undefined;
   /** Begins with the last row. */
   readonly reverse?: boolean | undefined;

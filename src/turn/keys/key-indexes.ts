@@ -78,5 +78,6 @@ export class KeyIndexes {
   forgetTurn(): void {
     if (this.#dropped.length > 0) this.#dropped.length = 0;
     this.work.forgetUncommitted();
+    this.lists.rangeWarnings.forgetTurn();
   }
 }

@@ -14,7 +14,7 @@ import { startSleep } from "../running/turn-facade.ts";
 import { listsOf, type RowSource } from "../running/turn-keys.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { currentGeneration, hasMovedSince } from "./generations.ts";
-import { countRows, cursorOf, invalidCursor, type Range, rangeAfter, rangeOf, readPage } from "./list-pages.ts";
+import { countRows, cursorOf, invalidCursor, type Page, type Range, rangeAfter, rangeOf, readPage } from "./list-pages.ts";
 import { noteRowsRead } from "./live-rows.ts";
 import { storedList } from "./stored-lists.ts";
 
@@ -42,7 +42,7 @@ export class ListGroup implements Group<unknown, unknown> {
     const turn = activeTurn("a list");
     const sources = sourcesOf(this);
     if (isOutdated(turn.state, this, range)) throw outdatedCursor(this);
-    const { rows, last, read } = readPage(sources, this.group, range);
+    const { rows, last, read } = readAndWarn(this, sources, range);
     noteRowsRead(turn, this.list, this.group, read);
     return last === undefined ? { rows } : { rows, next: cursorOf(last, currentGeneration(turn.state)) };
   }
@@ -55,6 +55,13 @@ export class ListGroup implements Group<unknown, unknown> {
 function sourcesOf({ list, owner }: ListGroup): readonly RowSource[] {
   const turn = activeTurn("a list");
   return listsOf(turn).sources(turn, list, owner ?? undefined);
+}
+
+function readAndWarn({ list, group }: ListGroup, sources: readonly RowSource[], range: Range): Page {
+  const turn = activeTurn("a list");
+  const page = readPage(sources, group, range);
+  if (page.mismatch !== undefined) listsOf(turn).rangeWarnings.warn(turn, list, page.mismatch);
+  return page;
 }
 
 /** Call it after `sourcesOf`, which waits for the rebuild that may move the rows. */
@@ -134,7 +141,7 @@ class PageRead implements Waiter {
     const sources = sourcesOf(group);
     if (isOutdated(state, group, range))
       return settle(this.result, false, range.hasBegun === true ? outdatedLoop(group) : outdatedCursor(group));
-    const { rows, last } = readPage(sources, group.group, range);
+    const { rows, last } = readAndWarn(group, sources, range);
     const generation = currentGeneration(state);
     touch(this.pages).range = last === undefined ? null : { ...rangeAfter(range, last), generation, hasBegun: true };
     settle(this.result, true, rows.length === 0 ? { done: true, value: undefined } : { done: false, value: rows });

@@ -10,7 +10,7 @@ import type { RowSource } from "../running/turn-keys.ts";
 import type { RowRange } from "../state/live-reads.ts";
 import { afterAll } from "../state/sorted-texts.ts";
 import { encodeOrder, positionOfRow, valueOfRow } from "./row-format.ts";
-import { endOfSequence, terminator } from "./sortable.ts";
+import { endOfSequence, terminator, typeOfSortable } from "./sortable.ts";
 
 const defaultLimit = 100;
 const maxLimit = 1_000;
@@ -23,14 +23,23 @@ export interface Range {
   readonly limit: number;
   /** The generation of the position from which the range goes on. Absent without such a position, and if 0.4.0 has made it. */
   readonly generation?: number;
+  /** The types of the program's bounds, which positions may have replaced. Absent if 0.4.0 has made the range. */
+  readonly types?: BoundTypes;
 }
 
-interface Page {
+interface BoundTypes {
+  readonly from: string | undefined;
+  readonly below: string | undefined;
+}
+
+export interface Page {
   readonly rows: unknown[];
   /** The position of the last row, if more rows follow. */
   readonly last: string | undefined;
   /** Only changes of rows in this range can change the page. */
   readonly read: RowRange;
+  /** For people: the page has a row whose order is of another type than a bound. */
+  readonly mismatch: string | undefined;
 }
 
 /** `id`: of the list. Errors: MK_USAGE, and a Rejection for a cursor that no page has returned. */
@@ -45,12 +54,10 @@ export function rangeOf(id: string, bounds: Bounds<unknown> | undefined): Range 
   if (!Number.isInteger(size) || size < 1 || size > maxLimit)
     throw refuse(typeof size === "number" ? `the limit ${size}` : "a limit that is not a number");
   // JSON turns an argument that was left out into null, so null means no bound.
-  const range: Range = {
-    from: from === undefined || from === null ? "" : encodeOrder(from, refuse),
-    below: below === undefined || below === null ? afterAll : encodeOrder(below, refuse),
-    reverse: Boolean(reverse),
-    limit: size,
-  };
+  const start = from === undefined || from === null ? "" : encodeOrder(from, refuse);
+  const end = below === undefined || below === null ? afterAll : encodeOrder(below, refuse);
+  const types = { from: typeOfSortable(start), below: typeOfSortable(end) };
+  const range: Range = { from: start, below: end, reverse: Boolean(reverse), limit: size, types };
   return after === undefined || after === null || after === "" ? range : rangeAfterCursor(id, range, after);
 }
 
@@ -82,7 +89,8 @@ export function invalidCursor(why: string): Rejection {
   return new Rejection(`\`after\` ${why}`, { code: "MK_CURSOR_INVALID" });
 }
 
-export function readPage(sources: readonly RowSource[], group: string, { from, below, reverse, limit }: Range): Page {
+export function readPage(sources: readonly RowSource[], group: string, range: Range): Page {
+  const { from, below, reverse, limit } = range;
   let start = group + from;
   let end = group + below;
   let found: string[] = [];
@@ -94,9 +102,27 @@ export function readPage(sources: readonly RowSource[], group: string, { from, b
     if (found.length > limit && reverse) start = found[limit]!;
     else if (found.length > limit) end = found[limit]!;
   }
-  const rows = found.slice(0, limit).map((row) => valueOfRow(row, group));
+  const inPage = found.slice(0, limit);
+  const rows = inPage.map((row) => valueOfRow(row, group));
   const last = found.length > limit ? positionOfRow(found[limit - 1]!, group) : undefined;
-  return { rows, last, read: { first: start, last: end } };
+  return { rows, last, read: { first: start, last: end }, mismatch: findMismatch(inPage, group, range) };
+}
+
+function findMismatch(rows: readonly string[], group: string, range: Range): string | undefined {
+  if (rows.length === 0) return undefined;
+  const types = range.types ?? typesOfOldLoop(range);
+  // Rows are sorted by type, so the first and the last one are enough.
+  for (const row of [rows[0]!, rows.at(-1)!]) {
+    const type = typeOfSortable(row.charAt(group.length));
+    const bound = (["below", "from"] as const).find((name) => types[name] !== undefined && types[name] !== type);
+    if (bound !== undefined) return `has a row whose order is ${type}, although its bound \`${bound}\` is ${types[bound]}`;
+  }
+  return undefined;
+}
+
+/** Only the end towards which a loop reads is still the program's bound. */
+function typesOfOldLoop({ from, below, reverse }: Range): BoundTypes {
+  return reverse ? { from: typeOfSortable(from), below: undefined } : { from: undefined, below: typeOfSortable(below) };
 }
 
 function merged(rows: string[], reverse: boolean): string[] {

@@ -23,6 +23,7 @@ import { isMove, noteMove } from "./generations.ts";
 import { incompleteParts, isReplicated, sendToFirstPart } from "./global-rows.ts";
 import { ListGroup } from "./list-group.ts";
 import { ListRebuild, hashOfFunction } from "./list-rebuild.ts";
+import { RangeWarnings } from "./range-warnings.ts";
 import { areSameRows, computeRows, encodeGroup, type ListedKey, rowsIn } from "./row-format.ts";
 import { awaitsRebuild, noteLeftOut, storedList, StoredLists, tryComputeRows } from "./stored-lists.ts";
 
@@ -33,6 +34,7 @@ export interface SleeperCopy extends Pick<Sleeper, "name" | "rows"> {
 export class Lists implements TurnLists<ActiveTurn> {
   readonly stored: StoredLists;
   readonly rebuild: ListRebuild;
+  readonly rangeWarnings = new RangeWarnings();
   readonly #kinds: Kinds;
   /** False on a standby, which has the stored rows but no indexes. */
   readonly #isIndexed: boolean;

@@ -18,6 +18,19 @@ export function encodeSortable(value: unknown): string | undefined {
   return value === null || value === undefined ? tag.null : undefined;
 }
 
+const typeNames: Readonly<Record<string, string>> = {
+  [tag.null]: "null or undefined",
+  [tag.false]: "a boolean",
+  [tag.true]: "a boolean",
+  [tag.number]: "a number",
+  [tag.text]: "a string",
+};
+
+/** For people: the type of the value with which the text begins. Undefined if it begins with no value. */
+export function typeOfSortable(text: string): string | undefined {
+  return typeNames[text.charAt(0)];
+}
+
 function withoutTerminators(text: string): string {
   if (!text.includes("\0") && !text.includes("\x01")) return text;
   return text.replaceAll("\x01", "\x01\x02").replaceAll("\0", "\x01\x01");

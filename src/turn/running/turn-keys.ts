@@ -58,6 +58,7 @@ export interface TurnKeys<Turn> {
 }
 
 export interface TurnLists<Turn> {
+  readonly rangeWarnings: { warn(turn: Turn, list: string, what: string): void };
   /** Returns the group for the program. Errors: MK_LIST_REFUSED. */
   open(turn: Turn, list: ListDefinition, group: readonly unknown[]): object;
   /** The rows from which a group is read: those of this part, and in part 0 those of the others. Postpones the turn during a rebuild. */
