@@ -14,7 +14,17 @@ import { startSleep } from "../running/turn-facade.ts";
 import { listsOf, type RowSource } from "../running/turn-keys.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { currentGeneration, hasMovedSince } from "./generations.ts";
-import { countRows, cursorOf, invalidCursor, type Page, type Range, rangeAfter, rangeOf, readPage } from "./list-pages.ts";
+import {
+  countRows,
+  cursorOf,
+  invalidCursor,
+  type Page,
+  type Range,
+  rangeAfter,
+  rangeOf,
+  rangeToLastRow,
+  readPage,
+} from "./list-pages.ts";
 import { noteRowsRead } from "./live-rows.ts";
 import { storedList } from "./stored-lists.ts";
 
@@ -47,8 +57,10 @@ export class ListGroup implements Group<unknown, unknown> {
     return last === undefined ? { rows } : { rows, next: cursorOf(last, currentGeneration(turn.state)) };
   }
 
-  pages(bounds?: Bounds<unknown>): AsyncIterable<unknown[]> {
-    return new ListPages(this, rangeOf(this.list, bounds)) as unknown as AsyncIterable<unknown[]>;
+  pages(options?: Bounds<unknown> & { readonly fixedEnd?: boolean | undefined }): AsyncIterable<unknown[]> {
+    const { fixedEnd, ...bounds } = options ?? {};
+    const range: LoopRange = { ...rangeOf(this.list, bounds), ...(Boolean(fixedEnd) && { fixedEnd: true }) };
+    return new ListPages(this, range) as unknown as AsyncIterable<unknown[]>;
   }
 }
 
@@ -90,6 +102,45 @@ export function groupIn(value: unknown): ListGroup | undefined {
 interface LoopRange extends Range {
   /** The loop has read a page. */
   readonly hasBegun?: true;
+  /** The first page moves the end of the range to the row that is last then. */
+  readonly fixedEnd?: true;
+  /** Null once the loop has been reported as endless. */
+  readonly progress?: Progress | null;
+}
+
+interface Progress {
+  readonly seenRows: number;
+  /** The most rows that the group is known to have had during the loop. */
+  readonly maxGroupRows: number;
+}
+
+/** A loop is reported when it has seen this many times the rows of its group. */
+const endlessFactor = 3;
+
+/** Counts a page that is not the last one, and warns if the loop seems to follow rows that it moves ahead of itself. */
+function progressAfter(
+  group: ListGroup,
+  sources: readonly RowSource[],
+  { progress, limit }: LoopRange,
+): Progress | null {
+  if (progress === null) return null;
+  const seenRows = (progress?.seenRows ?? 0) + limit;
+  let maxGroupRows = progress?.maxGroupRows ?? 0;
+  // Counting may read the disk, so the group is only counted again before a warning.
+  if (seenRows > endlessFactor * maxGroupRows) maxGroupRows = Math.max(maxGroupRows, countRows(sources, group.group));
+  if (seenRows <= endlessFactor * maxGroupRows) return { seenRows, maxGroupRows };
+  const message = `a loop over the list ${group.list} has seen ${seenRows} rows in a group of ${maxGroupRows}, and may never end. With pages({ fixedEnd: true }) it ends at the row that was last when it began`;
+  const remedy = "If the loop changes the order of its rows, use that option, or a list whose rows never move.";
+  activeTurn("a list").outputs.note({ level: "warn", message, fields: { remedy } });
+  return null;
+}
+
+/** The range for the next page. `last` is the position of the last row in this page. */
+function restOfLoop(group: ListGroup, sources: readonly RowSource[], range: LoopRange, last: string): LoopRange {
+  const generation = currentGeneration(activeTurn("a list").state);
+  const rest = { ...rangeAfter(range, last), generation, hasBegun: true } as const;
+  if (range.fixedEnd !== true) return { ...rest, progress: progressAfter(group, sources, range) };
+  return range.hasBegun === true ? rest : rangeToLastRow(sources, group.group, rest);
 }
 
 class ListPages {
@@ -142,8 +193,7 @@ class PageRead implements Waiter {
     if (isOutdated(state, group, range))
       return settle(this.result, false, range.hasBegun === true ? outdatedLoop(group) : outdatedCursor(group));
     const { rows, last } = readAndWarn(group, sources, range);
-    const generation = currentGeneration(state);
-    touch(this.pages).range = last === undefined ? null : { ...rangeAfter(range, last), generation, hasBegun: true };
+    touch(this.pages).range = last === undefined ? null : restOfLoop(group, sources, range, last);
     settle(this.result, true, rows.length === 0 ? { done: true, value: undefined } : { done: false, value: rows });
   }
 }

@@ -69,6 +69,16 @@ export function rangeAfter(range: Range, position: string): Range {
   return from > range.from ? { ...range, from } : range;
 }
 
+/** Ends a range, which must have a row, at the row that is now its last one in the direction of reading. */
+export function rangeToLastRow(sources: readonly RowSource[], group: string, range: Range): Range {
+  const [from, below] = [group + range.from, group + range.below];
+  const ends = sources.flatMap((source) =>
+    range.reverse ? source.first(1, from, below) : source.last(1, from, below),
+  );
+  const position = positionOfRow(merged(ends, !range.reverse)[0]!, group);
+  return range.reverse ? { ...range, from: position } : { ...range, below: `${position}\x01` };
+}
+
 export function cursorOf(position: string, generation: number): string {
   return `${generation}${escapeText(position)}`;
 }
@@ -115,7 +125,8 @@ function findMismatch(rows: readonly string[], group: string, range: Range): str
   for (const row of [rows[0]!, rows.at(-1)!]) {
     const type = typeOfSortable(row.charAt(group.length));
     const bound = (["below", "from"] as const).find((name) => types[name] !== undefined && types[name] !== type);
-    if (bound !== undefined) return `has a row whose order is ${type}, although its bound \`${bound}\` is ${types[bound]}`;
+    if (bound !== undefined)
+      return `has a row whose order is ${type}, although its bound \`${bound}\` is ${types[bound]}`;
   }
   return undefined;
 }
