@@ -43,16 +43,19 @@ class Account extends Service<typeof effects> {
     return undefined;
   }
   leaveLater(removal: Removal) {
-    this.turn.schedule(this.leave, 10, "send", removal);
+    this.turn.schedule(this.sendAndLeave, 10, removal);
   }
   leaveAtRestart(removal: Removal) {
     this.atRestart = removal;
   }
   restarted() {
-    if (this.atRestart !== undefined) this.leave("send", this.atRestart);
+    if (this.atRestart !== undefined) this.sendAndLeave(this.atRestart);
   }
   upgraded() {
-    this.leave("send", "erase");
+    this.sendAndLeave("erase");
+  }
+  private sendAndLeave(removal: Removal) {
+    this.leave("send", removal);
   }
   private async awaitTidy() {
     await this.turn.send(this.tidy);
