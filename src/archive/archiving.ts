@@ -7,6 +7,7 @@ import { Worker } from "node:worker_threads";
 import { type Duration, type DurationLike, durationRemedy, millisecondsOf } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
 import { delay, wallMs } from "../base/timers-node.ts";
+import { formatGiven } from "../base/visible-text.ts";
 import type { KernelView } from "../kernel/kernel-view.ts";
 import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { KeptForArchive } from "../log/disk/kept-for-archive.ts";
@@ -65,7 +66,7 @@ export class Archiving {
     if (this.#keepMs !== undefined && !(this.#keepMs >= minKeepMs && this.#keepMs < Infinity))
       throw new MaceKenError(
         "MK_USAGE",
-        `keepArchive is a time such as "30 d", an hour at least, not ${JSON.stringify(keep)}`,
+        `keepArchive is a time such as "30 d", an hour at least, not ${formatGiven(keep)}`,
         { remedy: durationRemedy },
       );
     this.#onNote = onNote;

@@ -1,6 +1,7 @@
 /** Lengths of time, as programs and operators write them. Every option, flag and setting that takes one is read here. */
 import { MaceKenError } from "./error.ts";
 import { exactSpan } from "./span.ts";
+import { asText, formatGiven } from "./visible-text.ts";
 
 /**
  * `1500` is milliseconds. A text has a unit, with or without a space, in short or in full: ms, s, m or min, h, d, w.
@@ -84,7 +85,7 @@ export function isTemporalDuration(value: unknown): value is TemporalDuration {
 export function millisecondsOf(duration: DurationLike): number {
   if (typeof duration === "number") return duration;
   if (isTemporalDuration(duration)) return millisecondsOfTemporal(duration);
-  const text = String(duration);
+  const text = asText(duration);
   // This is the fast path, because a turn parses a duration for each timer that it sets.
   const standard = standardForm.exec(text);
   if (standard !== null) return Number(standard[1]) * unitsMs.get(standard[2]!)!;
@@ -116,7 +117,7 @@ export function optionMs(name: string, given: DurationLike): number {
   if (!Number.isNaN(ms)) return ms;
   throw new MaceKenError(
     "MK_USAGE",
-    `${name} is ${JSON.stringify(given)}, which is not a duration${isTemporalDuration(given) ? " of a fixed length" : ""}`,
+    `${name} is ${formatGiven(given)}, which is not a duration${isTemporalDuration(given) ? " of a fixed length" : ""}`,
     {
       remedy: durationRemedy,
     },

@@ -4,6 +4,7 @@
  */
 import { MaceKenError } from "./error.ts";
 import { nameOfKey, shardName } from "./service-key.ts";
+import { formatGiven } from "./visible-text.ts";
 
 /**
  * One part of a node. They count from 0.
@@ -69,8 +70,7 @@ export function validatePartCount(count: unknown, label: string): number {
     const number = count as number;
     if (number >= 1 && number <= maxParts && (number & (number - 1)) === 0) return number;
   }
-  const given = typeof count === "number" ? count : JSON.stringify(count);
-  throw new MaceKenError("MK_USAGE", `${label} is 1, 2, 4, 8, 16, 32 or ${maxParts}, not ${given}`, {
+  throw new MaceKenError("MK_USAGE", `${label} is 1, 2, 4, 8, 16, 32 or ${maxParts}, not ${formatGiven(count)}`, {
     remedy: "Take a power of two, so that each part can be divided later. One part for each core is enough.",
   });
 }
@@ -79,7 +79,7 @@ export function validatePartCount(count: unknown, label: string): number {
 export function parsePart(node: string, text: unknown): NodePart | undefined {
   const [, index, count] = (typeof text === "string" ? /^(\d+)\/(\d+)$/.exec(text) : null)?.map(Number) ?? [];
   if (index === undefined || count === undefined || index >= validatePartCount(count, "the number of parts"))
-    throw new MaceKenError("MK_USAGE", `${JSON.stringify(text)} is not a part`, {
+    throw new MaceKenError("MK_USAGE", `${formatGiven(text)} is not a part`, {
       remedy: 'Write it as "3/8", the fourth of eight parts: they count from 0.',
     });
   return count === 1 ? undefined : { node, index, count };

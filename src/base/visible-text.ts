@@ -1,6 +1,7 @@
 /**
  * Escapes untrusted text for a terminal or a log. Characters that would control the terminal, break the line or reorder
- * the text are written as JSON escapes, so JSON text keeps its meaning.
+ * the text are written as JSON escapes, so JSON text keeps its meaning. Also turns untrusted values into text, which
+ * `String` and `JSON.stringify` cannot always do: parsed JSON may have its own `toString`, or be nested too deeply.
  */
 
 /** Matches control characters except tab and newline, line separators, and bidirectional overrides. */
@@ -13,4 +14,25 @@ export function visibleText(text: string): string {
 /** Like `visibleText`, but also joins all lines into one. */
 export function visibleLine(text: string): string {
   return visibleText(text.replace(/[\t\r\n]+/g, " "));
+}
+
+/** Like `String`, but never throws. */
+export function asText(value: unknown): string {
+  try {
+    return String(value);
+  } catch {
+    return formatGiven(value);
+  }
+}
+
+/** Shows a value that a program has given, as JSON, in the message that refuses it. Never throws. */
+export function formatGiven(value: unknown, maxLength = 1_000): string {
+  let text: string;
+  try {
+    text =
+      typeof value === "string" || typeof value === "object" ? (JSON.stringify(value) ?? "an object") : String(value);
+  } catch {
+    return "an object";
+  }
+  return text.length > maxLength ? `${text.slice(0, maxLength)}…` : text;
 }

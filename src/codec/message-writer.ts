@@ -10,6 +10,7 @@
 import { MaceKenError } from "../base/error.ts";
 import { formatHandler, isPathName } from "../base/service-key.ts";
 import { Rejection } from "../base/rejection.ts";
+import { asText } from "../base/visible-text.ts";
 import { builtInOf, errorNumber, isDense, typedArrayNumber, viewLength } from "./built-in.ts";
 import { writeCodedError } from "./coded-error.ts";
 import { areCrowded, crowded, slowPatterns } from "./engine-work.ts";
@@ -252,7 +253,7 @@ function writeContent(writer: Writer, object: object): unknown {
     }
     default: {
       if (isOwnError(object)) {
-        if (object instanceof Rejection) writer.string(object.message);
+        if (object instanceof Rejection) writer.string(asText(object.message));
         else writeCodedError(writer, object);
         return writeSlot(writer, object.details) ? accepted : object.details;
       }

@@ -25,7 +25,7 @@ import { appOf, startOnce } from "./start-once.ts";
  */
 export async function startNode<S>(options: GivenNodeOptions<S>): Promise<MaceNode<S>> {
   try {
-    const follows = options.followEdits ?? isInDevelopment(appOf(options));
+    const follows = options?.followEdits ?? isInDevelopment(appOf(options));
     return await (follows === true ? KeptNode.following(options) : startOnce(options));
   } catch (error) {
     // The stack shows the program's call, which helps its author more than MaceKen's own frames.

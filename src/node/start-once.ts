@@ -13,7 +13,8 @@ import { loadRetired } from "./running/retired-modules.ts";
 import type { RunningNode } from "./running/running-node.ts";
 
 /** Errors: MK_APP_INVALID. */
-export function appOf({ app }: { readonly app: unknown }): AppDefinition {
+export function appOf(options: { readonly app: unknown }): AppDefinition {
+  const app = options?.app;
   if (!(app instanceof AppDefinition)) throw notAnApp(app, "the app");
   return app;
 }

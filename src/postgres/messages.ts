@@ -5,6 +5,7 @@
 import { durationRemedy, millisecondsOf, type DurationLike } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
 import { delay } from "../base/timers-node.ts";
+import { formatGiven } from "../base/visible-text.ts";
 import type { DatabaseEffects, StoredMessage } from "../library/database/database-messages.ts";
 import { findChangedNumber } from "../node/http/json-arguments.ts";
 import { effect, hookEffect } from "../service/effect.ts";
@@ -61,12 +62,13 @@ async function rowsOf(pool: PostgresPool, statements: string, signal: EffectCont
  */
 export function postgresMessages(
   pool: PostgresPool<unknown>,
-  { pollMs = 500 }: { readonly pollMs?: DurationLike | undefined } = {},
+  options: { readonly pollMs?: DurationLike | undefined } = {},
 ): DatabaseEffects {
+  const { pollMs = 500 } = options ?? {};
   surviveLostConnections(pool);
   const maxPollMs = millisecondsOf(pollMs);
   if (!(maxPollMs >= 1))
-    throw new MaceKenError("MK_USAGE", `\`pollMs\` must be 1 ms or more, not ${JSON.stringify(pollMs)}`, {
+    throw new MaceKenError("MK_USAGE", `\`pollMs\` must be 1 ms or more, not ${formatGiven(pollMs)}`, {
       remedy: durationRemedy,
     });
   const read = async ({ signal }: EffectContext, node: string, sent: readonly string[]) => {

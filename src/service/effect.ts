@@ -6,6 +6,7 @@
 import { type Duration, type DurationLike, durationRemedy, millisecondsOf } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
 import { sharedState } from "../base/other-copy.ts";
+import { formatGiven } from "../base/visible-text.ts";
 import type { EffectContext } from "./turn-context.ts";
 
 /**
@@ -168,7 +169,7 @@ export function effect<F extends (context: EffectContext<any>, ...args: never[])
   const made = (args: BehindContext<F>, context: EffectContext): ReturnType<F> =>
     run(context, ...args) as ReturnType<F>;
   policies.set(made, {
-    ...validatePolicy(options as EffectOptions<any[], DurationLike>),
+    ...validatePolicy((options ?? {}) as EffectOptions<any[], DurationLike>),
     yields: isAsyncGenerator(run),
     defined: new Error(),
   });
@@ -218,17 +219,16 @@ function validatePerKey(given: EffectOptions["perKey"]): EffectOptions["perKey"]
 
 function validateCount(name: string, given: number | undefined): number | undefined {
   if (given === undefined || (Number.isInteger(given) && given >= 1) || given === Infinity) return given;
-  throw new MaceKenError("MK_USAGE", `\`${name}\` of an effect must be a positive whole number, not ${String(given)}`);
+  throw new MaceKenError(
+    "MK_USAGE",
+    `\`${name}\` of an effect must be a positive whole number, not ${formatGiven(given)}`,
+  );
 }
 
 function validateDuration(name: string, given: DurationLike | undefined): number | undefined {
   const ms = given === undefined ? undefined : millisecondsOf(given);
   if (ms === undefined || ms >= 0) return ms;
-  throw new MaceKenError(
-    "MK_USAGE",
-    `\`${name}\` of an effect must be a length of time, not ${JSON.stringify(given)}`,
-    {
-      remedy: durationRemedy,
-    },
-  );
+  throw new MaceKenError("MK_USAGE", `\`${name}\` of an effect must be a length of time, not ${formatGiven(given)}`, {
+    remedy: durationRemedy,
+  });
 }

@@ -1,6 +1,7 @@
 /** Turns texts that only exist at run time, such as those of `process.env`, into the types that timers and options take. */
 import { type Duration, type DurationLike, optionMs, standardDuration, unitRemedy } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
+import { formatGiven } from "../base/visible-text.ts";
 import { checkedCron, cronWarning } from "./cron-expression.ts";
 import { sizeInBytes, type Size, sizeRemedy } from "./size.ts";
 import type { CronExpression } from "./turn-context.ts";
@@ -14,7 +15,7 @@ import type { CronExpression } from "./turn-context.ts";
 export function duration(text: string | undefined): Duration {
   const standard = typeof text === "string" ? standardDuration(text) : undefined;
   if (standard !== undefined) return standard;
-  throw new MaceKenError("MK_USAGE", `${JSON.stringify(text)} is not a duration`, { remedy: unitRemedy });
+  throw new MaceKenError("MK_USAGE", `${formatGiven(text)} is not a duration`, { remedy: unitRemedy });
 }
 
 /**
@@ -36,7 +37,7 @@ export function milliseconds(length: DurationLike): number {
 export function size(text: string | undefined): number {
   const bytes = typeof text === "string" ? sizeInBytes(text as Size) : Number.NaN;
   if (Number.isSafeInteger(bytes)) return bytes;
-  throw new MaceKenError("MK_USAGE", `${JSON.stringify(text)} is not a size`, { remedy: sizeRemedy });
+  throw new MaceKenError("MK_USAGE", `${formatGiven(text)} is not a size`, { remedy: sizeRemedy });
 }
 
 /**
@@ -50,7 +51,7 @@ export function size(text: string | undefined): number {
 export function cron(text: string | undefined): CronExpression {
   const checked = typeof text === "string" ? checkedCron(text) : { problem: "it is not a text" };
   if ("problem" in checked)
-    throw new MaceKenError("MK_USAGE", `${JSON.stringify(text)} is not a cron expression: ${checked.problem}`, {
+    throw new MaceKenError("MK_USAGE", `${formatGiven(text)} is not a cron expression: ${checked.problem}`, {
       remedy: 'Write minute, hour, day of the month, month and day of the week, as in "0 2 * * *", or "@daily".',
     });
   const warning = cronWarning(checked.expression);

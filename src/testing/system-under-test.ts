@@ -8,6 +8,7 @@ import { MaceKenError } from "../base/error.ts";
 import { nearestName } from "../base/near-names.ts";
 import { validatePartCount, partsDiffer } from "../base/part.ts";
 import type { Outcome } from "../base/rejection.ts";
+import { asText, formatGiven } from "../base/visible-text.ts";
 import type { SubmittedRequest } from "../node/http/http-edge.ts";
 import { localClient, type CallOptions } from "../node/clients/local-client.ts";
 import { methodProxy } from "../node/clients/method-proxy.ts";
@@ -178,7 +179,7 @@ export class SystemUnderTest {
   #node(name: string): NodeUnderTest {
     if (this.#stopped !== undefined) throw new MaceKenError("MK_CLIENT_STOPPED", "the system has been stopped");
     const node = this.#nodes.get(name);
-    if (node === undefined) throw noNode(name, [...this.#nodes.keys()]);
+    if (node === undefined) throw noNode(asText(name), [...this.#nodes.keys()]);
     return node;
   }
 
@@ -235,6 +236,8 @@ export class SystemUnderTest {
     address: Address,
     use: (node: NodeUnderTest, service: string, isOfKind: boolean) => T,
   ): T | ((...params: unknown[]) => T) {
+    if (typeof address !== "string")
+      throw new MaceKenError("MK_ADDRESS_INVALID", `${formatGiven(address)} is not an address`);
     const node = this.#node(nodeOfAddress(address));
     const service = serviceOfAddress(address);
     const kind = node.app.kinds.all.get(service);
@@ -298,6 +301,10 @@ export class SystemUnderTest {
   }
 
   async waitUntil(holds: () => boolean): Promise<void> {
+    if (typeof holds !== "function")
+      throw new MaceKenError("MK_USAGE", `\`waitUntil\` takes a function, not ${formatGiven(holds)}`, {
+        remedy: "Write system.waitUntil(() => condition), so that the condition is evaluated after each turn.",
+      });
     const condition = (): boolean => {
       this.#isInCondition = true;
       try {
@@ -309,7 +316,8 @@ export class SystemUnderTest {
     await new TestLine().of(this.#progress.reach({ kind: "state", holds: condition }));
   }
 
-  crash(name: string, { downMs = 1_000, key }: CrashOptions<DurationLike> = {}): void {
+  crash(name: string, options?: CrashOptions<DurationLike>): void {
+    const { downMs = 1_000, key } = options ?? {};
     const node = this.#audited(this.#node(name));
     const ms = validateDurationMs(downMs, "downMs");
     for (const part of key === undefined ? node.parts : [node.partOfKey(key)]) part.crash(ms);
@@ -354,6 +362,8 @@ export class SystemUnderTest {
 
   async restore(name: string, backup: NodeBackup): Promise<void> {
     const node = this.#audited(this.#node(name));
+    if (typeof backup?.node !== "string")
+      throw new MaceKenError("MK_USAGE", "`restore` takes a backup that `system.backup` has returned");
     if (backup.node !== name)
       throw new MaceKenError("MK_DIRECTORY_OTHER_NODE", `this is a backup of ${backup.node}, not of ${name}`);
     if (backup.disks.length !== node.parts.length)
@@ -431,7 +441,7 @@ function keyOf(name: string, given: ReadonlyMap<string, string>, parts: Readonly
 function validateDurationMs(duration: DurationLike, what: string): number {
   const ms = millisecondsOf(duration);
   if (ms >= 0 && ms < Infinity) return Math.round(ms);
-  throw new MaceKenError("MK_USAGE", `\`${what}\` takes a time such as "29 min", not ${JSON.stringify(duration)}`, {
+  throw new MaceKenError("MK_USAGE", `\`${what}\` takes a time such as "29 min", not ${formatGiven(duration)}`, {
     remedy: durationRemedy,
   });
 }
@@ -443,7 +453,7 @@ function validateApp(app: unknown, node: string): AppDefinition {
 
 function nodesIn(given: object): GivenNodes["nodes"] {
   const nodes = new Map<string, { app: AppDefinition; dials: undefined }>();
-  for (const [name, app] of Object.entries(given)) {
+  for (const [name, app] of Object.entries(given ?? {})) {
     if (!isName(name))
       throw new MaceKenError("MK_USAGE", `${JSON.stringify(name)} is not a name for a node`, {
         remedy: "Use letters, digits, '.', '_' and '-'.",
@@ -465,10 +475,14 @@ function validateParts(nodes: GivenNodes["nodes"]): void {
 /** `given`: apps by the names of their nodes, or a world. Errors: those of startNode. */
 export async function systemOf(
   given: object,
-  settings: SystemSettings = {},
+  options?: SystemSettings,
   overrides?: MachineOverrides,
 ): Promise<SystemUnderTest> {
   const line = new TestLine();
+  // Settings that were read from JSON have null for those that are absent.
+  const settings: SystemSettings = Object.fromEntries(
+    Object.entries(options ?? {}).filter(([, value]) => value !== null),
+  );
   const system =
     given instanceof WorldDefinition ? { nodes: given.nodes, definition: given } : { nodes: nodesIn(given) };
   const { effects = {}, from = {}, parts = {}, now } = settings;
@@ -479,7 +493,7 @@ export async function systemOf(
   const unknown = [effects, from, parts].flatMap(Object.keys).find((name) => !system.nodes.has(name));
   if (unknown !== undefined) throw noNode(unknown, [...system.nodes.keys()]);
   // A test runner may have a Date of its own.
-  if (now !== undefined && Number.isNaN(now.getTime?.() ?? NaN))
+  if (now !== undefined && Number.isNaN(typeof now.getTime === "function" ? now.getTime() : NaN))
     throw new MaceKenError("MK_USAGE", "`now` is not a valid Date", { remedy: 'Write `now: new Date("2026-11-03")`.' });
   for (const { app } of system.nodes.values()) await loadRetired(app);
   const data = new Map<string, ProductionData>();

@@ -1,5 +1,6 @@
 /** Addresses as people write them: `HOST:PORT`, also `[::1]:80`, and for a peer `HOST:PORT`, `#KEY` or both. */
 import { MaceKenError } from "../base/error.ts";
+import { formatGiven } from "../base/visible-text.ts";
 import type { HostPort } from "./transport.ts";
 import { isFingerprint } from "./identity-node.ts";
 
@@ -12,7 +13,7 @@ export function parseHostPort(given: string, what: string): HostPort {
   const digits = text.slice(colon + 1);
   const port = Number(digits);
   if (colon <= 0 || host === "" || !/^\d{1,5}$/.test(digits) || port > 65_535) {
-    throw new MaceKenError("MK_USAGE", `${what}: ${JSON.stringify(given)} is not HOST:PORT`, {
+    throw new MaceKenError("MK_USAGE", `${what}: ${formatGiven(given)} is not HOST:PORT`, {
       remedy: "Write it as 127.0.0.1:7101 or [::1]:7101.",
     });
   }

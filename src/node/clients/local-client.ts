@@ -48,10 +48,11 @@ function copyOf(args: readonly unknown[], name: string): readonly unknown[] {
 export function localClient(
   service: string,
   submit: (request: Omit<ExternalRequest, "kind" | "request">, answered: (outcome: Outcome<unknown>) => void) => void,
-  { idempotencyKey, user }: CallOptions = {},
+  options?: CallOptions,
   activeTrace?: () => string | undefined,
   statusOf?: StatusChooser,
 ): object {
+  const { idempotencyKey, user } = options ?? {};
   const key = idempotencyKey === undefined ? undefined : validateIdempotencyKey(idempotencyKey);
   const known = user === undefined ? undefined : callerOf(user);
   /**

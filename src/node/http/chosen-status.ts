@@ -1,5 +1,6 @@
 /** Calls the app's `status`, and checks what it returns. The turn is over, so whatever it does, the caller gets the Rejection. */
 import { Rejection } from "../../base/rejection.ts";
+import { asText } from "../../base/visible-text.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
@@ -28,7 +29,7 @@ export function statusChooser(http: HttpOptions<unknown> | undefined, onNote: (n
     if (Number.isInteger(status) && (status as number) >= 400 && (status as number) <= 599) return status as number;
     note({
       level: "error",
-      message: `\`status\` of app(…).http must return a number from 400 to 599 for a Rejection, not ${String(status)}; 409 was sent`,
+      message: `\`status\` of app(…).http must return a number from 400 to 599 for a Rejection, not ${asText(status)}; 409 was sent`,
       ...(stack === undefined ? {} : { fields: { stack } }),
     });
     return undefined;

@@ -3,6 +3,7 @@
  * 3.3.3), as the IETF's draft for this header says. Both mean the same key. Does not remember keys.
  */
 import { MaceKenError } from "../../base/error.ts";
+import { formatGiven } from "../../base/visible-text.ts";
 
 const maxKeyLength = 255;
 const quote = 0x22;
@@ -27,7 +28,7 @@ export function validateIdempotencyKey(key: string): string {
   if (typeof key === "string" && key.length > 0 && key.length <= maxKeyLength && isPrintable(key)) return key;
   throw new MaceKenError(
     "MK_USAGE",
-    `an \`idempotencyKey\` has 1 to ${maxKeyLength} printable ASCII characters, unlike ${JSON.stringify(key)}`,
+    `an \`idempotencyKey\` has 1 to ${maxKeyLength} printable ASCII characters, unlike ${formatGiven(key)}`,
   );
 }
 

@@ -4,6 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { MaceKenError } from "../../base/error.ts";
+import { asText } from "../../base/visible-text.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { childrenOfObject } from "../../heap/heap.ts";
 import { moduleWrites } from "../../heap/module-writes.ts";
@@ -32,7 +33,7 @@ export class TurnLimit {
   /** `states`: returns the states of the nodes that do the work. Errors: MK_USAGE. */
   constructor(maxTurnsInARow: number | undefined, states: () => readonly NodeState[]) {
     if (maxTurnsInARow !== undefined && !(typeof maxTurnsInARow === "number" && maxTurnsInARow >= 1))
-      throw new MaceKenError("MK_USAGE", `\`maxTurnsInARow\` takes a number of turns, not ${String(maxTurnsInARow)}`, {
+      throw new MaceKenError("MK_USAGE", `\`maxTurnsInARow\` takes a number of turns, not ${asText(maxTurnsInARow)}`, {
         remedy: "Give a number of at least 1, or Infinity.",
       });
     this.#maxTurns = maxTurnsInARow;

@@ -29,6 +29,7 @@ import type { SuspendedCall } from "../state/suspended-call.ts";
 import { plan } from "../state/timetable.ts";
 import { Deadline, Sleep, type TimedPromise } from "../state/timed-promises.ts";
 import { keyOfName } from "../../base/service-key.ts";
+import { asText, formatGiven } from "../../base/visible-text.ts";
 import { requireWritingTurn } from "../../heap/changes/barrier.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import { isNamed } from "../state/service-table.ts";
@@ -42,7 +43,7 @@ function validateDelay(delay: DurationLike): number {
   if (!(delayMs >= 0) || delayMs === Infinity)
     throw new MaceKenError(
       "MK_TIMER_PERIOD",
-      `${typeof delay === "number" ? `${delay} ms` : JSON.stringify(delay)} is not a delay for a timer`,
+      `${typeof delay === "number" ? `${delay} ms` : formatGiven(delay)} is not a delay for a timer`,
       typeof delay === "number" ? {} : { remedy: durationRemedy },
     );
   return delayMs;
@@ -160,7 +161,7 @@ export class TurnFacade {
     if (!(periodMs >= 1) || periodMs === Infinity)
       throw new MaceKenError(
         "MK_TIMER_PERIOD",
-        `${JSON.stringify(period)} is not a period for a timer`,
+        `${formatGiven(period)} is not a period for a timer`,
         Number.isNaN(periodMs) ? { remedy: durationRemedy } : {},
       );
     const warning = timetable?.cron === undefined ? undefined : cronWarning(timetable.cron);
@@ -221,7 +222,7 @@ export class TurnFacade {
       throw new MaceKenError("MK_USAGE", "this.turn.cancel was given something that is not the promise of a call", {
         remedy: "Pass what an async method returned. A message to another service cannot be taken back.",
       });
-    cancelCall(call, new MaceKenError("MK_CANCELLED", why));
+    cancelCall(call, new MaceKenError("MK_CANCELLED", asText(why)));
   }
 
   outside(
@@ -229,7 +230,9 @@ export class TurnFacade {
     ...args: unknown[]
   ): Reply<unknown> {
     if (typeof effect === "string") return requireTurn().outside(serviceOf(this), effect, args);
-    const { effect: name, idempotencyKey } = effect;
+    const { effect: name, idempotencyKey } = effect ?? {};
+    if (typeof name !== "string")
+      throw new MaceKenError("MK_EFFECT_UNKNOWN", `${formatGiven(effect)} does not name an effect`);
     if (idempotencyKey !== undefined && (typeof idempotencyKey !== "string" || idempotencyKey === ""))
       throw new MaceKenError("MK_USAGE", "the `idempotencyKey` of an effect must be a text");
     return requireTurn().outside(serviceOf(this), name, args, idempotencyKey);

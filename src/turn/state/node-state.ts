@@ -8,6 +8,7 @@ import { awaited, type DurablePromise, pending } from "../../async/durable-promi
 import { MaceKenError } from "../../base/error.ts";
 import { Rejection, type Outcome } from "../../base/rejection.ts";
 import { appended } from "../../base/short-list.ts";
+import { asText } from "../../base/visible-text.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { describeAs } from "../../codec/value-path.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
@@ -263,7 +264,10 @@ export class EventState extends ReplyState {
 }
 
 function sendable(error: Error): Rejection | MaceKenError {
-  return error instanceof Rejection || error instanceof MaceKenError ? error : new Rejection(error.message);
+  if (error instanceof Rejection || error instanceof MaceKenError) return error;
+  // A caught value is not always an Error.
+  const message: unknown = error?.message;
+  return new Rejection(message === undefined ? "" : asText(message));
 }
 
 /** The run-time form of Deferred. */
