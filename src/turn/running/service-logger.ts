@@ -2,6 +2,8 @@
  * `this.turn.log`: writes notes (log messages), which appear when the turn is over, also if it has failed. It can be
  * kept and stored like `this.turn`.
  */
+import { nameAndMessageOf } from "../../base/error.ts";
+import { formatGiven } from "../../base/visible-text.ts";
 import { describeAs } from "../../codec/value-path.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
@@ -17,6 +19,8 @@ interface NotingTurn {
 
 /** The limit for the values that are copied for one note. Nobody reads more in a line of a log. */
 const maxNotedValues = 1_000;
+/** The limit for the text of a value that is logged in place of a message. */
+const maxValueLength = 16_000;
 
 export class ServiceLogger implements TurnLogger {
   readonly service: object;
@@ -49,10 +53,16 @@ function writerOf(logger: ServiceLogger, level: Level): TurnLogger[Level] {
     turn?.outputs.note({
       level,
       ...(service === undefined ? {} : { service }),
-      message,
+      message: messageText(message),
       fields: fields && copyOfFields(fields),
     });
   };
+}
+
+/** A program may log anything, such as a caught error or a field of a request, but the readers of notes rely on a string. */
+function messageText(message: unknown): string {
+  if (typeof message === "string") return message;
+  return message instanceof Error ? nameAndMessageOf(message) : formatGiven(message, maxValueLength);
 }
 
 /** Copies the fields, because the note is written after the turn, when the program may have changed them. */
