@@ -10,6 +10,7 @@ import {
 } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { indexOfPart, nameOfPart, type NodePart, otherParts, parsePart } from "../../base/part.ts";
+import { asText, formatGiven } from "../../base/visible-text.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { KernelLimits, KernelOptions, Peering } from "../../kernel/contract/kernel-options.ts";
 import { notesToStderr, warningsToStderr } from "../../observe/format/notes.ts";
@@ -58,12 +59,10 @@ export function checkedOptions(
   app: AppDefinition,
 ): CheckedOptions {
   const { takeOver = false, standbyReads = false, signal } = options;
-  const part = partIn(options, app);
-  const name = part === undefined ? options.name : nameOfPart(part.node, part.index);
-  if (!isName(name))
-    throw new MaceKenError("MK_USAGE", `${JSON.stringify(name)} is not a name for a node`, {
-      remedy: "Use letters, digits, '.', '_' and '-'.",
-    });
+  const nodeName = checkedName(options.name);
+  validateTypes(options);
+  const part = partIn(nodeName, options, app);
+  const name = part === undefined ? nodeName : nameOfPart(part.node, part.index);
   // Only part 0 talks with other nodes.
   const isInner = part !== undefined && part.index > 0;
   const own = part === undefined ? [] : otherParts(part);
@@ -127,20 +126,44 @@ export function checkedOptions(
     access,
     maxTurnMs,
     slowTurnMs: durationOf(options.slowTurnMs, "slowTurnMs") ?? 100,
-    onNote: (note) => (options.onNote === undefined ? print(note) : enterEmptyContext(() => options.onNote!(note))),
-    onStartNote: options.onNote ?? notesToStderr(false),
+    onNote: (note) => (options.onNote ? enterEmptyContext(() => options.onNote!(note)) : print(note)),
+    onStartNote: options.onNote || notesToStderr(false),
     onFatal:
-      options.onFatal ??
+      options.onFatal ||
       ((error) => {
         throw error;
       }),
-    onTakenOver: options.onTakenOver ?? (() => process.exit(0)),
+    onTakenOver: options.onTakenOver || (() => process.exit(0)),
   };
+}
+
+/** The manifest stores the name as text, and the next start compares it. So a number stands for its digits. Errors: MK_USAGE. */
+function checkedName(given: unknown): string {
+  const name = asText(given);
+  if (isName(name)) return name;
+  throw new MaceKenError("MK_USAGE", `${formatGiven(given)} is not a name for a node`, {
+    remedy: "Use letters, digits, '.', '_' and '-'.",
+  });
+}
+
+/** Checks the options that are first used much later, or by Node's own functions. Errors: MK_USAGE. */
+function validateTypes(options: GivenNodeOptions<unknown>): void {
+  for (const name of ["data", "log", "archive"] as const) {
+    const place: unknown = options[name];
+    // The value is not shown, because it may have a password.
+    if (place !== undefined && (typeof place !== "string" || place.includes("\0")))
+      throw new MaceKenError("MK_USAGE", `\`${name}\` must be a string without NUL characters`);
+  }
+  // `verbose && print` gives false, which stands for no function.
+  for (const name of ["onNote", "onFatal", "onTakenOver"] as const)
+    if (options[name] && typeof options[name] !== "function")
+      throw new MaceKenError("MK_USAGE", `\`${name}\` is a function, unlike ${formatGiven(options[name])}`);
 }
 
 /** Errors: MK_USAGE. */
 function partIn(
-  { name, part: text, peers, durable }: GivenNodeOptions<unknown>,
+  name: string,
+  { part: text, peers, durable }: GivenNodeOptions<unknown>,
   app: AppDefinition,
 ): NodePart | undefined {
   const part = text === undefined ? undefined : parsePart(name, text);
@@ -157,7 +180,7 @@ function partIn(
     throw new MaceKenError("MK_USAGE", "a node without durability cannot run in parts", {
       remedy: "Run it in one piece, or with durability.",
     });
-  if (!isName(nameOfPart(name, part.count - 1)) && isName(name))
+  if (!isName(nameOfPart(name, part.count - 1)))
     throw new MaceKenError("MK_USAGE", `the name ${name} is too long for a node in parts`);
   const taken = Object.keys(peers ?? {}).find((peer) => indexOfPart(part, peer) !== undefined);
   if (taken !== undefined)
@@ -192,7 +215,7 @@ function durationOf(given: DurationLike | undefined, what: string): number | und
   if (Number.isInteger(ms) && ms >= 0 && ms <= maxDurationMs) return ms;
   throw new MaceKenError(
     "MK_USAGE",
-    `${what} is ${given}, not a whole number of milliseconds from 0 to ${maxDurationMs}`,
+    `${what} is ${asText(given)}, not a whole number of milliseconds from 0 to ${maxDurationMs}`,
   );
 }
 
@@ -200,7 +223,7 @@ function sizeOf(given: Size | undefined, what: string, minBytes: number): number
   if (given === undefined) return undefined;
   const bytes = sizeInBytes(given);
   if (Number.isSafeInteger(bytes) && bytes >= minBytes) return bytes;
-  throw new MaceKenError("MK_USAGE", `${what} is a whole number, ${minBytes} at least, not ${given}`, {
+  throw new MaceKenError("MK_USAGE", `${what} is a whole number, ${minBytes} at least, not ${asText(given)}`, {
     remedy: `${sizeRemedy} In code, a number alone is bytes.`,
   });
 }
@@ -218,7 +241,7 @@ function limitsOf({
   }).filter(([, bytes]) => bytes !== undefined);
   const idempotencyKeepMs = keepAnswers === undefined ? undefined : millisecondsOf(keepAnswers);
   if (idempotencyKeepMs !== undefined && !(idempotencyKeepMs > 0 && idempotencyKeepMs < Infinity))
-    throw new MaceKenError("MK_USAGE", `keepAnswers is a time such as "7 d", not ${JSON.stringify(keepAnswers)}`, {
+    throw new MaceKenError("MK_USAGE", `keepAnswers is a time such as "7 d", not ${formatGiven(keepAnswers)}`, {
       remedy: durationRemedy,
     });
   const { keyBytes, letterBytes, awakeBytes, unsentAnswerBytes } = memoryLimits();
