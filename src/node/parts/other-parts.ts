@@ -123,9 +123,8 @@ export class OtherParts implements PartPorts, LiveParts {
     await waitUntil(() => (awayMs() ?? Infinity) > awayTimeoutMs, awayTimeoutMs, 10);
     if (driver.forwarding === undefined || awayMs() !== undefined)
       throw new MaceKenError("MK_HELD_BACK", `${nameOfPart(this.part.node, index)} cannot be reached`);
-    const outcome = await new Promise<Outcome<unknown>>((resolve) =>
-      driver.askPart(index, JSON.stringify(request), resolve),
-    );
+    const text = requestText(request);
+    const outcome = await new Promise<Outcome<unknown>>((resolve) => driver.askPart(index, text, resolve));
     if (!outcome.ok) throw outcome.error;
     return JSON.parse(outcome.value as string);
   }
@@ -167,4 +166,13 @@ function sendable(error: unknown): MaceKenError {
   if (!(error instanceof MaceKenError)) return new MaceKenError("MK_HANDLER_FAILED", messageOf(error));
   const details: unknown = JSON.parse(JSON.stringify(error.details ?? null));
   return new MaceKenError(error.code as "MK_USAGE", error.message, { remedy: error.remedy, details });
+}
+
+/** The request is an operator's, and has not been validated yet. Errors: MK_USAGE. */
+function requestText(request: unknown): string {
+  try {
+    return JSON.stringify(request ?? null);
+  } catch {
+    throw new MaceKenError("MK_USAGE", "the request is nested too deeply");
+  }
 }
