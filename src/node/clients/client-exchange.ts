@@ -8,6 +8,7 @@ import type { ClientRequest, IncomingMessage, RequestOptions } from "node:http";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
+import { maxTimerMs } from "../../service/effect.ts";
 import { failureText, rememberingLookup } from "../../transport/host-lookup.ts";
 import { mayHaveRun } from "../../turn/state/outcome-bytes.ts";
 import type { ClientSettings } from "./client.ts";
@@ -156,7 +157,7 @@ export class Exchange {
           if (!isProbe && request.writableFinished)
             void this.#isNodeThere(path, head, lastMs).then((isThere) => (isWaiting = isThere));
         },
-        Math.max(1, timeoutMs - lastMs),
+        Math.min(Math.max(1, timeoutMs - lastMs), maxTimerMs),
       );
       function settle(result: Try): void {
         clearTimeout(timer);

@@ -7,6 +7,7 @@ import { performance } from "node:perf_hooks";
 import { type DurationLike, optionMs } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
+import { asText, formatGiven } from "../../base/visible-text.ts";
 import type { Client } from "../../service/messages.ts";
 import { callingEffects, effectsHeader } from "../effects/effect-context.ts";
 import { asMistake, forCaller } from "./call-errors.ts";
@@ -81,14 +82,14 @@ export interface ClientSettings {
  */
 export function client<T>(url: string, options: ClientOptions<DurationLike> = {}): Client<T> {
   const { origin, path, query } = parseTarget(url);
-  const { deadlineMs = 30_000, retryDelayMs = 50, maxConnections = 256, reportWaiting = false } = options;
+  const { deadlineMs = 30_000, retryDelayMs = 50, maxConnections = 256, reportWaiting = false } = options ?? {};
   const settings = {
-    deadlineMs: optionMs("deadlineMs", deadlineMs),
-    retryDelayMs: optionMs("retryDelayMs", retryDelayMs),
-    maxConnections,
+    deadlineMs: asNumber("deadlineMs", optionMs("deadlineMs", deadlineMs)),
+    retryDelayMs: asNumber("retryDelayMs", optionMs("retryDelayMs", retryDelayMs)),
+    maxConnections: asNumber("maxConnections", maxConnections),
     reportWaiting,
   };
-  const { headers, idempotencyKey } = options;
+  const { headers, idempotencyKey } = options ?? {};
   if (idempotencyKey !== undefined) validateIdempotencyKey(idempotencyKey);
   let exchange: Promise<Exchange> | undefined;
   return methodProxy(async function call(method, args) {
@@ -100,8 +101,9 @@ export function client<T>(url: string, options: ClientOptions<DurationLike> = {}
       const effects = callingEffects();
       const asking = effects === undefined ? undefined : { [effectsHeader]: effects };
       const given = typeof headers === "function" ? await headers() : headers;
+      validateHeaders(given);
       const ask = async (head: () => HeaderValues): Promise<Outcome<unknown>> =>
-        (await exchange!).ask(`${path}/${encodeURIComponent(method)}${query}`, body, () => ({
+        (await exchange!).ask(`${path}/${encodedMethod(method)}${query}`, body, () => ({
           ...given,
           ...asking,
           ...head(),
@@ -121,17 +123,45 @@ export function client<T>(url: string, options: ClientOptions<DurationLike> = {}
   }) as Client<T>;
 }
 
+/** A lone surrogate cannot be encoded. It becomes U+FFFD, and the node answers that it has no such method. */
+function encodedMethod(method: string): string {
+  return encodeURIComponent(method.replace(/\p{Surrogate}/gu, "\ufffd"));
+}
+
+/** Digits, null and booleans stand for their numbers, as they do in arithmetic. Errors: MK_USAGE. */
+function asNumber(name: string, given: unknown): number {
+  if (typeof given !== "object" || given === null) return Number(given);
+  throw new MaceKenError("MK_USAGE", `${name} is a number, unlike ${formatGiven(given)}`);
+}
+
+/** The error does not show the value, which may be a secret. Errors: MK_USAGE. */
+function validateHeaders(headers: HeaderValues | undefined): void {
+  if (headers === undefined) return;
+  const { validateHeaderName, validateHeaderValue } = process.getBuiltinModule("node:http");
+  for (const [name, value] of Object.entries(headers ?? {})) {
+    try {
+      validateHeaderName(name);
+      validateHeaderValue(name, value);
+    } catch {
+      throw new MaceKenError("MK_USAGE", `the header ${formatGiven(name, 100)} cannot be sent`, {
+        remedy: "Give a string without control characters. Encode other text, for example with encodeURIComponent.",
+      });
+    }
+  }
+}
+
 /** The path ends with the name of the service. */
 function parseTarget(url: string): { readonly origin: URL; readonly path: string; readonly query: string } {
-  const parsed = URL.canParse(url) ? new URL(url) : undefined;
+  const text = asText(url);
+  const parsed = URL.canParse(text) ? new URL(text) : undefined;
   const path = parsed?.pathname.replace(/\/+$/, "") ?? "";
   if (parsed === undefined || (parsed.protocol !== "http:" && parsed.protocol !== "https:") || path === "") {
     const remedy = 'Write it as client("http://HOST:PORT/SERVICE").';
-    const message = `${JSON.stringify(url)} is not the address of a service`;
+    const message = `${formatGiven(url)} is not the address of a service`;
     throw asMistake(new MaceKenError("MK_ADDRESS_INVALID", message, { remedy }));
   }
   try {
-    return { origin: parsed, path, query: queryForLostSegments(String(url)) };
+    return { origin: parsed, path, query: queryForLostSegments(text) };
   } catch (error) {
     // The segment often comes from a request, so frameworks should answer with 400.
     throw forCaller(error, client);
