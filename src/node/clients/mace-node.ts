@@ -40,7 +40,7 @@ export interface MaceNode<S> extends AsyncDisposable {
   readonly turn: number;
   /**
    * A typed client for one of the node's services: `await node.client("counter").add(5)` resolves when the result is durable. Throws MK_USAGE if an
-   * option is invalid.
+   * option is invalid. If `service` is not a string, each call fails with MK_ADDRESS_INVALID.
    *
    * For a kind, the result is a function of the key: `await node.client("tickets")(org, id).close()`. That function throws MK_ADDRESS_INVALID if a
    * parameter is empty or has more than 512 UTF-16 code units.
