@@ -121,8 +121,12 @@ export class Line extends Service {
 }
 export class Order extends Service {
   static messages = { place: { creates: true } };
+  paid = this.turn.event();
+  constructor(readonly id: string) { super(); }
   place() { void this.bill(); }
-  async bill() { for await (const rows of Line.lists.all().pages({ limit: 1 })) await this.turn.sleep("1 d"); }
+  async bill() {
+    for await (const rows of Line.lists.all().pages({ limit: 1 })) await (this.id === "1" ? this.paid : this.turn.sleep("1 d"));
+  }
 }
 export default app({ version: 1 }).keyed("orders/:id", Order).keyed("orders/:id/lines/:line", Line);`;
   const first = "all: list(() => ({ order: 1, row: 1 }))";

@@ -1,12 +1,13 @@
 /** Finds the suspended functions that hold a group of a list, or loop over its pages: for `maceken upgrade --dry-run`. */
 import { type CallFrame, frameFields } from "../../async/call-frame.ts";
-import { describeFrame, framesBelow, isSuspended } from "../../async/suspended-calls.ts";
+import { describeFrame, isSuspended } from "../../async/suspended-calls.ts";
 import type { StoredGroup } from "../../heap/loading/group-reader.ts";
+import { canHaveChildren, visitChildren } from "../../heap/children.ts";
 import type { AppDefinition } from "../../service/app.ts";
+import { reachableFrom } from "../../turn/keys/promise-owners.ts";
 import { groupIn, type ListGroup } from "../../turn/lists/list-group.ts";
-import { isOfFrame } from "../../turn/sorted/code-tags.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import { waitingCalls } from "../../turn/state/suspended-call.ts";
+import { allServices } from "../../turn/state/service-table.ts";
 
 /** A variable may lead to much of the state, so the search takes only the first values of nearby arrays and plain objects. */
 const maxSearch = { depth: 2, values: 20 } as const;
@@ -36,19 +37,25 @@ export class HeldLists {
   /** Call it before the first turn, while the state has the lists of the old version. */
   addAwake(state: NodeState): void {
     if (state.lists === undefined) return;
-    for (const { promise } of waitingCalls(state)) for (const frame of framesBelow(promise)) this.#add(frame);
+    // No table has a call that nobody awaits and that waits for an event, so the whole state is searched.
+    const roots: object[] = [state];
+    for (const [, service] of allServices(state))
+      visitChildren(service, (child) => {
+        if (canHaveChildren(child)) roots.push(child);
+      });
+    for (const object of reachableFrom(state, roots)) this.#add(object);
   }
 
-  addSleeper({ objects, shapes }: StoredGroup): void {
-    for (const [at, object] of objects.entries()) if (isOfFrame(shapes[at]!)) this.#add(object as CallFrame);
+  addSleeper({ objects }: StoredGroup): void {
+    for (const object of objects) this.#add(object);
   }
 
-  #add(frame: CallFrame): void {
-    if (!isSuspended(frame)) return;
+  #add(frame: object): void {
+    if (!Object.hasOwn(frame, "$at") || !isSuspended(frame)) return;
     const variables = Object.entries(frame).filter(([name]) => !frameFields.has(name));
     const groups = variables.flatMap(([, value]) => groupsIn(value, maxSearch.depth));
     for (const [list, { owner }] of new Map(groups.map((group) => [group.list, group]))) {
-      const { title } = describeFrame(frame);
+      const { title } = describeFrame(frame as CallFrame);
       const isRemoved = this.#app.kinds.lists.get(list)?.isGlobal !== (owner === null);
       const held = this.#found.get(`${title} ${list}`) ?? { function: title, list, isRemoved, count: 0 };
       held.count++;

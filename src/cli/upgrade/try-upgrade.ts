@@ -62,7 +62,7 @@ export interface UpgradeTrial {
   readonly classes: UpgradeFacts["changes"];
   /** The lists that would be rebuilt after the start, with the number of their keys. */
   readonly rebuiltLists: readonly { readonly name: string; readonly keys: number; readonly reason: string }[];
-  /** The suspended functions that hold a list. The command reports only those whose list is removed, or rebuilt in any part. */
+  /** The suspended functions that hold a list; empty in a quick trial. The command reports only those whose list is removed, or rebuilt in any part. */
   readonly heldLists: readonly HeldList[];
   readonly deadLetters: readonly string[];
   /** What becomes of the calls that are suspended in async functions. */
@@ -174,7 +174,7 @@ function tryWith(
   let takenBack: number | undefined;
   const heldLists = new HeldLists(app);
   loader.beforeCheck((state) => {
-    heldLists.addAwake(state);
+    if (onProgress !== undefined) heldLists.addAwake(state);
     ({ takenBack } = state);
     waiting = pendingWithSleepers(kernel.view, maxWaiting, 0);
     suspended = suspendedFates(state, app, loader.sleeperPlan!);
