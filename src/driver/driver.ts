@@ -95,6 +95,7 @@ export class Driver {
     this.#snapshots = new SnapshotSchedule({
       scheduler: ports.scheduler,
       policy: ports.snapshots ?? defaultSnapshotPolicy,
+      mayHaveStandby: ports.ownership !== undefined,
       node: () => this.#node,
       hasFailed: () => this.#failed,
       keepsSegments: () => this.#keepsSegments,
@@ -582,10 +583,14 @@ export class Driver {
     this.#snapshots.take(done);
   }
 
-  /** Like `snapshot`, but the snapshot has all turns so far. One that is under way began earlier, so another follows it. */
+  /** Like `snapshot`, but the snapshot has all turns so far, and omits the names of properties that are gone (name-purge.ts). */
   freshSnapshot(done: () => void): void {
-    if (this.#snapshots.isTaking) this.snapshot(() => this.snapshot(done));
-    else this.snapshot(done);
+    this.#snapshots.takeFresh(done);
+  }
+
+  /** Whether a snapshot is under way that has to end before a new process reads the log. */
+  get isOmittingNames(): boolean {
+    return this.#snapshots.omitsNames;
   }
 
   // ---- the end

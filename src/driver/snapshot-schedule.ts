@@ -6,12 +6,15 @@ import type { MaceKenError } from "../base/error.ts";
 import type { KernelInput } from "../kernel/contract/kernel-input.ts";
 import { isSnapshotDue, type SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
+import { NamePurge } from "./name-purge.ts";
 import type { DrivenNode, Scheduler } from "./ports.ts";
 import { SnapshotTaking } from "./snapshot-taking.ts";
 
 export interface SnapshotSchedulePorts {
   readonly scheduler: Scheduler;
   readonly policy: SnapshotPolicy;
+  /** Whether a standby that this process does not know may take the log over. */
+  readonly mayHaveStandby: boolean;
   node(): DrivenNode;
   hasFailed(): boolean;
   /** Whether another process reads the log, so that no segment may be freed. */
@@ -31,12 +34,17 @@ export class SnapshotSchedule {
    */
   #noSnapshotBelowBytes = 0;
 
-  constructor(ports: SnapshotSchedulePorts) {
-    this.#ports = ports;
-  }
+  /** A standby would go on using the names that it has read, so a log that may have one keeps them. */
+  readonly #purge: NamePurge | undefined;
+  /** Whether the snapshot that is being taken leaves out unused names. It must be over before a new process reads the log. */
+  omitsNames = false;
 
-  get isTaking(): boolean {
-    return this.#waiting !== undefined;
+  constructor(ports: SnapshotSchedulePorts) {
+    const { scheduler, node, hasFailed, orFail } = ports;
+    const snapshot = (done: () => void): void => this.#takeAnother(done);
+    this.#ports = ports;
+    if (!ports.mayHaveStandby)
+      this.#purge = new NamePurge({ scheduler, kernel: () => node().kernel, hasFailed, snapshot, orFail });
   }
 
   /**
@@ -47,7 +55,7 @@ export class SnapshotSchedule {
   get #isBlocked(): boolean {
     if (!this.#ports.keepsSegments()) return false;
     const { state, ledger } = this.#ports.node().kernel.view;
-    return state.sorted === undefined || ledger.ended;
+    return state.sorted === undefined || ledger.ended || this.omitsNames;
   }
 
   /** Begins a snapshot if one is due for the size of the log. */
@@ -55,6 +63,18 @@ export class SnapshotSchedule {
     if (log === null || this.#waiting !== undefined || log.liveBytes < this.#noSnapshotBelowBytes) return;
     if (this.#ports.keepsSegments()) return;
     if (kernel.view.heap.shapes.hasFormerNames || isSnapshotDue(log, this.#ports.policy)) this.take(() => {});
+  }
+
+  /** See `Driver.freshSnapshot`. */
+  takeFresh(done: () => void): void {
+    if (this.#purge === undefined) this.#takeAnother(done);
+    else this.#purge.run(done);
+  }
+
+  /** A snapshot that is under way began earlier, so another follows it. */
+  #takeAnother(done: () => void): void {
+    if (this.#waiting === undefined) this.take(done);
+    else this.take(() => this.take(done));
   }
 
   /** See `Driver.snapshot`. */
@@ -68,11 +88,13 @@ export class SnapshotSchedule {
     }
     if (this.#isBlocked) return done();
     this.#waiting = [done];
+    this.omitsNames = kernel.view.heap.shapes.unused.blanks.size > 0 && !this.#ports.keepsSegments();
     new SnapshotTaking({
       kernel,
       log,
       scheduler,
       policy,
+      omitsUnusedNames: this.omitsNames,
       spillMessages: () => step({ kind: "spillMessages" }),
       tick: () => step({ kind: "tick" }),
       isStopped: () => hasFailed() || this.#isBlocked,
@@ -85,10 +107,12 @@ export class SnapshotSchedule {
     const node = this.#ports.node();
     const waiting = this.#waiting!;
     this.#waiting = undefined;
+    this.omitsNames = false;
     this.#noSnapshotBelowBytes = error === null ? 0 : log.liveBytes + this.#ports.policy.atLeastBytes / 4;
     if (error === null) {
       // With `keepsSegments`, the snapshot may have been aborted, and the older files are still there.
       if (!this.#ports.keepsSegments()) node.kernel.forgetFormerNames();
+      this.#purge?.consider();
     } else
       node.onNote({
         level: "error",

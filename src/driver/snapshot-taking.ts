@@ -28,6 +28,7 @@ export interface SnapshotTakingPorts {
   readonly log: TurnLog;
   readonly scheduler: Scheduler;
   readonly policy: SnapshotPolicy;
+  readonly omitsUnusedNames: boolean;
   /** Steps the kernel with the input "spillMessages". */
   spillMessages(): void;
   /** Steps the kernel with the input "tick". */
@@ -78,9 +79,9 @@ export class SnapshotTaking {
   }
 
   #begin(): void {
-    const { kernel, log } = this.#ports;
+    const { kernel, log, omitsUnusedNames } = this.#ports;
     // Between steps, all executed turns have been appended, so the snapshot begins at a turn that the log knows.
-    this.#snapshot = kernel.beginSnapshot({ awaitsPatches: true });
+    this.#snapshot = kernel.beginSnapshot({ awaitsPatches: true, omitsUnusedNames });
     this.#writer = log.beginSnapshot(kernel.view.executed);
     this.#bytesWritten = log.counters.bytesWritten;
     this.#write();

@@ -47,7 +47,10 @@ let heaps = 0;
 
 /** What may be read of a heap between turns. */
 export interface HeapView extends Readonly<Pick<Heap, "growthBytes" | "patchGapBytes">> {
-  readonly shapes: { readonly hasFormerNames: boolean };
+  readonly shapes: {
+    readonly hasFormerNames: boolean;
+    readonly unused: { readonly blanks: { readonly size: number } };
+  };
 }
 
 /** The heap behind a view, for an ImageMeter, which does not change it. */

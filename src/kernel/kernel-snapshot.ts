@@ -18,6 +18,11 @@ export interface SnapshotOptions {
   readonly hasChannelTo?: (peer: string) => boolean;
   /** The caller runs a turn whenever `needsPatch` is true at the end. */
   readonly awaitsPatches?: boolean;
+  /**
+   * Leaves out the names of properties that a search has found unused (name-search.ts). No process that has read an earlier
+   * snapshot may write to the log afterwards, because it would take these names for known.
+   */
+  readonly omitsUnusedNames?: boolean;
 }
 
 /**
@@ -40,11 +45,11 @@ export class KernelSnapshot {
   readonly #channels: Iterator<Channel>;
   #channel: IteratorResult<Channel> | undefined;
 
-  constructor(kernel: KernelCore, { hasChannelTo, awaitsPatches = false }: SnapshotOptions = {}) {
+  constructor(kernel: KernelCore, { hasChannelTo, awaitsPatches = false, omitsUnusedNames }: SnapshotOptions = {}) {
     const all = kernel.channels.all();
     const channels = hasChannelTo === undefined ? all : [...all].filter(({ peer }) => hasChannelTo(peer));
     this.#kernel = kernel;
-    this.#heap = new HeapSnapshot(kernel.heap, awaitsPatches);
+    this.#heap = new HeapSnapshot(kernel.heap, awaitsPatches, omitsUnusedNames);
     this.atTurn = kernel.executed;
     this.#addedBytes = kernel.memory.addedBytes;
     kernel.recorder.snapshotBegins();
@@ -133,6 +138,7 @@ export class KernelSnapshot {
    * begins with it.
    */
   installed(): void {
+    this.#heap.installed();
     this.#kernel.memory.snapshot = { loadBytes: this.#heap.loadBytes, addedBytes: this.#addedBytes };
   }
 }

@@ -14,7 +14,7 @@ export const command: CommandSpec = {
   description: [
     "Sleeping keys are stored in sorted files, which the node merges automatically. Until they are merged, these files still",
     "contain earlier states of keyed services, and services that were erased. This command merges all sorted files into one",
-    "file now, which needs free space for that file.",
+    "file now, which needs free space for that file. The node then writes a snapshot without the names of erased properties.",
     "The node must be running, and keeps answering requests. The merge continues if the command is interrupted.",
     "The parts of a node are compacted one after the other.",
   ].join("\n"),

@@ -1,8 +1,8 @@
 /**
  * Serialises a *group*, the objects of a key that goes to sleep, as an *image*: bytes that can be read without the rest
  * of the heap (loading/group-reader.ts). It has the layout of a patch whose new root is an array of the group's roots
- * (patch-writer.ts). Its IDs count from 1, and its shapes have the numbers of the heap's log, which keeps every shape
- * for ever. An object that the group shares with others stays in the heap, and the image has only its number.
+ * (patch-writer.ts). Its IDs count from 1, and its shapes have the numbers of the heap's log, which keeps each shape
+ * that an image uses. An object that the group shares with others stays in the heap, and the image has only its number.
  */
 import { tag } from "../../codec/tags.ts";
 import type { Writer } from "../../codec/writer.ts";

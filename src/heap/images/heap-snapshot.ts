@@ -12,7 +12,8 @@
  *
  * Layout: the first chunk begins with the id of the root and a count of shapes, which is 0 now. Then entries of (id,
  * turn, shape, flags, announcement, content or part of it); id 0 ends a chunk. The first entries have only a shape:
- * they define all shapes known at the beginning, because later patches use these without a definition.
+ * they define all shapes known at the beginning, because later patches use these without a definition. A retired
+ * shape may be defined by its blank (objects/unused-names.ts).
  */
 import { assert } from "../../base/assert.ts";
 import { Queue } from "../../base/queue.ts";
@@ -54,6 +55,9 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
   /** The number of shapes known when the snapshot began, and how many of them are written. */
   readonly #shapeCount: number;
   #shapesWritten = 0;
+  readonly #blanks: ReadonlyMap<Shape, Shape>;
+  /** The round of marking in which the snapshot began. */
+  readonly #round: number;
   #begun = false;
   readonly #strings = new RepeatedStrings();
   readonly #refs = new Set<object>();
@@ -68,13 +72,15 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
 
   /**
    * `awaitsPatches`: the caller runs a turn whenever `needsPatch` is true at the end. Without it, `slice` fails for
-   * every object without ID.
+   * every object without ID. `omitsUnusedNames`: retired shapes are written as blanks.
    */
-  constructor(heap: SnapshottedHeap, awaitsPatches = false) {
+  constructor(heap: SnapshottedHeap, awaitsPatches = false, omitsUnusedNames = false) {
     super(new Writer(4 * 1024), heap);
     this.#awaitsPatches = awaitsPatches;
     this.#firstNewId = heap.nextId;
     this.#shapeCount = heap.shapes.size;
+    this.#blanks = new Map(omitsUnusedNames ? heap.shapes.unused.blanks : []);
+    this.#round = heap.shapes.unused.round;
     heap.logged.beginSnapshot(this);
     this.see(heap.root, idOf(heap.root), undefined);
   }
@@ -216,15 +222,25 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
       this.#shapesWritten < this.#shapeCount && (isFirst || writer.length < maxBytes);
       isFirst = false
     ) {
+      const shape = this.shapes.at(firstPropertyShape + this.#shapesWritten++)!;
+      if (this.#shapesDefined.has(shape.number)) continue;
+      this.#shapesDefined.add(shape.number);
       writer.uint(id);
       writer.uint(0);
-      this.writeShape(this.shapes.at(firstPropertyShape + this.#shapesWritten++)!);
+      this.defineShape(this.#blanks.get(shape) ?? shape);
       writer.u8(entryFlag.shape);
     }
   }
 
   end(): void {
     this.heap.logged.endSnapshot(this.done ? this.#seen : undefined, this.#firstNewId);
+    const { unused } = this.shapes;
+    if (this.done && unused.round === this.#round) unused.isHeapMarked = true;
+  }
+
+  /** Call it when the log begins with this snapshot. */
+  installed(): void {
+    this.shapes.unused.removed(this.#blanks);
   }
 
   protected override isShared(value: string | bigint | object): boolean {

@@ -7,6 +7,7 @@
  * An object is *announced* where it first occurs: the reader gets its ID and its *shape* (class and property names,
  * objects/shapes.ts) and creates it empty. Its content follows later.
  */
+import { assert } from "../../base/assert.ts";
 import { errorNumber, typedArrayNumber, viewLength } from "../../codec/built-in.ts";
 import { noteAddress } from "../../codec/newer-content.ts";
 import { writePrimitive } from "../../codec/primitive.ts";
@@ -180,9 +181,19 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
     this.writer.uint(id);
   }
 
+  /** Writes the shape of an image. */
   protected writeShapeNumber(shape: Shape, defines: boolean): void {
-    this.writer.uint(shape.number * 2 + (defines ? 1 : 0));
-    if (!defines) return;
+    if (!shape.isMarked) {
+      assert(!shape.isRetired, "no object has a retired shape");
+      shape.isMarked = true;
+    }
+    if (defines) this.defineShape(shape);
+    else this.writer.uint(shape.number * 2);
+  }
+
+  /** Writes the shape's number with its definition. */
+  protected defineShape(shape: Shape): void {
+    this.writer.uint(shape.number * 2 + 1);
     this.loadBytes += definitionBytes(shape);
     writeShapeDefinition(this.writer, shape);
   }

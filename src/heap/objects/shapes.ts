@@ -15,6 +15,7 @@ import { StandInRecord } from "../classes/class-registry.ts";
 import { hasConstantInstances } from "../classes/constants.ts";
 import { requireLastingNames, hasLastingNames, noteOfTwin } from "../classes/lasting-names.ts";
 import { classEntryOf, keysOf } from "./constant-definition.ts";
+import { UnusedNames } from "./unused-names.ts";
 
 export type Kind =
   | "denseArray"
@@ -154,6 +155,10 @@ export class Shape {
   readonly constant: Constant | undefined;
   /** How much memory a loader needs for an object of this shape. Computed when it is first needed (images/load-size.ts). */
   loadBytes: number | undefined;
+  /** Whether an image has used the shape since the marks were cleared (unused-names.ts). */
+  isMarked = false;
+  /** Whether no image may use the shape any more. */
+  isRetired = false;
 
   constructor(heap: ShapeOwner, number: number, definition: ShapeDefinition) {
     const {
@@ -267,6 +272,7 @@ export class ShapeTable {
    * Whether the log already holds minified names, from before they were refused. Such a program may go on using them.
    */
   #hasMinifiedNames = false;
+  readonly unused: UnusedNames = new UnusedNames(this);
   /** The shapes of the fixed kinds, which need no definition. */
   readonly fixed: Readonly<Record<string, Shape>>;
 
@@ -403,6 +409,31 @@ export class ShapeTable {
   truncate(size: number): void {
     if (this.#shapes.length === size) return;
     for (const shape of this.#shapes.splice(size)) this.#forget(shape);
+  }
+
+  /**
+   * No object gets this shape again. Returns its *blank*, which has the same number and only the names in `kept`. No writer of
+   * any release may use a blank, because a reader that began with an older snapshot has the full shape under that number.
+   * So a blank has the empty name twice, which fits no object.
+   */
+  retire(shape: Shape, kept: readonly string[]): Shape {
+    const { kind, record, keys, integrity, attributes } = shape;
+    const { planned } = this.#slotOf(kind, record);
+    const text = slotText(kind, keys, integrity, attributes);
+    if (planned?.get(text) === shape) planned.delete(text);
+    this.#forget(shape);
+    shape.isRetired = true;
+    const names = kept.filter((name) => name !== "");
+    return new Shape(this.#heap, shape.number, {
+      ...shape,
+      keys: [...names, "", ""],
+      attributes: "",
+    });
+  }
+
+  /** Puts the result of `retire` in the place of the retired shape. */
+  replace(blank: Shape): void {
+    this.#shapes[blank.number - firstPropertyShape] = blank;
   }
 
   /** From now on, no search finds the shape. */

@@ -109,7 +109,7 @@ export class HandOver {
     if (!this.#channel.isOpen) return;
     driver.keepsSegments = true;
     // An older release expects no snapshot while it reads. It cannot take over a node with sorted files.
-    if (kernel.view.state.sorted === undefined) await this.#stopSnapshot();
+    if (kernel.view.state.sorted === undefined || driver.isOmittingNames) await this.#stopSnapshot();
     if (!this.#channel.isOpen) return;
     const { snapshotBytes = 0 } = driver.log ?? {};
     const maxBytes = driver.logBytes + Math.max(minGrowthBytes, growthFactor * snapshotBytes);

@@ -54,7 +54,8 @@ function sortedCommand(kind: Kind): WriteRow<{ readonly job?: string | undefined
 }
 
 /** Errors: MK_NODE_NOT_RUNNING, because only a running node knows whether its archive still needs the replaced files. */
-function beginJob({ kernel, operate, isStopped }: NodeWriter, kind: Kind): string {
+function beginJob(node: NodeWriter, kind: Kind): string {
+  const { kernel, isStopped } = node;
   const before = sizeOf(kernel);
   if (isStopped && before.files > 0)
     throw new MaceKenError(
@@ -64,13 +65,21 @@ function beginJob({ kernel, operate, isStopped }: NodeWriter, kind: Kind): strin
         remedy: "Start the node as usual, and repeat the command. The node answers requests while it merges.",
       },
     );
-  const ended = (isStopped ? Promise.resolve() : operate({ kind })).then(() => sizeOf(kernel));
+  const ended = (isStopped ? Promise.resolve() : runJob(node, kind)).then(() => sizeOf(kernel));
   const job = randomUUID();
   jobs.set(job, { before, ended });
   void Promise.allSettled([ended])
     .then(() => delay(keepResultMs, undefined, { ref: false }))
     .then(() => jobs.delete(job));
   return job;
+}
+
+/** The names of the properties of erased objects are not in the sorted files, but in the snapshot. */
+async function runJob(node: NodeWriter, kind: Kind): Promise<void> {
+  await node.operate({ kind });
+  if (kind !== "compact") return;
+  let snapshot = await node.snapshot();
+  while (!snapshot.done) snapshot = await node.snapshot();
 }
 
 function sizeOf({ state }: KernelView): SortedSize {

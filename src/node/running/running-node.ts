@@ -177,7 +177,7 @@ export class RunningNode {
     new Promise((resolve) => this.driver.operate(operation, resolve));
 
   /** Resolves when the snapshot is durable, or is given up because the node stops. */
-  readonly snapshot = (): Promise<void> => new Promise((resolve) => this.driver.snapshot(resolve));
+  readonly snapshot = (): Promise<void> => new Promise((resolve) => this.driver.freshSnapshot(resolve));
 
   /** Answers operators' commands, from the command line and from the dashboard. Loaded when it is needed. */
   commands(): Promise<Commands> {
@@ -195,7 +195,7 @@ export class RunningNode {
       http: this.http,
       effects: this.effects,
       operate: this.operate,
-      snapshot: () => new Promise((resolve) => this.driver.freshSnapshot(resolve)),
+      snapshot: this.snapshot,
       status: () => this.status(),
       get keepsHistory() {
         return lockedLog.keepsHistory;

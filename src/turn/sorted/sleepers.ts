@@ -9,6 +9,7 @@ import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { GroupReader, type StoredGroup } from "../../heap/loading/group-reader.ts";
 import type { OutdatedObjects, PastCode } from "../../heap/loading/outdated-objects.ts";
+import type { Shape } from "../../heap/objects/shapes.ts";
 import type { PostponedTurn } from "../running/postponing.ts";
 import type { SleepState } from "../state/key-tables.ts";
 import { type NodeState, type ReplyState, TimerState } from "../state/node-state.ts";
@@ -113,6 +114,11 @@ export class Sleepers {
     const shifts = this.#state!.shifts.slice(sleeper.shifts);
     if (shifts.length > 0) for (const root of group.roots) if (root instanceof TimerState) followShifts(root, shifts);
     return group;
+  }
+
+  /** The shapes of a sleeper's objects, apart from the program's constants. Runs no code of the program. */
+  shapesOf({ image }: Sleeper): readonly Shape[] {
+    return this.groups.read(new Reader(image)).shapes;
   }
 
   /** The objects of a loaded sleeper whose classes have changed since it fell asleep. Undefined if there are none. */
