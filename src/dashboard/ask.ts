@@ -6,6 +6,7 @@ export type Command =
   | {
       readonly command: "inspect";
       readonly path: string;
+      readonly service: string | undefined;
       readonly depth: number;
       readonly items: number;
       readonly skip: number;

@@ -161,10 +161,10 @@ function Result({ result, isOwn, again }: { readonly result: NodeResult; readonl
         )}
       </>
     );
-  const linkOf = ({ kind, what, part }: Hit): string =>
+  const linkOf = ({ kind, what, service, part }: Hit): string =>
     (isOwn ? "" : `${address}/`) +
     (kind === "state"
-      ? linkTo({ path: what, turn: undefined }, part)
+      ? linkTo({ path: what, service, turn: undefined }, part)
       : linkToView(views[kind] ?? "overview", {}, part));
   return (
     <>

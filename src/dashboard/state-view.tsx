@@ -15,12 +15,14 @@ const pageSize = 100;
 
 export interface StateLocation {
   readonly path: string;
+  /** The stored name with which the path begins, because the path alone may also fit a longer name. Undefined for a typed path. */
+  readonly service?: string | undefined;
   /** Undefined for the current state. */
   readonly turn: number | undefined;
 }
 
-export function linkTo({ path, turn }: StateLocation, part?: number): string {
-  const query = { ...(path === "" ? {} : { path }), ...(turn === undefined ? {} : { turn: String(turn) }) };
+export function linkTo({ path, service, turn }: StateLocation, part?: number): string {
+  const query = { ...(path === "" ? {} : { path }), ...(service === undefined ? {} : { service }), ...(turn === undefined ? {} : { turn: String(turn) }) };
   return linkToView("state", query, part);
 }
 
@@ -34,7 +36,7 @@ function foundText({ found: { length }, more, turn }: Found): string {
   return `${more ? `The first ${length} places` : counted(length, "place")} after turn ${turn.toLocaleString("en")}`;
 }
 
-export function StateView({ path, turn }: StateLocation) {
+export function StateView({ path, service, turn }: StateLocation) {
   const [found, setFound] = useState<Found>();
   const [error, setError] = useState<Error>();
   const [isBusy, setBusy] = useState(false);
@@ -55,7 +57,7 @@ export function StateView({ path, turn }: StateLocation) {
     <>
       <h2>State {turn === undefined ? "now" : `after turn ${turn.toLocaleString("en")}`}</h2>
       {turn !== undefined && (
-        <a class="beside" href={linkTo({ path, turn: undefined })}>
+        <a class="beside" href={linkTo({ path, service, turn: undefined })}>
           Show it as it is now
         </a>
       )}
@@ -71,9 +73,9 @@ export function StateView({ path, turn }: StateLocation) {
       {found !== undefined && <p>{foundText(found)}</p>}
       {found !== undefined && found.found.length > 0 && (
         <ul class="found">
-          {found.found.map(({ path: at, text }) => (
-            <li key={at}>
-              <a href={linkTo({ path: at, turn })}>{shownWithPaths(at)}</a> <code>{shown(text)}</code>
+          {found.found.map(({ path: at, service: owner, text }) => (
+            <li key={`${owner} ${at}`}>
+              <a href={linkTo({ path: at, service: owner, turn })}>{shownWithPaths(at)}</a> <code>{shown(text)}</code>
             </li>
           ))}
         </ul>
@@ -88,15 +90,16 @@ export function StateView({ path, turn }: StateLocation) {
           </a>
         </>
       )}
-      <Top key={`${path} ${turn}`} path={path} turn={turn} />
+      <Top key={`${path} ${service} ${turn}`} path={path} service={service} turn={turn} />
     </>
   );
 }
 
-function questionFor({ path, turn }: StateLocation, skip: number) {
+function questionFor({ path, service, turn }: StateLocation, skip: number) {
   return {
     command: "inspect",
     path,
+    service,
     depth: 2,
     items: pageSize,
     pending: false,
@@ -174,7 +177,8 @@ function Node({
   readonly isMeasured: boolean;
 }) {
   const [isOpen, setOpen] = useState(false);
-  const label = shown(location.path === "" ? formatName(name) : name);
+  const isService = location.path === "";
+  const label = shown(isService ? formatName(name) : name);
   if (!isContainer(view) || view.size === 0 || step === undefined)
     return (
       <li>
@@ -188,7 +192,7 @@ function Node({
           <span class="name">{label}</span> <span class="kind">{shown(kindText(view))}</span>{" "}
           <span class="soft">{isOpen ? isMeasured && sizeText(view) : shown(previewText(view))}</span>
         </summary>
-        {isOpen && <Opened path={location.path === "" ? name : location.path + step} turn={location.turn} />}
+        {isOpen && <Opened {...location} {...(isService ? { path: name, service: name } : { path: location.path + step })} />}
       </details>
     </li>
   );

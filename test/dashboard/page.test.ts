@@ -54,7 +54,7 @@ describe("in a browser", {
   before(async () => {
     assert.ok(program !== undefined, "there is no Chromium, and CI demands one");
     node = await startNode({
-      app: appOf({ bank: Store, relay: Relay, faulty: Scripted }),
+      app: appOf({ bank: Store, relay: Relay, faulty: Scripted, "bank.values": Scripted }),
       name: "city",
       data,
       admin: "127.0.0.1:0",
@@ -187,11 +187,27 @@ describe("in a browser", {
     await until(/values\s+Map\(1\)/);
     const { turn } = node;
     await node.client("bank").put("bob", 5);
-    await open(`state?path=bank.values&turn=${turn}`);
+    await open(`state?path=bank["values"]&turn=${turn}`);
     const before = await until(/"anna"/);
     assert.doesNotMatch(before, /"bob"/);
-    await open("state?path=bank.values");
+    await open('state?path=bank["values"]');
     await until(/"bob"/);
+  });
+
+  test("a field opens as that field, also if a longer name of a service fits its path", async () => {
+    await open("state");
+    await until(/bank Store/);
+    for (const name of ["bank", "values"]) {
+      const label = `[...document.querySelectorAll("summary > .name")].find((each) => each.textContent === "${name}")`;
+      await becomes(label);
+      await browser.evaluate(`${label}.click()`);
+    }
+    await until(/"anna"/);
+    await browser.evaluate(`document.querySelector("search input").value = "anna"`);
+    await browser.evaluate(`document.querySelector("search button").click()`);
+    await becomes(`document.querySelector(".found a")`);
+    await browser.evaluate(`document.querySelector(".found a").click()`);
+    await until(/All services.*balance\s+90/s);
   });
 
   test("dead letters are dropped by keyboard, after a question, and the focus goes on to the next one", async () => {

@@ -257,7 +257,7 @@ test("the past is read from the log: turns, the state after one, and what is fou
     (await answer({ command: "inspect", path: 'shop.sold["pears"]', ...more })).view;
   assert.deepEqual([await pears({ turn }), await pears({})], [1, 2]);
   const { found } = await answer({ command: "search", text: "PEAR" });
-  assert.deepEqual(found, [{ path: 'shop.sold["pears"]', text: "2" }]);
+  assert.deepEqual(found, [{ path: 'shop.sold["pears"]', service: "shop", text: "2" }]);
 });
 
 test("long lists come in parts, in the order of their IDs", async () => {

@@ -249,12 +249,9 @@ const textWidth = 114;
 /** The turn with only the changes that concern one service; undefined if nothing in it does. */
 function narrowedTo(turn: TurnDescription, service: string): TurnDescription | undefined {
   if (turn.asleep?.includes(service) === true) return { ...turn, input: `${service} falls asleep`, asleep: [service] };
-  // `.-` continues a stored name, and any other dot begins a field or a method.
-  const isEnd = (rest: string): boolean => /^(?:$|\[|\.(?!-))/.test(rest);
-  const changes = turn.changes.filter(({ path }) => path.startsWith(service) && isEnd(path.slice(service.length)));
+  const changes = turn.changes.filter((each) => each.service === service);
   const kept = turn.kept.filter((each) => each.service === service);
-  const [, ...rests] = turn.input.split(` ${service}.`);
-  const about = rests.some((rest) => isEnd(`.${rest}`));
+  const about = turn.inputServices?.includes(service) === true;
   return changes.length + kept.length > 0 || about ? { ...turn, changes, kept } : undefined;
 }
 

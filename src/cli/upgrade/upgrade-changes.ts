@@ -62,7 +62,7 @@ export function changesByService({
   const found = new Map<string, { service: string; values: number; isPart: boolean; first: string[] }>();
   for (const change of changes) {
     if (change.what === "new") continue;
-    const service = serviceOrKind(change.path);
+    const service = serviceOrKind(change);
     const known = found.get(service) ?? { service, values: 0, isPart: isPart === true, first: [] };
     found.set(service, known);
     known.values += change.count ?? 1;
@@ -72,9 +72,9 @@ export function changesByService({
 }
 
 /** The changes of all keys of a kind are counted together. */
-function serviceOrKind(path: string): string {
-  const [name = ""] = /^(?:[^.[]|\.-)*/.exec(path)!;
-  return isPathName(name) ? name.split(pathSeparator).at(-2)! : name.split(".", 1)[0]!;
+function serviceOrKind({ service, path }: Change): string {
+  if (service === undefined) return path.split(/[.[]/, 1)[0]!;
+  return isPathName(service) ? service.split(pathSeparator).at(-2)! : service;
 }
 
 /** The class with the most changed objects comes first. */

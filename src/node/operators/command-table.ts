@@ -59,6 +59,8 @@ const callId: Check<number | string> = { accepts: (value) => naturalNumber.accep
 
 export const inspectArguments = {
   path: text,
+  /** The stored name with which the path begins. Without it, the path is read as an operator has typed it. */
+  service: optional(text),
   depth: optional(naturalNumber),
   items: optional(naturalNumber),
   skip: optional(naturalNumber),
@@ -71,12 +73,13 @@ export const commandTable = {
 
   inspect: reads({
     arguments: inspectArguments,
-    answer({ kernel, limits, process }, { path, depth, items, skip = 0, pending = true }) {
+    answer({ kernel, limits, process }, { path, service, depth, items, skip = 0, pending = true }) {
       const bounds = { ...(depth === undefined ? {} : { depth }), ...(items === undefined ? {} : { items }), skip };
       const measuring = { heap: kernel.heap, maxObjects: limits.maxMeasured };
       const sleepers = { source: kernel, maxKeys: limits.maxSleepers };
       const isLive = process !== undefined;
-      const inspection = inspectState(kernel.state, path, { ...bounds, isLive }, measuring, pending, sleepers);
+      const asked = service === undefined ? path : { service, path };
+      const inspection = inspectState(kernel.state, asked, { ...bounds, isLive }, measuring, pending, sleepers);
       return path === "" && hasSleepFigures(kernel) ? { ...inspection, sleep: sleepFigures(kernel) } : inspection;
     },
     merge: (answers, { items }) => mergeInspections(answers, items),

@@ -21,13 +21,14 @@ import {
   type LocalMessage,
   type RequestMessage,
 } from "../../turn/state/node-state.ts";
-import { handlerInFingerprint } from "../../turn/state/request-keys.ts";
+import { handlerInFingerprint, serviceInFingerprint } from "../../turn/state/request-keys.ts";
 import { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import { TimedPromise } from "../../turn/state/timed-promises.ts";
 import { YieldedValues } from "../../turn/state/yielded-values.ts";
 import { allServices } from "../../turn/state/service-table.ts";
+import { maxDescriptionLength } from "../../turn/running/turn-input.ts";
 import { whoWaitsFor } from "../../turn/running/who-waits.ts";
-import { initialFields, PatchDescriber, type Change, type ChangedObjects } from "../state/describe-patch.ts";
+import { initialFields, PatchDescriber, rootName, type Change, type ChangedObjects } from "../state/describe-patch.ts";
 import { formatValue, formatValueList } from "../format/print-view.ts";
 import { outcomeText, describePayload, requestText, type PayloadDescription } from "../state/describe-payload.ts";
 import { rhythmOf } from "../state/timers.ts";
@@ -40,6 +41,8 @@ export interface TurnDescription {
   readonly atMs: number;
   /** `timer auction.close`, `message from bank`. */
   readonly input: string;
+  /** The stored names of the services whose handlers `input` names. Absent if there are none. */
+  readonly inputServices?: readonly string[];
   readonly changes: readonly Change[];
   /**
    * Changes in the system's tables: timers, continuations, dead letters. With the service concerned, if there is one.
@@ -53,6 +56,17 @@ export interface TurnDescription {
   readonly isPart?: true;
   /** The changed objects by class. Only given if the reader has asked for a summary (`maxPerShape`). */
   readonly objects?: ReadonlyMap<string, ChangedObjects>;
+}
+
+/** The input of a turn in words, with the services that these words name. */
+interface Input {
+  readonly text: string;
+  readonly services?: readonly (string | undefined)[];
+}
+
+/** `handlers` are texts such as `bank.add`. Names of services may have dots, names of methods do not. */
+function inputFor(text: string, ...handlers: string[]): Input {
+  return { text, services: handlers.map((handler) => /^([\w.-]+)\.[^.]+$/.exec(handler)?.[1]) };
 }
 
 interface Kept {
@@ -118,14 +132,18 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
     for (const [name, service] of allServices({ services: (root as NodeState).services }))
       this.paths.name(service, name);
     const request = this.#requestOf(head, system);
-    const input = born ? "birth" : runText(head.run, request ?? system.input ?? this.#otherInput(head, system));
+    const input = born
+      ? { text: "birth" }
+      : withRun(head.run, request ?? system.input ?? this.#otherInput(head, system));
+    const inputServices = input.services?.filter((name) => name !== undefined) ?? [];
     // A request that erases a key or cancels a call removes replies from their table, as their outcomes would.
     const dropped =
       request === undefined ? [] : system.endedWaits.map((what) => ({ text: `the wait for ${what} ends` }));
     this.#onTurn({
       turn: head.turn,
       atMs: now,
-      input,
+      input: input.text,
+      ...(inputServices.length > 0 && { inputServices }),
       patchBytes,
       ...(this.isPart && { isPart: true }),
       ...(this.isSummary && { objects: this.changed }),
@@ -159,15 +177,18 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
   }
 
   /** The input of the turn, if it is known to be a request. The entries that such a turn removes are not its input. */
-  #requestOf({ consumed, label }: RecordHead, { keyed, ownRequest }: SystemDescriber): string | undefined {
+  #requestOf({ consumed, label }: RecordHead, { keyed, ownRequest }: SystemDescriber): Input | undefined {
     if (label === undefined) return consumed === undefined ? (keyed ?? ownRequest) : undefined;
-    if (consumed !== undefined) return `message from ${this.#peer(consumed)}: ${label}`;
-    return label.startsWith("request ") ? label : undefined;
+    if (consumed === undefined) return label.startsWith("request ") ? labelledInput(label) : undefined;
+    const text = `message from ${this.#peer(consumed)}: ${label}`;
+    // The beginning of a name may be the name of another service.
+    return label.length < maxDescriptionLength ? inputFor(text, label) : { text };
   }
 
   /** The input of any other turn that removed nothing from a table. */
-  #otherInput({ consumed, label }: RecordHead, { keyed }: SystemDescriber): string {
-    return consumed === undefined ? (keyed ?? label ?? "request") : `message from ${this.#peer(consumed)}`;
+  #otherInput({ consumed, label }: RecordHead, { keyed }: SystemDescriber): Input {
+    if (consumed !== undefined) return { text: `message from ${this.#peer(consumed)}` };
+    return keyed ?? labelledInput(label ?? "request");
   }
 
   /** The names of the node's services, as they are now. */
@@ -188,13 +209,14 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
     this.#state = root;
     this.#erasing = root.erasing;
     this.#files = root.sorted?.files;
-    this.paths.name(root, "(node)");
+    this.paths.name(root, rootName);
     for (const [name, service] of allServices(root)) this.paths.name(service, name);
   }
 
   #birth(root: NodeState): Change[] {
     return Array.from(allServices(root), ([name, service]) => ({
       path: name,
+      service: name,
       what: "new",
       text: `${name} = ${formatValue(service)}`,
       after: viewOf(service, { depth: 3, items: 10, stringUnits: 100, total: 200 }),
@@ -218,11 +240,11 @@ class SystemDescriber {
   readonly kept: Kept[] = [];
   /** The services that this turn has created, by name. */
   readonly born = new Map<string, object>();
-  input: string | undefined;
+  input: Input | undefined;
   /** The request, if it had an idempotency key. */
-  keyed: string | undefined;
+  keyed: Input | undefined;
   /** The first request that the turn has removed from the node's messages to itself. */
-  ownRequest: string | undefined;
+  ownRequest: Input | undefined;
   /** The calls and effects whose replies the turn has removed. */
   readonly endedWaits: string[] = [];
   readonly #paths: PatchDescriber["paths"];
@@ -357,9 +379,13 @@ class SystemDescriber {
         (what, key, entry: KeyState, isReplaced) => {
           const handler = handlerInFingerprint(entry.fingerprint);
           if (what === "gone") this.#keep(`${keyName(key)} forgotten`);
-          else if (handler !== undefined) this.keyed = `request ${handler} with ${keyName(key)}`;
+          else if (handler !== undefined)
+            this.keyed = {
+              text: `request ${handler} with ${keyName(key)}`,
+              services: [serviceInFingerprint(state, entry.fingerprint)],
+            };
           // The entry of an erasing request is a tombstone from its own turn on, and no longer names the handler.
-          else if (!isReplaced && entry.at === this.#now) this.keyed = `request with ${keyName(key)}`;
+          else if (!isReplaced && entry.at === this.#now) this.keyed = { text: `request with ${keyName(key)}` };
           else this.#keep(`${keyName(key)} belonged to an erased service`);
         },
       ],
@@ -397,7 +423,8 @@ class SystemDescriber {
 
   #root(before: Map<string, unknown>): boolean {
     const from = before.get("version");
-    if (from !== this.#state.version) this.input = `upgrade from version ${String(from)} to ${this.#state.version}`;
+    if (from !== this.#state.version)
+      this.input = { text: `upgrade from version ${String(from)} to ${this.#state.version}` };
     return true;
   }
 
@@ -409,7 +436,7 @@ class SystemDescriber {
     if (timer.service instanceof TimedPromise) {
       if (what === "new")
         this.#keep(`${whoWaitsFor(timer.service, this.#state.services)} waits for ${span(timer.dueAt - this.#now)}`);
-      else if (timer.dueAt <= this.#now) this.input ??= "timer of a call that waited";
+      else if (timer.dueAt <= this.#now) this.input ??= { text: "timer of a call that waited" };
       return;
     }
     const name = this.#nameOf(timer.service);
@@ -421,13 +448,14 @@ class SystemDescriber {
         `timer ${method}(${formatValueList(timer.args)}) due in ${span(timer.dueAt - this.#now)}${period}`,
         name,
       );
-    } else if (timer.dueAt <= this.#now) this.input ??= `timer ${method}`;
+    } else if (timer.dueAt <= this.#now) this.input ??= { text: `timer ${method}`, services: [name] };
     else this.#keep(`timer ${method} cancelled`, name);
   }
 
   #timerMoved(timer: TimerState, before: Map<string, unknown>): boolean {
     const name = this.#nameOf(timer.service);
-    if ((before.get("dueAt") as number) <= this.#now) this.input ??= `timer ${name}.${timer.method}`;
+    if ((before.get("dueAt") as number) <= this.#now)
+      this.input ??= { text: `timer ${name}.${timer.method}`, services: [name] };
     this.#keep(`timer ${name}.${timer.method} due again in ${span(timer.dueAt - this.#now)}`, name);
     return true;
   }
@@ -437,7 +465,7 @@ class SystemDescriber {
     if (what === "gone") this.endedWaits.push(reply.what);
     if (reply.promise !== undefined) {
       if (what === "new") this.#keep(`${whoWaitsFor(reply.promise, this.#state.services)} waits for ${reply.what}`);
-      else this.input = `outcome of ${reply.what} for a call that waited`;
+      else this.input = inputFor(`outcome of ${reply.what} for a call that waited`, reply.what);
     } else if (what === "new")
       this.#keep(
         reply.service === null
@@ -445,12 +473,16 @@ class SystemDescriber {
           : `${name}.${reply.method} waits for ${reply.what}`,
         name,
       );
-    else this.input = `outcome of ${reply.what}${reply.service === null ? "" : ` for ${name}.${reply.method}`}`;
+    else if (reply.service === null) this.input = inputFor(`outcome of ${reply.what}`, reply.what);
+    else {
+      const callback = `${name}.${reply.method}`;
+      this.input = inputFor(`outcome of ${reply.what} for ${callback}`, reply.what, callback);
+    }
   }
 
   #reply(reply: ReplyState, before: Map<string, unknown>): boolean {
     if (before.get("outcome") === null && reply.outcome !== null)
-      this.input ??= `outcome of ${reply.what}, kept for later`;
+      this.input ??= inputFor(`outcome of ${reply.what}, kept for later`, reply.what);
     return true;
   }
 
@@ -458,19 +490,19 @@ class SystemDescriber {
     const text = "request" in message ? requestText(message.request) : `outcome of call ${message.call}`;
     if (what === "new") this.#keep(`to itself: ${text}`, "request" in message ? message.request.service : undefined);
     else if ("request" in message) {
-      this.ownRequest ??= `own message ${text}`;
+      this.ownRequest ??= { text: `own message ${text}`, services: [message.request.service] };
       this.input ??= this.ownRequest;
-    } else this.input ??= `${text}, which nobody waits for`;
+    } else this.input ??= { text: `${text}, which nobody waits for` };
   }
 
   #deferred(what: "new" | "gone", request: RequestMessage): void {
     if (what === "new") this.#keep(`deferred: ${requestText(request)}`, request.service);
-    else this.input ??= `deferred message ${requestText(request)}`;
+    else this.input ??= { text: `deferred message ${requestText(request)}`, services: [request.service] };
   }
 
   #effect(what: "new" | "gone", { name, args }: EffectState): void {
     if (what === "new") this.#keep(`outside ${name}(${formatValueList(args)})`);
-    else this.input ??= `outcome of outside ${name}`;
+    else this.input ??= { text: `outcome of outside ${name}` };
   }
 
   #yielded({ name, yielded, last }: EffectState, before: Map<string, unknown>): boolean {
@@ -489,21 +521,30 @@ class SystemDescriber {
   }
 }
 
+/** The input that the label of a record describes (turn/running/turn-input.ts). */
+function labelledInput(label: string): Input {
+  return inputFor(label, /^(?:request|set aside) (\S+)$/.exec(label)?.[1] ?? "");
+}
+
 /** The input of a turn, with the start, stop or attempt that its record reports. `consumed` is the input itself. */
-function runText(event: RecordHead["run"], consumed: string): string {
+function withRun(event: RecordHead["run"], consumed: Input): Input {
+  const { text, services = [] } = consumed;
   switch (event?.kind) {
     case undefined:
       return consumed;
     case "ended":
-      return "stopped cleanly";
+      return { text: "stopped cleanly" };
     case "began":
-      return `${consumed === "request" ? "start" : consumed}${event.counts ? "; the process had ended during the attempt" : ""}`;
+      return {
+        text: `${text === "request" ? "start" : text}${event.counts ? "; the process had ended during the attempt" : ""}`,
+        services,
+      };
     case "attempt":
-      return attemptText(event.attempt);
+      return inputFor(attemptText(event.attempt), event.attempt.handler);
     case "over":
-      return "the attempt is over";
+      return { text: "the attempt is over" };
     case "parked":
-      return `${consumed} became a dead letter: the process ended each time it ran`;
+      return { text: `${text} became a dead letter: the process ended each time it ran`, services };
   }
 }
 

@@ -15,6 +15,8 @@ import { classNameOf, fieldsOf, isArrayKey, keyText, viewOf, type View } from ".
 
 export interface Change {
   readonly path: string;
+  /** The stored name of the service with which the path begins. Absent if it begins with none. */
+  service?: string;
   readonly what:
     | "set"
     | "new"
@@ -139,12 +141,14 @@ export class PatchDescriber implements LoaderWatch {
     for (const [object, before] of changed) {
       const entries = this.#entries.get(object);
       if (isTaken(object, entries, before)) continue;
-      const first = changes.length;
+      const { path, name } = this.paths.locate(object);
+      const own: Change[] = [];
       let found = 0;
-      for (const report of this.#changesOf(object, before, entries))
-        if (++found <= maxPerObject) changes.push(report());
-      if (found > 0) this.#countChanged(object, changes.slice(first));
-      if (found > maxPerObject) changes.push(moreChanges(this.paths.of(object), found - maxPerObject));
+      for (const report of this.#changesOf(path, object, before, entries))
+        if (++found <= maxPerObject) own.push(report());
+      if (found > 0) this.#countChanged(object, own);
+      if (found > maxPerObject) own.push(moreChanges(path, found - maxPerObject));
+      changes.push(...inService(name, own));
     }
     for (const { count, one } of this.#alike.values()) {
       const known = this.changed.get(kindOf(one));
@@ -170,8 +174,7 @@ export class PatchDescriber implements LoaderWatch {
     }
   }
 
-  *#changesOf(object: object, before: unknown, entries: readonly Entry[] | undefined): Iterable<DescribeChange> {
-    const path = this.paths.of(object);
+  *#changesOf(path: string, object: object, before: unknown, entries: readonly Entry[] | undefined): Iterable<DescribeChange> {
     if (object instanceof Map || object instanceof Set) yield* entryChanges(path, object, entries ?? []);
     else if (Array.isArray(object)) yield* arrayChanges(path, before as ArrayContent, arrayContent(object));
     else if (before instanceof Map)
@@ -189,7 +192,17 @@ export class PatchDescriber implements LoaderWatch {
 export function initialFields(name: string, service: object): Change[] {
   const all = [...fieldChanges(name, new Map(), new Map(fieldsOf(service)))];
   const changes = all.slice(0, maxPerObject).map((describe) => describe());
-  return all.length > maxPerObject ? [...changes, moreChanges(name, all.length - maxPerObject)] : changes;
+  if (all.length > maxPerObject) changes.push(moreChanges(name, all.length - maxPerObject));
+  return inService(name, changes);
+}
+
+/** The name with which the paths into the system's own tables begin. */
+export const rootName = "(node)";
+
+/** Sets the service of each change, and returns the changes. They are not copied, because `phrases` knows them by identity. */
+function inService(name: string | undefined, changes: Change[]): Change[] {
+  if (name !== undefined && name !== rootName) for (const change of changes) change.service = name;
+  return changes;
 }
 
 function moreChanges(path: string, count: number): Change {

@@ -82,17 +82,22 @@ export class GraphPaths {
 
   /** The path of an object. It begins with a class in parentheses if the known links do not lead to a named object. */
   of(object: object): string {
+    return this.locate(object).path;
+  }
+
+  /** The path of an object, and the name with which it begins. Names may contain dots, so the path alone does not tell. */
+  locate(object: object): { readonly path: string; readonly name?: string } {
     const steps: string[] = [];
     const passed: object[] = [];
     let at = object;
     for (;;) {
       const name = this.#names.get(at);
-      if (name !== undefined) return name + steps.reverse().join("");
+      if (name !== undefined) return { path: name + steps.reverse().join(""), name };
       const visit = this.#visits.get(at);
       passed.push(at);
       if (visit === undefined || passed.includes(visit.container) || !isAt(visit, at))
-        return `(${classNameOf(at) ?? "object"})${steps.reverse().join("")}`;
-      if (steps.length === maxSteps) return `…${steps.reverse().join("")}`;
+        return { path: `(${classNameOf(at) ?? "object"})${steps.reverse().join("")}` };
+      if (steps.length === maxSteps) return { path: `…${steps.reverse().join("")}` };
       steps.push(stepText(visit.step));
       at = visit.container;
     }

@@ -19,6 +19,8 @@ export interface Hit {
   readonly part?: number;
   /** A path in the state, or a call with its arguments. */
   readonly what: string;
+  /** For a value in the state: the stored name of the service with which the path begins. */
+  readonly service?: string;
   /** Lines: its value, what it waits for, why it failed. */
   readonly about: readonly string[];
 }
@@ -80,8 +82,9 @@ function cut(text: string): string {
   return text.length > max ? `${text.slice(0, max)}…` : text;
 }
 
-export function valueHit({ path, text, within }: FoundValue): Hit {
-  return { kind: "state", what: path, about: [within === undefined ? text : `${text} in ${within}`] };
+export function valueHit({ path, service, text, within }: FoundValue): Hit {
+  const about = [within === undefined ? text : `${text} in ${within}`];
+  return { kind: "state", what: path, ...(service === undefined ? {} : { service }), about };
 }
 
 export function callHit({

@@ -69,15 +69,22 @@ export interface Measuring {
   readonly maxObjects: number;
 }
 
+/** A path that begins with the stored name of this service, even if another service's name fits more of it. */
+export interface ExactPath {
+  readonly service: string;
+  readonly path: string;
+}
+
 /** Without a path: the services, one level deep, and what is pending if that is wanted. Errors: MK_PATH_UNKNOWN. */
 export function inspectState(
   state: NodeState,
-  path: string,
+  asked: string | ExactPath,
   bounds: Partial<ViewBounds> = {},
   measuring?: Measuring,
   withPending = true,
   sleepers?: SleeperAccess,
 ): Inspection {
+  const path = typeof asked === "string" ? asked : asked.path;
   const all = { ...defaultBounds, ...bounds };
   if (path === "") {
     const listed = listServices(state, { ...all, depth: bounds.depth ?? 1 }, measuring, sleepers);
@@ -87,7 +94,7 @@ export function inspectState(
       : pendingOf(state, all.items);
     return { ...listed, pending };
   }
-  const start = serviceIn(path, state, sleepers);
+  const start = typeof asked === "string" ? serviceIn(path, state, sleepers) : exactStart(asked, state, sleepers);
   const inspect = (): Inspection => {
     const { service: name, length } = start;
     const sleeper = sleepers && sleeperNamed(sleepers.source, name);
@@ -201,14 +208,22 @@ const stepPattern = /\.(#?[\p{ID_Start}$_][\p{ID_Continue}$]*)|\[(\d+)\]|\[("(?:
 const maxNamed = 1_000;
 const maxListed = 50;
 
-/** The service that the path begins with. Names of services may contain dots, so the longest one that fits is meant. */
+function hasService(name: string, state: NodeState, sleepers: SleeperAccess | undefined): boolean {
+  if (findService(state, name) !== undefined) return true;
+  return sleepers !== undefined && sleeperNamed(sleepers.source, name) !== undefined;
+}
+
+function exactStart({ service, path }: ExactPath, state: NodeState, sleepers: SleeperAccess | undefined): PathStart {
+  if (path.startsWith(service) && hasService(service, state, sleepers)) return { service, length: service.length };
+  const message = `there is no service ${JSON.stringify(formatName(service))} with this path`;
+  throw new MaceKenError("MK_PATH_UNKNOWN", message, { details: { near: null } });
+}
+
+/** The service that a typed path begins with. Names of services may contain dots, so the longest one that fits is meant. */
 function serviceIn(path: string, state: NodeState, sleepers: SleeperAccess | undefined): PathStart {
   const kinds = storedKinds(state);
-  const exists = (name: string): boolean =>
-    findService(state, name) !== undefined ||
-    (sleepers !== undefined && sleeperNamed(sleepers.source, name) !== undefined);
   for (const text of serviceTextsIn(path)) {
-    const service = storedNamesOf(text, kinds).find(exists);
+    const service = storedNamesOf(text, kinds).find((name) => hasService(name, state, sleepers));
     if (service !== undefined) return { service, length: text.length };
   }
   const names: string[] = [];

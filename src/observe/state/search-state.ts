@@ -14,6 +14,8 @@ import { copyOfSleeper, type KeyCopy, sleepersAfter, type SleeperSource } from "
 export interface FoundValue {
   /** The path as `inspect` takes it, such as `bank.accounts["anna"]`. */
   readonly path: string;
+  /** The stored name of the service with which the path begins. Nodes before version 0.5.0 do not send it. */
+  readonly service?: string;
   /** The value there, in brief. */
   readonly text: string;
   /** If only the value of a field matches: the object that has it, in brief. */
@@ -25,6 +27,7 @@ interface Visit {
   readonly value: object;
   readonly container: Visit | undefined;
   readonly step: string;
+  readonly service: string;
 }
 
 /** Returns the first `max` paths whose key or value matches, and whether there are more. */
@@ -39,10 +42,10 @@ export function searchState(
   const enter = (value: object, container: Visit | undefined, step: string): void => {
     if (seen.has(value)) return;
     seen.add(value);
-    queue.push({ value, container, step });
+    queue.push({ value, container, step, service: container?.service ?? step });
   };
   for (const [name, service] of allServices(state)) {
-    if (matches(name)) found.push({ path: name, text: shortly(service) });
+    if (matches(name)) found.push({ path: name, service: name, text: shortly(service) });
     enter(service, undefined, name);
   }
   for (let at = 0; at < queue.length && found.length <= max; at++) {
@@ -54,7 +57,7 @@ export function searchState(
       const isNamed = typeof key !== "number" && matches(name);
       if (isNamed || matches(value)) {
         const within = !isNamed && typeof key === "string" ? { within: shortly(visit.value) } : {};
-        found.push({ path: pathOf(visit) + stepOf(key), text: shortly(value), ...within });
+        found.push({ path: pathOf(visit) + stepOf(key), service: visit.service, text: shortly(value), ...within });
       }
       if (typeof value === "object" && value !== null) enter(value, visit, stepOf(key));
     }

@@ -219,7 +219,7 @@ export function contextOfInput(
   }
 }
 
-const maxDescriptionLength = 100;
+export const maxDescriptionLength = 100;
 /** Caches the label, because V8 finds the same string faster than an equal one. `handlerName` has the figure. */
 let lastRequest = { name: "", words: "" };
 
