@@ -117,7 +117,8 @@ export function formatName(name: string): string {
 }
 
 function formatSegment(text: string): string {
-  if (/^[^\s\p{C}"\\/]+$/u.test(text)) return text;
+  // Without quotes, a text with `.-` would look like the stored name of another key.
+  if (/^[^\s\p{C}"\\/]+$/u.test(text) && !text.includes(".-")) return text;
   // JSON leaves some control characters as they are, such as those that reverse the direction of text.
   return JSON.stringify(text).replace(
     /[\p{C}\u2028\u2029]/gu,

@@ -23,6 +23,7 @@ import { linkToView, ownDashboard } from "./ask.ts";
 import { Button } from "./components.tsx";
 import { addressOfPeer, keepAddressOfPeer } from "./peer-dashboard.tsx";
 import { linkTo } from "./state-view.tsx";
+import { formatHitLine } from "../observe/format/format-names.ts";
 import { counted, shown, shownWithPaths } from "./format.ts";
 
 /** A token is kept for one address, and only while the tab is open. */
@@ -179,7 +180,7 @@ function Result({ result, isOwn, again }: { readonly result: NodeResult; readonl
                 <code>{shownWithPaths(hit.what)}</code>
                 {hit.about.map((line, j) => (
                   <div key={j} class="frame">
-                    {shownWithPaths(line)}
+                    {shown(formatHitLine(hit.kind, line))}
                   </div>
                 ))}
               </div>

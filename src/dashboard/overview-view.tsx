@@ -84,7 +84,7 @@ function Notice({
       {parts !== undefined && ` in ${parts.length === 1 ? "part" : "each of the parts"} ${parts.join(", ")}`}
       {sinceMs !== undefined && ` for ${spanText(nowMs - sinceMs)}`}
       <p>
-        {shownWithKeys(why)}
+        {shown(why)}
         {see !== undefined && (
           <>
             {" "}

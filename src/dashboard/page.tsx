@@ -107,7 +107,13 @@ function Page() {
     overview: () => <OverviewView samples={samples.current} isOld={silence !== undefined} />,
     find: () => <FindView word={query.get("word") ?? ""} overview={answer} />,
     turns: () => <TurnsView />,
-    state: () => <StateView path={query.get("path") ?? ""} service={query.get("service") ?? undefined} turn={turn === null ? undefined : Number(turn)} />,
+    state: () => (
+      <StateView
+        path={query.get("path") ?? ""}
+        service={query.get("service") ?? undefined}
+        turn={turn === null ? undefined : Number(turn)}
+      />
+    ),
     peers: () => <PeersView />,
     calls: () => <CallsView />,
     effects: () => <EffectsView />,

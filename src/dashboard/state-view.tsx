@@ -22,7 +22,11 @@ export interface StateLocation {
 }
 
 export function linkTo({ path, service, turn }: StateLocation, part?: number): string {
-  const query = { ...(path === "" ? {} : { path }), ...(service === undefined ? {} : { service }), ...(turn === undefined ? {} : { turn: String(turn) }) };
+  const query = {
+    ...(path === "" ? {} : { path }),
+    ...(service === undefined ? {} : { service }),
+    ...(turn === undefined ? {} : { turn: String(turn) }),
+  };
   return linkToView("state", query, part);
 }
 
@@ -192,7 +196,9 @@ function Node({
           <span class="name">{label}</span> <span class="kind">{shown(kindText(view))}</span>{" "}
           <span class="soft">{isOpen ? isMeasured && sizeText(view) : shown(previewText(view))}</span>
         </summary>
-        {isOpen && <Opened {...location} {...(isService ? { path: name, service: name } : { path: location.path + step })} />}
+        {isOpen && (
+          <Opened {...location} {...(isService ? { path: name, service: name } : { path: location.path + step })} />
+        )}
       </details>
     </li>
   );

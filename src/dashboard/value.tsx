@@ -84,5 +84,6 @@ export function Value({ view }: { readonly view: View }) {
       </ul>
     );
   const kind = typeof view === "object" ? (view?.$ ?? "null") : typeof view;
-  return <code class={`is-${kind}`}>{shownWithPaths(simpleText(view))}</code>;
+  const show = kind === "seen" || kind === "ref" ? shownWithPaths : shown;
+  return <code class={`is-${kind}`}>{show(simpleText(view))}</code>;
 }

@@ -5,6 +5,7 @@ import { formatName } from "../base/service-key.ts";
 import type { DeadLetterReports } from "../node/operators/dead-letters.ts";
 import type { DeferredReports } from "../observe/state/deferred.ts";
 import type { EffectReport, EffectReports } from "../observe/state/effects.ts";
+import { formatErrorText } from "../observe/format/format-names.ts";
 import { callTitle, letterText, waitText } from "../observe/format/phrase.ts";
 import type { SuspendedCallReports } from "../observe/state/suspended.ts";
 import type { TimerReports } from "../observe/state/timers.ts";
@@ -278,7 +279,7 @@ export function EffectsView() {
                 {nextTry !== undefined && <> until {timeText(nextTry)}</>}
                 {error !== undefined && (
                   <div class="error">
-                    {shownWithKeys(error)}
+                    {shown(formatErrorText(error))}
                     {stack.map((line) => (
                       <div key={line} class="frame">
                         {shown(line)}
@@ -329,7 +330,7 @@ export function DeadView() {
                 </details>
               </td>
               <td class="error">
-                {shownWithKeys(error)}
+                {shown(formatErrorText(error))}
                 {stack.length > 0 && <div class="frame">{shown(stack[0]!)}</div>}
               </td>
               <td class="number">{attempts}</td>

@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { formatName, nameOfKey, nameOfPath } from "#maceken/base/service-key.js";
-import { formatNames, formatPaths } from "#maceken/observe/format/format-names.js";
+import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
+import { formatErrorText, formatNames, formatPaths } from "#maceken/observe/format/format-names.js";
 import { notePrinter } from "#maceken/observe/format/notes.js";
 import { serviceTextsIn, storedNamesOf } from "#maceken/observe/format/typed-keys.js";
 import { matchingWord } from "#maceken/observe/format/word-match.js";
@@ -27,13 +28,64 @@ test("names in a text are shown as keys, and the program's own strings stay as t
   assert.equal(formatPaths("a.-20b.items.length"), '"a b".items.length');
 });
 
+function printed(note: Omit<Note, "level">, json = false): string {
+  let text = "";
+  notePrinter({ write: (line) => (text += line), writableLength: 0 }, { json })({ level: "warn", ...note });
+  return json ? text : text.replace(/^\S+ warn +/, "").trimEnd();
+}
+
 test("a note shows keys for people, and stored names as JSON", () => {
-  const note = { level: "warn", service: ticket, message: `${ticket}.close failed` } as const;
-  const lines: string[] = [];
-  const output = { write: (line: string) => lines.push(line), writableLength: 0 };
-  for (const json of [false, true]) notePrinter(output, { json })(note);
-  assert.match(lines[0]!, / orgs\/acme\/tickets\/17: orgs\/acme\/tickets\/17\.close failed\n$/);
-  assert.equal(JSON.parse(lines[1]!).message, note.message);
+  const note = { message: `${ticket}.close failed`, fields: { handler: `${ticket}.close` } };
+  assert.equal(printed(note), "orgs/acme/tickets/17.close failed handler=orgs/acme/tickets/17.close");
+  assert.equal(JSON.parse(printed(note, true)).message, note.message);
+  assert.equal(
+    printed({
+      code: "MK_VALUE_NOT_PERSISTENT",
+      message: `${ticket}.close failed (try 1): ${ticket}.done is a function`,
+    }),
+    "MK_VALUE_NOT_PERSISTENT orgs/acme/tickets/17.close failed (try 1): orgs/acme/tickets/17.done is a function",
+  );
+});
+
+const dates = "closed 12.-20. May, yes.--no";
+
+test("the program's own notes stay as it has written them", () => {
+  assert.equal(
+    printed({ service: ticket, message: dates, fields: { days: "12.-20." } }),
+    `orgs/acme/tickets/17: ${dates} days=12.-20.`,
+  );
+});
+
+test("the message of a program's error stays as it is, behind the name of its key", () => {
+  for (const words of [
+    "failed (try 2): ",
+    "failed: Full: ",
+    "failed, and no caller waits for the answer: ",
+    "failed: MK_OUTSIDE_FAILED: the effect mail failed 5 times: ",
+    "threw ",
+    "with the idempotency key ",
+    "is answered: Rejection: ",
+    "is dead letter 3: ",
+  ])
+    assert.equal(
+      printed({ message: `${ticket}.close ${words}${dates}` }),
+      `orgs/acme/tickets/17.close ${words}${dates}`,
+    );
+  assert.equal(
+    formatNames(`argument 1 of ${ticket}.move: ${dates}`),
+    `argument 1 of orgs/acme/tickets/17.move: ${dates}`,
+  );
+  assert.equal(
+    formatNames(`RangeError: ${dates}\n${ticket}.close`),
+    `RangeError: ${dates}\norgs/acme/tickets/17.close`,
+  );
+  assert.equal(formatErrorText(dates), dates);
+  assert.equal(formatErrorText(`MK_PARKED: ${ticket}.close is gone`), "MK_PARKED: orgs/acme/tickets/17.close is gone");
+});
+
+test("a key that looks like a stored name is not shown as another key", () => {
+  for (const name of [nameOfKey("12.-20")!, nameOfPath(["orgs", "a.--b"])])
+    assert.equal(formatNames(`the key ${formatName(name)} wakes`), `the key ${formatName(name)} wakes`);
 });
 
 test("a key is found by the text that its caller wrote", () => {

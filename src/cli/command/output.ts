@@ -53,7 +53,7 @@ export function printError(error: unknown, json: boolean): void {
 function errorAsText(error: unknown): string {
   if (error instanceof MaceKenError) {
     const debug = process.env["DEBUG"] === undefined ? "" : `\n${error.stack ?? ""}`;
-    return `${error.code}: ${formatNames(messageText(error))}${locationOf(error)}\n  remedy: ${error.remedy}${debug}`;
+    return `${error.code}: ${messageText(error)}${locationOf(error)}\n  remedy: ${error.remedy}${debug}`;
   }
   const what = error instanceof Error ? (error.stack ?? `${error.name}: ${error.message}`) : String(error);
   return `internal error: ${what}\n  remedy: This is a bug in maceken: please report it with these lines.`;
@@ -61,11 +61,14 @@ function errorAsText(error: unknown): string {
 
 const codesOfRunningCode: ReadonlySet<string> = new Set(["MK_START_FAILED", "MK_UPGRADE_FAILED", "MK_UNCAUGHT"]);
 
-/** MaceKen's own messages may have several lines. The message of a program's error may quote a caller, so it is kept on one line. */
+/** MaceKen's own messages may have several lines. The message of a program's error may quote a caller, so it is kept on one line, and has no stored names. */
 function messageText({ code, message, cause }: MaceKenError): string {
-  if (!codesOfRunningCode.has(code) || cause === undefined || cause instanceof MaceKenError) return message;
+  if (!codesOfRunningCode.has(code) || cause === undefined || cause instanceof MaceKenError)
+    return formatNames(message);
   const quoted = message.includes(messageOf(cause)) ? messageOf(cause) : withoutFalseCalls(messageOf(cause));
-  return message.replace(quoted, () => visibleLine(quoted));
+  const at = message.indexOf(quoted);
+  if (at < 0) return formatNames(message);
+  return formatNames(message.slice(0, at)) + visibleLine(quoted) + formatNames(message.slice(at + quoted.length));
 }
 
 const codesWithLocation: ReadonlySet<string> = new Set(["MK_START_FAILED", "MK_UPGRADE_FAILED", "MK_WORLD_INVALID"]);

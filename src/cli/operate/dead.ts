@@ -6,7 +6,7 @@ import { visibleLine } from "../../base/visible-text.ts";
 import type { ControlRequest } from "../../node/operators/command-table.ts";
 import type { DeadAnswer, DeadLetterReport, LetterChoice } from "../../node/operators/dead-letters.ts";
 import type { InPart } from "../../node/operators/listing.ts";
-import { formatNames } from "../../observe/format/format-names.ts";
+import { formatErrorText, formatNames } from "../../observe/format/format-names.ts";
 import { letterText } from "../../observe/format/phrase.ts";
 import { printView } from "../../observe/format/print-view.ts";
 import { type Order, runningField } from "./ask.ts";
@@ -125,7 +125,7 @@ export function listText(letters: readonly InPart<DeadLetterReport>[], columns =
     ["ID", "AT", "WHAT", "TRIES", "CALLER", "ERROR"],
     letters.map((letter) => {
       const { at, attempts, caller = "-", error } = letter;
-      return [idText(letter), at, letterText(letter, width), attempts, caller, formatNames(error)];
+      return [idText(letter), at, letterText(letter, width), attempts, caller, formatErrorText(error)];
     }),
   );
 }
@@ -174,6 +174,6 @@ function count(letters: number): string {
 
 function formatLetter(letter: InPart<DeadLetterReport>): string {
   const { at, what, attempts, caller, error, stack = [], input } = letter;
-  const thrown = [formatNames(error), ...stack].map(visibleLine).join("\n         ");
+  const thrown = [formatErrorText(error), ...stack].map(visibleLine).join("\n         ");
   return `id     ${idText(letter)}\nat     ${at}\nwhat   ${visibleLine(formatNames(what))}\ntries  ${attempts}\ncaller ${caller ?? "-"}\nerror  ${thrown}\ninput  ${printView(input)}\n`;
 }

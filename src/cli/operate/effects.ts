@@ -7,7 +7,7 @@ import type { InPart } from "../../node/operators/listing.ts";
 import type { EffectReport } from "../../observe/state/effects.ts";
 import { visibleLine } from "../../base/visible-text.ts";
 import { formatName } from "../../base/service-key.ts";
-import { formatNames } from "../../observe/format/format-names.ts";
+import { formatErrorText, formatNames } from "../../observe/format/format-names.ts";
 import { merged } from "../../observe/state/merged.ts";
 import { type Order, runningField } from "./ask.ts";
 import { type AskedNode, type AskedPart, idText, onNode, type PartResult, readAllPages } from "./asked-node.ts";
@@ -151,7 +151,7 @@ function listText(effects: readonly InPart<EffectReport>[]): string {
       nextTry ?? "-",
       key,
       ...(hasLast ? [last ?? "-"] : []),
-      formatNames(error ?? "-"),
+      formatErrorText(error ?? "-"),
     ]),
   );
 }
@@ -162,7 +162,7 @@ function callsText(effects: readonly InPart<EffectReport>[]): string {
     .filter(({ stack }) => stack !== undefined)
     .map(
       ({ error = "", stack, ...numbered }) =>
-        `\n${idText(numbered)}  ${[visibleLine(formatNames(error)), ...stack!.map(visibleLine)].join("\n      ")}\n`,
+        `\n${idText(numbered)}  ${[visibleLine(formatErrorText(error)), ...stack!.map(visibleLine)].join("\n      ")}\n`,
     )
     .join("");
 }

@@ -14,7 +14,7 @@ import {
   type NodeDashboard,
   type NodeResult,
 } from "../../node/operators/find-client.ts";
-import { formatNames, formatPaths } from "../../observe/format/format-names.ts";
+import { formatHitLine, formatNames, formatPaths } from "../../observe/format/format-names.ts";
 import { validateWord } from "../../observe/format/word-match.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { devDashboardsName, readDashboards } from "../command/dashboards-file.ts";
@@ -125,7 +125,7 @@ function linesOf({ node, address, problem, remedy, hits, more, gaps }: NodeResul
     hits.length === 0 ? `${node}: nothing found` : node,
     ...hits.flatMap(({ kind, what, about }, i) => [
       `  ${titles[i]!.padEnd(width)}  ${kind === "state" ? formatPaths(what) : formatNames(what)}`,
-      ...about.map((line) => `  ${"".padEnd(width)}    ${formatPaths(line)}`),
+      ...about.map((line) => `  ${"".padEnd(width)}    ${formatHitLine(kind, line)}`),
     ]),
     ...(more.length === 0 ? [] : [`  There are more hits: ${more.map((kind) => hitTitles[kind]).join(", ")}.`]),
     ...gaps.map((gap) => `  ${gap}`),

@@ -12,6 +12,7 @@ import type { ArchiveProgress } from "../../log/disk/kept-for-archive.ts";
 import type { DriverFigures } from "../../observe/state/metrics.ts";
 import { isOwnPart } from "../../observe/state/own-parts.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
+import { formatNames } from "../../observe/format/format-names.ts";
 import { waitText } from "../../observe/format/phrase.ts";
 import { suspendedCallReport, waitsForOthers } from "../../observe/state/suspended.ts";
 import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
@@ -180,7 +181,7 @@ export function sleepTroubles(kernel: KernelView, freeBytes: number): Attention[
     found.push({
       level: isShort ? "bad" : "warn",
       what: isShort ? "Keys cannot sleep, and memory is short" : "Keys cannot sleep",
-      why: lasting.map(formatStuck).join("; "),
+      why: formatNames(lasting.map(formatStuck).join("; ")),
       remedy: lasting.some(({ reason }) => reason === "shared")
         ? sharingRemedy
         : "Let the work of these keys finish, or give the node more memory.",
@@ -372,7 +373,7 @@ async function stuckCalls(kernel: KernelView, nowMs: number): Promise<Attention[
       return {
         level: "warn",
         what: `${what} waits`,
-        why: `for ${waitText(waitsFor, join)}${location === "" ? "" : ` (${location})`}${others}`,
+        why: `for ${formatNames(waitText(waitsFor, join))}${location === "" ? "" : ` (${location})`}${others}`,
         remedy: `${whereToLook(waitsFor, next)} Cancel a call only if no answer will ever come.`,
         sinceMs: oldest.since,
         see: "calls",

@@ -61,20 +61,30 @@ function jsonLine({ level, code, service, message, fields }: Note, now: Date, pa
   return `${visibleText(JSON.stringify(line))}\n`;
 }
 
+const fieldsWithNames: ReadonlySet<string> = new Set(["handler", "input", "lane", "path"]);
+
+/** How the note about a failed handler begins. If the note has a code, the error is MaceKen's, and may name keys too. */
+const failedTry = /^[\w.-]+ failed \(try \d+\): /;
+
 function textLine(
   { level, code, service, message, fields }: Note,
   now: Date,
   part: number | undefined,
   paint = (_: Note["level"], text: string): string => text,
 ): string {
-  let line = `${timeOfDay(now)} ${paint(level, level.padEnd(5))} ${part === undefined ? "" : `[part ${part}] `}${code === undefined ? "" : `${visibleLine(code)} `}${service === undefined ? "" : `${visibleLine(formatName(service))}: `}${visibleLine(formatNames(message))}`;
+  // Only the program's own notes name a service, and their text is the program's.
+  const format = (words: string): string => (service === undefined ? formatNames(words) : words);
+  const failure = code === undefined ? "" : (failedTry.exec(message)?.[0] ?? "");
+  const text = format(failure) + format(visibleLine(message.slice(failure.length)));
+  let line = `${timeOfDay(now)} ${paint(level, level.padEnd(5))} ${part === undefined ? "" : `[part ${part}] `}${code === undefined ? "" : `${visibleLine(code)} `}${service === undefined ? "" : `${visibleLine(formatName(service))}: `}${text}`;
   let stack: string | undefined;
   let remedy: string | undefined;
   for (const [key, value] of Object.entries(fields ?? {})) {
     if (value === undefined) continue;
     if (key === "stack") stack = String(value);
     else if (key === "remedy") remedy = visibleLine(String(value));
-    else line += ` ${key === "lane" ? "from" : visibleLine(key)}=${show(value)}`;
+    else
+      line += ` ${key === "lane" ? "from" : visibleLine(key)}=${show(typeof value === "string" && fieldsWithNames.has(key) ? format(value) : value)}`;
   }
   // An error that has a remedy explains itself: where MaceKen noticed it is of no interest.
   const frames =
@@ -91,7 +101,7 @@ function timeOfDay(now: Date): string {
 }
 
 function show(value: unknown): string {
-  const text = typeof value === "string" ? formatNames(value) : (JSON.stringify(plain(value)) ?? String(value));
+  const text = typeof value === "string" ? value : (JSON.stringify(plain(value)) ?? String(value));
   const short = text.length > maxValueLength ? `${text.slice(0, maxValueLength)}…` : text;
   return typeof value === "string" && /[\s"=]/.test(short) ? visibleText(JSON.stringify(short)) : visibleLine(short);
 }

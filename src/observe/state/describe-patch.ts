@@ -174,7 +174,12 @@ export class PatchDescriber implements LoaderWatch {
     }
   }
 
-  *#changesOf(path: string, object: object, before: unknown, entries: readonly Entry[] | undefined): Iterable<DescribeChange> {
+  *#changesOf(
+    path: string,
+    object: object,
+    before: unknown,
+    entries: readonly Entry[] | undefined,
+  ): Iterable<DescribeChange> {
     if (object instanceof Map || object instanceof Set) yield* entryChanges(path, object, entries ?? []);
     else if (Array.isArray(object)) yield* arrayChanges(path, before as ArrayContent, arrayContent(object));
     else if (before instanceof Map)
