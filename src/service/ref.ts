@@ -10,6 +10,7 @@ import { installRefs, refTo } from "../codec/ref-value.ts";
 import type { App } from "./app.ts";
 import type { IfKnown, IsKind, KindParams, KeyIn, KindNames, ServiceIn } from "./kind-types.ts";
 import type { Ref, Reply, Serves } from "./messages.ts";
+import { definePeerObject } from "./peer-objects.ts";
 import type { Service } from "./service.ts";
 import { runningTurn } from "./turn-context.ts";
 
@@ -113,25 +114,29 @@ type Refs<S> = {
 };
 type KeyRefs<S> = { readonly [N in KindNames<S>]: (...key: KeyIn<S[N]>) => Ref<ServiceIn<S[N]>> };
 
+const servicesOfPeer = definePeerObject("PeerServices", (node, service) => validateRef(`${node}/${service}`));
+
+const kindsOfPeer = definePeerObject(
+  "PeerKeys",
+  (node, kind) =>
+    (...params: unknown[]): Ref<unknown> =>
+      validateRef(`${node}/${nameOfPath([kind, ...(params.length === 0 ? [undefined] : params)])}`),
+);
+
 /**
- * References to the services of another node, with names and types from its app. Throws MK_ADDRESS_INVALID if the name of the node is invalid.
+ * References to the services of another node, with names and types from its app. The result can be stored, or kept across an `await`.
+ * Throws MK_ADDRESS_INVALID if the name of the node is invalid.
  * @example
  * const bankApp = app({ version: 1 }).service("bank", () => new Bank());
  * const { bank } = peer<typeof bankApp>("bank");
  */
 export function peer<N extends object>(node: string): Refs<ServicesOf<N>> {
-  return new Proxy(
-    {},
-    {
-      get: (_, service) =>
-        typeof service === "symbol" || service === "then" ? undefined : validateRef(`${node}/${service}`),
-    },
-  ) as Refs<ServicesOf<N>>;
+  return servicesOfPeer(node) as Refs<ServicesOf<N>>;
 }
 
 /**
  * References to the keys of another node, with the names and types of its app's kinds. Throws MK_ADDRESS_INVALID if the name of the node or a
- * parameter is invalid.
+ * parameter is invalid. The result can be stored, or kept across an `await`. A kind that is taken from it is a function, and cannot.
  *
  * Such a reference leads to the same service as the one that the other node makes with `ref`, but it may be another object, with another
  * address. To compare keys, compare their parameters.
@@ -140,14 +145,7 @@ export function peer<N extends object>(node: string): Refs<ServicesOf<N>> {
  * const cart = peerKeys<typeof shopApp>("shop").carts("ann");
  */
 export function peerKeys<N extends object>(node: string): KeyRefs<ServicesOf<N>> {
-  const refsOf =
-    (kind: string) =>
-    (...params: unknown[]): Ref<unknown> =>
-      validateRef(`${node}/${nameOfPath([kind, ...(params.length === 0 ? [undefined] : params)])}`);
-  return new Proxy(
-    {},
-    { get: (_, kind) => (typeof kind === "symbol" || kind === "then" ? undefined : refsOf(kind)) },
-  ) as KeyRefs<ServicesOf<N>>;
+  return kindsOfPeer(node) as KeyRefs<ServicesOf<N>>;
 }
 
 /**

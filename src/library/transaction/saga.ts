@@ -9,6 +9,7 @@ import {
   type DurationLike,
   finalCall,
   MaceKenError,
+  persistent,
   ref,
   Rejection,
   Service,
@@ -68,15 +69,31 @@ type Calls<T> = { readonly [K in keyof T]: T[K] extends (...args: infer A) => un
  * const later = callTo(flights).book("order 17");
  */
 export function callTo<T>({ address }: Ref<T>): Calls<T> {
-  return new Proxy(
-    {},
-    {
-      get:
-        (_, method) =>
-        (...args: readonly unknown[]): Call => ({ to: address, method: String(method), args }),
-    },
-  ) as Calls<T>;
+  return new CallMaker(address) as unknown as Calls<T>;
 }
+
+/** Has every method. A proxy could not be stored across an `await`, so the proxy is the end of the prototype chain. */
+class CallMaker {
+  static readonly persistentName = "maceken#CallMaker";
+  readonly #to: Address;
+
+  constructor(to: Address) {
+    this.#to = to;
+  }
+
+  static addressOf(maker: object): Address | undefined {
+    return #to in maker ? maker.#to : undefined;
+  }
+}
+
+function methodOf(_: object, method: string | symbol, maker: object): unknown {
+  const to = CallMaker.addressOf(maker);
+  if (to === undefined || typeof method === "symbol" || method === "then") return undefined;
+  return (...args: readonly unknown[]): Call => ({ to, method, args });
+}
+
+Object.setPrototypeOf(CallMaker.prototype, new Proxy({}, { get: methodOf }));
+persistent(CallMaker, { encode: (maker) => CallMaker.addressOf(maker)!, decode: (to) => new CallMaker(to) });
 
 /**
  * When a saga is given up, and how often an `undo` is repeated.
