@@ -70,7 +70,7 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
   ): App<S & { readonly [key: string]: T }, O & Omit<OutsideOf<T>, keyof E>, U & UserOf<T>, E>;
   /**
    * Adds a kind of keys: a service of this class for each key of the path, made when it is first used. A path is `"orgs/:org"`, or below an owner
-   * `"orgs/:org/tickets/:id"`. The constructor gets the parameters, which are texts of up to 512 characters. `ref(Ticket, org, id)` leads to a key, and
+   * `"orgs/:org/tickets/:id"`. The constructor gets the parameters, which are texts of up to 512 UTF-16 code units. `ref(Ticket, org, id)` leads to a key, and
    * over HTTP `/orgs/acme/tickets/17/METHOD`. The first parameter chooses the part, so a key lies with its owner. With
    * `needsOwner: true`, a key is created only while its owner exists.
    *
@@ -85,7 +85,7 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
     options?: KindOptions,
   ): App<S & { readonly [N in NameIn<P>]: ServiceKind<T, K> }, O & Omit<OutsideOf<T>, keyof E>, U & UserOf<T>, E>;
   /**
-   * Adds a service for each key, without a kind: `make` runs when a key is first used. Any text of up to 512 characters is a key, and
+   * Adds a service for each key, without a kind: `make` runs when a key is first used. Any text of up to 512 UTF-16 code units is a key, and
    * `ref<Cart>("carts", key)` leads to its service on the node "carts". The names of named services are not keys. An app has only one such factory.
    *
    * Addresses have the key encoded: `ann@shop.test` is `ann.-40shop.test`. The keys `.` and `..` do not work over HTTP, where they mean folders. In
