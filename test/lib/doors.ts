@@ -394,6 +394,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "retired-modules",
     "runtime",
     "service-classes",
+    "service-url",
     "shared-node",
     "socket-internals",
     "sorted-commands",
