@@ -11,7 +11,7 @@ import type { ServiceClass } from "../service/messages.ts";
 import { classOfService, methodOf } from "../service/service-class.ts";
 import { callHook } from "./running/call-handler.ts";
 import { checkExclusive } from "./running/exclusive.ts";
-import { reopenHeldKeys } from "./failures/held-calls.ts";
+import { repairHeldKeys } from "./failures/held-keys.ts";
 import type { LostWork } from "./failures/lost-work.ts";
 import { resumeElsewhere, type ResumedFrame } from "./failures/outdated-frames.ts";
 import type { ActiveTurn } from "./running/active-turn.ts";
@@ -97,7 +97,7 @@ export function runRestart(
   work.adoptIncarnation();
   if (state.incarnation !== incarnation) touch(state).restoredAt = turn.now;
   if (state.restoredWith?.lastId === Infinity) takeArrivals(turn, state.restoredWith);
-  reopenHeldKeys(turn);
+  repairHeldKeys(turn);
   // No code may run in a key that is being erased, and its work goes with it anyway.
   const isErased = (owner: object | undefined): boolean => isBeingErased(state, app.kinds, owner);
   for (const { park, owner } of work.lost) if (!isErased(owner)) park(turn);

@@ -110,11 +110,15 @@ function operateOnLetters(a: TestNode, kind: "retryDeadLetter" | "dropDeadLetter
   a.test.pass(5_000);
 }
 
-/** Changes the state as an earlier version would have, and starts this one. */
-function upgradeFrom(a: TestNode, change: (state: NodeState) => void): void {
+function changeState(a: TestNode, change: (state: NodeState) => void): void {
   const { queue, state } = a.kernel;
   queue.addSystem({ kind: "system", what: "as before", run: () => change(state) });
   a.call("payouts.unknown");
+}
+
+/** Changes the state as an earlier version would have, and starts this one. */
+function upgradeFrom(a: TestNode, change: (state: NodeState) => void): void {
+  changeState(a, change);
   a.restart();
 }
 
@@ -170,6 +174,34 @@ describe("a call that is held", () => {
       assert.deepEqual([a.kernel.state.dead.size, a.kernel.state.keys.size], [1, 0]);
     });
   }
+});
+
+describe("a held request that ran again, because an earlier version had let its key expire,", () => {
+  for (const isRepaired of [false, true])
+    for (const caller of [undefined, { user: "ann", id: 'an "ID"' }])
+      test(`pays once: ${isRepaired ? "answered" : "held again"}, ${caller === undefined ? "without" : "with"} a user`, () => {
+        const a = openPayouts("a bug");
+        const repeat = () => a.call("payouts.pay", [], { key: "1", ...(caller && { caller }) });
+        repeat();
+        changeState(a, ({ keys }) => keys.delete([...keys.keys()][0]!));
+        if (isRepaired) bug = undefined;
+        repeat();
+        assert.equal(a.kernel.state.dead.size, isRepaired ? 1 : 2);
+        a.restart();
+        a.restart();
+        bug = undefined;
+        operateOnLetters(a, "retryDeadLetter");
+        assert.deepEqual([repeat().value, a.service<Payouts>("payouts").paid], [1, 1]);
+      });
+
+  test("is kept if the key was used for another request", () => {
+    const a = openPayouts("a bug");
+    a.call("payouts.pay", ["first"], { key: "1" });
+    changeState(a, ({ keys }) => keys.delete("k 1"));
+    a.call("payouts.pay", ["second"], { key: "1" });
+    a.restart();
+    assert.equal(a.kernel.state.dead.size, 2);
+  });
 });
 
 test("a final MK_HELD_BACK that an earlier version has stored expires like any answer", () => {

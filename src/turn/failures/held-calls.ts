@@ -17,16 +17,13 @@ import { entryOf } from "../running/dispatch.ts";
 import { hasFailed, runEffectAgain } from "./failed-effects.ts";
 import {
   claim,
-  type DeadLetter,
-  KeyState,
   ReplyState,
   type EffectState,
   type NodeState,
   type RequestMessage,
   type Origin,
 } from "../state/node-state.ts";
-import { forgetKey, heldOutcome, setOpenOutcome } from "../state/kept-answers.ts";
-import { partialFingerprint } from "../state/request-keys.ts";
+import { setOpenOutcome } from "../state/kept-answers.ts";
 import { isOutdated } from "./outdated-frames.ts";
 import { findService } from "../state/service-table.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
@@ -174,34 +171,6 @@ export function dropHeld(turn: ActiveTurn, input: DeadInput): void {
 /** From now on, a repeated request waits for the answer instead of being told that the call is held. */
 function expectAnswer(state: NodeState, key: string | null): void {
   if (key !== null) setOpenOutcome(state, key, null);
-}
-
-/**
- * In the turn of a restart. Earlier versions let the keys of held calls expire, and stored a long "try later" like a
- * final answer. Opens these keys again, so that a repetition does not run beside the held call.
- */
-export function reopenHeldKeys({ state, now }: ActiveTurn): void {
-  const reopen = (origin: Origin | null | undefined, what: string, letter?: DeadLetter): void => {
-    if (origin?.kind !== "external" || origin.key === null) return;
-    const known = state.keys.get(origin.key);
-    // An entry that is newer than the letter belongs to a later request.
-    const isSealed = known?.answer !== undefined && known.at <= (letter?.at ?? Infinity);
-    if (known !== undefined && !isSealed) return;
-    const entry = new KeyState(known?.fingerprint ?? partialFingerprint(what), now);
-    if (letter !== undefined) entry.outcome = heldOutcome("see its dead letter");
-    forgetKey(state, origin.key);
-    state.keys.set(origin.key, entry);
-  };
-  for (const letter of state.dead.values()) {
-    const input = letter.input as DeadInput;
-    if (!isHeldLetter(input)) continue;
-    if (input.kind === "request") reopen(input.origin, `${input.service}.${input.method}`, letter);
-    else if (input.kind === "call")
-      for (const { origin, what } of callsAbove(input.promise!)) reopen(origin, what, letter);
-  }
-  // These are the held requests that an operator has retried.
-  for (const message of state.local.values())
-    if ("request" in message) reopen(message.request.origin, `${message.request.service}.${message.request.method}`);
 }
 
 /** The suspended functions of a held call. */

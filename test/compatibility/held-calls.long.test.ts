@@ -1,0 +1,67 @@
+/**
+ * Goal: a call that a release holds for an operator runs once in the newest build, although that release has let its idempotency key
+ * expire (K10). Method: real processes that keep answers for a second. A node expires keys when it starts.
+ */
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { readDirectory } from "#maceken/observe/log/read-directory.js";
+import { releasesSince } from "../fixtures/releases.ts";
+import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { eventually, Installation, type RunningNode } from "./installation.ts";
+
+const root = temporaryDirectory("held");
+after(() => removeDirectory(root));
+
+const program = `
+import { app, Service } from "maceken";
+
+export class Payouts extends Service {
+  static readonly messages = { pay: true, payLater: true, repair: true, all: true };
+  isRepaired = false;
+  paid = [];
+  pay(what) {
+    if (!this.isRepaired) throw new Error("a bug");
+    this.paid.push(what);
+    return what;
+  }
+  async payLater(what) {
+    await this.turn.sleep(1);
+    return this.pay(what);
+  }
+  repair() { this.isRepaired = true; }
+  all() { return this.paid.toSorted(); }
+}
+
+export default app({ version: 1, failure: "hold" }).service("payouts", () => new Payouts());
+`;
+
+const requests = { "at once": "pay", later: "payLater", repeated: "pay" } as const;
+const send = (node: RunningNode, what: keyof typeof requests) =>
+  node.post(`payouts/${requests[what]}`, [what], { "idempotency-key": what.replace(" ", "-") });
+const all = Object.keys(requests) as (keyof typeof requests)[];
+
+for (const release of releasesSince("0.4.0").filter(({ version }) => version === "0.4.0"))
+  test(`held calls whose keys ${release.version} has forgotten run once`, async () => {
+    const [old, newest] = [new Installation(release, release.version), new Installation("newest", release.version)];
+    for (const { directory } of [old, newest]) writeFileSync(join(directory, "payouts.ts"), program);
+    const data = join(root, release.version);
+    let node = await old.node("payouts.ts", "shop", data, "--keep-answers", "1s");
+    for (const what of all) assert.equal((await send(node, what)).status, 503);
+    await sleep(1_500);
+    await node.kill();
+    node = await old.node("payouts.ts", "shop", data, "--keep-answers", "1s");
+    await eventually("the keys expire", async () => readDirectory(data).kernel.view.state.keys.size === 0);
+    assert.equal((await send(node, "repeated")).status, 503);
+    await node.kill();
+
+    node = await newest.node("payouts.ts", "shop", data);
+    await node.post("payouts/repair", []);
+    for (const what of all) assert.equal((await send(node, what)).status, 503, what);
+    await newest.start("dead", "retry", data, "--all").ended;
+    for (const what of all) assert.deepEqual(await send(node, what), { status: 200, body: what });
+    assert.deepEqual((await node.post("payouts/all", [])).body, all);
+    await node.kill();
+  });
