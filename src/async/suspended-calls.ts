@@ -6,7 +6,7 @@
 import { splitClassName } from "../base/frame-class.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import { classOfInstance } from "../heap/classes/class-registry.ts";
-import { type CallFrame, frameFields, isRunning, whenNoneRuns } from "./call-frame.ts";
+import { type CallFrame, frameFields, isRunning, runningFrame, whenNoneRuns } from "./call-frame.ts";
 import { DurablePromise, pending, rejected, settle, subscribe, unsubscribe, waitersOf } from "./durable-promise.ts";
 import { fileOf } from "./passages.ts";
 import { leave } from "./left-promises.ts";
@@ -73,6 +73,7 @@ export function cancelCall(promise: DurablePromise, error: Error): void {
   const running = frames.find(isRunning);
   if (running !== undefined) {
     const caller = waiterAbove(running, (waiter): waiter is CallFrame => frames.includes(waiter as CallFrame));
+    selfCancelled = running;
     whenNoneRuns(() => cancelAfterStep(promise, error, running, caller));
     return;
   }
@@ -83,8 +84,16 @@ export function cancelCall(promise: DurablePromise, error: Error): void {
   for (const frame of frames) if (isEmpty(framesBelow(frame.$awaits))) cancelFrame(frame, error);
 }
 
+let selfCancelled: CallFrame | undefined;
+
+/** Whether the running function has cancelled its own call, so that its next await throws. */
+export function isCancellationPending(): boolean {
+  return selfCancelled !== undefined && selfCancelled === runningFrame();
+}
+
 /** `frame` has cancelled the call while it was running. `caller`: the function of that call that waited for it. */
 function cancelAfterStep(promise: DurablePromise, error: Error, frame: CallFrame, caller: CallFrame | undefined): void {
+  selfCancelled = undefined;
   if (hasJustThrown(frame.$result)) {
     enqueue(new LaterCancellation(promise, error), true, undefined, null);
     return;

@@ -177,3 +177,11 @@ test("a second loop, `await` on values and a loop over a reply are refused with 
   await system.advance(100);
   await assert.rejects(reader.kept(), /another loop already waits/);
 });
+
+for (const last of [1, 3, 256, 257])
+  test(`a loop that cancels its own call at the value ${last} takes no further one, and ends the effect at once`, async () => {
+    await using run = await started();
+    await run.reader.startAndStopAt(last);
+    await run.system.advance(100);
+    assert.deepEqual([run.got(), run.fake.open], [upTo(last), 0]);
+  });

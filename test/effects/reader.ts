@@ -27,6 +27,7 @@ export class Reader extends Service<typeof effects> {
     both: true,
     start: true,
     stop: true,
+    startAndStopAt: true,
     impatient: true,
     keep: true,
     kept: true,
@@ -50,6 +51,15 @@ export class Reader extends Service<typeof effects> {
   async all(to: number): Promise<number[]> {
     for await (const value of this.turn.outside("count", to)) this.got.push(value);
     return this.got;
+  }
+  startAndStopAt(last: number): void {
+    this.call = this.stopAt(last);
+  }
+  private async stopAt(last: number): Promise<void> {
+    for await (const value of this.turn.outside("count", 1_000)) {
+      this.got.push(value);
+      if (value === last) this.turn.cancel(this.call!);
+    }
   }
   async held(to: number): Promise<number[]> {
     return await this.bug(to);

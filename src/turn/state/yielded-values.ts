@@ -8,6 +8,7 @@
  */
 import { awaited, type DurablePromise, fulfilled, pending, settle } from "../../async/durable-promise.ts";
 import { leftPromises } from "../../async/left-promises.ts";
+import { isCancellationPending } from "../../async/suspended-calls.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { appended } from "../../base/short-list.ts";
@@ -67,6 +68,8 @@ export class YieldedValues {
       throw new MaceKenError("MK_REPLY_USED", `another loop already waits for the values of ${reply.what}`, {
         remedy: "Take the values in one loop, and store what others need in a field.",
       });
+    // A loop does not close its iterator if the await of `next()` throws.
+    if (isCancellationPending()) return this.return();
     if (effect === null || this.left !== null) return this.take();
     const turn = turnOf(what);
     if (reply.promise === undefined) {
