@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { app, type Deferred, type MaceKenError, ref, Service, type Messages, type Reply } from "#maceken/index.js";
 import { statusOf } from "#maceken/node/http/http-errors.js";
+import { startSystem } from "#maceken/testing/testing.js";
 import { codeOf, type TestNode, TestWorld } from "../lib/test-world.ts";
 
 type Refusal = "isGuarded" | "isDeferred" | "isUnknown" | "failsLater";
@@ -159,4 +160,46 @@ describe("a request that is only forwarded", () => {
         assert.equal(repeat(), "ok");
       });
     }
+});
+
+class Account extends Service {
+  static readonly messages: Messages<Account> = { open: { creates: true }, pass: true, send: true, credit: true };
+  balance = 100;
+
+  constructor(_id: string) {
+    super();
+  }
+  open(): void {}
+  pass(from: string, to: string): Reply<void> {
+    return ref(Account, from).send(to) as Reply<void>;
+  }
+  send(to: string): Reply<void> {
+    this.balance--;
+    return ref(Account, to).credit() as Reply<void>;
+  }
+  credit(): void {
+    this.balance++;
+  }
+}
+
+it("a chain of forwards through parts and sleeping keys runs once, if one of its links has paid", async () => {
+  const bank = app({ version: 1 }).keyed("accounts/:id", Account);
+  await using system = await startSystem({ bank }, { parts: { bank: 4 } });
+  const names = ["ann", "bob", "cyd", "dan"];
+  for (const name of names) await system.client("bank/accounts")(name).open();
+  for (let round = 0; round < 2; round++) {
+    for (const name of names) {
+      const headers = { "content-type": "application/json", "idempotency-key": name };
+      const body = JSON.stringify([name, `friend of ${name}`]);
+      const request = new Request("http://localhost/accounts/ann/pass", { method: "POST", headers, body });
+      const response = await system.fetch("bank", request);
+      assert.deepEqual([response.status, response.headers.get("maceken-certainly-did-not-run")], [404, "false"]);
+    }
+    system.crash("bank");
+    await system.advance("1 h");
+  }
+  assert.deepEqual(
+    names.map((name) => system.read("bank/accounts")(name)!.balance),
+    [99, 99, 99, 99],
+  );
 });

@@ -28,6 +28,7 @@ import {
   releaseGroup,
   type RequestMessage,
 } from "../state/node-state.ts";
+import { mayHaveRun } from "../state/outcome-bytes.ts";
 import { lastNameOf } from "../state/service-table.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import type { TurnInput } from "../running/turn-input.ts";
@@ -301,6 +302,6 @@ export function dropSuspended(turn: ActiveTurn, calls: readonly SuspendedCall[],
   for (const call of calls.toSorted((a, b) => a.since - b.since || numberOf(a) - numberOf(b))) {
     if (!turn.state.suspended!.delete(call)) continue;
     releaseGroup(turn.state, call, turn.outputs);
-    if (turn.isAnswered(call.origin)) turn.answer(call.origin!, { ok: false, error }, call.what, true);
+    if (turn.isAnswered(call.origin)) turn.answer(call.origin!, mayHaveRun({ ok: false, error }), call.what);
   }
 }

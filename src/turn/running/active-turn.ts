@@ -483,11 +483,10 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   }
 
   /**
-   * Sends an outcome to the origin of a request. Throws MK_VALUE_NOT_SENDABLE before anything is sent. `hasCommitted`:
-   * earlier turns of the request have been committed, so it must not run again under its key, whatever the outcome.
+   * Sends an outcome to the origin of a request. Throws MK_VALUE_NOT_SENDABLE before anything is sent. If earlier turns of
+   * the request have changed something, pass the outcome through `mayHaveRun`, so that its key stays taken.
    */
-  answer(origin: Origin, given: Outcome<unknown>, what: string, hasCommitted = false): void {
-    const outcome = hasCommitted ? mayHaveRun(given) : given;
+  answer(origin: Origin, outcome: Outcome<unknown>, what: string): void {
     if (origin === this.origin) this.givenOutcome = outcome;
     switch (origin.kind) {
       case "node":

@@ -22,6 +22,7 @@ import type { Sender } from "../../service/turn-context.ts";
 import { isFinalCall } from "../state/final-calls.ts";
 import { watchCallsAbove } from "./clean-calls.ts";
 import { DeferredState, releaseGroup } from "../state/node-state.ts";
+import { mayHaveRun } from "../state/outcome-bytes.ts";
 import { publicError } from "../state/payload.ts";
 import type { ActiveTurn } from "./active-turn.ts";
 import { requireRoomForLetter } from "../state/dead-letters.ts";
@@ -154,7 +155,7 @@ export class TurnWork {
         this.#turn.cleanCalls.takesFailure(call, origin, error)
       )
         return;
-      this.#turn.answer(origin, error === undefined ? { ok: true, value } : { ok: false, error }, what, true);
+      this.#turn.answer(origin, error === undefined ? { ok: true, value } : mayHaveRun({ ok: false, error }), what);
     } catch (error) {
       this.#unanswered ??= new Set();
       if (ok) this.#unanswered.add(promise);
