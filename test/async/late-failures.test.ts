@@ -5,7 +5,8 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { app, list, type Messages, Service, watch } from "#maceken/index.js";
+import { app, type Exclusive, list, type Messages, Service, watch } from "#maceken/index.js";
+import { idOf } from "#maceken/heap/objects/mark.js";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
 
 const codes = {
@@ -40,9 +41,14 @@ class Order extends Service {
     catchesInLoop: true,
     uses: true,
     spoilsInCatch: true,
+    spoilsWhenCancelled: true,
+    spoilsWhenDropped: { failure: "hold" },
+    spoilsAtLimit: true,
+    throwsWhenCancelled: true,
     throwsBeside: true,
     throwsAboveAllSettled: true,
   };
+  static readonly exclusive: Exclusive<Order> = { messages: ["spoilsAtLimit"], maxMs: 10 };
   static readonly lists = { all: list((order: Order) => ({ row: order.note })) };
   static readonly aspects = [
     watch(
@@ -51,6 +57,7 @@ class Order extends Service {
     ),
   ];
   reserved = 0;
+  starts = 0;
   isPlaced = false;
   isOdd = false;
   note = "";
@@ -58,6 +65,9 @@ class Order extends Service {
 
   constructor(_id: string) {
     super();
+  }
+  restarted(): void {
+    this.starts++;
   }
   private async failInBackground(): Promise<void> {
     throw new Error("a bug");
@@ -150,6 +160,29 @@ class Order extends Service {
       this.place(flaw);
     }
   }
+  async spoilsWhenCancelled(flaw: Flaw, ms = 1e9): Promise<void> {
+    this.reserved++;
+    try {
+      await this.turn.sleep(ms);
+    } finally {
+      this.reserved--;
+      this.place(flaw);
+    }
+  }
+  async spoilsWhenDropped(flaw: Flaw): Promise<void> {
+    await this.spoilsWhenCancelled(flaw, 1);
+  }
+  async spoilsAtLimit(flaw: Flaw): Promise<void> {
+    await this.spoilsWhenCancelled(flaw);
+  }
+  async throwsWhenCancelled(): Promise<void> {
+    try {
+      await this.turn.sleep(1e9);
+    } catch {
+      this.note = "cancelled";
+      throw new Error("a bug");
+    }
+  }
   /** The second function is still inside its `try` when the first one throws. */
   async throwsBeside(): Promise<void> {
     const fail = async (): Promise<void> => {
@@ -208,3 +241,43 @@ for (const method of ["throwsBeside", "throwsAboveAllSettled"])
   it(`a thrown error leaves nothing half done: ${method}`, () => {
     assert.deepEqual(order(method), { code: "MK_HANDLER_FAILED", reserved: 0, isPlaced: false, letters: 0 });
   });
+
+for (const method of ["spoilsWhenCancelled", "spoilsWhenDropped", "spoilsAtLimit"])
+  it(`a cancelled call whose clean-up cannot be committed ends, and leaves a dead letter: ${method}`, () => {
+    for (const flaw of ["row", "value"] as const) {
+      const a = new TestWorld().node("a", shop);
+      const { world } = a.test;
+      const ask = (): number => world.request(a.node, { service: "orders.--7", method, args: [flaw], key: "1" });
+      ask();
+      a.test.pass(5_000);
+      const { dead, suspended, holds } = a.kernel.state;
+      for (const { promise } of [...suspended!]) {
+        const [id] = dead.keys();
+        world.operate(
+          a.node,
+          id === undefined ? { kind: "cancelCall", id: idOf(promise) } : { kind: "dropDeadLetter", id },
+        );
+      }
+      a.test.pass(100);
+      const request = ask();
+      a.test.pass(100);
+      assert.deepEqual(
+        [codeOf(a.answerOf(request)!), suspended!.size, holds?.size ?? 0, dead.size],
+        [codes[flaw], 0, 0, 1],
+      );
+    }
+  });
+
+it("a block that throws when an operator cancels its call runs in its key, after one restarted()", () => {
+  const a = new TestWorld().node("a", shop);
+  a.test.world.request(a.node, { service: "orders.--7", method: "throwsWhenCancelled", args: [] });
+  a.test.pass(100);
+  a.restart();
+  const { suspended, keyed } = a.kernel.state;
+  for (const { promise } of [...suspended!]) a.test.world.operate(a.node, { kind: "cancelCall", id: idOf(promise) });
+  a.test.pass(100);
+  const [{ note, starts }] = [...keyed!.values()] as [Order];
+  assert.deepEqual({ note, starts }, { note: "cancelled", starts: 1 });
+  const clock = { now: 0, turnNumber: 0, lastId: 0 };
+  assert.equal(a.kernel.executor.findListDrift(clock, []), undefined);
+});

@@ -4,7 +4,7 @@
  */
 import type { CallFrame } from "../../async/call-frame.ts";
 import { settle, waitersOf, type DurablePromise } from "../../async/durable-promise.ts";
-import { abandonCall, cancelCall, framesBelow, outermost } from "../../async/suspended-calls.ts";
+import { abandonCall, framesBelow, outermost } from "../../async/suspended-calls.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { touch } from "../../heap/changes/barrier.ts";
@@ -160,7 +160,7 @@ export function dropHeld(turn: ActiveTurn, input: DeadInput): void {
   const reason = hasCaller ? error : new MaceKenError("MK_CANCELLED", error.message);
   watchCallsAbove(turn, input.promise!);
   for (const call of outermost(input.promise!)) {
-    if (hasCode) cancelCall(call, reason);
+    if (hasCode) turn.work.cancel(call, reason);
     else {
       abandonCall(call);
       settle(call, false, error);

@@ -268,7 +268,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     this.owner = service;
     this.lists.enter(turn, service);
     this.#aspects.enter(service);
-    if (this.#awake.has(service)) return;
+    if (this.#awake.has(service) || this.#restarted === service) return;
     callHook(service, "restarted");
     this.#restarted = service;
   }

@@ -2,7 +2,7 @@
  * What an operator can do to a key that sleeps: cancel one of its calls, or retry one of its dead letters. The operation only sends a message
  * of the node to itself (upkeep.ts), whose turn wakes the key. So it also works on a stopped node, which has no code to wake a key with.
  */
-import { cancelCall, framesBelow } from "../../async/suspended-calls.ts";
+import { framesBelow } from "../../async/suspended-calls.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { hash53 } from "../../base/hash.ts";
 import { Writer } from "../../codec/writer.ts";
@@ -77,7 +77,7 @@ export function cancelWaiting(turn: ActiveTurn, found: WaitingCall | undefined):
   const { promise, call } = found;
   if (turn.keys?.enterCall(turn, promise) === false) return;
   if (call !== undefined) turn.cleanCalls.continues(call);
-  cancelCall(promise, new MaceKenError("MK_CANCELLED", `${call?.what ?? "a call"} was cancelled by an operator`));
+  turn.work.cancel(promise, new MaceKenError("MK_CANCELLED", `${call?.what ?? "a call"} was cancelled by an operator`));
 }
 
 export function cancelCallOfKey(turn: ActiveTurn, name: string, token: string): void {

@@ -8,6 +8,7 @@ import { stackWithWaits } from "../../async/passages.ts";
 import { hasReadyJobs, noteHandled, runJobs, unhandledRejections, wasThrownHere } from "../../async/ready-jobs.ts";
 import {
   abandonCall,
+  cancelCall,
   describeFrame,
   framesBelow,
   outermost,
@@ -17,6 +18,7 @@ import {
 import { caughtErrors, hasEnded, type UndoneRuns } from "../../async/unwinding.ts";
 import { MaceKenError, nameAndMessageOf, stackOf } from "../../base/error.ts";
 import { Rejection, type Outcome } from "../../base/rejection.ts";
+import { appended, none } from "../../base/short-list.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
 import type { Sender } from "../../service/turn-context.ts";
 import { isFinalCall } from "../state/final-calls.ts";
@@ -78,6 +80,8 @@ export class TurnWork {
   #reported: Set<DurablePromise> | undefined;
   /** The promise that the turn's input settled. */
   #resumed: DurablePromise | undefined;
+  /** The calls that the turn's input has cancelled. */
+  #cancelled: readonly DurablePromise[] = none;
   /** The failure of an effect: if nobody catches it, the call stays where it is. */
   #held: unknown;
   #jobs = 0;
@@ -111,6 +115,12 @@ export class TurnWork {
     noteHandled(promise);
   }
 
+  /** The input cancels the call with this outermost promise. The call ends even if its clean-up cannot be committed. */
+  cancel(promise: DurablePromise, error: Error): void {
+    this.#cancelled = appended(this.#cancelled, promise);
+    cancelCall(promise, error);
+  }
+
   /**
    * Ends the calls that failed in an earlier try of this turn. Calls whose `catch` and `finally` blocks must run end
    * later, in `run`.
@@ -119,6 +129,8 @@ export class TurnWork {
     if (this.#lost === undefined) return;
     const { errors, undone, cleanUpFailure } = this.#lost;
     for (const [promise, error] of errors) {
+      // The input may not find the call's key any more, once the call has stopped waiting.
+      if (undone !== undefined || cleanUpFailure !== undefined) this.#turn.keys?.enterCall(this.#turn, promise);
       watchCallsAbove(this.#turn, promise);
       const innermost = [...framesBelow(promise)].at(-1);
       if (innermost !== undefined) this.#waited.set(promise, describeFrame(innermost));
@@ -218,7 +230,7 @@ export class TurnWork {
   /**
    * After the turn was undone because of `error`: returns the calls that must end so that the turn can run again, more
    * than in the last try; undefined if the error is not theirs. Some errors cannot be traced to one call, such as a
-   * value that cannot persist. They count as errors of all calls that the input resumed, and if they happen again, as
+   * value that cannot persist. They count as errors of all calls that the input resumed or cancelled, and if they happen again, as
    * errors of the `catch` and `finally` blocks.
    */
   lostBy(error: unknown): LostCalls | undefined {
@@ -233,8 +245,9 @@ export class TurnWork {
       if (this.#unanswered?.has(promise) === true) continue;
       for (const frame of framesBelow(promise)) if (hasEnded(frame)) ended.add(frame);
     }
-    if (errors.size === before.errors.size && this.#resumed !== undefined)
-      for (const promise of outermost(this.#resumed)) if (!errors.has(promise)) errors.set(promise, causeOf(error));
+    const woken = [...(this.#resumed === undefined ? [] : outermost(this.#resumed)), ...this.#cancelled];
+    if (errors.size === before.errors.size)
+      for (const promise of woken) if (!errors.has(promise)) errors.set(promise, causeOf(error));
     const undone = before.undone && { caught: new Map([...before.undone.caught, ...caughtErrors()]), ended };
     if (errors.size > before.errors.size) return { ...before, errors, undone, arePublic: false };
     if (before.arePublic !== true && isNotPersistent(error)) {

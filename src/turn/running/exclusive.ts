@@ -3,7 +3,6 @@
  * deferred, durably and in order. The node's state says which call has locked a service's group; this file reads what a
  * class declares. Messages are deferred and tried again by the same code as for guards.
  */
-import { cancelCall } from "../../async/suspended-calls.ts";
 import { durationRemedy, millisecondsOf } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { touch } from "../../heap/changes/barrier.ts";
@@ -60,7 +59,7 @@ class GroupLock extends TimedPromise {
     const turn = activeTurn("the end of a lock");
     watchCallsAbove(turn, call.promise);
     releaseGroup(turn.state, call, turn.outputs);
-    cancelCall(
+    turn.work.cancel(
       call.promise,
       new MaceKenError(
         "MK_CANCELLED",
