@@ -26,7 +26,7 @@ class Resource {
 }
 
 class Worker extends Service<typeof effects> {
-  static readonly messages: Messages<Worker> = { start: true, startAndStop: true };
+  static readonly messages = { start: true, startAndStop: true } as Messages<Worker>;
   readonly journal: string[] = [];
   job: Promise<void> | undefined;
 

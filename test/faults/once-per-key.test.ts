@@ -24,7 +24,6 @@ class Vault extends Service {
 
   isGuarded(): void {}
   isDeferred(): void {}
-  isUnknown(): void {}
   async failsLater(): Promise<void> {
     this.runs++;
     await this.turn.sleep(1);
@@ -35,7 +34,7 @@ class Vault extends Service {
   }
 }
 
-const ask = (node: string, refusal: Refusal): Reply<void> => ref<Vault>(`${node}/vault`)[refusal]() as Reply<void>;
+const ask = (node: string, refusal: Refusal): Reply<void> => ref<Record<Refusal, () => void>>(`${node}/vault`)[refusal]() as Reply<void>;
 
 class Till extends Service {
   static readonly messages: Messages<Till> = {

@@ -12,6 +12,7 @@ import { TurnDescriber, type TurnDescription } from "#maceken/observe/log/descri
 import { GraphPaths } from "#maceken/observe/state/graph-paths.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
+import { appOf, Counter } from "../lib/services.ts";
 import { programVersion } from "../lib/program-version.ts";
 
 /** A program whose service does `bodies`, each as a method. */
@@ -345,4 +346,13 @@ test("a cycle that was out of reach for a while gets a path again", () => {
   root.reply = reply;
   paths.note(root, { kind: "field", key: "reply" }, reply);
   assert.equal(paths.of(reply.promise), "job.reply.promise");
+});
+
+test("a late answer is not told as a new request, or as the end of its idempotency key", () => {
+  const a = new TestWorld().node("a", appOf({ counter: Counter }));
+  a.ask("counter.addLater", ["1 h"], { key: "late" });
+  a.test.pass(3_700_000);
+  const told = lines(wordsOf(a).at(-1)!);
+  assert.ok(told.includes("a request with an idempotency key is answered: 1"), told.join("\n"));
+  assert.doesNotMatch(told.join("\n"), /forgotten|request counter/);
 });
