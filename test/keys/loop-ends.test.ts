@@ -53,7 +53,7 @@ function deal(sleeps: boolean, ...args: Parameters<Dealer["deal"]>): { ids: stri
   node.restart();
   for (let pages = 0; pages < maxVisits; pages++) node.pass(1_000);
   const warnings = node.notes.filter(({ level }) => level === "warn").map(({ message }) => message);
-  return { ids: node.call("dealer.visited"), warnings };
+  return { ids: node.call("dealer.visited") as string[], warnings };
 }
 
 for (const sleeps of [false, true])

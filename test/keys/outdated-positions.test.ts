@@ -91,9 +91,10 @@ const book = (name: string, id: number): string => nameOfPath(["shelves", name, 
 function begun(sleeps: boolean) {
   const node = new KernelOnFiles(library(1, byRank), { sleepsNow: () => sleeps, audit: "off" });
   const cursors = new Map<string, string>();
+  const firstCursor = (name: string): string => (node.call(`${shelf(name)}.page`, ["own"]) as { next: string }).next;
   for (const name of ["a", "b"]) {
     for (const id of [1, 2, 3, 4]) node.call(`${book(name, id)}.put`, [id]);
-    cursors.set(name, node.call(`${shelf(name)}.page`, ["own"]).next);
+    cursors.set(name, firstCursor(name));
     node.call(`${shelf(name)}.start`, ["own"]);
   }
   node.pass(10);
@@ -105,9 +106,9 @@ function begun(sleeps: boolean) {
   };
   const outcomes = (name: string): string[] => {
     for (let pages = 0; pages < 3; pages++) node.pass(60_000);
-    return [secondPage(name), node.call(`${shelf(name)}.seen`)];
+    return [secondPage(name), node.call(`${shelf(name)}.seen`) as string];
   };
-  return { node, cursors, secondPage, outcomes };
+  return { node, cursors, firstCursor, secondPage, outcomes };
 }
 
 const outdated = ["MK_CURSOR_INVALID", "1,2,MK_LIST_REFUSED of 4"];
@@ -120,11 +121,11 @@ for (const sleeps of [false, true])
       ["`upgraded`", byRank, negateInA],
     ] as const)
       test(`${what} outdates the positions of the owner whose rows it moves, and of no other`, () => {
-        const { node, outcomes, secondPage } = begun(sleeps);
+        const { node, firstCursor, outcomes, secondPage } = begun(sleeps);
         node.restart(library(2, entry, upgraded));
         node.restart();
         assert.deepEqual([outcomes("a"), outcomes("b")], [outdated, undisturbed]);
-        assert.equal(secondPage("a", node.call(`${shelf("a")}.page`, ["own"]).next), "2,1");
+        assert.equal(secondPage("a", firstCursor("a")), "2,1");
         node.call(`${shelf("a")}.erase`);
         assert.equal(node.kernel.state.lists!.get("books.own")!.movedOwners, undefined);
       });

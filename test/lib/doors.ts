@@ -139,6 +139,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "key-tables",
     "key-work",
     "letter-operations",
+    "list-group",
     "list-pages",
     "live-roots",
     "lost-work",

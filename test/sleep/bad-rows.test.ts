@@ -50,7 +50,8 @@ for (const [what, before, title, after] of [
 test("a key that is left out can be read although the turn writes something", () => {
   const shop = shopWith(version(1, ""), { b: tooLong });
   shop.deploy(version(2, `${byTitle} starts = 0; upgraded() {} restarted() { this.starts++; }`));
-  assert.equal(shop.node.call(`${orderName("b")}.show`, [], { key: "once" }).title, tooLong);
+  const shown = shop.node.call(`${orderName("b")}.show`, [], { key: "once" }) as { title: string };
+  assert.equal(shown.title, tooLong);
 });
 
 test("a bad row does not keep other keys from reading their list while they are upgraded", () => {

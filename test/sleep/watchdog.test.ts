@@ -20,7 +20,8 @@ for (const [what, before, after] of [
     const counts = { begun: 0, ended: 0 };
     const watchdog = { begins: () => counts.begun++, ends: () => counts.ended++ } as unknown as Watchdog;
     const watch = new TurnStopwatch({ slowTurnMs: 0, watchdog, onNote: () => {} });
-    const shop = new VersionedNode(before, true, { watch });
+    const setting = { watch, audit: "off" } as const;
+    const shop = new VersionedNode(before, true, setting);
     for (const id of ["1", "2", "3"]) shop.call(id, "make");
     const begunBefore = counts.begun;
     assert.equal(shop.deploy(at(2, after)), undefined);
