@@ -18,7 +18,7 @@ import {
   countRows,
   cursorOf,
   invalidCursor,
-  type Page,
+  type PageOfRows,
   type Range,
   rangeAfter,
   rangeOf,
@@ -69,7 +69,7 @@ function sourcesOf({ list, owner }: ListGroup): readonly RowSource[] {
   return listsOf(turn).sources(turn, list, owner ?? undefined);
 }
 
-function readAndWarn({ list, group }: ListGroup, sources: readonly RowSource[], range: Range): Page {
+function readAndWarn({ list, group }: ListGroup, sources: readonly RowSource[], range: Range): PageOfRows {
   const turn = activeTurn("a list");
   const page = readPage(sources, group, range);
   if (page.mismatch !== undefined) listsOf(turn).rangeWarnings.warn(turn, list, page.mismatch);

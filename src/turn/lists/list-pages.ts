@@ -32,7 +32,7 @@ interface BoundTypes {
   readonly below: string | undefined;
 }
 
-export interface Page {
+export interface PageOfRows {
   readonly rows: unknown[];
   /** The position of the last row, if more rows follow. */
   readonly last: string | undefined;
@@ -99,7 +99,7 @@ export function invalidCursor(why: string): Rejection {
   return new Rejection(`\`after\` ${why}`, { code: "MK_CURSOR_INVALID" });
 }
 
-export function readPage(sources: readonly RowSource[], group: string, range: Range): Page {
+export function readPage(sources: readonly RowSource[], group: string, range: Range): PageOfRows {
   const { from, below, reverse, limit } = range;
   let start = group + from;
   let end = group + below;
