@@ -11,7 +11,8 @@ import { entryOf } from "../../turn/running/dispatch.ts";
 import { didNotRunHeader } from "../http/http-protocol.ts";
 import { httpMessagesOf } from "../http/known-messages.ts";
 import { pathTemplate } from "../http/router.ts";
-import { complaintOf, unusedName, Schemas, type JsonSchema } from "./json-schemas.ts";
+import { complaintOf, unusedName, Schemas } from "./json-schemas.ts";
+import type { JsonSchema } from "./schema-pieces.ts";
 import { anyKey, type ServiceClasses } from "./service-classes.ts";
 
 export interface Description {

@@ -7,8 +7,8 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from "@standard-schema/spec";
 import { firstLine, messageOf } from "../../base/error.ts";
-
-export type JsonSchema = Readonly<Record<string, unknown>>;
+import { type JsonSchema, mapPieces, withReferences } from "./schema-pieces.ts";
+import { annotations, undefinedMark, withUndefinedAsJson } from "./undefined-in-json.ts";
 
 /** The use of a schema. A Date can be an answer, because it is sent as its text. */
 export type Use = "argument" | "answer";
@@ -19,6 +19,7 @@ const dateTime = { type: "string", format: "date-time" };
 /** In the description of a part that JSON cannot carry: the name of its type. */
 const notJsonKey = "x-maceken-not-json";
 const noValue = { not: {} };
+const onlyUndefined = { type: "null", [undefinedMark]: true };
 
 /** The types that JSON cannot carry, by the names that schema libraries use for them. */
 const typesWithoutJson: ReadonlyMap<unknown, string> = new Map([
@@ -35,7 +36,7 @@ const typesWithoutJson: ReadonlyMap<unknown, string> = new Map([
 
 /** For a type that JSON does not have, given by a library's name for it or as a class; undefined for any other. */
 function beyondJson(type: unknown, use: Use): JsonSchema | undefined {
-  if (type === "undefined" || type === "void") return use === "argument" ? noValue : undefined;
+  if (type === "undefined" || type === "void") return use === "argument" ? noValue : onlyUndefined;
   const name = typeof type === "function" ? type.name : typesWithoutJson.get(type);
   if (name === undefined || name === "Object" || name === "Array") return undefined;
   if (use === "answer" && name === "Date") return dateTime;
@@ -60,6 +61,10 @@ interface ZodNode {
       readonly coerce?: boolean;
       readonly values?: unknown[];
       readonly in?: ZodNode;
+      readonly discriminator?: string;
+      readonly checks?: readonly {
+        readonly _zod: { readonly def: { readonly check: string; readonly pattern?: unknown } };
+      }[];
     };
     readonly bag?: { readonly Class?: unknown };
   };
@@ -67,15 +72,66 @@ interface ZodNode {
 
 /** Returns a correction of `generated`, which is Zod's JSON Schema for one part; undefined if `generated` is right. */
 function correctedForZod({ _zod: { def, bag } }: ZodNode, generated: JsonSchema, use: Use): JsonSchema | undefined {
-  if (use === "argument") {
+  // `preprocess` and `catch` make their value of anything.
+  const takesAnything = def.type === "catch" || def.in?._zod.def.type === "transform";
+  if (use === "answer") {
+    // An answer is sent as the handler has returned it, and not as the schema would convert it.
+    if (takesAnything || def.coerce === true) return {};
+    const checks = (def.checks ?? []).map(({ _zod }) => _zod.def);
+    const isInexact = checks.some(({ check, pattern }) => check === "overwrite" || hasFlags(pattern));
+    if (isInexact && (def.type === "string" || def.type === "number")) return { type: def.type };
+    // Values that the schema tells apart, such as a Date and a string, may be the same in JSON.
+    if (def.type === "union" && def.discriminator === undefined && "oneOf" in generated)
+      return { anyOf: generated["oneOf"] };
+  } else {
     if (def.coerce === true && def.type === "date") return dateTime;
     if (def.coerce === true && def.type === "bigint") return { type: ["string", "integer"], pattern: "^-?\\d+$" };
-    // `preprocess` and `catch` make their value of anything.
-    const takesAnything = def.type === "catch" || def.in?._zod.def.type === "transform";
     if (takesAnything && typesBeyondJson(generated).length > 0) return {};
   }
   const isBigint = def.type === "literal" && def.values!.every((value) => typeof value === "bigint");
   return beyondJson(isBigint ? "bigint" : (bag?.Class ?? def.type), use);
+}
+
+/** Whether the value is a regular expression that matches more than its source does, because JSON Schema has no flags. */
+function hasFlags(pattern: unknown): boolean {
+  return pattern instanceof RegExp && /[ims]/.test(pattern.flags);
+}
+
+interface ValibotNode {
+  readonly type: string;
+  readonly literal?: unknown;
+  readonly class?: unknown;
+  readonly fallback?: unknown;
+}
+
+/** As `correctedForZod`. */
+function correctedForValibot(piece: ValibotNode, use: Use): JsonSchema | undefined {
+  if (use === "answer" && piece.fallback !== undefined) return {};
+  return beyondJson(typeof piece.literal === "bigint" ? "bigint" : (piece.class ?? piece.type), use);
+}
+
+/** In the description of a pipe: what it was before its first transformation. JSON leaves symbols out. */
+const untransformed = Symbol("untransformed");
+
+interface ValibotStep {
+  readonly valibotAction: { readonly kind: string; readonly type: string; readonly requirement?: unknown };
+  readonly jsonSchema: JsonSchema & { readonly [untransformed]?: JsonSchema };
+}
+
+/** These transformations of Valibot change only the type. */
+const typeActions: ReadonlySet<string> = new Set(["brand", "flavor", "readonly"]);
+
+/** Corrects the description of an answer after one action of a pipe. Checks of a transformed value say nothing about the answer. */
+function correctedAfterAction({ valibotAction: action, jsonSchema }: ValibotStep): object | undefined {
+  const before = jsonSchema[untransformed];
+  if (before !== undefined) return action.kind === "metadata" ? undefined : { ...before, [untransformed]: before };
+  if (action.kind === "transformation" && !typeActions.has(action.type))
+    return { ...jsonSchema, [untransformed]: jsonSchema };
+  return hasFlags(action.requirement) ? { ...jsonSchema, pattern: undefined, allOf: undefined } : undefined;
+}
+
+function markOf(piece: object): JsonSchema {
+  return { [undefinedMark]: complaintOf(piece as StandardSchemaV1, undefined) === undefined };
 }
 
 /** The object with which ArkType reports a part that JSON Schema cannot express. */
@@ -93,15 +149,18 @@ const lenient: Readonly<Record<string, (use: Use) => Record<string, unknown>>> =
     unrepresentable: "any",
     override({ zodSchema, jsonSchema }: { zodSchema: ZodNode; jsonSchema: Record<string, unknown> }): void {
       const corrected = correctedForZod(zodSchema, jsonSchema, use);
-      if (corrected === undefined) return;
-      for (const key of Object.keys(jsonSchema)) if (!annotations.has(key)) delete jsonSchema[key];
-      Object.assign(jsonSchema, corrected);
+      if (corrected !== undefined)
+        for (const key of Object.keys(jsonSchema)) if (!annotations.has(key)) delete jsonSchema[key];
+      Object.assign(jsonSchema, corrected, use === "answer" && markOf(zodSchema));
     },
   }),
   valibot: (use) => ({
     errorMode: "ignore",
-    overrideSchema: ({ valibotSchema: piece }: { valibotSchema: JsonSchema }) =>
-      beyondJson(typeof piece["literal"] === "bigint" ? "bigint" : (piece["class"] ?? piece["type"]), use),
+    overrideAction: use === "answer" ? correctedAfterAction : undefined,
+    overrideSchema({ valibotSchema, jsonSchema }: { valibotSchema: ValibotNode; jsonSchema: JsonSchema }) {
+      const corrected = correctedForValibot(valibotSchema, use);
+      return use === "answer" ? { ...(corrected ?? jsonSchema), ...markOf(valibotSchema) } : corrected;
+    },
   }),
   arktype: (use) => ({
     fallback: {
@@ -110,9 +169,6 @@ const lenient: Readonly<Record<string, (use: Use) => Record<string, unknown>>> =
     },
   }),
 };
-
-/** The keywords that are kept when the description of a part is replaced. */
-const annotations: ReadonlySet<string> = new Set(["id", "title", "description", "deprecated", "default", "examples"]);
 
 /** What happens to a caller over HTTP, and how to avoid it. */
 const consequences: Readonly<Record<Use, string>> = {
@@ -175,22 +231,6 @@ export function unusedName(wanted: string, taken: { has(name: string): boolean }
 }
 
 const wholeSchema = "#";
-/** The keywords whose values are data, even if they look like schemas. */
-const dataKeywords: ReadonlySet<string> = new Set(["const", "default", "enum", "example", "examples"]);
-/** The keywords whose values have names as keys, even if these look like keywords. */
-const nameKeywords: ReadonlySet<string> = new Set(["properties", "patternProperties", "dependentSchemas", "$defs"]);
-
-/** Returns a copy in which each `$ref` is mapped by `replace`. */
-function withReferences(piece: unknown, replace: (reference: string) => string, hasNames = false): unknown {
-  if (Array.isArray(piece)) return piece.map((each) => withReferences(each, replace));
-  if (typeof piece !== "object" || piece === null) return piece;
-  const copy = (key: string, value: unknown): unknown => {
-    if (hasNames) return withReferences(value, replace);
-    if (key === "$ref" && typeof value === "string") return replace(value);
-    return dataKeywords.has(key) ? value : withReferences(value, replace, nameKeywords.has(key));
-  };
-  return Object.fromEntries(Object.entries(piece).map(([key, value]) => [key, copy(key, value)]));
-}
 
 /** The parts of a description by the references to them. */
 type Definitions = ReadonlyMap<string, unknown>;
@@ -211,6 +251,26 @@ function split(reference: string, definitions: Definitions): readonly [piece: st
   return definitions.has(reference) ? [reference, ""] : [wholeSchema, reference.slice(1)];
 }
 
+/** The description of what JSON makes of the answers that `schema` accepts. */
+function asSent(definitions: Definitions, schema: StandardSchemaV1): Definitions {
+  const resolve = (reference: string): unknown => {
+    const [piece, rest] = split(reference, definitions);
+    return rest === "" ? definitions.get(piece) : undefined;
+  };
+  const isArkType = schema["~standard"].vendor === "arktype";
+  const widen = (piece: JsonSchema): JsonSchema => {
+    // ArkType's `object` is that of TypeScript, so it includes arrays and Dates.
+    const isAnyObject =
+      isArkType &&
+      piece["type"] === "object" &&
+      Object.keys(piece).every((key) => key === "type" || annotations.has(key));
+    return isAnyObject ? { ...piece, type: ["object", "array", "string"] } : piece;
+  };
+  return new Map(
+    Array.from(definitions, ([name, piece]) => [name, mapPieces(withUndefinedAsJson(piece, resolve), widen)]),
+  );
+}
+
 export class Schemas {
   /** For `components.schemas`. */
   readonly named: Map<string, unknown>;
@@ -226,7 +286,8 @@ export class Schemas {
   /** `what`: such as `orders.place argument 1`. */
   of(schema: StandardSchemaV1, use: Use, what: string): JsonSchema {
     try {
-      const definitions = definitionsOf(described(schema, use));
+      const given = definitionsOf(described(schema, use));
+      const definitions = use === "answer" ? asSent(given, schema) : given;
       const types = typesBeyondJson([...definitions.values()]);
       if (types.length > 0)
         this.warnings.push(`${what} has a type that JSON lacks (${types.join(", ")}), ${consequences[use]}`);
