@@ -21,7 +21,7 @@ import { watchAbsentPeers, ConnectionNotes } from "./watching/peer-notes.ts";
 import { callsArriveAt } from "./effects/effect-context.ts";
 import type { CheckedOptions } from "./running/checked-options.ts";
 import { CrashNoteFile } from "./process/crash-note-file.ts";
-import { abandonmentNotes, circleNotes, effectNotes } from "./effects/effect-notes.ts";
+import { abandonmentNotes, circleNotes, effectNotes, longBackoffNotes } from "./effects/effect-notes.ts";
 import { EffectWatch } from "./effects/effect-watch.ts";
 import { showHostPort } from "../transport/addresses.ts";
 import { loadedSoon } from "./running/loaded-soon.ts";
@@ -173,6 +173,7 @@ export async function start<S>(
       above: (key) => effectsAbove(kernel.view.state, key),
       circle: circleNotes(onNote),
       abandoned: abandonmentNotes(onNote),
+      longBackoff: longBackoffNotes(onNote),
       isPaused: (name) => memory.isPaused || kernel.view.state.paused?.has(name) === true,
     },
   );

@@ -60,6 +60,8 @@ export interface EffectPolicy extends EffectHooks {
   /** Infinity for no limit. */
   readonly timeoutMs: number;
   readonly spacingMs: number;
+  /** Undefined unless the program has given this option. */
+  readonly maxRetryDelayMs?: number | undefined;
   readonly perKey?: EffectOptions["perKey"];
   /** The effect is an async generator. */
   readonly yields?: boolean;
@@ -150,7 +152,8 @@ type BehindContext<F> = F extends (context: EffectContext<any>, ...args: infer A
  * Throws MK_USAGE if an option is invalid.
  *
  * Each try gets its own copy of the arguments, and the result is copied too, so an effect may change both. `signal` is also aborted when the
- * node stops. If the effect throws an error with the property `retryAfterMs`, its next try waits at least that long.
+ * node stops. If the effect throws an error with the property `retryAfterMs`, its next try waits at least that long, even
+ * beyond `maxRetryDelayMs`.
  *
  * An `async function*` yields values, which a handler takes with `for await`.
  * @example
@@ -195,13 +198,15 @@ export function hookEffect<F extends object>(made: F, hooks: EffectHooks): F {
 function validatePolicy(options: EffectOptions<any[], DurationLike>): EffectPolicy {
   const { tries, concurrency, timeoutMs, spacingMs, retryDelayMs, maxRetryDelayMs } = options;
   const firstMs = validateDuration("retryDelayMs", retryDelayMs);
-  const maxMs = Math.min(validateDuration("maxRetryDelayMs", maxRetryDelayMs) ?? 10_000, maxTimerMs);
+  const givenMaxMs = validateDuration("maxRetryDelayMs", maxRetryDelayMs);
+  const maxMs = Math.min(givenMaxMs ?? 10_000, maxTimerMs);
   return {
     tries: validateCount("tries", tries) ?? defaultPolicy.tries,
     concurrency: validateCount("concurrency", concurrency) ?? defaultPolicy.concurrency,
     isLimited: concurrency !== undefined,
     timeoutMs: validateDuration("timeoutMs", timeoutMs) ?? defaultPolicy.timeoutMs,
     spacingMs: validateDuration("spacingMs", spacingMs) ?? defaultPolicy.spacingMs,
+    maxRetryDelayMs: givenMaxMs,
     perKey: validatePerKey(options.perKey),
     pauseAfter: (failed) =>
       Math.min(firstMs === undefined ? defaultPolicy.pauseAfter(failed) : firstMs * 2 ** (failed - 1), maxMs),

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { effect, type EffectContext } from "#maceken/index.js";
+import { longBackoffNotes } from "#maceken/node/effects/effect-notes.js";
 import { runnerOf } from "./runner.ts";
 
 test("keys take turns, and each has its own limit", async () => {
@@ -80,6 +81,26 @@ for (const [retryAfterMs, pauseMs] of [
     await advance();
     assert.equal(runner.progressOf("key")?.nextTryAt, pauseMs);
   });
+
+test("a `retryAfterMs` beyond the program's own maximum is obeyed, and causes one warning for each effect", async () => {
+  const fail = () => Promise.reject(Object.assign(new Error("429"), { retryAfterMs: 60_000 }));
+  const effects = {
+    short: effect(fail, { maxRetryDelayMs: 100 }),
+    other: effect(fail, { maxRetryDelayMs: "1 s" }),
+    equal: effect(fail, { maxRetryDelayMs: "1 min" }),
+    usual: effect(fail),
+  };
+  const notes: string[] = [];
+  const { runner, advance } = runnerOf(effects, {
+    longBackoff: longBackoffNotes(({ message }) => notes.push(message)),
+  });
+  for (const name of Object.keys(effects)) runner.run({ key: name, name, args: [] });
+  await advance(60_000);
+  assert.equal(runner.progressOf("short")?.nextTryAt, 120_000);
+  assert.equal(notes.length, 2);
+  assert.match(notes[0]!, /^effect short waits .* `retryAfterMs`, although its `maxRetryDelayMs` is 100 ms$/);
+  assert.match(notes[1]!, /^effect other /);
+});
 
 test("`mayHaveRun` is false only at the first try, also in a plain effect and after an operator's retry", async () => {
   const seen: unknown[] = [];

@@ -1,8 +1,10 @@
 /**
  * Notes about effects that fail, one for each failed try. During an outage, such as a database that is down, all
- * waiting effects are retried without limit, so those notes are rate-limited. Also notes about abandoned effects and deadlocks.
+ * waiting effects are retried without limit, so those notes are rate-limited. Also notes about long backoffs, abandoned effects
+ * and deadlocks.
  */
 import { MaceKenError, messageOf } from "../../base/error.ts";
+import { span } from "../../base/span.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { rareNotes } from "../../observe/format/rare-notes.ts";
 import { maxUnreadMs } from "./batch-sender.ts";
@@ -30,6 +32,24 @@ export function effectNotes(onNote: (note: Note) => void): FailedTry {
       ...(code === undefined ? {} : { code }),
       message: `effect ${effect} waits: ${messageOf(error)}`,
       ...(remedy === undefined ? {} : { fields: { remedy } }),
+    });
+  };
+}
+
+/** Warns once for each effect. */
+export function longBackoffNotes(onNote: (note: Note) => void): NonNullable<EffectPorts["longBackoff"]> {
+  const warned = new Set<string>();
+  return (effect, retryAfterMs, maxRetryDelayMs) => {
+    if (warned.has(effect)) return;
+    warned.add(effect);
+    onNote({
+      level: "warn",
+      message: `effect ${effect} waits ${span(retryAfterMs)} for its next try, because its error has that \`retryAfterMs\`, although its \`maxRetryDelayMs\` is ${span(maxRetryDelayMs)}`,
+      fields: {
+        effect,
+        remedy:
+          "If that is too long, catch the error in the effect, and throw one with a smaller `retryAfterMs` or without it.",
+      },
     });
   };
 }

@@ -47,6 +47,8 @@ export interface EffectPorts {
   circle?(names: readonly string[], concurrency: number): void;
   /** Called for an effect that has run, or was running, when nobody wanted its outcome any more. */
   abandoned?(name: string, idempotencyKey: string, what: Abandonment): void;
+  /** Called when an error's `retryAfterMs` is longer than the `maxRetryDelayMs` that the program has given. */
+  longBackoff?(name: string, retryAfterMs: number, maxRetryDelayMs: number): void;
   /** The effects are the fakes of a test. Their values do not wait for time to pass, and they need not read `last`. */
   readonly runsFakes?: boolean;
 }
@@ -348,8 +350,16 @@ export class OutsideEffects {
         run.tries >= policy.tries ||
         (error instanceof MaceKenError && error.code === "MK_VALUE_NOT_SENDABLE");
       if (isFinal) this.#settle(run, { ok: false, error: failed(run, error) });
-      else this.#pause(run, Math.max(policy.pauseAfter(run.tries), retryAfterMsOf(error)));
+      else this.#pause(run, this.#backoffMs(run, policy, error));
     }
+  }
+
+  /** An error's `retryAfterMs` wins over the program's maximum, which may surprise a program that has not set it on purpose. */
+  #backoffMs({ name, tries }: Run, policy: EffectPolicy, error: unknown): number {
+    const askedMs = retryAfterMsOf(error);
+    const { maxRetryDelayMs = Infinity } = policy;
+    if (askedMs > maxRetryDelayMs) this.#ports.longBackoff?.(name, askedMs, maxRetryDelayMs);
+    return Math.max(policy.pauseAfter(tries), askedMs);
   }
 
   #count({ name }: Run, how: keyof TryCounts): void {
