@@ -10,6 +10,7 @@
  */
 import { isName } from "./address.ts";
 import { MaceKenError } from "./error.ts";
+import { formatGiven } from "./visible-text.ts";
 
 /** The limit for a key, and for each parameter of a path, in UTF-16 code units. */
 export const maxKeyLength = 512;
@@ -49,6 +50,13 @@ export function nameOfKey(key: string): string | undefined {
 export function keyOfName(name: string): string | undefined {
   const key = unescapeText(name.startsWith(escapedKeyPrefix) ? name.slice(escapedKeyPrefix.length) : name);
   return nameOfKey(key) === name ? key : undefined;
+}
+
+/** A key often comes from a parsed request, whose values the compiler does not check. */
+export function keyNotAString(given: unknown): MaceKenError {
+  return new MaceKenError("MK_ADDRESS_INVALID", `a service or a key is a string, unlike ${formatGiven(given, 100)}`, {
+    remedy: "Check the value before the call. Convert a number with String(id).",
+  });
 }
 
 export function keyTooLong(): MaceKenError {

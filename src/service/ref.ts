@@ -5,7 +5,8 @@
  */
 import { type Address, MethodAddress, nodeOfAddress, serviceOfAddress } from "../base/address.ts";
 import { MaceKenError } from "../base/error.ts";
-import { keyTooLong, nameOfKey, nameOfPath } from "../base/service-key.ts";
+import { keyNotAString, keyTooLong, nameOfKey, nameOfPath } from "../base/service-key.ts";
+import { asText, formatGiven } from "../base/visible-text.ts";
 import { installRefs, refTo } from "../codec/ref-value.ts";
 import type { App } from "./app.ts";
 import type { IfKnown, IsKind, KindParams, KeyIn, KindNames, ServiceIn } from "./kind-types.ts";
@@ -95,8 +96,10 @@ export function ref<T = never>(
 ): Ref<T>;
 export function ref(target: Service | string | (new (...key: never[]) => object), ...key: string[]): Ref<unknown> {
   if (typeof target === "function") return validateRef(runningTurn(`ref(${target.name}, …)`).addressOfKey(target, key));
+  if (target === null || target === undefined) throw notAnAddress(target);
   if (typeof target !== "string") return validateRef(runningTurn("ref(service)").addressOf(target));
   if (key[0] === undefined) return validateRef(target);
+  if (typeof key[0] !== "string") throw keyNotAString(key[0]);
   const name = nameOfKey(key[0]);
   if (name === undefined) throw keyTooLong();
   return validateRef(`${target}/${name}`);
@@ -104,8 +107,12 @@ export function ref(target: Service | string | (new (...key: never[]) => object)
 
 function validateRef(address: string): Ref<unknown> {
   const made = refTo(address);
-  if (made === undefined) throw new MaceKenError("MK_ADDRESS_INVALID", `${JSON.stringify(address)} is not an address`);
+  if (made === undefined) throw notAnAddress(address);
   return made as Ref<unknown>;
+}
+
+function notAnAddress(given: unknown): MaceKenError {
+  return new MaceKenError("MK_ADDRESS_INVALID", `${formatGiven(given)} is not an address`);
 }
 
 type ServicesOf<N> = N extends App<infer S, any, any, any> ? S : N;
@@ -114,13 +121,13 @@ type Refs<S> = {
 };
 type KeyRefs<S> = { readonly [N in KindNames<S>]: (...key: KeyIn<S[N]>) => Ref<ServiceIn<S[N]>> };
 
-const servicesOfPeer = definePeerObject("PeerServices", (node, service) => validateRef(`${node}/${service}`));
+const servicesOfPeer = definePeerObject("PeerServices", (node, service) => validateRef(`${asText(node)}/${service}`));
 
 const kindsOfPeer = definePeerObject(
   "PeerKeys",
   (node, kind) =>
     (...params: unknown[]): Ref<unknown> =>
-      validateRef(`${node}/${nameOfPath([kind, ...(params.length === 0 ? [undefined] : params)])}`),
+      validateRef(`${asText(node)}/${nameOfPath([kind, ...(params.length === 0 ? [undefined] : params)])}`),
 );
 
 /**
@@ -173,7 +180,12 @@ export function finalCall<R extends Reply<unknown>>(reply: R): R {
 
 type Target = Address | { readonly address: Address };
 
-const addressOf = (target: Target): Address => (typeof target === "string" ? target : target.address);
+/** Errors: MK_ADDRESS_INVALID. */
+function addressOf(target: Target): Address {
+  const address: unknown = typeof target === "string" ? target : target?.address;
+  if (typeof address !== "string") throw notAnAddress(target);
+  return address as Address;
+}
 
 /**
  * The name of the node that a ref or an address leads to.

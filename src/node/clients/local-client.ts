@@ -6,8 +6,7 @@
 import "../../base/async-context-node.ts";
 import { type AsyncContext, callInContext, enterContext } from "../../base/async-context.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import { MaceKenError } from "../../base/error.ts";
-import { formatGiven } from "../../base/visible-text.ts";
+import { keyNotAString } from "../../base/service-key.ts";
 import { readMessageValue } from "../../codec/message-reader.ts";
 import { writeMessageValue } from "../../codec/message-writer.ts";
 import { isImmutable } from "../../codec/primitive.ts";
@@ -44,14 +43,6 @@ function copyOf(args: readonly unknown[], name: string): readonly unknown[] {
   scratch.reset();
   writeMessageValue(scratch, args, name);
   return readMessageValue(new Reader(scratch.view())) as unknown[];
-}
-
-/** A key often comes from a parsed request, and the kernel must get only strings. Errors: MK_ADDRESS_INVALID. */
-function validateService(service: unknown): void {
-  if (typeof service === "string") return;
-  throw new MaceKenError("MK_ADDRESS_INVALID", `a service or a key is a string, unlike ${formatGiven(service, 100)}`, {
-    remedy: "Check the value before the call. Convert a number with String(id).",
-  });
 }
 
 /** Errors: MK_USAGE if an option is invalid. */
@@ -94,7 +85,8 @@ export function localClient(
       }
     };
     try {
-      validateService(service);
+      // An exception in a step of the kernel would end the process.
+      if (typeof service !== "string") throw keyNotAString(service);
       const copy = args.every(isImmutable) ? args : copyOf(args, `${service}.${method}: arguments`);
       // The state of the node may keep both the user, with the call, and the answer to a key.
       const caller = typeof known?.user === "object" ? { ...known, user: ownCopy(known.user) } : known;

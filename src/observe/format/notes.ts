@@ -5,7 +5,7 @@
  */
 import { styleText } from "node:util";
 import { formatName } from "../../base/service-key.ts";
-import { visibleLine, visibleText } from "../../base/visible-text.ts";
+import { asText, visibleLine, visibleText } from "../../base/visible-text.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { formatNames } from "./format-names.ts";
 import { programFrames } from "./program-frames.ts";
@@ -81,8 +81,8 @@ function textLine(
   let remedy: string | undefined;
   for (const [key, value] of Object.entries(fields ?? {})) {
     if (value === undefined) continue;
-    if (key === "stack") stack = String(value);
-    else if (key === "remedy") remedy = visibleLine(String(value));
+    if (key === "stack") stack = asText(value);
+    else if (key === "remedy") remedy = visibleLine(asText(value));
     else
       line += ` ${key === "lane" ? "from" : visibleLine(key)}=${show(typeof value === "string" && fieldsWithNames.has(key) ? format(value) : value)}`;
   }
@@ -96,12 +96,12 @@ function textLine(
 }
 
 function timeOfDay(now: Date): string {
-  const two = (value: number): string => String(value).padStart(2, "0");
+  const two = (value: number): string => asText(value).padStart(2, "0");
   return `${two(now.getHours())}:${two(now.getMinutes())}:${two(now.getSeconds())}.${String(now.getMilliseconds()).padStart(3, "0")}`;
 }
 
 function show(value: unknown): string {
-  const text = typeof value === "string" ? value : (JSON.stringify(plain(value)) ?? String(value));
+  const text = typeof value === "string" ? value : (JSON.stringify(plain(value)) ?? asText(value));
   const short = text.length > maxValueLength ? `${text.slice(0, maxValueLength)}…` : text;
   return typeof value === "string" && /[\s"=]/.test(short) ? visibleText(JSON.stringify(short)) : visibleLine(short);
 }
