@@ -15,6 +15,7 @@ export { type Bounds, type Group, list, type List, type Listed, type Sortable } 
 export { effect, type EffectOptions } from "./service/effect.ts";
 export { cron, duration, milliseconds, size } from "./service/settings.ts";
 export type { Size } from "./service/size.ts";
+export type { Widened } from "./service/widened.ts";
 export type { AskedMessage, HttpOptions, OpenApiOptions } from "./service/http-options.ts";
 export { watch, type Watch } from "./service/aspect.ts";
 export { persistent } from "./heap/classes/persistent.ts";

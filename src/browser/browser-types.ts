@@ -125,14 +125,20 @@ export interface KeptCall {
 }
 
 /**
- * The second argument of `browserClient`.
+ * The values of the option `keep`: a name, or a function that returns one.
+ * @group Supporting types
+ */
+export type KeepName = string | (() => string | undefined);
+
+/**
+ * The second argument of `browserClient`. `Keep` is the type of `keep`; without it, that option can be read as a string and set to a function.
  * @example
  * const options: BrowserOptions = {
  *   keep: "shop ann",
  *   onKept: ({ method }, error) => console.log(method, error ?? "done"),
  * };
  */
-export interface BrowserOptions {
+export interface BrowserOptions<Keep extends KeepName = any> {
   /** Headers, such as a token. A function is called for each request, but until the node has named the user, a repeated call first tries its original headers. Cookies of the page's own origin are sent anyway. */
   readonly headers?:
     | Readonly<Record<string, string>>
@@ -151,7 +157,7 @@ export interface BrowserOptions {
    *
    * Where the browser blocks site data, calls are sent without being stored. Calls older than 20 hours are given up, because the node forgets their keys after a day: do not shorten `keepAnswers`.
    */
-  readonly keep?: string | (() => string | undefined) | undefined;
+  readonly keep?: Keep | undefined;
   /**
    * Gets the outcome of each call that another page has stored. `error` is undefined if it has succeeded; otherwise the call is given up. A call
    * whose user is not logged in has no outcome yet, and stays stored.

@@ -1,5 +1,5 @@
 /** `maceken/browser`: the services of a node, called from a web page. Has the types of the app, and none of its code or of the node's. */
-import type { BrowserClient, BrowserOptions } from "./browser-types.ts";
+import type { BrowserClient, BrowserOptions, KeepName } from "./browser-types.ts";
 import { pageCalls } from "./calls.ts";
 import { listeningOf } from "./listening.ts";
 import { requestsTo } from "./requests.ts";
@@ -7,12 +7,14 @@ import { requestsTo } from "./requests.ts";
 export type {
   BrowserClient,
   BrowserOptions,
+  KeepName,
   BrowserService,
   Json,
   KeptCall,
   Live,
   LiveState,
 } from "./browser-types.ts";
+import type { Widened } from "../service/widened.ts";
 export { CallError } from "./call-error.ts";
 
 /** A service or a key. Messages read it when they are sent. */
@@ -48,7 +50,10 @@ const onLogin = new WeakMap<object, () => void>();
  * const api = browserClient<typeof shop>("/api");
  * const showBalance = async () => console.log(await api.bank.balance("ann"));
  */
-export function browserClient<A, C = never>(url: string, options: BrowserOptions = {}): BrowserClient<A, C> {
+export function browserClient<A, C = never, Read = never>(
+  url: string,
+  options: BrowserOptions<Widened<KeepName, Read>> = {},
+): BrowserClient<A, C> {
   const requests = requestsTo(url, options);
   const listening = listeningOf(requests);
   const calls = pageCalls(requests, options, listening.shown);

@@ -1,6 +1,6 @@
 /** The calls of a page. Each has an Idempotency-Key, so it can be sent again until it is answered, also by the next page, and runs once (K10). */
 import { copiedArguments } from "./arguments.ts";
-import type { BrowserOptions } from "./browser-types.ts";
+import type { BrowserOptions, KeepName } from "./browser-types.ts";
 import { CallError } from "./call-error.ts";
 import { deliver, forProgram, maxAgeMs } from "./delivery.ts";
 import { keptCalls, type KeptCalls, type StoredCall } from "./kept-calls.ts";
@@ -19,7 +19,11 @@ export interface PageCalls {
  * `shown` resolves when the answers of the page's live queries reflect the given turn. With the option `keep`, calls
  * are *kept* in `localStorage` until they are answered (kept-calls.ts).
  */
-export function pageCalls(requests: Requests, options: BrowserOptions, shown: (turn: number) => unknown): PageCalls {
+export function pageCalls(
+  requests: Requests,
+  options: BrowserOptions<KeepName>,
+  shown: (turn: number) => unknown,
+): PageCalls {
   const { keep, onKept, deadlineMs = keep ? maxAgeMs : 30_000 } = options;
   const keptByName = new Map<string, KeptCalls>();
   let currentKept: KeptCalls | undefined;

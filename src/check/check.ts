@@ -3,6 +3,7 @@
  * properties in each. Its verdict is true, or names what it leaves out.
  */
 import type { DurationLike } from "../base/duration.ts";
+import type { Widened } from "../service/widened.ts";
 import type { CheckGap, Verdict } from "./verdict/gaps.ts";
 import type { WorldDefinition } from "../sim/world/world-definition.ts";
 import type { SearchEnd, SearchFigures } from "./search/breadth-first.ts";
@@ -191,9 +192,9 @@ export interface CheckResult extends CheckProgress {
  * if (violation !== undefined) throw new Error(violationInWords(violation));
  * console.log(verdict); // "holds": every reachable state was checked
  */
-export async function check(
+export async function check<Read = never>(
   definition: WorldDefinition,
-  options: CheckOptions<DurationLike> = {},
+  options: CheckOptions<Widened<DurationLike, Read>> = {},
 ): Promise<CheckResult> {
   return explore(definition, options);
 }

@@ -46,7 +46,7 @@ const nodes = new Map<string, KeptNode<unknown>>();
  * await node.started();
  * await node.stop();
  */
-export function sharedNode<S>(options: GivenNodeOptions<S>): SharedNode<S> {
+export function sharedNode<S, Read = never>(options: GivenNodeOptions<S, Read>): SharedNode<S> {
   const app = appOf(options);
   if (process.env["NEXT_PHASE"] === "phase-production-build") return duringBuild(app);
   const given = { ...options, onFatal: options.onFatal ?? endProcess };

@@ -23,7 +23,7 @@ import { appOf, startOnce } from "./start-once.ts";
  *   http: "127.0.0.1:8080",
  * });
  */
-export async function startNode<S>(options: GivenNodeOptions<S>): Promise<MaceNode<S>> {
+export async function startNode<S, Read = never>(options: GivenNodeOptions<S, Read>): Promise<MaceNode<S>> {
   try {
     const follows = options?.followEdits ?? isInDevelopment(appOf(options));
     return await (follows === true ? KeptNode.following(options) : startOnce(options));

@@ -6,6 +6,7 @@ import { durationRemedy, millisecondsOf, type DurationLike } from "../base/durat
 import { MaceKenError } from "../base/error.ts";
 import { delay } from "../base/timers-node.ts";
 import { formatGiven } from "../base/visible-text.ts";
+import type { Widened } from "../service/widened.ts";
 import type { DatabaseEffects, StoredMessage } from "../library/database/database-messages.ts";
 import { findChangedNumber } from "../node/http/json-arguments.ts";
 import { effect, hookEffect } from "../service/effect.ts";
@@ -60,9 +61,9 @@ async function rowsOf(pool: PostgresPool, statements: string, signal: EffectCont
  *   .service("database", () => new DatabaseMessages())
  *   .outside(postgresMessages(pool));
  */
-export function postgresMessages(
+export function postgresMessages<Read = never>(
   pool: PostgresPool<unknown>,
-  options: { readonly pollMs?: DurationLike | undefined } = {},
+  options: { readonly pollMs?: Widened<DurationLike, Read> | undefined } = {},
 ): DatabaseEffects {
   const { pollMs = 500 } = options ?? {};
   surviveLostConnections(pool);

@@ -7,6 +7,7 @@
 import type { DurationLike } from "../base/duration.ts";
 import { MaceKenError, messageOf } from "../base/error.ts";
 import { Rejection } from "../base/rejection.ts";
+import type { Widened } from "../service/widened.ts";
 import { readMessageValue } from "../codec/message-reader.ts";
 import { writeMessageValue } from "../codec/message-writer.ts";
 import { Reader } from "../codec/reader.ts";
@@ -78,10 +79,10 @@ type TransactionEffect<F> = (
  *   ),
  * };
  */
-export function transaction<C extends PostgresClient, F extends (client: C, ...args: never[]) => unknown>(
+export function transaction<C extends PostgresClient, F extends (client: C, ...args: never[]) => unknown, Read = never>(
   pool: PostgresPool<C>,
   work: F,
-  options?: EffectOptions<any[], DurationLike>,
+  options?: EffectOptions<any[], Widened<DurationLike, Read>>,
 ): TransactionEffect<F> {
   surviveLostConnections(pool);
   /** Keys that no retry can use any more, and that later transactions remove. */

@@ -7,6 +7,7 @@ import { type Duration, type DurationLike, durationRemedy, millisecondsOf } from
 import { MaceKenError } from "../base/error.ts";
 import { sharedState } from "../base/other-copy.ts";
 import { formatGiven } from "../base/visible-text.ts";
+import type { Widened } from "./widened.ts";
 import type { EffectContext } from "./turn-context.ts";
 
 /**
@@ -165,9 +166,9 @@ type BehindContext<F> = F extends (context: EffectContext<any>, ...args: infer A
  *   ),
  * };
  */
-export function effect<F extends (context: EffectContext<any>, ...args: never[]) => unknown>(
+export function effect<F extends (context: EffectContext<any>, ...args: never[]) => unknown, Read = never>(
   run: F,
-  options: EffectOptions<BehindContext<F>, DurationLike> = {},
+  options: EffectOptions<BehindContext<F>, Widened<DurationLike, Read>> = {},
 ): (args: BehindContext<F>, context: EffectContext) => ReturnType<F> {
   const made = (args: BehindContext<F>, context: EffectContext): ReturnType<F> =>
     run(context, ...args) as ReturnType<F>;

@@ -4,6 +4,7 @@
  */
 import { type DurationLike, optionMs } from "../base/duration.ts";
 import type { Outcome } from "../base/rejection.ts";
+import type { Widened } from "../service/widened.ts";
 import { SeededChoices } from "./time/choices.ts";
 import {
   drawPlan,
@@ -219,9 +220,9 @@ const livelockLines = 300;
  *     `${violation.property}: ${violation.what}, seed ${violation.seed}`,
  *   );
  */
-export async function simulate(
+export async function simulate<Read = never>(
   definition: WorldDefinition,
-  options: SimulateOptions<DurationLike> | InternalOptions<DurationLike> = {},
+  options: SimulateOptions<Widened<DurationLike, Read>> | InternalOptions<Widened<DurationLike, Read>> = {},
 ): Promise<SimulationResult> {
   const { seed: first = 1, seeds = 20, onProgress, signal } = options;
   const figures = new Figures();

@@ -106,6 +106,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "settings",
     "size",
     "turn-context",
+    "widened",
   ],
   turn: [
     "active-turn",

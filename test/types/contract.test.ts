@@ -38,6 +38,7 @@ before(() => {
   cpSync(join(repository, "test/types/system-uses.ts"), join(project, "system-uses.ts"));
   cpSync(join(repository, "test/types/generic-uses.ts"), join(project, "generic-uses.ts"));
   cpSync(join(repository, "test/types/temporal-uses.ts"), join(project, "temporal-uses.ts"));
+  cpSync(join(repository, "test/types/option-readers.ts"), join(project, "option-readers.ts"));
   writeFiles(project, {
     "unmarked.ts": uses.replaceAll("@ts-expect-error", "refused:"),
     "kind-clients.ts": kindClients,
@@ -50,7 +51,15 @@ before(() => {
   ({ output: bare } = typeCheck(project, ["uses.ts", "unmarked.ts", "kind-mistakes.ts", "wrong.ts"]));
   ({ output: withNode } = typeCheck(
     project,
-    ["uses.ts", "kind-clients.ts", "system-uses.ts", "generic-uses.ts", "temporal-uses.ts", "signal.ts"],
+    [
+      "uses.ts",
+      "kind-clients.ts",
+      "system-uses.ts",
+      "generic-uses.ts",
+      "temporal-uses.ts",
+      "option-readers.ts",
+      "signal.ts",
+    ],
     {
       types: ["node"],
     },

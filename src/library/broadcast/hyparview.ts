@@ -13,6 +13,7 @@ import {
   type Messages,
   type Outcome,
   type Ref,
+  type Widened,
 } from "maceken";
 import type { FailureDetector, FailureUser } from "../failure/failure-detector.ts";
 import type { Membership, MembershipUser } from "./membership.ts";
@@ -83,7 +84,7 @@ const passiveInSample = 4;
  *   .service("members", () => new HyParView({ founders }))
  *   .service("tree", ({ members }) => new Plumtree({ membership: members }));
  */
-export class HyParView extends Service implements Membership, HyParViewApi, FailureUser {
+export class HyParView<Read = never> extends Service implements Membership, HyParViewApi, FailureUser {
   /** The messages of this service. */
   static readonly messages: Messages<HyParView, HyParViewApi> = {
     join: true,
@@ -118,7 +119,7 @@ export class HyParView extends Service implements Membership, HyParViewApi, Fail
     periodMs = 30_000,
     goneAfterMs = 60_000,
     detector,
-  }: HyParViewOptions<DurationLike> = {}) {
+  }: HyParViewOptions<Widened<DurationLike, Read>> = {}) {
     super();
     this.#own = ref<HyParView>(this);
     this.#options = { active, passive, periodMs: milliseconds(periodMs), goneAfterMs: milliseconds(goneAfterMs) };

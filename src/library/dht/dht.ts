@@ -12,6 +12,7 @@ import {
   type Messages,
   type Outcome,
   type Timer,
+  type Widened,
 } from "maceken";
 import type { Key } from "../overlay/key.ts";
 import type { Overlay, OverlayUser } from "../overlay/overlay.ts";
@@ -98,7 +99,7 @@ interface Open {
  *   .service("overlay", () => new Chord({ founders }))
  *   .service("table", ({ overlay }) => new Dht(overlay));
  */
-export class Dht extends Replication implements OverlayUser {
+export class Dht<Read = never> extends Replication implements OverlayUser {
   /** The messages of this service. */
   static override readonly messages: Messages<Dht, PartitionApi & HashTable> = {
     ...Replication.messages,
@@ -115,7 +116,12 @@ export class Dht extends Replication implements OverlayUser {
 
   constructor(
     overlay: Overlay,
-    { replicas = 3, partitions = 256, leaseMs = 60_000, retryMs = 30_000 }: DhtOptions<DurationLike> = {},
+    {
+      replicas = 3,
+      partitions = 256,
+      leaseMs = 60_000,
+      retryMs = 30_000,
+    }: DhtOptions<Widened<DurationLike, Read>> = {},
   ) {
     super(overlay, { replicas, partitions, leaseMs: milliseconds(leaseMs), retryMs: milliseconds(retryMs) });
     this.#retryMs = milliseconds(retryMs);

@@ -8,7 +8,16 @@
  * with a higher incarnation number, that it is there. That also corrects wrong verdicts. And as the news can go round a
  * broken link between two nodes, there are no pings through other nodes.
  */
-import { type DurationLike, MaceKenError, ref, Service, type Messages, type Outcome, type Ref } from "maceken";
+import {
+  type DurationLike,
+  MaceKenError,
+  ref,
+  Service,
+  type Messages,
+  type Outcome,
+  type Ref,
+  type Widened,
+} from "maceken";
 import type { FailureDetector, FailureUser } from "./failure-detector.ts";
 import { Silence } from "./silence.ts";
 
@@ -123,7 +132,7 @@ const spread = 2;
  *   .service("swim", () => new Swim({ known: ["ann", "ben", "cem"] }))
  *   .service("members", ({ swim }) => new HyParView({ detector: swim }));
  */
-export class Swim extends Service implements FailureDetector, SwimApi {
+export class Swim<Read = never> extends Service implements FailureDetector, SwimApi {
   /** The messages of this service. */
   static readonly messages: Messages<Swim, SwimApi> = {
     ping: { from: "peers" },
@@ -148,7 +157,7 @@ export class Swim extends Service implements FailureDetector, SwimApi {
   /** The node that was pinged in the last period. */
   #last: Member | undefined;
 
-  constructor({ known = [], periodMs = 10_000, goneAfterMs = 600_000 }: SwimOptions<DurationLike> = {}) {
+  constructor({ known = [], periodMs = 10_000, goneAfterMs = 600_000 }: SwimOptions<Widened<DurationLike, Read>> = {}) {
     super();
     this.#silence = new Silence({ intervalMs: periodMs, timeoutMs: goneAfterMs });
     const [own, service] = ref(this).address.split("/") as [string, string];

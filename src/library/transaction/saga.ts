@@ -20,6 +20,7 @@ import {
   type Ref,
   type Reply,
   type Timer,
+  type Widened,
 } from "maceken";
 
 /**
@@ -169,7 +170,7 @@ export interface Saga {
  *   }
  * }
  */
-export class Sagas extends Service {
+export class Sagas<Read = never> extends Service {
   /** The messages of this service. */
   static readonly messages: Messages<Sagas, {}> = {};
   /** Sagas that are not over, or that have a step without an answer that may still have to be undone. */
@@ -177,7 +178,7 @@ export class Sagas extends Service {
   readonly #giveUpAfterMs: number;
   readonly #undoAgainAfterMs: number;
 
-  constructor({ giveUpAfterMs = 600_000, undoAgainAfterMs = 60_000 }: SagasOptions<DurationLike> = {}) {
+  constructor({ giveUpAfterMs = 600_000, undoAgainAfterMs = 60_000 }: SagasOptions<Widened<DurationLike, Read>> = {}) {
     super();
     this.#giveUpAfterMs = milliseconds(giveUpAfterMs);
     this.#undoAgainAfterMs = milliseconds(undoAgainAfterMs);

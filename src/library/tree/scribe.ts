@@ -8,7 +8,7 @@
  * move in the tree (group.ts), and while the root changes, because the old root hands on the messages that it has had.
  * Each node knows the nodes above it. So a cycle, which can arise when the overlay changes, is found and cut.
  */
-import type { DurationLike, Messages, Outcome, Ref, Timer } from "maceken";
+import type { DurationLike, Messages, Outcome, Ref, Timer, Widened } from "maceken";
 import { keyOf, type Key } from "../overlay/key.ts";
 import type { Overlay, OverlayUser } from "../overlay/overlay.ts";
 import { Group, type GroupMember, type GroupMessage, type History } from "./group.ts";
@@ -116,7 +116,7 @@ const maxBatchSize = 100;
  *   .service("overlay", () => new Chord({ founders }))
  *   .service("groups", ({ overlay }) => new Scribe({ overlay }));
  */
-export class Scribe extends WatchingNode<ScribeApi> implements OverlayUser, ScribeApi {
+export class Scribe<Read = never> extends WatchingNode<ScribeApi> implements OverlayUser, ScribeApi {
   /** The messages of this service. */
   static override readonly messages: Messages<Scribe, ScribeApi> = {
     ...WatchingNode.messages,
@@ -137,7 +137,7 @@ export class Scribe extends WatchingNode<ScribeApi> implements OverlayUser, Scri
   protected drawn = 0;
   #sent = 0;
 
-  constructor({ overlay, kept = 100, ...watch }: ScribeOptions<DurationLike>) {
+  constructor({ overlay, kept = 100, ...watch }: ScribeOptions<Widened<DurationLike, Read>>) {
     super(watch);
     this.#overlay = overlay;
     this.#kept = kept;

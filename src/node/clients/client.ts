@@ -8,6 +8,7 @@ import { type DurationLike, optionMs } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { asText, formatGiven } from "../../base/visible-text.ts";
+import type { Widened } from "../../service/widened.ts";
 import type { Client } from "../../service/messages.ts";
 import { callingEffects, effectsHeader } from "../effects/effect-context.ts";
 import { asMistake, forCaller } from "./call-errors.ts";
@@ -80,7 +81,10 @@ export interface ClientSettings {
  * const bank = client<Bank>("http://127.0.0.1:8080/bank");
  * console.log(await bank.balance("ann"));
  */
-export function client<T>(url: string, options: ClientOptions<DurationLike> = {}): Client<T> {
+export function client<T, Read = never>(
+  url: string,
+  options: ClientOptions<Widened<DurationLike, Read>> = {},
+): Client<T> {
   const { origin, path, query } = parseTarget(url);
   const { deadlineMs = 30_000, retryDelayMs = 50, maxConnections = 256, reportWaiting = false } = options ?? {};
   const settings = {

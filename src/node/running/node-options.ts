@@ -2,6 +2,7 @@
 import type { ArchiveOptions } from "../../archive/archiving.ts";
 import type { Duration, DurationLike } from "../../base/duration.ts";
 import type { Part } from "../../base/part.ts";
+import type { Widened } from "../../service/widened.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { App } from "../../service/app.ts";
 import type { Size } from "../../service/size.ts";
@@ -165,4 +166,4 @@ export interface NodeOptions<S, Time extends DurationLike = number, Bytes extend
 }
 
 /** The options as a node takes them: durations and sizes may also be texts, such as `"5 s"` and `"1GB"`. */
-export type GivenNodeOptions<S> = NodeOptions<S, DurationLike, Size>;
+export type GivenNodeOptions<S, Read = never> = NodeOptions<S, Widened<DurationLike, Read>, Widened<Size, Read>>;
