@@ -22,6 +22,8 @@ const peer = () => ref<Counter>("b/counter");
 
 const plan = script(({ turn, run }) => void turn.schedule(run, 5, note, "timed", { of: "timer" }));
 const repeat = script(({ turn, run }) => void turn.every(run, 1_000, note, "timed", "again and again"));
+const repeatAndKeep = script(({ turn, run, kept }) => void kept.push(turn.every(run, 1_000, note, "timed", "once")));
+const cancelKept = script(({ kept }) => kept.pop().cancel());
 const say = script(({ turn, run }) => void turn.send(run, note, "heard", "self"));
 const ask = script(({ turn, onOutcome }) => turn.when(peer().add(7), onOutcome, noteAnswer, { of: "call" }));
 const print = script(({ turn, onOutcome }) =>
@@ -96,6 +98,20 @@ test("F16: a timer with a period whose turn failed goes on by itself; its letter
   a.restart();
   test.pass(1_000);
   assert.deepEqual([doneBy(a).length, a.kernel.state.dead.size], [5, 0]);
+});
+
+test("F16: the letter of a timer with a period that was cancelled since runs once, and does not start the timer again", () => {
+  isWell = false;
+  const test = new TestWorld();
+  const a = test.node("a", patientApp(), [], { retryDelaysMs: [1] });
+  a.call("patient.run", [repeatAndKeep]);
+  test.pass(1_000);
+  a.call("patient.run", [cancelKept]);
+  assert.equal(a.kernel.state.timers.size, 0);
+  isWell = true;
+  operate(test, a, { kind: "retryDeadLetter", id: [...a.kernel.state.dead.keys()][0]! });
+  test.pass(5_000);
+  assert.deepEqual([doneBy(a), a.kernel.state.timers.size], [[["timed", "once"]], 0]);
 });
 
 test("a peer that was never met can be forgotten too; a stranger, or the same peer twice, changes nothing", () => {

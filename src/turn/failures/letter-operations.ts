@@ -4,7 +4,7 @@ import { isOfUnloadedClass } from "../../heap/classes/class-registry.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { findMethod } from "../running/continuation.ts";
 import type { DeadInput } from "../running/turn-input.ts";
-import { removeLetter } from "../state/dead-letters.ts";
+import { isPoisonLetter, removeLetter } from "../state/dead-letters.ts";
 import { claim, ReplyState, TimerState, type DeadLetter, type NodeState } from "../state/node-state.ts";
 import { rereadArguments } from "../state/payload.ts";
 import { findService } from "../state/service-table.ts";
@@ -39,7 +39,7 @@ export function retryLetter(turn: ActiveTurn, id: number): void {
     turn.addLocal({ request: { service, method, ...read, sender, origin: { kind: "local", call: 0 } } });
   } else {
     const service = findService(state, input.service)!;
-    if (input.kind === "timer") retryTimer(turn, service, input);
+    if (input.kind === "timer") retryTimer(turn, service, input, isPoisonLetter(letter));
     else {
       const reply = new ReplyState(input.call, input.node, input.what);
       claim(reply, { service, method: input.method, context: input.context });
@@ -70,15 +70,18 @@ export function canRetry(state: NodeState, { input }: DeadLetter): boolean {
 
 /**
  * The timer runs under its old number, so that it can still be cancelled. If it has a period and is still active, it
- * runs one extra time under a new number.
+ * runs one extra time under a new number. It gets its period back only if the node has stopped it (`wasStopped`), because
+ * otherwise the program has cancelled it, or its key has ended.
  */
 function retryTimer(
   turn: ActiveTurn,
   service: object,
   { id, method, args, periodMs }: Extract<DeadInput, { kind: "timer" }>,
+  wasStopped: boolean,
 ): void {
   const goesOn = turn.state.timers.has(id);
-  const timer = new TimerState(goesOn ? turn.nextId() : id, service, method, args, turn.now, goesOn ? 0 : periodMs);
+  const repeats = wasStopped && !goesOn;
+  const timer = new TimerState(goesOn ? turn.nextId() : id, service, method, args, turn.now, repeats ? periodMs : 0);
   turn.state.timers.set(timer.id, timer);
   turn.outputs.timers = appended(turn.outputs.timers, timer);
 }

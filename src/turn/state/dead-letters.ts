@@ -120,3 +120,8 @@ function bytesOf({ kind, args = [], outcome, payload, unread, effect }: Partial<
     return 0;
   }
 }
+
+/** Whether the input was parked because it ended the process again and again. All releases store only the text that says so. */
+export function isPoisonLetter({ error }: Letter): boolean {
+  return /^the process ended \d+ times while /.test(error);
+}
