@@ -1,0 +1,32 @@
+/** Short programs that once broke a guarantee, by the behaviour that they now show. */
+import type { Message, Method, Program, Script, Step } from "./program.ts";
+
+const plain: Program = {
+  seed: 1,
+  parts: 1,
+  sleep: "never",
+  holds: false,
+  nightMs: 15_000,
+  limits: {},
+  born: [],
+  history: [],
+};
+const item = "orgs/a/items/1";
+
+/** A text is an operation without options. */
+const script = (steps: readonly (Step | Step["op"])[]): Script =>
+  steps.map((step) => (typeof step === "string" ? { op: step } : step));
+const message = (to: string, via: Method, ...steps: (Step | Step["op"])[]): Message => ({
+  to,
+  via,
+  body: script(steps),
+});
+const request = (...parts: Parameters<typeof message>) =>
+  ({ op: "request", client: "key", ...message(...parts) }) as const;
+
+export const found: Readonly<Record<string, Program>> = {
+  "a retried letter does not start a cancelled periodic timer again": {
+    ...plain,
+    history: [request(item, "plain", { op: "every", body: script(["throw"]) }), { op: "night" }],
+  },
+};

@@ -1,0 +1,93 @@
+/**
+ * Goal: the judge of generated programs can fail, and owes nothing to the code that it judges. Method: violations are planted in the
+ * ledger of one real run.
+ */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { judge } from "./judge.ts";
+import { type Entry, Ledger } from "./ledger.ts";
+import type { Program } from "./program.ts";
+import { runProgram } from "./run.ts";
+
+const item = "orgs/a/items/1";
+const tell = { op: "tell", to: "hub", via: "plain", body: [] } as const;
+const program: Program = {
+  ...{ seed: 1, parts: 1, sleep: "never", holds: false, nightMs: 15_000, limits: {}, born: [] },
+  history: [
+    { op: "request", client: "key", to: "orgs/a", via: "plain", body: [tell, tell, { op: "effect" }] },
+    { op: "request", client: "key", to: "orgs/a/tasks/1", via: "plain", body: [{ op: "timer", ms: 5, body: [] }] },
+    {
+      op: "request",
+      client: "key",
+      to: item,
+      via: "waiting",
+      body: [{ op: "try", body: [{ op: "stream", body: [] }] }],
+    },
+    { op: "wait", ms: 2_000 },
+    { op: "request", client: "key", to: item, via: "plain", body: [{ op: "read" }, { op: "erase" }] },
+  ],
+};
+const run = await runProgram(program);
+
+/** The rules that are broken when `plant` has changed a copy of the ledger. */
+function rulesAfter(plant: Plant): string[] {
+  const ledger = Object.assign(new Ledger(() => 0), structuredClone({ ...run.ledger }));
+  ledger.entries.length = ledger.entries.findIndex(({ id }) => id === "last");
+  ledger.effectStarts.length = ledger.effectStarts.findIndex(({ id }) => id === "last.0");
+  plant((what, id) => ledger.entries.find((entry) => entry.what === what && entry.id === id)!, ledger);
+  return judge(ledger, program, run.final!).map(({ rule }) => rule);
+}
+
+type Plant = (entry: (what: string, id: string) => Entry, ledger: Ledger) => unknown;
+const set = (entry: object, fields: Partial<Entry>) => Object.assign(entry, fields);
+const bornOf = ({ entries }: Ledger, key: string) =>
+  entries.find((entry) => entry.what === "born" && entry.key === key)!;
+
+const plants: Readonly<Record<string, Plant>> = {
+  "1: only some messages of a turn have arrived": (entry) => set(entry("effect", "r0.2"), { commits: 0 }),
+  "1, 2: a service's state disagrees with the messages that it has sent": (entry) =>
+    set(entry("fire", "r1.0"), { count: 1 }),
+  "1: a service's last state differs from its committed turns": (entry) => set(entry("fire", "r1.0"), { commits: 0 }),
+  "2: an effect of an undone turn has run": (_, { effectStarts }) =>
+    effectStarts.push({ id: "r9", idempotencyKey: "9" }),
+  "3: a message was handled twice": (entry) => set(entry("begin", "r0.0"), { commits: 2 }),
+  "3: a message was lost": (entry) => set(entry("begin", "r0.1"), { what: "other" }),
+  "3: a message has overtaken an earlier one": (entry) => set(entry("begin", "r0.0"), { at: 999 }),
+  "3, 4, 5, 6: a step was committed twice": (entry) => set(entry("begin", "r0.1"), { id: "r0.0" }),
+  "4, 8: a try block has ended without its end, its catch or a dead letter": (entry) => {
+    set(entry("left", "r2.0"), { commits: 0 });
+    set(entry("erase", "r4.1"), { what: "other" });
+  },
+  "5: a timer has fired early": (entry) => set(entry("fire", "r1.0"), { now: 0 }),
+  "5: a timer has never fired": (entry) => set(entry("fire", "r1.0"), { what: "other" }),
+  "6, 8: a request was never answered": (_, { requests }) => requests[0]!.answers.splice(0),
+  "6: a repeated request has got another answer": (_, { requests }) =>
+    requests[0]!.answers.push({ value: "r0.9", askedAfter: 2 }),
+  "7: an effect has never run": (_, { effectsDone }) => effectsDone.delete("r4.1"),
+  "7: an effect has no idempotency key of its own": (_, { effectStarts }) =>
+    effectStarts.push({ id: "r0.2", idempotencyKey: "9" }),
+  "7: yielded values have come out of order": (entry) => set(entry("value", "r2.0.0 2"), { value: 3 }),
+  "8: a message has failed unnoticed": (entry) => set(entry("begin", "r0.1"), { commits: 0 }),
+  "12: a handler has read rows that differ from the keys": (entry) => set(entry("read", "r4.0"), { value: [] }),
+  "13: code of an erased key has run": (entry) => set(entry("left", "r2.0"), { attempt: 999 }),
+  "13: a key has appeared below an owner that does not exist": (_, ledger) =>
+    set(bornOf(ledger, "orgs/a"), { key: "orgs/z" }),
+};
+
+test("the judge accepts the real run", () => {
+  assert.deepEqual([run.violations, rulesAfter(() => {})], [[], []]);
+});
+
+for (const [rule, plant] of Object.entries(plants))
+  test(`the judge notices: ${rule}`, () => {
+    assert.ok(rulesAfter(plant).includes(rule), rulesAfter(plant).join("\n"));
+  });
+
+test("the judge and its ledger import nothing but each other and the types of programs", () => {
+  const texts = ["judge", "ledger", "program"].map((name) =>
+    readFileSync(new URL(`${name}.ts`, import.meta.url), "utf8"),
+  );
+  const imported = new Set(texts.flatMap((text) => Array.from(text.matchAll(/ from "(.+)"/g), ([, path]) => path)));
+  assert.deepEqual([...imported].sort(), ["./ledger.ts", "./program.ts"]);
+});

@@ -1,0 +1,402 @@
+/**
+ * Judges a run of a generated program by its ledger and the numbered guarantees of docs/guarantees.md. It imports nothing of MaceKen, and
+ * does not know the program: which keys exist, and what their lists hold, follows from the committed entries.
+ */
+import type { Entry, FinalState, Ledger } from "./ledger.ts";
+import { maxLockMs, type Program, streamLength } from "./program.ts";
+
+export interface Violation {
+  /** The same for all violations of one kind. A number in front is that of the guarantee. */
+  readonly rule: string;
+  readonly detail: string;
+}
+
+/** A service, from its first committed entry. */
+interface Life {
+  readonly key: string;
+  readonly born: Entry;
+  count: number;
+  text: string;
+  /** Its row may be too large, and then it is left out of a list. */
+  hadBulk: boolean;
+  /** The entry with which it ended or was erased. */
+  gone?: Entry;
+  erased?: Entry;
+}
+
+/** These errors come from the end of the caller's own turn, so they say nothing about the call that it has awaited. */
+const ownErrors = new Set(["MK_LIST_FAILED", "MK_VALUE_NOT_PERSISTENT"]);
+
+const isAtOrBelow = (key: string, root: string) => key === root || key.startsWith(`${root}/`);
+const ownerOf = (key: string) => key.split("/").slice(0, 2).join("/");
+const isTask = (key: string) => key.includes("/tasks/");
+/** An answer is the ID of the step that gave it, which lies in the script of the message. */
+const isAnswerTo = (value: unknown, id: string) =>
+  typeof value === "string" && `${value.split(" ")[0]}.`.startsWith(`${id}.`);
+
+function groupBy<K>(entries: readonly Entry[], keyOf: (entry: Entry) => K): Map<K, Entry[]> {
+  const groups = new Map<K, Entry[]>();
+  for (const entry of entries) {
+    const group = groups.get(keyOf(entry));
+    if (group === undefined) groups.set(keyOf(entry), [entry]);
+    else group.push(entry);
+  }
+  return groups;
+}
+
+export function judge(ledger: Ledger, settings: Pick<Program, "parts" | "limits">, final: FinalState): Violation[] {
+  return new Judge(ledger, settings).violations(final);
+}
+
+class Judge {
+  readonly #ledger: Ledger;
+  readonly #settings: Pick<Program, "parts" | "limits">;
+  readonly #committed: readonly Entry[];
+  readonly #byStep: ReadonlyMap<string, Entry[]>;
+  readonly #byAttempt: ReadonlyMap<number, Entry[]>;
+  readonly #lives = new Map<number, Life>();
+  readonly #found: Violation[] = [];
+
+  constructor(ledger: Ledger, settings: Pick<Program, "parts" | "limits">) {
+    this.#ledger = ledger;
+    this.#settings = settings;
+    this.#committed = ledger.entries.filter(({ commits }) => commits > 0);
+    this.#byStep = groupBy(ledger.entries, ({ what, id }) => `${what} ${id}`);
+    this.#byAttempt = groupBy(ledger.entries, ({ attempt }) => attempt);
+  }
+
+  violations(final: FinalState): Violation[] {
+    this.#checkTurns();
+    this.#followKeys();
+    this.#checkErased();
+    this.#checkMessages();
+    this.#checkOrder();
+    this.#checkOutcomes();
+    this.#checkCalls();
+    this.#checkTimers();
+    this.#checkEffects();
+    this.#checkRequests();
+    this.#checkFinal(final);
+    return this.#found;
+  }
+
+  #expect(holds: boolean, rule: string, about: Entry | string): void {
+    if (holds) return;
+    const detail = typeof about === "string" ? about : `entry ${about.at}: ${about.key} ${about.what} ${about.id}`;
+    this.#found.push({ rule, detail });
+  }
+
+  #all(...whats: string[]): Entry[] {
+    return this.#committed.filter(({ what }) => whats.includes(what));
+  }
+
+  #tries(what: string, id: string): readonly Entry[] {
+    return this.#byStep.get(`${what} ${id}`) ?? [];
+  }
+
+  #commit(what: string, id: string): Entry | undefined {
+    return this.#tries(what, id).find(({ commits }) => commits > 0);
+  }
+
+  /** Whether the turn of the entry has one of these entries. */
+  #turnHas({ attempt }: Entry, ...whats: string[]): boolean {
+    return this.#byAttempt.get(attempt)!.some(({ what }) => whats.includes(what));
+  }
+
+  /** Whether the key was erased in the turn of the entry, or later. */
+  #isErasedSince(key: string, { attempt }: Entry): boolean {
+    return this.#all("erase").some((erase) => erase.attempt >= attempt && isAtOrBelow(key, erase.key));
+  }
+
+  /** Whether the key is a task that could refuse a message at some time since the entry, because it did not exist. */
+  #isAbsentSince(key: string, { attempt }: Entry): boolean {
+    const lasts = (life: Life) => life.key === key && life.born.attempt <= attempt && life.gone === undefined;
+    return isTask(key) && ![...this.#lives.values()].some(lasts);
+  }
+
+  #checkTurns(): void {
+    for (const entries of this.#byAttempt.values()) {
+      const sent = entries.filter(({ count }) => count !== undefined);
+      const lost = sent.find(({ commits }) => commits === 0);
+      if (sent.some(({ commits }) => commits > 0))
+        this.#expect(lost === undefined, "1: only some messages of a turn have arrived", lost ?? "");
+    }
+    for (const entry of this.#committed) {
+      const { what, id, commits } = entry;
+      this.#expect(commits === 1, "3: a message was handled twice", entry);
+      this.#expect(what !== "doomed", "1: a turn that threw was committed", entry);
+      if (what !== "tick" && what !== "cancelTimer")
+        this.#expect(this.#commit(what, id) === entry, "3, 4, 5, 6: a step was committed twice", entry);
+    }
+  }
+
+  /** Replays the committed turns on a model of the keys. */
+  #followKeys(): void {
+    for (const entries of groupBy(this.#committed, ({ attempt }) => attempt).values()) {
+      for (const entry of entries) if (entry.what === "read") this.#checkRead(entry);
+      for (const entry of entries) this.#follow(entry);
+      for (const entry of entries) if (entry.what === "end" || entry.what === "erase") this.#remove(entry);
+    }
+  }
+
+  #living(): Life[] {
+    return [...this.#lives.values()].filter(({ gone }) => gone === undefined);
+  }
+
+  #follow(entry: Entry): void {
+    const { what, key, value } = entry;
+    if (what === "born") {
+      const exists = (path: string) => this.#living().some((life) => life.key === path);
+      this.#expect(!exists(key), "1: a key was made again although it existed", entry);
+      this.#expect(
+        !isTask(key) || exists(ownerOf(key)),
+        "13: a key has appeared below an owner that does not exist",
+        entry,
+      );
+      this.#lives.set(entry.life, { key, born: entry, count: 0, text: "", hadBulk: false });
+    }
+    const life = this.#lives.get(entry.life);
+    if (life === undefined) return this.#expect(false, "1: a service has run whose birth was undone", entry);
+    this.#expect(
+      entry.count === life.count + 1,
+      "1, 2: a service's state disagrees with the messages that it has sent",
+      entry,
+    );
+    life.count = entry.count!;
+    if (what === "write") life.text = value as string;
+    if (what === "bulk") life.hadBulk = true;
+  }
+
+  #remove(entry: Entry): void {
+    const caller = this.#lives.get(entry.life);
+    if (entry.what === "end" && caller !== undefined) caller.gone ??= entry;
+    if (entry.what === "end") return;
+    for (const life of this.#lives.values()) {
+      if (!isAtOrBelow(life.key, entry.key)) continue;
+      life.gone ??= entry;
+      life.erased ??= entry;
+    }
+  }
+
+  #checkRead(entry: Entry): void {
+    const { key, value } = entry;
+    if (key === "peer" || key === "loose" || (key === "hub" && this.#settings.parts > 1)) return;
+    const isListed = (life: Life) =>
+      key === "hub" ? life.key.startsWith("orgs/") : life.key.startsWith(`${ownerOf(key)}/`);
+    const rowOf = (life: Life) => `${life.key} ${life.text}`;
+    const listed = [...this.#lives.values()].filter(isListed);
+    // A global list shows the keys of a large owner until their erasure has reached them.
+    const lingers = (life: Life) => key === "hub" && life.erased !== undefined && this.#all("crowd").length > 0;
+    const possible = listed.filter((life) => life.gone === undefined || lingers(life)).map(rowOf);
+    const certain = listed.filter((life) => life.gone === undefined && !life.hadBulk).map(rowOf);
+    const rows = value as string[];
+    const agrees = rows.every((row) => possible.includes(row)) && certain.every((row) => rows.includes(row));
+    this.#expect(
+      agrees && new Set(rows).size === rows.length,
+      "12: a handler has read rows that differ from the keys",
+      entry,
+    );
+  }
+
+  #checkErased(): void {
+    for (const entry of this.#ledger.entries) {
+      const erased = this.#lives.get(entry.life)?.erased;
+      this.#expect(erased === undefined || entry.attempt <= erased.attempt, "13: code of an erased key has run", entry);
+    }
+  }
+
+  #checkMessages(): void {
+    const { limits } = this.#settings;
+    const mayBeRefused = "maxDeferred" in limits || "maxSuspended" in limits || "maxMessageBytes" in limits;
+    for (const send of this.#all("send")) {
+      const { id, to, relay, isOneWay } = send;
+      if (this.#tries("noRoom", id).some(({ attempt }) => attempt === send.attempt)) continue;
+      if (this.#commit("begin", id) !== undefined || this.#ledger.parked.has(id)) continue;
+      const stops = relay === undefined ? [to!] : [relay, to!];
+      if (stops.some((key) => this.#isErasedSince(key, send) || this.#isAbsentSince(key, send))) continue;
+      const last = this.#tries("begin", id).at(-1);
+      // A refusal is a decision of the program, and needs no dead letter.
+      if (last !== undefined && this.#turnHas(last, "refusal", "mayFail")) continue;
+      if (mayBeRefused && (!isOneWay || relay !== undefined || "maxDeadLetters" in limits)) continue;
+      if (last === undefined) this.#expect(false, "3: a message was lost", send);
+      else this.#expect(!isOneWay, "8: a message has failed unnoticed", send);
+    }
+    const requested = new Set(this.#ledger.requests.map(({ id }) => id));
+    for (const begin of this.#ledger.entries.filter(({ what }) => what === "begin")) {
+      const isSent = requested.has(begin.id) || this.#commit("send", begin.id) !== undefined;
+      this.#expect(isSent || begin.commits === 0, "1, 2: a message of an undone turn was handled", begin);
+    }
+    for (const guard of this.#all("guard"))
+      this.#expect(guard.value === true, "a message has passed a closed guard", guard);
+  }
+
+  #checkOrder(): void {
+    const direct = this.#all("send").filter(({ relay }) => relay === undefined);
+    // Only messages for the same method stay in order behind a guard or an exclusive call.
+    const laneOf = ({ life, to, via }: Entry) => `${life} ${to} ${via === "guarded" || via === "alone" ? via : ""}`;
+    for (const sends of groupBy(direct, laneOf).values()) {
+      let last = -1;
+      for (const send of sends) {
+        const begin = this.#commit("begin", send.id);
+        const isDeferrable = send.via === "guarded" || send.via === "alone";
+        const hasFailed = this.#tries("begin", send.id).some((each) =>
+          this.#turnHas(each, "fault", "badRow", "mayFail", "noRoom"),
+        );
+        if (begin === undefined || this.#ledger.parked.has(send.id) || (isDeferrable && hasFailed)) continue;
+        this.#expect(begin.at > last, "3: a message has overtaken an earlier one", send);
+        last = Math.max(last, begin.at);
+      }
+    }
+  }
+
+  #checkOutcomes(): void {
+    for (const entry of this.#all("outcome", "caught")) {
+      const { id, value, error } = entry;
+      const hasRun = this.#commit("begin", id) !== undefined;
+      if (error === undefined)
+        this.#expect(hasRun && isAnswerTo(value, id), "3: a caller has got a wrong answer", entry);
+      else if (error.didNotRun && !ownErrors.has(error.code))
+        this.#expect(!hasRun, "a call has run although its error says that it certainly did not", entry);
+    }
+    for (const entry of this.#all("joined")) {
+      const isRight = (entry.value as unknown[]).every((value) => isAnswerTo(value, entry.id));
+      this.#expect(isRight, "3: a caller has got a wrong answer", entry);
+    }
+    for (const entry of this.#all("event"))
+      this.#expect(entry.value === undefined || entry.value === entry.id, "4: an event has a wrong value", entry);
+    for (const when of this.#all("when")) {
+      const isExcused = this.#isErasedSince(when.key, when) || this.#ledger.parked.has(when.id);
+      const last = this.#tries("outcome", when.id).at(-1);
+      const isHandled = last !== undefined && (last.commits > 0 || this.#turnHas(last, "refusal"));
+      this.#expect(isHandled || isExcused, "3: a caller has never got its outcome", when);
+    }
+  }
+
+  #checkCalls(): void {
+    for (const entered of this.#all("try")) {
+      const life = this.#lives.get(entered.life);
+      const isExcused = life?.gone !== undefined || this.#ledger.parkedCalls.has(entered.key);
+      const hasLeft = this.#commit("left", entered.id) !== undefined;
+      // A row that is too large fails the turn of the `catch` block too.
+      this.#expect(
+        hasLeft ||
+          isExcused ||
+          life?.hadBulk === true ||
+          this.#tries("left", entered.id).some((left) => this.#turnHas(left, "noRoom")),
+        "4, 8: a try block has ended without its end, its catch or a dead letter",
+        entered,
+      );
+    }
+    for (const cancel of this.#all("cancel")) {
+      const next = this.#committed.find(
+        ({ at, call, what }) => at > cancel.at && call === cancel.call && what !== "cancel",
+      );
+      this.#expect(next === undefined || next.error !== undefined, "a cancelled call has gone on", next ?? "");
+    }
+    for (const unlock of this.#all("unlock")) {
+      const lock = this.#commit("lock", unlock.id)!;
+      const other = this.#all("lock").find(({ life, at }) => life === unlock.life && at > lock.at && at < unlock.at);
+      // At its time limit a call loses the lock, even if it catches the cancellation.
+      this.#expect(
+        other === undefined || other.now >= lock.now + maxLockMs,
+        "two exclusive calls have overlapped",
+        other ?? "",
+      );
+    }
+  }
+
+  #checkTimers(): void {
+    for (const slept of this.#all("slept"))
+      this.#expect(slept.now >= slept.dueAt!, "5: a timer has fired early", slept);
+    for (const timer of this.#all("timer", "every")) {
+      const tries = this.#tries(timer.what === "timer" ? "fire" : "tick", timer.id).filter(({ at }) => at > timer.at);
+      const cancel = this.#commit("cancelTimer", timer.id);
+      const gone = this.#lives.get(timer.life)?.gone;
+      const isParked = this.#ledger.parked.has(timer.id);
+      for (const fired of tries) {
+        this.#expect(fired.now >= timer.dueAt!, "5: a timer has fired early", fired);
+        const isStopped = [cancel, gone].some((stop) => stop !== undefined && stop.attempt < fired.attempt);
+        this.#expect(!isStopped || isParked, "5: a timer has fired although it was cancelled or deleted", fired);
+      }
+      const last = tries.at(-1);
+      const hasFired = last !== undefined && (last.commits > 0 || this.#turnHas(last, "refusal", "mayFail"));
+      this.#expect(hasFired || isParked || (cancel ?? gone) !== undefined, "5: a timer has never fired", timer);
+    }
+  }
+
+  #checkEffects(): void {
+    const { effectStarts, effectsDone, dropped } = this.#ledger;
+    const keys = new Map<string, string>();
+    const ids = new Map<string, string>();
+    for (const { id, idempotencyKey } of effectStarts) {
+      const asked = this.#commit("effect", id) ?? this.#commit("askEffect", id);
+      this.#expect(asked !== undefined, "2: an effect of an undone turn has run", id);
+      const isStable = (keys.get(id) ?? idempotencyKey) === idempotencyKey && (ids.get(idempotencyKey) ?? id) === id;
+      this.#expect(isStable, "7: an effect has no idempotency key of its own", id);
+      keys.set(id, idempotencyKey);
+      ids.set(idempotencyKey, id);
+    }
+    for (const asked of this.#all("effect")) {
+      // The effects of an erasing turn outlive that erasure, and all later ones.
+      const mayBeCancelled = !this.#turnHas(asked, "erase") && this.#isErasedSince(asked.key, asked);
+      this.#expect(
+        effectsDone.has(asked.id) || mayBeCancelled || dropped.has(asked.id),
+        "7: an effect has never run",
+        asked,
+      );
+    }
+    for (const done of this.#all("effectDone"))
+      this.#expect(done.value === done.id && effectsDone.has(done.id), "7: an effect has a wrong result", done);
+    for (const [id, values] of groupBy(this.#all("value"), (entry) => entry.id.split(" ")[0]!))
+      this.#expect(
+        values.every(({ value }, index) => value === index + 1),
+        "7: yielded values have come out of order",
+        id,
+      );
+    for (const end of this.#all("streamed"))
+      this.#expect(
+        this.#commit("value", `${end.id} ${streamLength}`) !== undefined,
+        "7: a loop has missed yielded values",
+        end,
+      );
+  }
+
+  #checkRequests(): void {
+    for (const { id, isRepeated, answers } of this.#ledger.requests) {
+      const hasRun = this.#commit("begin", id) !== undefined;
+      this.#expect(answers.length > 0 || !isRepeated, "6, 8: a request was never answered", id);
+      const first = answers.findIndex(({ error }) => error === undefined);
+      if (first >= 0) {
+        const { value } = answers[first]!;
+        this.#expect(hasRun && isAnswerTo(value, id), "6: a client has got a wrong answer", id);
+        const later = answers.filter(({ askedAfter }) => askedAfter > first);
+        const isSame = later.every((answer) => answer.value === value || answer.error?.code === "MK_ERASED");
+        this.#expect(isSame, "6: a repeated request has got another answer", id);
+      }
+      const last = answers.at(-1);
+      if (last?.error?.didNotRun === true && last.askedAfter === answers.length - 1)
+        this.#expect(!hasRun, "a call has run although its error says that it certainly did not", id);
+    }
+  }
+
+  #checkFinal({ services, rows, lostWrites }: FinalState): void {
+    const living = this.#living();
+    for (const [key, shown] of services) {
+      const life = living.find((each) => each.key === key);
+      // Reading a key that does not exist shows a service that is not kept.
+      const isRight =
+        life === undefined
+          ? shown === undefined || !this.#lives.has(shown.life)
+          : shown?.life === life.born.life && shown.count === life.count && shown.text === life.text;
+      this.#expect(
+        isRight,
+        "1: a service's last state differs from its committed turns",
+        `${key}: ${JSON.stringify(shown)}`,
+      );
+    }
+    const expected = living.filter(({ key }) => key.startsWith("orgs/")).map(({ key, text }) => `${key} ${text}`);
+    const [has, wants] = [rows.toSorted().join(), expected.sort().join()];
+    this.#expect(has === wants, "12: a list differs from its keys", `[${has}] instead of [${wants}]`);
+    for (const change of lostWrites) this.#expect(false, "1: a confirmed first write was lost", change);
+  }
+}

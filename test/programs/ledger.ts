@@ -1,0 +1,118 @@
+/**
+ * The record of one run of a generated program. It lies outside of all nodes, so no undo and no crash touches it, and it imports nothing
+ * of MaceKen.
+ *
+ * A service writes an entry at the moment at which it does something, and sends the entry's number to a witness on another node. The
+ * message is undone with its turn. So the ledger has everything that was tried, in the order of execution, and knows what was committed.
+ */
+
+export interface Facts {
+  /** The target of a message. */
+  readonly to?: string | undefined;
+  readonly via?: string | undefined;
+  readonly relay?: string | undefined;
+  /** Whether the sender of a message asks for no answer. */
+  readonly isOneWay?: boolean;
+  /** The async call in which the entry was written, or which it cancels. */
+  readonly call?: string;
+  readonly dueAt?: number;
+  readonly value?: unknown;
+  readonly error?: Failure;
+}
+
+export interface Failure {
+  readonly code: string;
+  readonly didNotRun: boolean;
+}
+
+export interface Entry extends Facts {
+  readonly what: string;
+  /** The position of the step in the program, such as `r3.0.2`. The ID of a message or a timer is that of the step that made it. */
+  readonly id: string;
+  /** `hub`, `peer` or the path of a key. */
+  readonly key: string;
+  /** Tells the services apart that have had this key. */
+  readonly life: number;
+  /** The service's count of its committed entries. Absent in entries that are never sent to the witness. */
+  readonly count?: number;
+  readonly now: number;
+  /** The index in the ledger. */
+  readonly at: number;
+  /** The same for all entries of one try of one turn. */
+  readonly attempt: number;
+  /** How often the witness has got the entry. */
+  commits: number;
+}
+
+export interface Answer {
+  readonly value?: unknown;
+  readonly error?: Failure;
+}
+
+export interface Request {
+  readonly id: string;
+  readonly to: string;
+  readonly relay: string | undefined;
+  readonly isRepeated: boolean;
+  /** Without the outcomes that only say "try again". `askedAfter`: how many of them the client had when it asked. */
+  readonly answers: (Answer & { readonly askedAfter: number })[];
+}
+
+export interface EffectRun {
+  readonly id: string;
+  readonly idempotencyKey: string;
+}
+
+/** What the nodes answer when all work has ended. */
+export interface FinalState {
+  readonly services: ReadonlyMap<string, { life: number; count: number; text: string } | undefined>;
+  /** The rows of the global lists. */
+  readonly rows: readonly string[];
+  /** The changes that a first message has made and confirmed, and that its key does not have. */
+  readonly lostWrites: readonly string[];
+}
+
+export class Ledger {
+  readonly entries: Entry[] = [];
+  readonly requests: Request[] = [];
+  readonly effectStarts: EffectRun[] = [];
+  readonly effectsDone = new Set<string>();
+  /** The IDs of the messages, timers and effects that an operator has seen among the dead letters. */
+  readonly parked = new Set<string>();
+  /** The services whose calls an operator has seen among the dead letters. */
+  readonly parkedCalls = new Set<string>();
+  /** The IDs of the dead letters that an operator has dropped. */
+  readonly dropped = new Set<string>();
+  readonly #attempt: () => number;
+  #lives = 0;
+
+  constructor(attempt: () => number) {
+    this.#attempt = attempt;
+  }
+
+  newLife(): number {
+    return ++this.#lives;
+  }
+
+  write(entry: Omit<Entry, "at" | "attempt" | "commits">): number {
+    const at = this.entries.length;
+    this.entries.push({ ...entry, at, attempt: this.#attempt(), commits: 0 });
+    return at;
+  }
+
+  /** The entry could not be sent to the witness. */
+  withdraw(at: number): void {
+    const { count, ...unsent } = this.entries[at]!;
+    this.entries[at] = unsent;
+  }
+
+  commit(at: number): void {
+    this.entries[at]!.commits++;
+  }
+}
+
+export function formatEntry({ at, attempt, commits, now, key, life, what, id, count, ...facts }: Entry): string {
+  const state = count === undefined ? "seen  " : commits > 0 ? "      " : "undone";
+  const rest = Object.keys(facts).length > 0 ? JSON.stringify(facts).slice(0, 160) : "";
+  return `${at} turn ${attempt} at ${now % 1e9} ${state} ${key}#${life} ${what} ${id} ${rest}`;
+}

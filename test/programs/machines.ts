@@ -1,0 +1,171 @@
+/** The simulated machines of a generated program, and what an operator or a fault can do to them. */
+import { formatName } from "#maceken/base/service-key.js";
+import type { Operation } from "#maceken/kernel/contract/kernel-input.js";
+import { TurnStopwatch } from "#maceken/node/watching/turn-stopwatch.js";
+import type { Watchdog } from "#maceken/node/watching/watchdog.js";
+import type { MachinePorts, SimulatedMachine } from "#maceken/sim/machines/simulated-machine.js";
+import { nameOfLetter } from "#maceken/turn/keys/key-work.js";
+import { Random } from "../lib/random.ts";
+import type { Ledger } from "./ledger.ts";
+import type { Program } from "./program.ts";
+import { outside, shopOf } from "./services.ts";
+
+export class Machines {
+  /** The parts of the shop, and then the peer. The witness never fails. */
+  readonly all: SimulatedMachine[] = [];
+  /** The version with which the next process of the shop starts. */
+  version = 1;
+  /** Why the first process has ended by itself, with the stack. */
+  failure: string | undefined;
+  logs = false;
+  readonly #program: Program;
+  readonly #ledger: Ledger;
+  readonly #random: Random;
+  /** What the kernels have told their watches. The real stopwatch gets it afterwards, because it reads a real clock. */
+  readonly #watched: ("begins" | "ends")[] = [];
+
+  constructor(program: Program, ledger: Ledger) {
+    this.#program = program;
+    this.#ledger = ledger;
+    this.#random = new Random(program.seed);
+  }
+
+  get shop(): SimulatedMachine[] {
+    return this.all.filter(({ name }) => name !== "peer");
+  }
+
+  /** Whether a watchdog would take a turn to be running, and so would end the process after a while. */
+  get seemsBusy(): boolean {
+    let depth = 0;
+    const watchdog = { begins: () => depth++, ends: () => depth-- } as unknown as Watchdog;
+    const stopwatch = new TurnStopwatch({ slowTurnMs: 0, watchdog, onNote() {} });
+    for (const call of this.#watched) stopwatch[call]("", "");
+    return depth !== 0;
+  }
+
+  readonly overrides = ({
+    name,
+    listener,
+    runEffect,
+    onNote,
+    violated,
+    limits,
+    timeline,
+  }: MachinePorts): Partial<MachinePorts> => {
+    if (name === "witness") return { audit: "off", limits: { ...limits, turnsPerStep: 250 } };
+    const program = this.#program;
+    let version = 1;
+    let storedVersion = 1;
+    const common: Partial<MachinePorts> = {
+      audit: program.seed % 8 === 0 ? "amortised" : "off",
+      listener: (machine) => {
+        this.all.push(machine);
+        return listener(machine);
+      },
+      runEffect: (process, request) => {
+        this.#ledger.effectStarts.push({ id: request.args[0] as string, idempotencyKey: request.key });
+        runEffect(process, request);
+      },
+      onNote: (note) => {
+        if (this.logs) console.log(`after ${this.#ledger.entries.length - 1}, ${name}: ${note.message}`);
+        onNote(note);
+      },
+      violated: (property, what, error) => {
+        if (version !== storedVersion && (error as { code?: string }).code === "MK_LIST_FAILED")
+          return this.#deployRepair(timeline);
+        this.failure ??= what;
+        violated(property, what, error);
+      },
+    };
+    if (name === "peer") return common;
+    return {
+      ...common,
+      limits: { turnsPerStep: 1, redialDelayMs: 0, ...program.limits },
+      sleepsNow: (isIdle) =>
+        program.sleep !== "never" && (isIdle || (program.sleep === "often" && this.#random.chance(20))),
+      watch: {
+        begins: () => {
+          outside.version = version;
+          this.#watched.push("begins");
+        },
+        ends: () => void this.#watched.push("ends"),
+      },
+      tampering: {
+        started: () => {
+          storedVersion = version;
+        },
+        deployed: (_, { effects }) => {
+          version = this.version;
+          outside.version = version;
+          return shopOf(version, program).outside(effects) as never;
+        },
+      },
+    };
+  };
+
+  /** A start has rightly refused a version in which a stored key's row is too large. The next version has smaller rows. */
+  #deployRepair(timeline: MachinePorts["timeline"]): void {
+    if (this.version % 2 === 0) this.version++;
+    timeline.after(1, undefined, () => {
+      for (const machine of this.shop) {
+        machine.kill();
+        machine.start();
+      }
+    });
+  }
+
+  operate(machines: readonly SimulatedMachine[], operationsOf: (machine: SimulatedMachine) => Operation[]): void {
+    for (const machine of machines.filter(({ isReady }) => isReady)) {
+      const process = machine.process!;
+      const operations = operationsOf(machine);
+      process.scheduler.nextRound(() => {
+        for (const operation of operations) process.driver!.operate(operation, () => {});
+      });
+    }
+  }
+
+  /** The shop accepts no new requests for a while. */
+  makeMemoryShort(ms: number): void {
+    for (const { process } of this.shop.filter(({ isReady }) => isReady)) {
+      const tell = (shortage?: string) => () =>
+        process!.driver!.step({ kind: "memory", verdict: { shortage, isPaused: false } }, true);
+      process!.scheduler.nextRound(tell("memory is short"));
+      process!.scheduler.pause(ms, tell());
+    }
+  }
+
+  /** Takes snapshots as `maceken backup` does. */
+  takeSnapshots(): void {
+    for (const { process } of this.all.filter(({ isReady }) => isReady))
+      process!.scheduler.nextRound(() => process!.driver!.freshSnapshot(() => {}));
+  }
+
+  dropEffects(): void {
+    this.operate(this.all, ({ kernel }) =>
+      Array.from(kernel!.view.state.effects.values(), ({ key, args }) => {
+        this.#ledger.dropped.add(args[0] as string);
+        return { kind: "dropEffect", key };
+      }),
+    );
+  }
+
+  /** Reads the dead letters as an operator would, and retries or drops them all. Returns how many there were. */
+  handleLetters(action: "retryDeadLetter" | "dropDeadLetter"): number {
+    const { parked, parkedCalls, dropped } = this.#ledger;
+    let count = 0;
+    this.operate(this.all, ({ kernel }) =>
+      Array.from(kernel!.view.state.dead, ([id, letter]) => {
+        const { kind, args, context, effect } = letter.input as any;
+        const step = (effect?.args ?? context ?? args)?.[0];
+        if (this.logs) console.log(`${action} ${kind} ${step}: ${letter.error.split("\n")[0]}`);
+        parked.add(step);
+        if (action === "dropDeadLetter") dropped.add(step);
+        if (kind === "call")
+          parkedCalls.add(formatName(nameOfLetter(letter) || (kernel!.view.options.name === "peer" ? "peer" : "hub")));
+        count++;
+        return { kind: action, id };
+      }),
+    );
+    return count;
+  }
+}

@@ -1,0 +1,41 @@
+/**
+ * Goal: no program breaks a guarantee, whatever it combines. Method: a fixed sample of generated programs, and the shrunk programs that
+ * have found faults. `npm run programs` tries new seeds.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { drawProgram } from "./draw.ts";
+import { found } from "./found.ts";
+import { formatProgram } from "./program.ts";
+import { runProgram } from "./run.ts";
+import { shrink } from "./shrink.ts";
+
+const seeds = 8 * Number(process.env["MACEKEN_EFFORT"] ?? 1);
+
+test(`the programs of the seeds 1 to ${seeds} keep the guarantees`, async () => {
+  for (let seed = 1; seed <= seeds; seed++) {
+    const { violations } = await runProgram(drawProgram(seed));
+    assert.deepEqual(violations, [], `npm run programs -- --seed ${seed} --seeds 1`);
+  }
+});
+
+for (const [title, program] of Object.entries(found))
+  test(title, async () => {
+    const { violations } = await runProgram(program);
+    assert.deepEqual(violations, [], `npm run programs -- --program '${formatProgram(program)}'`);
+  });
+
+test("a program takes the same course each time", async () => {
+  const [first, second] = [await runProgram(drawProgram(1)), await runProgram(drawProgram(1))];
+  assert.ok(first.ledger.entries.length > 50);
+  assert.deepEqual(second.ledger.entries, first.ledger.entries);
+});
+
+test("shrinking leaves only what a failure needs", async () => {
+  const fails = async (program: Parameters<typeof formatProgram>[0]) => /op:"sleep"/.test(formatProgram(program));
+  let seed = 1;
+  while (!(await fails(drawProgram(seed)))) seed++;
+  const short = await shrink(drawProgram(seed), fails);
+  assert.deepEqual([short.parts, short.sleep, short.limits, short.history.length], [1, "never", {}, 1]);
+  assert.equal(formatProgram(short).match(/op:"sleep"/g)!.length, 1);
+});
