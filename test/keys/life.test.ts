@@ -25,6 +25,7 @@ class Cart extends Service<typeof effects> {
     order: true,
     approval: true,
     approvalInLoop: true,
+    askItselfInLoop: true,
     approveLater: true,
     later: true,
     watchDeadline: true,
@@ -90,6 +91,12 @@ class Cart extends Service<typeof effects> {
     } finally {
       this.mail("finally");
     }
+  }
+  async askItselfInLoop(): Promise<void> {
+    for (;;)
+      try {
+        await this.turn.send(this.approval);
+      } catch {}
   }
   async approvalInLoop() {
     for (;;) {
@@ -197,6 +204,15 @@ test("events and deferred replies that nobody can resolve after end() are reject
   assert.deepEqual(await Promise.all(calls), Array(3).fill("MK_CANCELLED"));
   await system.advance(10);
   assert.deepEqual([mails, system.deadLetters("shop")], [["finally a", "again c"], []]);
+});
+
+test("a call that waits for its own key does not keep that key going after end(), even if it tries again", async () => {
+  await using shop = await startShop();
+  const call = outcomeOf(shop.cart("a").askItselfInLoop());
+  await shop.system.advance(10);
+  await shop.cart("a").finish();
+  await shop.system.advance(10);
+  assert.deepEqual([await call, shop.mails], ["MK_CANCELLED", ["finally a"]]);
 });
 
 test("a call that goes on after end() can still resolve an event", async () => {

@@ -29,4 +29,12 @@ export const found: Readonly<Record<string, Program>> = {
     ...plain,
     history: [request(item, "plain", { op: "every", body: script(["throw"]) }), { op: "night" }],
   },
+  "a key that ends while it waits for its own answer tells its callers": {
+    ...plain,
+    history: [
+      request("orgs/a", "waiting", { op: "call", ...message("orgs/a", "plain", "end", "returnEvent") }),
+      request("orgs/b", "plain", { op: "defer", ...message("orgs/b", "plain", "end", "deferLater") }),
+      request(item, "waiting", { op: "try", body: script([{ op: "awaitSend", body: script(["end", "event"]) }]) }),
+    ],
+  },
 };

@@ -9,16 +9,16 @@ import { touch } from "../../heap/changes/barrier.ts";
 import { Service } from "../../service/service.ts";
 import { isHeldLetter } from "../failures/held-calls.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { DeferredState, EventState, type NodeState } from "../state/node-state.ts";
+import { DeferredState, EventState, type NodeState, type ReplyState } from "../state/node-state.ts";
 import { findService, nameOfService } from "../state/service-table.ts";
-import { callsAbove } from "../state/suspended-call.ts";
+import { callsAbove, SuspendedCall } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { dropSuspended } from "./erasing.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { type KeyWork, ownerOfLetter, ownerOfReply, ownerOfTimer, serviceIn } from "./key-work.ts";
 import { markEffectsOfEnded } from "./last-effects.ts";
-import { objectsOfKey, type OpenAnswer, openAnswersAmong } from "./open-answers.ts";
-import { isAwaited, reachableFrom } from "./promise-owners.ts";
+import { objectsOfKey, type OpenAnswer, openAnswersAmong, waitingOriginOf } from "./open-answers.ts";
+import { isAwaited, ownerOfCall, reachableFrom } from "./promise-owners.ts";
 
 /** At the end of the turn in which the key has ended, and of each turn that has changed its work since. */
 export function settleEnded(turn: ActiveTurn, indexes: KeyIndexes, name: string, service: object): void {
@@ -26,7 +26,8 @@ export function settleEnded(turn: ActiveTurn, indexes: KeyIndexes, name: string,
   const { work } = indexes;
   dropTimers(turn, work, name, service);
   const entry = state.ended?.get(service);
-  const canRun = canStillRun(state, work, name, service);
+  const ownCalls = callsToItself(state, work, name, service);
+  const canRun = canStillRun(state, work, name, service, ownCalls);
   if (canRun && entry !== undefined) return;
   const answers = openAnswersAmong(objectsOfKey(state, work, name, service), service);
   if (canRun) {
@@ -37,7 +38,7 @@ export function settleEnded(turn: ActiveTurn, indexes: KeyIndexes, name: string,
   const events = answers.filter((answer) => answer instanceof EventState);
   for (const answer of answers) if (answer instanceof DeferredState) answer.reject(endedError(name));
   // Events are rejected only once, because a loop that catches the error and waits for a new event would run for ever.
-  if (events.length > 0 && entry?.hasRejected !== true) {
+  if (events.length + ownCalls.size > 0 && entry?.hasRejected !== true) {
     for (const event of events) event.reject(endedError(name));
     noteEnded(state, service, name, true);
     return;
@@ -46,6 +47,8 @@ export function settleEnded(turn: ActiveTurn, indexes: KeyIndexes, name: string,
     if (event.promise !== undefined) dropSuspended(turn, callsAbove(event.promise), endedError(name));
     else if (event.forward !== null) event.reject(endedError(name));
   }
+  for (const { promise } of ownCalls)
+    if (promise !== undefined) dropSuspended(turn, callsAbove(promise), endedError(name));
   // What is left wakes no code, such as the timer that has lost a race, but would keep the service's data.
   for (const [id, timer] of work.timers.of(name)) if (ownerOfTimer(state, timer) === service) state.timers.delete(id);
   for (const [call, reply] of work.calls.of(name)) if (ownerOfReply(state, reply) === service) indexes.dropReply(call);
@@ -80,8 +83,34 @@ function noteEnded(state: NodeState, service: object, name: string, hasRejected:
   state.ended!.set(service, { name, hasRejected });
 }
 
+/** The replies for which the key waits, and which only the key itself could give. They do not keep it going. */
+function callsToItself(state: NodeState, work: KeyWork, name: string, service: object): ReadonlySet<ReplyState> {
+  const replies = work.calls.of(name).map(([, reply]) => reply);
+  const candidates = replies.filter((reply) => isCallTo(name, reply) && ownerOfReply(state, reply) === service);
+  if (candidates.length === 0) return new Set();
+  const received = new Set<number>();
+  for (const object of objectsOfKey(state, work, name, service)) {
+    const origin = waitingOriginOf(object);
+    // A later key of the same name may have got the call.
+    const owner = object instanceof SuspendedCall ? ownerOfCall(state, object.promise) : service;
+    if (origin?.kind === "local" && owner === service) received.add(origin.call);
+  }
+  return new Set(candidates.filter(({ call }) => received.has(call)));
+}
+
+/** `what` is `NAME.METHOD` after `this.turn.send`, and has the node in front after a call through a ref. */
+function isCallTo(name: string, { node, what }: ReplyState): boolean {
+  return node === "" && serviceIn(what.slice(what.indexOf("/") + 1)) === name;
+}
+
 /** Whether an input will come that runs code of the key. */
-function canStillRun(state: NodeState, work: KeyWork, name: string, service: object): boolean {
+function canStillRun(
+  state: NodeState,
+  work: KeyWork,
+  name: string,
+  service: object,
+  ownCalls: ReadonlySet<ReplyState>,
+): boolean {
   for (const [, timer] of work.timers.of(name)) {
     const promise = timer.service;
     // The time limit of an `exclusive` group has no outcome, and only cancels.
@@ -90,6 +119,7 @@ function canStillRun(state: NodeState, work: KeyWork, name: string, service: obj
   }
   for (const [, reply] of work.calls.of(name)) {
     if (ownerOfReply(state, reply) !== service || (reply instanceof EventState && reply.outcome === null)) continue;
+    if (ownCalls.has(reply)) continue;
     if (reply.promise === undefined || isAwaited(reply.promise)) return true;
   }
   if (work.local.of(name).some(([, message]) => "target" in message && message.target === service)) return true;
