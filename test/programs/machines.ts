@@ -4,11 +4,23 @@ import type { Operation } from "#maceken/kernel/contract/kernel-input.js";
 import { TurnStopwatch } from "#maceken/node/watching/turn-stopwatch.js";
 import type { Watchdog } from "#maceken/node/watching/watchdog.js";
 import type { MachinePorts, SimulatedMachine } from "#maceken/sim/machines/simulated-machine.js";
-import { nameOfLetter } from "#maceken/turn/keys/key-work.js";
+import { nameOfLetter, ownerOfReply } from "#maceken/turn/keys/key-work.js";
 import { Random } from "../lib/random.ts";
 import type { Ledger } from "./ledger.ts";
 import type { Program } from "./program.ts";
 import { outside, shopOf } from "./services.ts";
+
+const maxEvents = 500_000;
+
+/** Makes a run fail that would otherwise never end. */
+function limitEvents(timeline: MachinePorts["timeline"]): void {
+  const step = timeline.step.bind(timeline);
+  let events = 0;
+  timeline.step = (untilMs) => {
+    if (++events > maxEvents) throw new Error("the nodes do not come to rest");
+    return step(untilMs);
+  };
+}
 
 export class Machines {
   /** The parts of the shop, and then the peer. The witness never fails. */
@@ -49,14 +61,17 @@ export class Machines {
     runEffect,
     onNote,
     violated,
-    limits,
     timeline,
   }: MachinePorts): Partial<MachinePorts> => {
-    if (name === "witness") return { audit: "off", limits: { ...limits, turnsPerStep: 250 } };
+    if (name === "witness") {
+      limitEvents(timeline);
+      return { audit: "off", limits: {} };
+    }
     const program = this.#program;
     let version = 1;
     let storedVersion = 1;
     const common: Partial<MachinePorts> = {
+      limits: { turnsPerStep: 1 },
       audit: program.seed % 8 === 0 ? "amortised" : "off",
       listener: (machine) => {
         this.all.push(machine);
@@ -80,7 +95,7 @@ export class Machines {
     if (name === "peer") return common;
     return {
       ...common,
-      limits: { turnsPerStep: 1, redialDelayMs: 0, ...program.limits },
+      limits: { turnsPerStep: 1, ...program.limits },
       sleepsNow: (isIdle) =>
         program.sleep !== "never" && (isIdle || (program.sleep === "often" && this.#random.chance(20))),
       watch: {
@@ -147,6 +162,20 @@ export class Machines {
         return { kind: "dropEffect", key };
       }),
     );
+  }
+
+  /** The keys that have ended, and wait for a call to another service. That service may be waiting for them. */
+  endedCallers(): string[] {
+    return this.shop.flatMap(({ kernel }) => {
+      const { state } = kernel!.view;
+      const names = Array.from(state.calls.values(), (reply) => {
+        const name = state.ended?.get(ownerOfReply(state, reply)!)?.name;
+        return name === undefined || !reply.what.includes("/") || reply.what.includes(`/${name}.`)
+          ? []
+          : [formatName(name)];
+      });
+      return names.flat();
+    });
   }
 
   /** Reads the dead letters as an operator would, and retries or drops them all. Returns how many there were. */

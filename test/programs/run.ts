@@ -30,6 +30,7 @@ const outageMs = 20_000;
 const recoveryMs = 7_000;
 const awakeMs = 70_000;
 const maxRounds = 40;
+const deadlockRound = 20;
 /** A client repeats a request after these errors, and does not count them as answers. */
 const transient = new Set(["MK_HELD_BACK", "MK_CLIENT_UNREACHABLE", "MK_CLIENT_STOPPED"]);
 
@@ -368,6 +369,13 @@ class Run {
         await this.#post(path, "finish", [], () => {});
         await this.#advance(0);
       }
+      // No message reaches a key that has ended, so only an erasure helps if it is part of a cycle of waiting calls.
+      for (const [index, key] of (round === deadlockRound ? machines.endedCallers() : []).entries())
+        await this.#request(`deadlock${index}`, "once", {
+          to: key.split("/", 2).join("/"),
+          via: "plain",
+          body: [{ op: "erase" }],
+        });
       // A letter is dropped when its retry has not helped.
       const letters = machines.handleLetters(round % 3 === 2 ? "dropDeadLetter" : "retryDeadLetter");
       await this.#night();
