@@ -53,7 +53,7 @@ const changes: typeof subtleChanges = {
   "property-of-view": (fields) => (fields["view"].unit = "mm"),
   "negative-zero": (fields) => (fields["options"].size = -0),
   "length-of-holes": (fields) => (fields["holes"].length = 9),
-  ref: (fields) => (fields["peer"] = ref("office/other")),
+  ref: (fields) => (fields["peer"] = ref(Form, "other")),
 };
 
 const unstorableChanges: typeof subtleChanges = {
@@ -81,7 +81,7 @@ class Form extends Service {
     options: { size: 0 },
     view: new Uint8Array(4),
     holes: new Array(3),
-    peer: ref("office/registry"),
+    peer: ref(Trial, "first"),
     error: new RangeError("none yet"),
   };
   changeInList: string | undefined;
@@ -143,14 +143,14 @@ class Registry extends Service {
 /** Can never be stored, because it holds a function. */
 class Greeter extends Service {
   static readonly messages: Messages<Greeter> = { greet: true, count: true };
-  readonly format = (name: string) => `Hello, ${name}`;
+  readonly style = { format: (name: string) => `Hello, ${name}` };
   readonly tally = { [Symbol.toStringTag]: "Tally", count: 0 };
 
   constructor(_id: string) {
     super();
   }
   greet(name: string) {
-    return this.format(name);
+    return this.style.format(name);
   }
   count() {
     this.tally.count++;

@@ -34,6 +34,9 @@ class Team extends Service<typeof effects> {
   };
   holders: object[] = [];
 
+  constructor(_id: string) {
+    super();
+  }
   invite(name: string) {
     const holders = [{}, Object.create(null), new Badge(), new Map(), new Error("declined")];
     this.holders = holders.map((holder) => Object.assign(holder, { [name]: true }));
@@ -41,9 +44,10 @@ class Team extends Service<typeof effects> {
       Object.freeze({ [name]: true }),
       Object.defineProperty({}, name, { value: 1, configurable: true }),
     );
-    this.turn.every(this.members, { periodMs: "1 d", name }, { [name]: true });
+    this.turn.every(this.remind, { periodMs: "1 d", name }, { [name]: true });
   }
-  members(_unused?: object) {
+  private remind(_holder: object) {}
+  members() {
     return this.holders.map((holder) => Object.getOwnPropertyNames(holder).at(-1));
   }
   async work() {

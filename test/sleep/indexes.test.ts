@@ -11,6 +11,9 @@ class Page extends Service {
   edits = 0;
   reminder: Timer | undefined;
 
+  constructor(_id: string) {
+    super();
+  }
   async nextEdit() {
     return await this.edited;
   }
