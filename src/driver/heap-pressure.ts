@@ -50,7 +50,7 @@ const snapshotShare = 0.15;
 export interface RecentWork {
   /** The bytes that the largest recent turn has added. */
   readonly turnBytes: number;
-  /** The bytes that a large Map, Set or array will need when it next grows. */
+  /** The bytes that one of the node's own tables will need when it next grows. */
   readonly growthBytes: number;
   /** How many bytes of gaps in the engine's pages the work leaves for each byte that it uses. */
   readonly gapRatio: number;
@@ -77,6 +77,12 @@ export class HeapPressure {
     if (!this.#reaches(limitBytes + distanceShare * this.#marginBytes, work)) return;
     this.#engine.collectYoung();
     if (this.#reaches(limitBytes, work)) this.measure(work);
+  }
+
+  /** Whether this much can certainly be allocated at once. Garbage counts as used. */
+  hasRoomFor(bytes: number): boolean {
+    if (bytes <= headroomShare * this.#marginBytes) return true;
+    return this.#engine.usedBytes() + bytes <= inMargin(this.#limits, criticalShare + distanceShare + headroomShare);
   }
 
   /** Returns the used bytes, including garbage. Call it often while the heap grows. */

@@ -61,6 +61,8 @@ export class MemoryGuard implements MemoryGauge {
   #sleptCount = 0;
   #collectYoungAtBytes: number;
   #nextWaitNoteMs = 0;
+  /** After a full collection has not made room for an allocation, no other is forced for one until this time. */
+  #nextRoomCollectionMs = 0;
   #poll: Scheduled | undefined;
 
   /**
@@ -152,12 +154,27 @@ export class MemoryGuard implements MemoryGauge {
     return this.#verdict;
   }
 
+  hasRoomFor(bytes: number): boolean {
+    const { engine, scheduler } = this.#ports;
+    const pressure = this.#pressure;
+    if (pressure.hasRoomFor(bytes)) return true;
+    const beganMs = scheduler.nowMs();
+    if (beganMs < this.#nextRoomCollectionMs) return false;
+    engine.collectYoung();
+    if (pressure.hasRoomFor(bytes)) return true;
+    engine.collectAll();
+    if (pressure.hasRoomFor(bytes)) return true;
+    const endedMs = scheduler.nowMs();
+    this.#nextRoomCollectionMs = endedMs + Math.max(repeatMs, (endedMs - beganMs) * repeatFactor);
+    return false;
+  }
+
   #sawSnapshot(snapshot: object | undefined): void {
     this.#lastSnapshot = snapshot;
     this.#work.nextPeriod();
     this.#noSnapshotSinceMs = Infinity;
-    // The snapshot may have held keys that have fallen asleep meanwhile.
-    if (this.#sleptCount > 0) this.#nextCollectionMs = 0;
+    // The snapshot may have held the copy of a large array, or keys that have fallen asleep meanwhile.
+    this.#nextCollectionMs = 0;
     if (this.#start.level === "none") return;
     // The program's own memory was measured with its garbage, which must not be the reason for a refusal.
     this.#pressure.measure(this.#work);

@@ -16,6 +16,7 @@ import { childrenOfValue, describePath, findPaths } from "../codec/value-path.ts
 import { Writer } from "../codec/writer.ts";
 import { closeTurn, requireOwnBarrier, noteUndo, openTurn, type RunningHeap, touch } from "./changes/barrier.ts";
 import { DirtyList } from "./changes/dirty-list.ts";
+import { GrowthGuard } from "./changes/growth-guard.ts";
 import { ReplacedCollections } from "./changes/replaced-collections.ts";
 import { classCount, classOfInstance, takeNewClasses } from "./classes/class-registry.ts";
 import { registerConstructors } from "./classes/constructor-functions.ts";
@@ -71,6 +72,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
   #notesAtBegin = 0;
   #newerContentAtBegin = 0;
   readonly dirty = new DirtyList();
+  readonly growth = new GrowthGuard((note) => this.note(note));
   readonly encoded = new EncodedValues();
   readonly #unordered = new WeakSet<object>();
   readonly #labels: RootLabels;
@@ -124,7 +126,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     return this.#patch.gapBytes;
   }
 
-  /** How much memory the next growth of a large collection needs at once (largest-growth.ts). */
+  /** How much memory the next growth of one of the node's own tables needs at once (largest-growth.ts). */
   get growthBytes(): number {
     return this.#patch.largestGrowth.measure();
   }

@@ -59,7 +59,7 @@ import { UnsyncedTurns } from "./records/unsynced-turns.ts";
 import { KernelSnapshot, type SnapshotOptions } from "./kernel-snapshot.ts";
 import type { KernelView } from "./kernel-view.ts";
 import { auditSlice, StrictAudit } from "./audits.ts";
-import { isPostponed, type Need, Unready } from "../turn/running/postponing.ts";
+import { isPostponed, type Need, Unready, waitsBriefly } from "../turn/running/postponing.ts";
 import { KernelSleep } from "./sleep/kernel-sleep.ts";
 import { KeyMemory } from "./requests/key-memory.ts";
 import { UnsentAnswers } from "./requests/unsent-answers.ts";
@@ -538,7 +538,7 @@ export class KernelCore implements KernelView {
    * turn.
    */
   #retryOrPark(next: NextTurn, error: unknown, outputs: TurnOutputs): TurnResult | undefined {
-    const mayWait = isPostponed(error) && this.queue.mayPostponeRequest(next);
+    const mayWait = waitsBriefly(error) && this.queue.mayPostponeRequest(next);
     const retry = mayWait ? postponedRetry : retryOf(next.lane, this.limits, this.state, error);
     const hasFailed = !isFullOutbox(error) && !isPostponed(error);
     if (hasFailed) {

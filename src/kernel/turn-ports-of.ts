@@ -29,6 +29,7 @@ export function turnPortsOf(kernel: KernelCore): TurnPorts {
     // message, an undone try would clear that message's count of crashes. A standby has no queue in which an input
     // could wait.
     mayDeferReads: () => kernel.sleep !== undefined && kernel.filter === undefined && kernel.queue.mayDeferReads,
+    hasRoomFor: (bytes) => options.memory?.hasRoomFor(bytes) !== false,
     isCrowded: () => kernel.sleep?.sweeper.isBehind === true && kernel.queue.mayWaitForRoom,
   };
 }

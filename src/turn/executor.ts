@@ -42,7 +42,7 @@ import { KeyedServices } from "./keys/keyed-services.ts";
 import { finishKeys } from "./keys/keys-at-start.ts";
 import { ownerOfInput } from "./keys/key-work.ts";
 import type { SleeperCopy } from "./lists/lists.ts";
-import { mustWait } from "./running/postponing.ts";
+import { mustWait, postponeForMemory } from "./running/postponing.ts";
 import { runBirth, runRestart, type RestartWork } from "./birth-and-restart.ts";
 import { type TimerState, type NodeState, raiseFormat, type RequestMessage } from "./state/node-state.ts";
 import { isFinalCall } from "./state/final-calls.ts";
@@ -128,6 +128,11 @@ export class TurnExecutor {
   changesNothing = false;
   readonly #inputs: InputRunner;
   readonly #typeOfKey = (name: string): ServiceClass | undefined => this.#keyed?.typeOf(name);
+  /** The heap asks this before a large collection grows. */
+  readonly #room = {
+    has: (bytes: number): boolean => this.#ports.hasRoomFor?.(bytes) !== false,
+    refuse: (why: string): Error => postponeForMemory(activeTurn("a collection"), why),
+  };
 
   constructor(heap: Heap, app: AppDefinition, ports: TurnPorts) {
     this.#heap = heap;
@@ -311,6 +316,7 @@ export class TurnExecutor {
     const turn = this.#begin(state, this.#senderOf(input), clock, lost);
     turn.comesAgain = input.kind !== "system" && input.kind !== "request";
     const settledCall = this.replies.callSettledBy(input);
+    if (input.kind !== "system") this.#heap.growth.room = this.#room;
     try {
       if (lost !== undefined) turn.work.endLost();
       const failure = this.#inputs.run(turn, input, settledCall);
@@ -557,6 +563,7 @@ export class TurnExecutor {
   }
 
   #end(): void {
+    this.#heap.growth.room = undefined;
     setRunningTurn(undefined);
     keepUnusedValues(none);
   }

@@ -170,6 +170,15 @@ test("large turns, and a collection that is about to double, stop the node earli
   assert.match(doubling.notes[0]!, /a large collection needs the rest to grow/);
 });
 
+test("an allocation may use most of the margin, garbage never prevents it, and refusals force few collections", () => {
+  const node = new Guarded({ isDurable: false });
+  node.live = 60;
+  node.garbage = 30;
+  assert.deepEqual([node.guard.hasRoomFor(56 * mebibyte), node.collections], [true, 1]);
+  for (let i = 0; i < 10; i++) assert.equal(node.guard.hasRoomFor(64 * mebibyte), false);
+  assert.deepEqual([node.state, node.collections], ["runs", 2]);
+});
+
 test("free memory in the engine's pages counts as used only while turns make objects that leave such gaps", () => {
   const node = new Guarded({ isDurable: false });
   node.live = 75;

@@ -119,7 +119,7 @@ async function followThroughPauses(node: NodeProcess, steps: number): Promise<nu
   }
 }
 
-/** Waits until the node has done so many steps, or has paused its work. Returns the reason for the pause. */
+/** Waits until the node has done so many steps, or its work waits for memory. Returns the reason for that. */
 async function follow(node: NodeProcess, steps: number): Promise<string | undefined> {
   let last = "";
   for (let sinceMs = performance.now(); performance.now() - sinceMs < timeoutMs; await delay(50)) {
@@ -130,6 +130,8 @@ async function follow(node: NodeProcess, steps: number): Promise<string | undefi
     assert.equal(node.ended, "", `the node has ended (${last}): ${node.errors.slice(-9_000)}`);
     if (status === 200 && Number(body) >= steps) return undefined;
     if (status === 503 && body.includes("wait too")) return JSON.parse(body).message;
+    const growth = /\S+ \S+ of \d+ \w+ cannot grow[^.]*/.exec(node.errors);
+    if (growth !== null) return growth[0];
     if (body !== last) sinceMs = performance.now();
     last = body || last;
   }

@@ -70,7 +70,7 @@ export function captureBefore(object: object, shape: Shape): object {
       return collectionChanges(object, shape);
     case "dictionary":
     case "nullDictionary":
-      return new DictionaryChanges(object, shape.heap.isUnordered(object));
+      return dictionaryChanges(object, shape);
     case "arrayBuffer":
       return new ByteChanges(object as ArrayBuffer, ownBefore(object, shape));
     case "date":
@@ -105,6 +105,13 @@ function collectionChanges(object: object, shape: Shape): KeyedChanges {
       ? new MapChanges(object as Map<unknown, unknown>, unordered)
       : new SetChanges(object as Set<unknown>, unordered);
   if (!isFixed(shape)) changes.own = ownBefore(object, shape);
+  if (!unordered) changes.growth = shape.heap.growth.watchTable(changes.collection, changes.hasValues ? "Map" : "Set");
+  return changes;
+}
+
+function dictionaryChanges(object: object, { heap }: Shape): KeyedChanges {
+  const changes = new DictionaryChanges(object, heap.isUnordered(object));
+  changes.growth = heap.growth.watchDictionary(object);
   return changes;
 }
 

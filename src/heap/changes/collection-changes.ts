@@ -3,6 +3,7 @@
  * undefined. The engine's own methods are called, because those of the collection may be tracking methods
  * (tracked-collections.ts) or belong to a subclass.
  */
+import { noteClear, noteDelete } from "./hash-tables.ts";
 import { KeyedChanges } from "./keyed-changes.ts";
 
 export type Collection = Map<unknown, unknown> | Set<unknown>;
@@ -47,10 +48,12 @@ export class MapChanges extends KeyedChanges {
   }
 
   protected remove(key: unknown): void {
+    noteDelete(this.collection);
     mapDelete.call(this.collection, key);
   }
 
   protected removeAll(): void {
+    noteClear(this.collection);
     mapClear.call(this.collection);
   }
 
@@ -89,10 +92,12 @@ export class SetChanges extends KeyedChanges {
   }
 
   protected remove(key: unknown): void {
+    noteDelete(this.collection);
     setDelete.call(this.collection, key);
   }
 
   protected removeAll(): void {
+    noteClear(this.collection);
     setClear.call(this.collection);
   }
 

@@ -7,6 +7,7 @@
  */
 import { appended, none } from "../../base/short-list.ts";
 import type { OwnBefore } from "../objects/own-before.ts";
+import type { GrowthWatch } from "../objects/shapes.ts";
 import { forgetOrder, KeyOrder, retainedOrder, retainOrder, maxSmallCollectionSize } from "./key-order.ts";
 
 /** `insert` is the `set` of a new key, which comes after all others. The log has it as a `set`. */
@@ -40,6 +41,8 @@ export abstract class KeyedChanges {
   isIncomplete = false;
   /** Own properties of a Map or Set that has some (shapes.ts). */
   own: OwnBefore | undefined = undefined;
+  /** Given for a large collection of the program. */
+  growth: GrowthWatch | undefined = undefined;
   readonly unordered: boolean;
   order: KeyOrder | undefined;
   /** The length of `order` when the turn began. */
@@ -95,6 +98,7 @@ export abstract class KeyedChanges {
   beforeSet(key: unknown): void {
     if (puts(this.lastOf(key))) return;
     const present = this.has(key);
+    if (!present) this.growth?.beforeInsert(key);
     this.#record(present ? operation.set : operation.insert, key);
     if (this.copy !== undefined) return;
     this.undoValues = appended(this.undoValues, present ? this.get(key) : absent);
@@ -105,6 +109,7 @@ export abstract class KeyedChanges {
 
   /** Only call it if the key exists: deleting a missing one changes nothing. */
   beforeDelete(key: unknown): void {
+    this.growth?.beforeDelete();
     this.#record(operation.delete, key);
     if (this.copy !== undefined) return;
     this.undoValues = appended(this.undoValues, this.get(key));
@@ -114,6 +119,7 @@ export abstract class KeyedChanges {
   }
 
   beforeClear(): void {
+    this.growth = undefined;
     this.takeCopy();
     this.#record(operation.clear, undefined);
     this.#from = this.operations.length;

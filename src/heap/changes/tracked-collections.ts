@@ -13,6 +13,7 @@ import {
   trackingMethods,
 } from "../objects/own-properties.ts";
 import { changesOf, touch } from "./barrier.ts";
+import { noteClear, noteDelete } from "./hash-tables.ts";
 
 type Methods = Record<string | symbol, (this: never, ...args: never[]) => unknown>;
 
@@ -36,12 +37,14 @@ const mapMethods: Methods = {
     if (Map.prototype.has.call(this, key)) {
       changesOf(this)?.beforeDelete(key);
       deleteListener?.(this, true, key);
+      noteDelete(this);
     }
     return Map.prototype.delete.call(this, key);
   },
   clear(this: Map<unknown, unknown>) {
     changesOf(this)?.beforeClear();
     deleteListener?.(this, false, undefined);
+    noteClear(this);
     Map.prototype.clear.call(this);
   },
 };
@@ -79,12 +82,14 @@ const setMethods: Methods = {
     if (Set.prototype.has.call(this, value)) {
       changesOf(this)?.beforeDelete(value);
       deleteListener?.(this, true, value);
+      noteDelete(this);
     }
     return Set.prototype.delete.call(this, value);
   },
   clear(this: Set<unknown>) {
     changesOf(this)?.beforeClear();
     deleteListener?.(this, false, undefined);
+    noteClear(this);
     Set.prototype.clear.call(this);
   },
 };

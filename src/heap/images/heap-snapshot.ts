@@ -26,7 +26,7 @@ import { firstPropertyShape, type Shape } from "../objects/shapes.ts";
 import type { AuditedHeap, HeapAudit, UntrackedWrite } from "./heap-audit.ts";
 import { ImageWriter, Refused } from "./image-writer.ts";
 import { isLarge, LargeImage, sizeOf } from "./large-image.ts";
-import { addedElementBytes, entriesBytes } from "./load-size.ts";
+import { entriesBytes, grownArrayBytes } from "./load-size.ts";
 import type { OpenSnapshot } from "./logged-objects.ts";
 import { refuseDetached } from "./storable-shape.ts";
 
@@ -285,7 +285,7 @@ function largeBytes(object: object, shape: Shape): number {
   const { kind } = shape;
   if (kind === "arrayBuffer") return 0;
   const size = sizeOf(object, shape);
-  if (kind === "denseArray") return size * addedElementBytes;
+  if (kind === "denseArray") return grownArrayBytes(size);
   // While a table is doubled for the last time, the one before still exists. That matters only for very large tables.
   return entriesBytes(kind, size) * (size > 200_000 ? 1.5 : 1);
 }

@@ -28,9 +28,9 @@ import { isFixed, type Shape, type ShapeTable } from "../objects/shapes.ts";
 import {
   boxedNumberBytes,
   definitionBytes,
+  dictionaryBytes,
   entriesBytes,
   gapBytes,
-  listedKeyBytes,
   objectBytes,
   refBytes,
   textBytes,
@@ -316,8 +316,7 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
   }
 
   #writeKeyed(object: Properties, names: readonly string[]): void {
-    this.#countBlock(entriesBytes("dictionary", names.length));
-    if (names.length > 10_000) this.loadBytes += (names.length * listedKeyBytes) / 2;
+    this.#countBlock(dictionaryBytes(names));
     setKeyCount(object, names.length);
     this.writer.uint(names.length);
     const namesBefore = this.#namesBefore;

@@ -7,13 +7,14 @@
  *   their order. The engine's iterator misses none of them, and undo, which may insert them again, keeps their order.
  *   Keys that were inserted after T come behind them, and are in the patches. The parts end where the iterator meets
  *   the first of these, so they do end, even if turns insert faster than slices are written.
- * - Arrays: changes can be relative (shift), so the array is copied before its first change. The parts show it as of T.
+ * - Arrays: changes can be relative (shift), so the parts show the array as of T (earlier-array.ts).
  *
  * heap-snapshot.ts uses this for the objects that `isLarge` selects, and image-reader.ts reads the parts. K1.
  */
 import { ArrayChanges } from "../changes/array-changes.ts";
 import { isSameKey, KeyedChanges, operation } from "../changes/keyed-changes.ts";
 import { isFixed, type Shape } from "../objects/shapes.ts";
+import { EarlierArray } from "./earlier-array.ts";
 import type { ImageWriter } from "./image-writer.ts";
 
 /** Receives the content as it is written. */
@@ -52,8 +53,7 @@ export class LargeImage {
   readonly turn: number;
   readonly #watch: ContentWatch | undefined;
   #entries: Iterator<unknown> | undefined;
-  /** The array, or a copy of it from before a turn changed it. */
-  #elements: readonly unknown[] | undefined;
+  readonly #elements: EarlierArray | undefined;
   #at = 0;
   /** The key written last, once there is one. */
   #last: { readonly key: unknown } | undefined;
@@ -73,16 +73,14 @@ export class LargeImage {
     this.turn = turn;
     this.#watch = watch;
     if (shape.kind === "map" || shape.kind === "set") this.#entries = this.#allEntries();
-    else if (shape.kind === "denseArray") this.#elements = object as unknown[];
+    else if (shape.kind === "denseArray") this.#elements = new EarlierArray(object as unknown[]);
   }
 
   /** Call it while the patch of a turn that changed the object is written. `before` would undo the change. */
   beforeChange(before: object): void {
     this.hasChanged = true;
     if (before instanceof KeyedChanges) return void this.#pendingChanges.add(before);
-    if (this.#elements !== this.object || !(before instanceof ArrayChanges)) return;
-    before.keepAll();
-    this.#elements = before.whole!;
+    if (before instanceof ArrayChanges) this.#elements?.changed(before);
   }
 
   /**
@@ -92,6 +90,7 @@ export class LargeImage {
    */
   afterUndo(before: object): void {
     this.hasChanged = true;
+    if (before instanceof ArrayChanges) this.#elements?.undone(before);
     if (!(before instanceof KeyedChanges)) return;
     this.#pendingChanges.delete(before);
     if (!before.movesOthers) return;
@@ -158,12 +157,12 @@ export class LargeImage {
     return isLast;
   }
 
-  #writeElements(images: ImageWriter, elements: readonly unknown[], maxBytes: number): boolean {
+  #writeElements(images: ImageWriter, elements: EarlierArray, maxBytes: number): boolean {
     const { writer } = images;
     const countAt = writer.leaveRoom(4);
     const from = this.#at;
     while (this.#at < elements.length && (this.#at === from || writer.length < maxBytes))
-      this.#slot(images, elements[this.#at++]);
+      this.#slot(images, elements.at(this.#at++));
     writer.patchU32(countAt, this.#at - from);
     return this.#at === elements.length;
   }

@@ -6,6 +6,8 @@
  * The sizes are those of V8 with pointers of 8 bytes, for objects as loading/ makes them. test/memory/load-size.test.ts
  * compares them with a real heap.
  */
+import { capacityFor } from "../changes/hash-tables.ts";
+import { isIndex } from "../objects/own-properties.ts";
 import type { Kind, Shape } from "../objects/shapes.ts";
 
 const wordBytes = 8;
@@ -20,8 +22,8 @@ export const refBytes = 900;
 const maxFastFields = 45;
 /** An entry in the loader's list of objects that it finishes at the end. */
 const listedBytes = 80;
-/** What the engine needs for each key while it lists those of a dictionary, or the loader while it fills one. */
-export const listedKeyBytes = 112;
+/** The loader lists the keys and the values of a dictionary before it fills the dictionary. */
+const listedKeyBytes = 2 * addedElementBytes;
 /** A guess at the value that the program's `decode` makes. */
 const decodedBytes = 400;
 
@@ -77,19 +79,25 @@ export function entriesBytes(kind: Kind, count: number): number {
   return capacityFor(count * 1.5) * 24;
 }
 
-/**
- * The memory that a collection of this size needs soon. A Map or Set doubles its table when that is full. An
- * array grows by half, at lengths that depend on its past. A dictionary needs as much for its next table as for the list
- * of its keys, which every snapshot makes.
- */
-export function growthBytes(kind: Kind, size: number): number {
-  if (kind === "denseArray") return size * addedElementBytes;
-  if (kind !== "map" && kind !== "set") return size * listedKeyBytes;
-  return size >= (15 / 16) * capacityFor(size) ? 2 * entriesBytes(kind, size) : 0;
+/** An array whose elements were added one by one. The engine makes room for half as many again whenever it is full. */
+export function grownArrayBytes(length: number): number {
+  let capacity = 0;
+  while (capacity < length) capacity = Math.floor(1.5 * (capacity + 1)) + 16;
+  return capacity * wordBytes;
 }
 
-function capacityFor(count: number): number {
-  return count <= 4 ? 4 : 2 ** (32 - Math.clz32(count - 1));
+/** A whole dictionary with these keys, without their text and its values. The engine keeps integer keys with few gaps like an array. */
+export function dictionaryBytes(names: readonly string[]): number {
+  const count = names.length;
+  if (count <= 10_000) return entriesBytes("dictionary", count);
+  const last = names[count - 1]!;
+  const isDense = isIndex(last) && Number(last) < 2 * count;
+  return count * listedKeyBytes + (isDense ? Number(last) * addedElementBytes : entriesBytes("dictionary", count));
+}
+
+/** The memory that a Map or Set of this size needs soon, because it doubles its table when that is full. */
+export function growthBytes(kind: Kind, size: number): number {
+  return size >= (15 / 16) * capacityFor(size) ? 2 * entriesBytes(kind, size) : 0;
 }
 
 /** A string or bigint that takes `logBytes` in the log, where characters have one or two bytes as they do in memory. */

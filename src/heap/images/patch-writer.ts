@@ -16,6 +16,7 @@ import { ArrayChanges } from "../changes/array-changes.ts";
 import { touch } from "../changes/barrier.ts";
 import type { ByteChanges } from "../changes/byte-changes.ts";
 import type { DictionaryChanges } from "../changes/dictionary-changes.ts";
+import type { GrowthGuard } from "../changes/growth-guard.ts";
 import { forgetOrder } from "../changes/key-order.ts";
 import type { KeyedChanges } from "../changes/keyed-changes.ts";
 import { isTracked, track } from "../changes/tracked-collections.ts";
@@ -50,7 +51,12 @@ const joinedTextBytes = 32;
 
 const trackedNames = { map: "Map", set: "Set", date: "Date", regexp: "RegExp" };
 
-export class PatchWriter extends ImageWriter implements ChangeWriter {
+/** What the writer of patches needs to know about a heap. */
+export interface PatchedHeap extends ImagedHeap {
+  readonly growth: GrowthGuard;
+}
+
+export class PatchWriter extends ImageWriter<PatchedHeap> implements ChangeWriter {
   /** The objects announced in this patch, whose contents follow in this order, and their shapes. */
   readonly #made: object[] = [];
   readonly #madeShapes: Shape[] = [];
@@ -75,7 +81,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
   #mayBeForgotten = false;
   #mayBeStale = false;
 
-  constructor(heap: ImagedHeap) {
+  constructor(heap: PatchedHeap) {
     super(noWriter, heap);
   }
 
@@ -190,8 +196,8 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
         if (now.kind !== shape.kind) this.#refuseChangedKind(object, shape, now);
         this.writer.uint(id);
         this.writeShape(now);
-        writeKeyedChanges(this, changes);
-        this.largestGrowth.see(object, id, now);
+        const added = writeKeyedChanges(this, changes);
+        if (changes.unordered && added > 0) this.largestGrowth.see(object, id, now);
         this.texts.leave();
         if (now !== shape) this.texts.forget(object);
         if (!isFixed(now)) this.writeOwn(object as Record<string, unknown>, now);
@@ -203,16 +209,17 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
         const changes = before as DictionaryChanges;
         if (!changes.explainsContent) return false;
         this.#begin(id, "dictionaryChanges");
-        addToKeyCount(object, writeKeyedChanges(this, changes));
-        this.largestGrowth.see(object, id, shape);
+        const added = writeKeyedChanges(this, changes);
+        this.heap.growth.checkDictionary(object, added, changes.keys.at(-1));
+        addToKeyCount(object, added);
         return true;
       }
       case "denseArray": {
         if (!(before instanceof ArrayChanges) || before.hasUnloggedLength) return false;
         if (before.mayBeSparse ? shapeOf(this.heap, object, false) !== shape : !isStillDense(before)) return false;
+        this.heap.growth.checkArray(before.array, before.length);
         this.#begin(id, "arrayChanges");
         writeArrayChanges(this, before);
-        this.largestGrowth.see(object, id, shape);
         return true;
       }
       case "arrayBuffer": {

@@ -4,6 +4,7 @@
  */
 import type { Reader } from "../../codec/reader.ts";
 import { tag } from "../../codec/tags.ts";
+import { noteClear, noteDelete } from "../changes/hash-tables.ts";
 import { operation } from "../changes/keyed-changes.ts";
 import { arrayForm } from "../images/patch-changes.ts";
 import { addToKeyCount } from "../objects/key-counts.ts";
@@ -30,8 +31,14 @@ export function keyedTarget(object: object): KeyedTarget {
       hasValues: true,
       get: (key) => mapGet.call(object, key),
       set: (key, value) => void mapSet.call(object, key, value),
-      delete: (key) => void mapDelete.call(object, key),
-      clear: () => mapClear.call(object),
+      delete(key) {
+        noteDelete(object);
+        mapDelete.call(object, key);
+      },
+      clear() {
+        noteClear(object);
+        mapClear.call(object);
+      },
     };
   }
   if (object instanceof Set) {
@@ -39,8 +46,14 @@ export function keyedTarget(object: object): KeyedTarget {
       hasValues: false,
       get: () => undefined,
       set: (key) => void setAdd.call(object, key),
-      delete: (key) => void setDelete.call(object, key),
-      clear: () => setClear.call(object),
+      delete(key) {
+        noteDelete(object);
+        setDelete.call(object, key);
+      },
+      clear() {
+        noteClear(object);
+        setClear.call(object);
+      },
     };
   }
   const dictionary = object as Record<string, unknown>;

@@ -70,8 +70,15 @@ const keyedKinds: ReadonlySet<Kind> = new Set([
 export type Integrity = 0 | 1 | 2 | 3;
 
 export interface HeapNote {
+  readonly code?: "MK_HELD_BACK";
   readonly message: string;
   readonly fields?: Readonly<Record<string, unknown>>;
+}
+
+/** Sees the inserts and deletes of one turn in one collection. Both methods may throw, to refuse the turn. */
+export interface GrowthWatch {
+  beforeInsert(key: unknown): void;
+  beforeDelete(): void;
 }
 
 /** A heap as the barrier knows it. The barrier gets from an object to its shape, and from there to the heap. */
@@ -80,6 +87,11 @@ export interface ShapeOwner {
   readonly dirty: { readonly befores: readonly object[]; add(object: object, before: object, shape: Shape): number };
   /** Whether the order of this Map or Set does not matter. */
   isUnordered(collection: object): boolean;
+  /** Watches the turn's changes of a large collection (changes/growth-guard.ts). */
+  readonly growth: {
+    watchTable(collection: Map<unknown, unknown> | Set<unknown>, kind: "Map" | "Set"): GrowthWatch | undefined;
+    watchDictionary(dictionary: object): GrowthWatch | undefined;
+  };
   /** Notifies the operator of something that the program may not expect. */
   note(note: HeapNote): void;
 }

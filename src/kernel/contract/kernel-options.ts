@@ -81,6 +81,8 @@ export interface MemoryGauge {
   readonly checkEveryBytes: number;
   /** Called between turns. A verdict that changes at another time comes as the input "memory". */
   check(): MemoryVerdict;
+  /** Called in a turn: whether a large collection can allocate this much at once. May collect garbage. */
+  hasRoomFor(bytes: number): boolean;
   /** Called from time to time while the log is loaded. */
   loading(): void;
   /** Called at a start, at the moment at which the loader needs the most memory. */

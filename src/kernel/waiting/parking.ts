@@ -14,12 +14,14 @@ import type { KernelLimits } from "../contract/kernel-options.ts";
 import type { Attempt, Ending } from "../contract/crash-note.ts";
 import type { Lane } from "./lanes.ts";
 import type { NextTurn } from "./turn-queue.ts";
-import { isPostponed } from "../../turn/running/postponing.ts";
+import { isPostponed, waitsBriefly } from "../../turn/running/postponing.ts";
 
 /** The backoff for an input that can neither run nor become a dead letter. */
 const whileFullMs = 10_000;
 /** The backoff for an input whose messages do not fit into a peer's outbox. */
 const whileOutboxFullMs = 1_000;
+/** The backoff for an input that would make a collection outgrow the heap. */
+const whileNoMemoryMs = 5_000;
 
 /** For an input whose key is being erased, or that reads a list which is being rebuilt. The end of that work cuts the delay short. */
 export const postponedRetry: Retry = { delayMs: 250, counts: false };
@@ -42,7 +44,7 @@ export function retryOf(
   error: unknown,
 ): Retry | undefined {
   if (!lane.retries) return undefined;
-  if (isPostponed(error)) return postponedRetry;
+  if (isPostponed(error)) return waitsBriefly(error) ? postponedRetry : { delayMs: whileNoMemoryMs, counts: false };
   if (isFullOutbox(error)) return { delayMs: whileOutboxFullMs, counts: false };
   const { retryAttempts, retryDelaysMs } = limits;
   const lacksOnlyRoom = error instanceof MaceKenError && error.code === "MK_DEAD_LETTERS_FULL";

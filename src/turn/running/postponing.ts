@@ -45,6 +45,20 @@ export function postponeTurn(turn: PostponedTurn, why: string, cause?: MaceKenEr
   return error;
 }
 
+const shortages = new WeakSet<object>();
+
+/** Like `postponeTurn`, for a turn that needs more memory than there is. That does not end by itself, so a client is refused at once. */
+export function postponeForMemory(turn: PostponedTurn, why: string): MaceKenError {
+  const error = postponeTurn(turn, why);
+  shortages.add(error);
+  return error;
+}
+
+/** Whether the input is postponed for something that the node is working on. */
+export function waitsBriefly(error: unknown): boolean {
+  return isPostponed(error) && !shortages.has(error as object);
+}
+
 export function isPostponed(error: unknown): boolean {
   return error instanceof Unready || (error instanceof MaceKenError && postponements.has(error));
 }

@@ -108,6 +108,8 @@ export interface TurnPorts extends LetterLimits {
   mayDeferReads?(): boolean;
   /** Whether the running turn has to wait before it brings another key into the heap. Default: no. */
   isCrowded?(): boolean;
+  /** Whether a large collection can allocate this much at once. Default: yes. */
+  hasRoomFor?(bytes: number): boolean;
   /** Absent unless the program is traced. */
   readonly tracer?: TurnTracer | undefined;
 }

@@ -1,0 +1,68 @@
+/**
+ * Follows the engine's hash table behind a large Map or Set, which no interface shows. The table has a power of two of slots.
+ * An insert takes the next slot, and a delete leaves a hole. When no slot is left, the engine makes a new table without the
+ * holes, while the old one still exists. Only deletes have to be reported, because the size shows the inserts.
+ */
+
+/** A smaller collection needs a few megabytes at most when it grows. */
+export const minLargeSize = 50_000;
+
+export function capacityFor(count: number): number {
+  return count <= 4 ? 4 : 2 ** (32 - Math.clz32(count - 1));
+}
+
+export class HashTable {
+  capacity: number;
+  #holes = 0;
+
+  constructor(size: number) {
+    this.capacity = capacityFor(size);
+  }
+
+  /** The capacity of the table that replaces this one when it is full. */
+  get nextCapacity(): number {
+    return 2 * this.#holes >= this.capacity ? this.capacity : 2 * this.capacity;
+  }
+
+  /** How many inserts fit before the next table is made. `size`: that of the collection now. */
+  freeSlots(size: number): number {
+    while (size + this.#holes > this.capacity) this.#replace(this.nextCapacity);
+    return this.capacity - size - this.#holes;
+  }
+
+  beforeDelete(size: number): void {
+    this.freeSlots(size);
+    this.#holes++;
+    if (size - 1 < this.capacity / 4) this.#replace(this.capacity / 2);
+  }
+
+  #replace(capacity: number): void {
+    this.capacity = capacity;
+    this.#holes = 0;
+  }
+}
+
+type Sized = { readonly size: number };
+
+const tables = new WeakMap<Sized, HashTable>();
+
+export function tableOf(collection: Sized): HashTable {
+  let table = tables.get(collection);
+  if (table === undefined) {
+    table = new HashTable(collection.size);
+    tables.set(collection, table);
+  }
+  return table;
+}
+
+/** Call it before a key that exists is deleted. */
+export function noteDelete(collection: Sized): void {
+  const { size } = collection;
+  if (size > minLargeSize) tableOf(collection).beforeDelete(size);
+  else if (size === minLargeSize) tables.delete(collection);
+}
+
+/** Call it before the collection is cleared. */
+export function noteClear(collection: Sized): void {
+  if (collection.size >= minLargeSize) tables.delete(collection);
+}

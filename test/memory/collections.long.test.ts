@@ -1,0 +1,84 @@
+/**
+ * Goal: a large collection is refused only when it would outgrow the heap, and can still be changed then, also after a snapshot and a
+ * restart. Method: real processes with a small heap, in which one collection grows until the node says no.
+ */
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { freePorts } from "../lib/free-ports.ts";
+import type { Sort } from "./collections.ts";
+import { NodeProcess } from "./node-process.ts";
+
+const program = fileURLToPath(new URL("./collections.ts", import.meta.url));
+
+/** `minCount` entries fit. */
+const cases: readonly { sort: Sort; heapMebibytes: number; batch: number; minCount: number }[] = [
+  { sort: "map", heapMebibytes: 100, batch: 10_000, minCount: 1_040_000 },
+  { sort: "cache", heapMebibytes: 100, batch: 10_000, minCount: 1_030_000 },
+  { sort: "set", heapMebibytes: 128, batch: 20_000, minCount: 2_080_000 },
+  { sort: "array", heapMebibytes: 100, batch: 50_000, minCount: 6_000_000 },
+  { sort: "names", heapMebibytes: 100, batch: 10_000, minCount: 680_000 },
+  { sort: "numbers", heapMebibytes: 100, batch: 10_000, minCount: 900_000 },
+];
+
+for (const { sort, heapMebibytes, batch, minCount } of cases)
+  test(`${sort}: growth is refused only at the end of the heap, and changes go on`, async (t) => {
+    const root = temporaryDirectory("collections");
+    const [port] = (await freePorts(1)) as [number];
+    const data = join(root, "data");
+    const start = (): NodeProcess => new NodeProcess({ program, name: "depot", data, port, heapMebibytes });
+    let node = start();
+    t.after(async () => {
+      await node.kill();
+      removeDirectory(root);
+    });
+    /** Asks again while the node waits for a snapshot or a collection of garbage. */
+    const ask = async (method: string, ...args: unknown[]): Promise<{ status: number; body: string }> => {
+      for (let tries = 0; ; tries++) {
+        const answer = await node.ask(`warehouse/${method}`, args);
+        assert.equal(node.ended, "", node.errors.slice(-3_000));
+        if (answer.status === 200 || answer.body.includes("cannot grow") || tries === 30) return answer;
+        await delay(1_000);
+      }
+    };
+    const assertWorks = async (): Promise<void> => {
+      for (let i = 0; i < 5; i++) {
+        const { status, body } = await ask("change", sort);
+        assert.equal(status, 200, body);
+      }
+    };
+    await node.ready();
+    let count = 0;
+    /** Returns the refusal, if there was one. */
+    const growTo = async (maxCount: number): Promise<string | undefined> => {
+      for (; count < maxCount; count += batch) {
+        const { status, body } = await ask("add", sort, batch);
+        if (status !== 200) return body;
+      }
+      return undefined;
+    };
+    assert.equal(await growTo(minCount), undefined);
+    // The last step of this array fits, and leaves the heap full.
+    if (sort !== "array") {
+      assert.match((await growTo(Infinity))!, /MK_HELD_BACK.*cannot grow/);
+      assert.equal((await ask("addQuietly", sort, batch)).status, 503);
+    }
+    await assertWorks();
+    await promisify(execFile)(process.execPath, ["dist/bundle/main.js", "backup", data, join(root, "backup")]);
+    await assertWorks();
+    await node.kill();
+    node = start();
+    await node.ready();
+    await assertWorks();
+    assert.equal((await ask("count")).body.trim(), `${count}`);
+    if (sort !== "array") return;
+    assert.match((await growTo(Infinity))!, /MK_HELD_BACK/);
+    await node.kill();
+    node = start();
+    await node.ready();
+  });
