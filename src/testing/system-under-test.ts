@@ -486,6 +486,8 @@ export async function systemOf(
   const system =
     given instanceof WorldDefinition ? { nodes: given.nodes, definition: given } : { nodes: nodesIn(given) };
   const { effects = {}, from = {}, parts = {}, now } = settings;
+  if (typeof settings.seed === "object")
+    throw new MaceKenError("MK_USAGE", `\`seed\` is a number, not ${formatGiven(settings.seed)}`);
   if (typeof parts !== "object")
     throw new MaceKenError("MK_USAGE", "`parts` has a number for each node", {
       remedy: "Name the node, as in `parts: { carts: 2 }`.",

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { client, cron, duration, effect, milliseconds, partOf, sharedNode, size, startNode } from "#maceken/index.js";
 import { DatabaseMessages, postgresMessages, transaction } from "#maceken/postgres/postgres.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { anything } from "./app.ts";
+import { anything, chosen } from "./app.ts";
 import type { Use, Uses } from "./values.ts";
 
 const byName = <Target>(names: string, owner: string, use: (name: string) => Use<Target>): Uses<Target> =>
@@ -82,6 +82,14 @@ const withSystem =
 
 const inParts = { parts: { here: 2 } };
 
+async function sleepAndWake(system: any, id: unknown): Promise<void> {
+  const item = system.client("here/items")(id, id);
+  await item.keep(1);
+  system.crash("here");
+  await system.advance("2 s");
+  await item.keep(2).catch((cause: unknown) => Promise.reject(new Error("the key does not wake", { cause })));
+}
+
 /** Lets `DatabaseMessages` read one row, as from the table maceken_messages. */
 function withRow(row: (value: any) => object): Use<undefined> {
   return (value) => {
@@ -112,6 +120,16 @@ export const systemUses: Uses<undefined> = {
   "a parameter of a client": withSystem((value, system) => system.client("here/orgs")(value).keep(1)),
   "a parameter of read": withSystem((value, system) => system.read("here/orgs")(value)),
   "an argument of a client": withSystem((value, system) => system.client("here/ann").keep(value)),
+  // Keys sleep whenever a test system is idle, so these values go through the sorted files.
+  "a parameter of a sleeping key with rows": withSystem((value, system) => sleepAndWake(system, value)),
+  "the row of a sleeping key": withSystem(async (value, system) => {
+    chosen.listed = () => ({ row: value });
+    await sleepAndWake(system, "1").finally(() => delete chosen.listed);
+  }),
+  "the group and order of a sleeping key": withSystem(async (value, system) => {
+    chosen.listed = () => ({ group: [value], order: value, row: 1 });
+    await sleepAndWake(system, "1").finally(() => delete chosen.listed);
+  }),
   advance: withSystem((value, system) => system.advance(value)),
   waitUntil: withSystem((value, system) => system.waitUntil(value)),
   "the options of crash": withSystem((value, system) => system.crash("here", value)),

@@ -1,7 +1,8 @@
 /** What arrives from outside the program: requests over HTTP, live queries, and the commands of operators. */
 import { once } from "node:events";
 import { realpathSync } from "node:fs";
-import { connect } from "node:net";
+import { createServer } from "node:http";
+import { type AddressInfo, connect } from "node:net";
 import { createInterface } from "node:readline";
 import { client, Rejection } from "#maceken/index.js";
 import { commandTable } from "#maceken/node/operators/command-table.js";
@@ -33,6 +34,25 @@ async function requireAnswer(response: Response): Promise<void> {
 async function request({ node }: TriedNode, path: string, body?: string, headers = {}): Promise<void> {
   const init = body === undefined ? { headers } : { method: "POST", body, headers: { ...json, ...headers } };
   await requireAnswer(await fetch(`http://127.0.0.1:${node.address.http!.port}/${path}`, init));
+}
+
+/** Sends a request to a server that has parsed the body before the node gets it, as `express.json()` does. */
+async function requestParsed(
+  { node }: TriedNode,
+  mount: "middleware" | "admin",
+  path: string,
+  body: unknown,
+): Promise<void> {
+  const server = createServer((request, response) => {
+    request.resume().on("end", () => node[mount](Object.assign(request, { body }), response));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  try {
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/${path}`;
+    await requireAnswer(await fetch(url, { method: "POST", headers: json, body: "[1]" }));
+  } finally {
+    server.close().closeAllConnections();
+  }
 }
 
 const headerNames = ["idempotency-key", "maceken-session", "maceken-effects", "maceken-user", "maceken-turn"];
@@ -70,6 +90,10 @@ export const httpUses: Uses<TriedNode> = {
     request(tried, "ann/keep", `[${text}]`, { "idempotency-key": crypto.randomUUID() }),
   "a body for node.fetch": async (_, { node }, body) =>
     requireAnswer(await node.fetch(new Request("http://127.0.0.1/ann/keep", { method: "POST", headers: json, body }))),
+  "a parsed body": (value, tried) => requestParsed(tried, "middleware", "ann/keep", value),
+  "an argument in a parsed body": (value, tried) => requestParsed(tried, "middleware", "ann/keep", [value]),
+  "a parsed live query": (value, tried) => requestParsed(tried, "middleware", "-/live", [["ann", "look", [value], ""]]),
+  "a parsed command": (value, tried) => requestParsed(tried, "admin", "ask", value),
   "a key in the path": (value, tried, text) => request(tried, `${inUrl(value, text)}/keep`, "[1]"),
   "a parameter in the path": (value, tried, text) => request(tried, `orgs/a/items/${inUrl(value, text)}/keep`, "[1]"),
   "a method in the path": (value, tried, text) => request(tried, `ann/${inUrl(value, text)}`, "[1]"),
@@ -116,7 +140,7 @@ export const remoteUses: Uses<TriedNode> = {
 };
 
 /** Sends a line to the node's control socket. Throws unless the answer is a success or has the code of an error. */
-async function control({ data }: TriedNode, command: string): Promise<void> {
+async function control({ controlDirectory: data }: TriedNode, command: string): Promise<void> {
   await until("the control socket is open", () => controlPaths(data).length > 0);
   const socket = connect(controlPaths(data)[0]!);
   try {

@@ -60,6 +60,11 @@ export class TriedNode {
     this.#parts = parts;
   }
 
+  /** The directory that has the control socket. In parts, it is that of the first part. */
+  get controlDirectory(): string {
+    return this.#parts === undefined ? this.data : join(this.data, "part-0");
+  }
+
   async start(): Promise<void> {
     let onFatal!: (error: unknown) => void;
     this.fatal = new Promise((resolve) => {

@@ -73,7 +73,8 @@ async function forward(
   const { node, index, count } = kernel.options.part!;
   const command = (request as { readonly command?: unknown } | null)?.command;
   const isForwardedTwice = command === "of part";
-  if (!Number.isInteger(part) || part < 0 || part >= count || isForwardedTwice || !(waitMs > 0 && waitMs <= maxWaitMs))
+  const isValidWait = typeof waitMs === "number" && waitMs > 0 && waitMs <= maxWaitMs;
+  if (!Number.isInteger(part) || part < 0 || part >= count || isForwardedTwice || !isValidWait)
     throw new MaceKenError("MK_USAGE", `the request has to name one part of ${node}, from 0 to ${count - 1}`, {
       remedy: "Use the same version of maceken as the node.",
     });
