@@ -45,6 +45,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "heap-snapshot",
     "image-meter",
     "install",
+    "key-counts",
     "key-order",
     "keyed-changes",
     "loader-watch",

@@ -3,12 +3,10 @@
  * restart. Method: real processes with a small heap, in which one collection grows until the node says no.
  */
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import type { Sort } from "./collections.ts";
@@ -69,7 +67,8 @@ for (const { sort, heapMebibytes, batch, minCount } of cases)
       assert.equal((await ask("addQuietly", sort, batch)).status, 503);
     }
     await assertWorks();
-    await promisify(execFile)(process.execPath, ["dist/bundle/main.js", "backup", data, join(root, "backup")]);
+    await node.command("inspect", data);
+    await node.command("backup", data, join(root, "backup"));
     await assertWorks();
     await node.kill();
     node = start();

@@ -211,13 +211,11 @@ export function containerContents(object: object, isLive = false): ContainerCont
       return { kind: "set", size: set.size, each: () => setItems(set) };
     }
     default: {
-      const fields = fieldsOf(object);
       const name = shownAs(object)?.name ?? classNameOf(object);
       return {
         kind: object instanceof Error ? "error" : "object",
         ...(name === undefined ? {} : { class: name }),
-        size: fields.length,
-        each: () => fields,
+        ...lazyFieldsOf(object),
       };
     }
   }
@@ -242,20 +240,31 @@ function* setItems(set: Set<unknown>): Iterable<[number, unknown]> {
  * (codec/value-codec.ts) has that as its only field.
  */
 export function fieldsOf(object: object): [string, unknown][] {
+  return [...lazyFieldsOf(object).each()];
+}
+
+/** Like `fieldsOf`, but makes the pairs one at a time. Those of an object with a million keys may not fit into the heap. */
+export function lazyFieldsOf(object: object): { readonly size: number; each(): Iterable<[string, unknown]> } {
   const shown = shownAs(object);
-  if (shown !== undefined) return [["encoded", shown.encoded]];
+  if (shown !== undefined) return { size: 1, each: () => [["encoded", shown.encoded]] };
   const names =
     object instanceof Error
       ? Object.getOwnPropertyNames(object).filter((name) => name !== "stack")
       : Object.keys(object);
-  const fields = names.map((name): [string, unknown] => [name, dataOf(object, name)]);
+  const privateFields: [string, unknown][] = [];
   for (const { info } of classOfInstance(object)?.withPrivates ?? []) {
     const { privates } = info!;
     if (!privates!.has(object)) continue;
     const values = privates!.get(object);
-    privates!.names.forEach((name, i) => fields.push([name, values[i]]));
+    privates!.names.forEach((name, i) => privateFields.push([name, values[i]]));
   }
-  return fields;
+  return {
+    size: names.length + privateFields.length,
+    *each() {
+      for (const name of names) yield [name, dataOf(object, name)];
+      yield* privateFields;
+    },
+  };
 }
 
 const maxKeyLength = 40;

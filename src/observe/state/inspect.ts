@@ -7,6 +7,7 @@ import { visibleLine } from "../../base/visible-text.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
 import { heapToMeasure } from "../../heap/heap.ts";
+import { keyCountOf } from "../../heap/objects/key-counts.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { fieldText } from "../format/field-text.ts";
@@ -18,7 +19,7 @@ import { formatValue } from "../format/print-view.ts";
 import {
   classNameOf,
   defaultBounds,
-  fieldsOf,
+  lazyFieldsOf,
   viewOf,
   type Sized,
   type View,
@@ -294,8 +295,8 @@ function child(value: unknown, key: string | number): { readonly value: unknown 
     const item = [...Set.prototype.values.call(value)][key];
     return item === undefined ? undefined : { value: item };
   }
-  const field = fieldsOf(value).find(([name]) => name === String(key));
-  return field === undefined ? undefined : { value: field[1] };
+  for (const [name, field] of lazyFieldsOf(value).each()) if (name === String(key)) return { value: field };
+  return undefined;
 }
 
 function unknownStep(at: string, step: Step, value: unknown): MaceKenError {
@@ -314,7 +315,7 @@ function* namesIn(value: unknown): Iterable<string> {
   if (typeof value !== "object" || value === null || value instanceof Set) return;
   if (value instanceof Map) {
     for (const key of Map.prototype.keys.call(value)) if (typeof key === "string") yield key;
-  } else for (const [name] of fieldsOf(value)) yield name;
+  } else for (const [name] of lazyFieldsOf(value).each()) yield name;
 }
 
 function hint(value: unknown): string {
@@ -322,7 +323,7 @@ function hint(value: unknown): string {
   if (value instanceof Map) return `; it is a Map of ${value.size} entries`;
   if (value instanceof Set) return `; it is a Set of ${value.size} values`;
   if (Array.isArray(value)) return `; it is an array of ${value.length}`;
-  const names = fieldsOf(value).map(([name]) => name);
+  const names = Array.from(lazyFieldsOf(value).each(), ([name]) => name);
   const shown = visibleLine(names.slice(0, 10).join(", "));
   return `; ${classNameOf(value) ?? "it"} has ${shown === "" ? "no fields" : shown}${names.length > 10 ? ", …" : ""}`;
 }
@@ -384,5 +385,5 @@ function measureChildren(
 
 function lengthOf(object: object): number {
   if (Array.isArray(object)) return object.length;
-  return object instanceof Map || object instanceof Set ? object.size : 0;
+  return object instanceof Map || object instanceof Set ? object.size : keyCountOf(object);
 }
