@@ -2,7 +2,7 @@
 import { type CallFrame, frameFields } from "../../async/call-frame.ts";
 import { describeFrame, isSuspended } from "../../async/suspended-calls.ts";
 import type { StoredGroup } from "../../heap/loading/group-reader.ts";
-import { canHaveChildren, visitChildren } from "../../heap/children.ts";
+import { canHaveChildren, visitChildren } from "../../heap/classes/children.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { reachableFrom } from "../../turn/keys/promise-owners.ts";
 import { groupIn, type ListGroup } from "../../turn/lists/list-group.ts";

@@ -9,7 +9,7 @@ import { refAddress } from "../../codec/ref-value.ts";
 import { codecOf, shownAs } from "../../codec/value-codec.ts";
 import { Writer } from "../../codec/writer.ts";
 import { KeyedChanges } from "../changes/keyed-changes.ts";
-import { canHaveChildren, visitChildren } from "../children.ts";
+import { canHaveChildren, visitChildren } from "../classes/children.ts";
 import { isPersistent } from "../objects/mark.ts";
 import { firstPropertyShape, type Shape } from "../objects/shapes.ts";
 import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";

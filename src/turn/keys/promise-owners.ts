@@ -7,7 +7,7 @@
 import { DurablePromise, pending, waitersOf } from "../../async/durable-promise.ts";
 import type { Waiter } from "../../async/ready-jobs.ts";
 import { childrenOf } from "../../async/suspended-calls.ts";
-import { visitChildren, canHaveChildren } from "../../heap/children.ts";
+import { visitChildren, canHaveChildren } from "../../heap/classes/children.ts";
 import { shapeIn } from "../../heap/objects/mark.ts";
 import { Service } from "../../service/service.ts";
 import type { NodeState } from "../state/node-state.ts";

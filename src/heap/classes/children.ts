@@ -1,8 +1,8 @@
 /** Enumerates what an object holds, for searches through many objects. `childrenOfObject` also makes a label for each value, which costs most of its time. */
-import { refAddress } from "../codec/ref-value.ts";
-import { shownAs } from "../codec/value-codec.ts";
-import { classOfInstance } from "./classes/class-registry.ts";
-import { asRecovered } from "./classes/encoded-values.ts";
+import { refAddress } from "../../codec/ref-value.ts";
+import { shownAs } from "../../codec/value-codec.ts";
+import { classOfInstance } from "./class-registry.ts";
+import { asRecovered } from "./encoded-values.ts";
 
 /** Whether the value is an object that can hold others. A ref stands for its address. */
 export function canHaveChildren(value: unknown): value is object {
