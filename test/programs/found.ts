@@ -37,4 +37,8 @@ export const found: Readonly<Record<string, Program>> = {
       request(item, "waiting", { op: "try", body: script([{ op: "awaitSend", body: script(["end", "event"]) }]) }),
     ],
   },
+  "nothing is left of a key that has ended and returned an event": {
+    ...plain,
+    history: [request(item, "waiting", { op: "sleep", ms: 5_000 }), request(item, "plain", "end", "returnEvent")],
+  },
 };

@@ -37,8 +37,10 @@ export function settleEnded(turn: ActiveTurn, indexes: KeyIndexes, name: string,
   }
   const events = answers.filter((answer) => answer instanceof EventState);
   for (const answer of answers) if (answer instanceof DeferredState) answer.reject(endedError(name));
+  // The rejection of an event that a handler has returned goes to its caller, and no later turn of the key would come.
+  const resumesKey = ownCalls.size > 0 || events.some(({ forward }) => forward === null);
   // Events are rejected only once, because a loop that catches the error and waits for a new event would run for ever.
-  if (events.length + ownCalls.size > 0 && entry?.hasRejected !== true) {
+  if (resumesKey && entry?.hasRejected !== true) {
     for (const event of events) event.reject(endedError(name));
     noteEnded(state, service, name, true);
     return;
