@@ -31,6 +31,7 @@ class Tool extends Service<typeof effects> {
     own: true,
     timer: true,
     tick: true,
+    calendar: true,
     continuation: true,
     effect: true,
     open: true,
@@ -68,6 +69,9 @@ class Tool extends Service<typeof effects> {
   }
   tick(): void {
     this.turn.every(this.kill, 40);
+  }
+  calendar(): void {
+    this.turn.every(this.kill, { cron: "0,1 * * * * *" });
   }
   continuation(): void {
     this.turn.when(ref<Tool>("a/tool").fine("asked"), this.onFatal);
@@ -218,6 +222,19 @@ for (const snapshots of [false, true]) {
     });
   }
 }
+
+test("F17: a timer with a cron expression that has ended the process follows that expression again after a retry", () => {
+  const { test: world, b } = pair({ snapshots: false });
+  b.ask("tool.calendar");
+  world.pass(130_000);
+  assert.deepEqual([b.kernel.state.dead.size, b.kernel.state.timers.size], [1, 0]);
+  isDeadly = false;
+  world.world.operate(b.node, { kind: "retryDeadLetter", id: [...b.kernel.state.dead.keys()][0]! });
+  world.pass(30);
+  const before = logOf(b).length;
+  world.pass(60_000);
+  assert.equal(logOf(b).length, before + 2);
+});
 
 for (const key of ["a key", undefined]) {
   test(`F17: a request from outside that its client repeats ${key === undefined ? "without" : "with"} a key is parked as well, and answered`, () => {

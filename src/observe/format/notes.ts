@@ -96,7 +96,7 @@ function textLine(
 }
 
 function timeOfDay(now: Date): string {
-  const two = (value: number): string => asText(value).padStart(2, "0");
+  const two = (value: number): string => String(value).padStart(2, "0");
   return `${two(now.getHours())}:${two(now.getMinutes())}:${two(now.getSeconds())}.${String(now.getMilliseconds()).padStart(3, "0")}`;
 }
 

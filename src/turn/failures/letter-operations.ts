@@ -76,12 +76,13 @@ export function canRetry(state: NodeState, { input }: DeadLetter): boolean {
 function retryTimer(
   turn: ActiveTurn,
   service: object,
-  { id, method, args, periodMs }: Extract<DeadInput, { kind: "timer" }>,
+  { id, method, args, periodMs, timetable }: Extract<DeadInput, { kind: "timer" }>,
   wasStopped: boolean,
 ): void {
   const goesOn = turn.state.timers.has(id);
   const repeats = wasStopped && !goesOn;
   const timer = new TimerState(goesOn ? turn.nextId() : id, service, method, args, turn.now, repeats ? periodMs : 0);
+  if (repeats && timetable !== undefined) timer.timetable = timetable;
   turn.state.timers.set(timer.id, timer);
   turn.outputs.timers = appended(turn.outputs.timers, timer);
 }

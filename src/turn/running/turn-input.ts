@@ -27,6 +27,7 @@ import { isFinalCall } from "../state/final-calls.ts";
 import type { LiveRead } from "../state/live-reads.ts";
 import type { Payload } from "../state/payload.ts";
 import { nameOfService } from "../state/service-table.ts";
+import type { Timetable } from "../state/timetable.ts";
 import { whoWaitsFor } from "./who-waits.ts";
 import { classOfService } from "../../service/service-class.ts";
 
@@ -300,6 +301,8 @@ export type DeadInput =
       readonly method: string;
       readonly args: readonly unknown[];
       readonly periodMs: number;
+      /** Absent in letters of versions before 0.5.0, and for a timer that has only a period. */
+      readonly timetable?: Timetable;
     }
   | {
       readonly kind: "outcome";
@@ -367,9 +370,10 @@ export function describeInput(
       return { kind: "outcome", call, node, what, service, method, context, outcome: task.outcome };
     }
     case "timer": {
-      const { id, service, method, args, periodMs } = state.timers.get(task.id)!;
+      const { id, service, method, args, periodMs, timetable } = state.timers.get(task.id)!;
+      const schedule = timetable === undefined ? { periodMs } : { periodMs, timetable: { ...timetable } };
       // A key that shared this array with its letter could not sleep.
-      return { kind: "timer", id, service: serviceName(service, state), method, args: [...args], periodMs };
+      return { kind: "timer", id, service: serviceName(service, state), method, args: [...args], ...schedule };
     }
     case "system":
     case "unusable":
