@@ -41,4 +41,16 @@ export const found: Readonly<Record<string, Program>> = {
     ...plain,
     history: [request(item, "waiting", { op: "sleep", ms: 5_000 }), request(item, "plain", "end", "returnEvent")],
   },
+  "a request runs although its key wakes with an open idempotency key that fills their memory": {
+    ...plain,
+    sleep: "idle",
+    limits: { keyMemoryBytes: 2_000 },
+    history: [
+      request("orgs/a", "waiting", { op: "sleep", ms: 5_000 }),
+      request("orgs/a", "guarded"),
+      { ...request("orgs/b", "waiting"), client: "session" },
+      request(item, "waiting", "event"),
+      request(item, "waiting"),
+    ],
+  },
 };

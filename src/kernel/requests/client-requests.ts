@@ -69,6 +69,11 @@ export class ClientRequests {
   readonly #memory: KeyMemory;
   readonly #unsent: UnsentAnswers;
   readonly #onDisk: KeysOnDisk;
+  /**
+   * The request that has last found room for a new key. It is admitted again after its service has woken, and keeps that
+   * room: the open keys that wake with the service could otherwise cause a sweep that puts it to sleep again, for ever.
+   */
+  #lastAdmitted: number | undefined;
 
   constructor(ports: RequestPorts, answers: AnswerReader) {
     this.#limits = ports.limits;
@@ -123,7 +128,8 @@ export class ClientRequests {
     } catch (error) {
       return this.#afterFailedRead(error);
     }
-    if (known === undefined) return forgetsOne(request, state) ? { kind: "run", input } : this.#admitNew(input, state);
+    if (known === undefined)
+      return forgetsOne(request, state) ? { kind: "run", input } : this.#admitNew(request, input, state);
     if (!isRepetition(known.fingerprint, fingerprint, service))
       return refuse("MK_KEY_REUSED", "this Idempotency-Key was used for another request");
     if (known.answer !== undefined) return this.#repeatAnswer(request.request, known.answer);
@@ -145,10 +151,13 @@ export class ClientRequests {
     return { kind: "answer", outcome: decodeAnswer(answer) };
   }
 
-  #admitNew(input: TurnInput, state: NodeState): Admission {
+  #admitNew(request: ExternalRequest, input: TurnInput, state: NodeState): Admission {
+    if (request.request === this.#lastAdmitted) return { kind: "run", input };
     if (this.#memory.requestRoom()) return { kind: "wait", need: { kind: "room" } };
     const why = this.#memory.refusal() ?? this.#answers.refusal(state);
-    return why === undefined ? { kind: "run", input } : refuse("MK_KEYS_FULL", why);
+    if (why !== undefined) return refuse("MK_KEYS_FULL", why);
+    this.#lastAdmitted = request.request;
+    return { kind: "run", input };
   }
 
   /** A key that cannot be read is never taken for a new one. */
