@@ -34,7 +34,8 @@ class Vault extends Service {
   }
 }
 
-const ask = (node: string, refusal: Refusal): Reply<void> => ref<Record<Refusal, () => void>>(`${node}/vault`)[refusal]() as Reply<void>;
+const ask = (node: string, refusal: Refusal): Reply<void> =>
+  ref<Record<Refusal, () => void>>(`${node}/vault`)[refusal]() as Reply<void>;
 
 class Till extends Service {
   static readonly messages: Messages<Till> = {

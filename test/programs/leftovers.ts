@@ -37,7 +37,7 @@ const skippedFields = new Set([
     "peers",
     "outboxes",
   ],
-  ...["heap", "shape", "recorder", "strictAudit", "groups", "deletedRuns", "stuck"],
+  ...["heap", "shape", "recorder", "strictAudit", "groups", "deletedRuns", "stuck", "reported"],
   // The next start removes the eras without keys, and the next long answer removes the names of expired ones.
   ...["eras", "inMemory"],
 ]);

@@ -10,7 +10,8 @@ import type { Ledger } from "./ledger.ts";
 import type { Program } from "./program.ts";
 import { outside, shopOf } from "./services.ts";
 
-const maxEvents = 500_000;
+const maxTurns = 20_000;
+const maxEvents = 100_000;
 
 /** Makes a run fail that would otherwise never end. */
 function limitEvents(timeline: MachinePorts["timeline"]): void {
@@ -103,7 +104,9 @@ export class Machines {
           outside.version = version;
           this.#watched.push("begins");
         },
-        ends: () => void this.#watched.push("ends"),
+        ends: () => {
+          if (this.#watched.push("ends") > 2 * maxTurns) throw new Error("the nodes do not come to rest");
+        },
       },
       tampering: {
         started: () => {
