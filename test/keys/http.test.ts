@@ -58,6 +58,16 @@ test("every client reaches the same key, whatever its parameters contain", async
   }
 });
 
+test("a URL with a slash at its end reaches a key that has the name of a kind", async (t) => {
+  const { node, url } = await run(t, deskApp());
+  for (const name of ["orgs", "tickets"]) {
+    await node.client("tickets")(name, name).create(name);
+    await client<{ signUp(): void }>(`${url}/orgs/${name}/`).signUp();
+    assert.equal((await client<Ticket>(`${url}/orgs/${name}/tickets/${name}/`).get()).title, name);
+    await assert.rejects(client<Ticket>(`${url}/orgs/./${name}/`).get(), { code: "MK_ADDRESS_INVALID" });
+  }
+});
+
 test("an invalid parameter is refused by each client, with the status 400", async (t) => {
   const { node, url } = await startDesk(t);
   const api = browserClient<Desk>(url);

@@ -44,15 +44,17 @@ export class Router {
   find(path: string, url = path): Route | undefined {
     const below = this.#basePath === undefined ? undefined : withoutBase(path, this.#basePath);
     const route = (below === undefined ? undefined : this.#match(below)) ?? this.#match(path);
-    const kind = route && this.#kindWithoutKey(url);
+    const kind = route && this.#kindWithoutKey(url, route);
     if (kind === undefined) return route;
     return { service: kind.name, method: route!.method, kind, refusal: parameterIsMissing(kind) };
   }
 
   /** The kind whose parameter the client has not been given. The rest of such a path may name another service. */
-  #kindWithoutKey(url: string): KindDefinition | undefined {
+  #kindWithoutKey(url: string, { service, depth }: Route): KindDefinition | undefined {
     if (!url.includes(noKeyParameter)) return undefined;
     const names = new URLSearchParams(url.slice(url.indexOf("?"))).getAll(noKeyParameter);
+    // A slash may follow the last parameter of a whole path, and that parameter may be the name of a kind.
+    if (depth !== undefined && names.at(-1) === this.#keyOf(service)?.params.at(-1)) names.pop();
     return [...this.#app.kinds.all.values()].find(({ name }) => names.includes(name));
   }
 
