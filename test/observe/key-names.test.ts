@@ -83,6 +83,15 @@ test("the message of a program's error stays as it is, behind the name of its ke
   assert.equal(formatErrorText(`MK_PARKED: ${ticket}.close is gone`), "MK_PARKED: orgs/acme/tickets/17.close is gone");
 });
 
+test("a stored pattern stays as it is, between the names of keys", () => {
+  for (const pattern of [/12.-20/, /^"\/ a.--b$/giu])
+    assert.equal(
+      formatPaths(`${ticket}.days: ${pattern} -> [ ${pattern}, ref desk/${ticket} ]`),
+      `orgs/acme/tickets/17.days: ${pattern} -> [ ${pattern}, ref desk/orgs/acme/tickets/17 ]`,
+    );
+  assert.equal(formatNames(`/data has ${ticket}, as has /mnt`), "/data has orgs/acme/tickets/17, as has /mnt");
+});
+
 test("a key that looks like a stored name is not shown as another key", () => {
   for (const name of [nameOfKey("12.-20")!, nameOfPath(["orgs", "a.--b"])])
     assert.equal(formatNames(`the key ${formatName(name)} wakes`), `the key ${formatName(name)} wakes`);

@@ -8,6 +8,8 @@ import { formatName } from "../../base/service-key.ts";
 
 /** A value of the program, or a key that is already formatted. */
 const quotedString = /"(?:[^"\\\n]|\\.)*"?/;
+/** A RegExp of the program, as a value is printed. */
+const regExpLiteral = /(?<![^\s([])\/(?:[^/\\\n]|\\.)+\/[dgimsuvy]*(?![^\s,)\]])/;
 /** How an error of MaceKen begins when it is written as a text. */
 const ownError = /MK_\w+: |MaceKenError: /;
 /** The words with which the node introduces the message of an error, or another text of the program. Dead letters store such texts, so old ones stay in the list. */
@@ -21,7 +23,7 @@ const errorIntroductions = [
 /** The message of a program's error, which lasts to the end of its line. */
 const programError = `(?:${errorIntroductions.map(({ source }) => source).join("|")})(?!${ownError.source}).*`;
 /** The program's texts are matched only to be skipped. */
-const pieces = new RegExp(`${quotedString.source}|${programError}|([\\w.-]+)`, "g");
+const pieces = new RegExp(`${quotedString.source}|${regExpLiteral.source}|${programError}|([\\w.-]+)`, "g");
 /** No stored name is longer, even with a method behind it. */
 const maxWordLength = 8_192;
 
