@@ -11,7 +11,7 @@ import { KernelCore } from "./kernel-core.ts";
 import type { KernelSnapshot, SnapshotOptions } from "./kernel-snapshot.ts";
 import type { KernelView } from "./kernel-view.ts";
 
-export { NameSearch } from "./name-search.ts";
+export { type CopyBlanks, NameSearch, withBlanks } from "./name-search.ts";
 export type { KernelSnapshot };
 
 export interface Kernel {

@@ -1,14 +1,17 @@
 /**
  * Goal: the names that keys had when 0.4.0 erased them leave the backups and the snapshots of the newest build, and 0.4.0 can
- * go on with these data, also from an archive that began before. Method: real processes, whose keys sleep whenever they are idle.
+ * go on with these data, also from an archive that began before. Backups lose the names in parts and with a log in PostgreSQL too,
+ * and a standby of 0.4.0 can use them again. Method: real processes, whose keys sleep whenever they are idle.
  */
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { after, test, type TestContext } from "node:test";
+import { partOf } from "#maceken/index.js";
 import { releasesSince } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
-import { eventually, Installation, type RunningNode } from "./installation.ts";
+import { findPostgres, PostgresServer } from "../lib/postgres.ts";
+import { eventually, Installation, type RunningNode, whenReady } from "./installation.ts";
 
 const root = temporaryDirectory("erased-names");
 after(() => removeDirectory(root));
@@ -16,9 +19,10 @@ after(() => removeDirectory(root));
 const program = `
 import { app, Service } from "maceken";
 export class Team extends Service {
-  static readonly messages = { invite: true, members: true, leave: true };
+  static readonly messages = { invite: true, greet: true, members: true, leave: true };
   roles = {};
   invite(name) { this.roles[name] = "member"; }
+  greet(stem, count) { this.guests = Array.from({ length: count }, (_, i) => ({ [stem + i]: i })); }
   members() { return this.roles; }
   leave() { this.turn.erase(); }
 }
@@ -32,6 +36,9 @@ function install(build: ConstructorParameters<typeof Installation>[0]): Installa
   return installed;
 }
 
+const old = install(releasesSince("0.4.0")[0]!);
+const newest = install("newest");
+
 async function run(installed: Installation, ...args: string[]): Promise<string> {
   const command = installed.start(...args);
   const { code } = await command.ended;
@@ -40,7 +47,11 @@ async function run(installed: Installation, ...args: string[]): Promise<string> 
 }
 
 const hasText = (directory: string, text: string, files = /^(?!maceken\.)/): boolean =>
-  readdirSync(directory).some((name) => files.test(name) && readFileSync(join(directory, name)).includes(text));
+  readdirSync(directory).some((name) => {
+    const path = join(directory, name);
+    if (statSync(path).isDirectory()) return hasText(path, text, files);
+    return files.test(name) && readFileSync(path).includes(text);
+  });
 
 async function assertMembers(node: RunningNode, teams: Record<string, string>): Promise<void> {
   for (const [id, name] of Object.entries(teams))
@@ -48,8 +59,6 @@ async function assertMembers(node: RunningNode, teams: Record<string, string>): 
 }
 
 test("names that 0.4.0 has kept are removed, and 0.4.0 reads and continues the result", async () => {
-  const old = install(releasesSince("0.4.0")[0]!);
-  const newest = install("newest");
   const [data, archive] = [join(root, "data"), join(root, "archive")];
   const start = (installed: Installation): Promise<RunningNode> =>
     installed.node("club.ts", "club", data, "--archive", archive);
@@ -86,4 +95,104 @@ test("names that 0.4.0 has kept are removed, and 0.4.0 reads and continues the r
     await assertMembers(node, teams);
     await node.kill();
   }
+});
+
+const skip = findPostgres() === undefined && !process.env["CI"];
+
+async function database(t: TestContext): Promise<string[]> {
+  const server = await PostgresServer.create({ fsync: "off" });
+  t.after(() => server.remove());
+  return ["--log", `${server.url}?copies=1`];
+}
+
+for (const [place, parts] of [
+  ["a directory", "2"],
+  ["a database", "1"],
+  ["a database", "2"],
+] as const)
+  test(`the backup of ${parts} part(s) in ${place} has no erased name, and its restore can use the name again`, {
+    skip: place === "a database" && skip,
+  }, async (t) => {
+    const folder = join(root, `${parts} in ${place}`);
+    const [backup, restored] = [join(folder, "backup"), join(folder, "restored")];
+    mkdirSync(folder);
+    const log = place === "a database" ? await database(t) : [];
+    const data = log.length > 0 ? undefined : join(folder, "data");
+    const ids = ["a", "b", "c", "d"];
+    assert.equal(new Set(ids.map((id) => partOf(id, 2))).size, 2);
+    const teams = Object.fromEntries(ids.map((id) => [id, `stays@${id}.org`]));
+
+    let node = await newest.node("club.ts", "club", data, "--parts", parts, ...log);
+    for (const id of ids) {
+      await node.post(`teams/${id}/invite`, [`gone@${id}.org`]);
+      // The definitions of these shapes fill several chunks of a snapshot.
+      await node.post(`teams/${id}/greet`, [`gone@guests.${id}.example.org/`, 700]);
+      await node.post(`teams/${id}/leave`, []);
+      await node.post(`teams/${id}/invite`, [teams[id]]);
+    }
+    const backUp = async (to: string) => JSON.parse(await run(newest, "backup", data ?? "club", to, "--json", ...log));
+    let attempts = 0;
+    await eventually("a backup has sleeping keys", async () => {
+      const early = join(folder, `early ${attempts++}`);
+      assert.equal((await backUp(early)).mayHaveErased, undefined);
+      assert.ok(!hasText(early, "gone@"));
+      return hasText(early, "member", /^sorted-/);
+    });
+    assert.equal((await backUp(backup)).mayHaveErased, undefined);
+    assert.ok(!hasText(backup, "gone@"));
+    await node.process.kill("SIGTERM");
+
+    await run(
+      newest,
+      "restore",
+      backup,
+      data === undefined ? "club" : restored,
+      ...log,
+      "--keep-old",
+      join(folder, "old"),
+    );
+    const start = () => newest.node("club.ts", "club", data && restored, "--parts", parts, ...log);
+    node = await start();
+    await assertMembers(node, teams);
+    for (const id of ids) {
+      teams[id] = `gone@${id}.org`;
+      await node.post(`teams/${id}/leave`, []);
+      await node.post(`teams/${id}/invite`, [teams[id]]);
+    }
+    await node.process.kill("SIGTERM");
+    node = await start();
+    await assertMembers(node, teams);
+    await node.process.kill("SIGTERM");
+  });
+
+test("a standby of 0.4.0 uses a name again that a backup has left out, and 0.4.0 restores that backup", {
+  skip,
+}, async (t) => {
+  const log = await database(t);
+  const [backup, restored] = [join(root, "beside a standby"), join(root, "restored by 0.4.0")];
+  let node = await newest.node("club.ts", "club", undefined, ...log);
+  await node.post("teams/a/invite", ["stays@example.org"]);
+  await node.post("teams/b/invite", ["gone@example.org"]);
+  await node.post("teams/b/leave", []);
+  const standby = old.run("club.ts", "club", undefined, ...log);
+  await standby.until(/this process is a standby/, "stderr");
+  await run(newest, "backup", "club", backup, ...log);
+  assert.ok(!hasText(backup, "gone@"));
+  await node.process.kill("SIGTERM");
+
+  const teams = { a: "stays@example.org", b: "", c: "gone@example.org" };
+  node = await whenReady(standby);
+  await node.post("teams/c/invite", [teams.c]);
+  await node.process.kill("SIGTERM");
+  node = await newest.node("club.ts", "club", undefined, ...log);
+  await assertMembers(node, teams);
+  await node.process.kill("SIGTERM");
+
+  await run(old, "restore", backup, restored);
+  node = await old.node("club.ts", "club", restored);
+  await node.post("teams/c/invite", [teams.c]);
+  await node.kill();
+  node = await old.node("club.ts", "club", restored);
+  await assertMembers(node, teams);
+  await node.kill();
 });

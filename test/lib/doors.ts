@@ -65,6 +65,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "shapes",
     "shared-prototypes",
     "sharing",
+    "snapshot-blanks",
     "stored-arrows",
     "tracked-collections",
     "uniform-fields",
@@ -280,6 +281,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "strip-types",
   ],
   driver: [
+    "backup-names",
     "driver",
     "follower-memory",
     "forwarded-frames",

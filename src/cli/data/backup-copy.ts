@@ -28,6 +28,7 @@ import { identityName } from "../../transport/identity-node.ts";
 import type { CommandSpec } from "../command/command.ts";
 import type { NodeLogs } from "../command/each-part.ts";
 import { usage } from "../command/parse.ts";
+import { removeNames } from "./backup-blanks.ts";
 import { atOneInstant, flushSorted, SortedBackup } from "./backup-sorted.ts";
 import { mapParts } from "./map-parts.ts";
 import { findCut } from "./parts-cut.ts";
@@ -133,10 +134,16 @@ async function copyParts(
       ensureDirectory(disk, to);
       const running = lock === undefined;
       const status = statuses.get(original.directory);
-      const copied = await copyLog(disk, original, to, running, status !== undefined && hasKeys(status));
+      const snapshot = snapshots.get(original.directory);
+      const { name, salt } = original.manifest;
+      const canErase = status !== undefined && hasKeys(status);
+      const { turn, bytes } = await copyLog(disk, original, to, running, canErase);
+      const removedBytes = snapshot?.searchesNames === true ? await removeNames(disk, original.directory, to, salt) : 0;
+      if (canErase && removedBytes === undefined) mayHaveErased = true;
       if (!isPurged(disk, to, original.manifest, status)) mayHaveErased = true;
-      const history = hasHistory(disk, original.directory, snapshots.get(original.directory));
-      return { part: { name: original.manifest.name, ...copied, running, history }, from: original.directory, to };
+      const history = hasHistory(disk, original.directory, snapshot);
+      const part = { name, turn, bytes: bytes - (removedBytes ?? 0), running, history };
+      return { part, from: original.directory, to };
     });
     return { copies, mayHaveErased };
   } finally {
@@ -289,8 +296,9 @@ async function localDirectories({ log, parts }: NodeLogs): Promise<string[]> {
  * restore gives up more messages.
  */
 async function takeSnapshot(directory: string): Promise<SnapshotAnswer | undefined> {
+  const request = { command: "snapshot", searchesNames: true } as const;
   for (;;) {
-    const answer = (await callControl(directory, { command: "snapshot" })) as SnapshotAnswer | undefined;
+    const answer = (await callControl(directory, request)) as SnapshotAnswer | undefined;
     if (answer?.done !== false) return answer;
   }
 }
@@ -299,6 +307,8 @@ interface SnapshotAnswer {
   readonly done: boolean;
   /** Earlier versions do not send this field. */
   readonly keepsHistory?: boolean;
+  /** Set if the log keeps unused names of properties, and the node has looked for them. Earlier versions do not look. */
+  readonly searchesNames?: true;
 }
 
 /**

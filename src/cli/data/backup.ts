@@ -80,7 +80,7 @@ function formatBackup({ name, turn, bytes, backup, history }: Total, copy: Backu
     );
   if (mayHaveErased)
     lines.push(
-      "The node took no snapshot for this backup, so the copied turns may have data of erased keys. To leave those out, back up the node while it runs, on its own machine.",
+      "The node took no snapshot for this backup, or could not finish its work for it, so the copied turns may have data of erased keys. To leave those out, back up the node while it runs, on its own machine.",
     );
   if (erasing.length > 0)
     lines.push(

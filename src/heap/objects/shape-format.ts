@@ -59,6 +59,16 @@ function mayHaveClass(kind: Kind): boolean {
 
 /** `resolve` finds the classes that names in the log mean. */
 export function readShapeDefinition(reader: Reader, resolve: ClassResolver): Required<ShapeDefinition> {
+  const { kind, integrity, storedName, classes, keys, attributes } = readStoredDefinition(reader);
+  const constant = constantOfClasses(classes) ?? constantOfKeys(keys, kind);
+  const isMissing = constant?.isStatic === true && constant.object === undefined;
+  const record =
+    storedName === undefined ? undefined : resolve(isMissing ? constant.name : storedName, classes, kind, keys);
+  return { kind, integrity, record, storedName, classes, keys, attributes, constant };
+}
+
+/** Reads a definition without looking for its class or constant in the program. */
+export function readStoredDefinition(reader: Reader): Omit<Required<ShapeDefinition>, "record" | "constant"> {
   const head = reader.u8();
   const kind = definedKinds[(head & ~withAttributes) >> 2];
   if (kind === undefined) return reader.fail("unknown kind of shape");
@@ -76,14 +86,10 @@ export function readShapeDefinition(reader: Reader, resolve: ClassResolver): Req
     if (name !== "") storedName = name;
   }
   const keys = readStrings(reader);
-  const constant = constantOfClasses(classes) ?? constantOfKeys(keys, kind);
-  const isMissing = constant?.isStatic === true && constant.object === undefined;
-  const record =
-    storedName === undefined ? undefined : resolve(isMissing ? constant.name : storedName, classes, kind, keys);
   let attributes = "";
   if (head >= withAttributes) for (let i = 0; i < keys.length; i++) attributes += String.fromCharCode(reader.u8());
   if (!/^[0-7]*$/.test(attributes)) return reader.fail("unknown attributes of a property");
-  return { kind, integrity: (head & 3) as Integrity, record, storedName, classes, keys, attributes, constant };
+  return { kind, integrity: (head & 3) as Integrity, storedName, classes, keys, attributes };
 }
 
 /**

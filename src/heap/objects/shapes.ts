@@ -423,18 +423,22 @@ export class ShapeTable {
     for (const shape of this.#shapes.splice(size)) this.#forget(shape);
   }
 
-  /**
-   * No object gets this shape again. Returns its *blank*, which has the same number and only the names in `kept`. No writer of
-   * any release may use a blank, because a reader that began with an older snapshot has the full shape under that number.
-   * So a blank has the empty name twice, which fits no object.
-   */
-  retire(shape: Shape, kept: readonly string[]): Shape {
+  /** No object gets this shape again. */
+  retire(shape: Shape): void {
     const { kind, record, keys, integrity, attributes } = shape;
     const { planned } = this.#slotOf(kind, record);
     const text = slotText(kind, keys, integrity, attributes);
     if (planned?.get(text) === shape) planned.delete(text);
     this.#forget(shape);
     shape.isRetired = true;
+  }
+
+  /**
+   * Returns the shape's *blank*, which has the same number and only the names in `kept`. No writer of any release may use
+   * a blank, because a reader that began with an older snapshot has the full shape under that number. So a blank has the
+   * empty name twice, which fits no object.
+   */
+  blankOf(shape: Shape, kept: readonly string[]): Shape {
     const names = kept.filter((name) => name !== "");
     return new Shape(this.#heap, shape.number, {
       ...shape,
@@ -443,7 +447,7 @@ export class ShapeTable {
     });
   }
 
-  /** Puts the result of `retire` in the place of the retired shape. */
+  /** Puts a blank in the place of the retired shape. */
   replace(blank: Shape): void {
     this.#shapes[blank.number - firstPropertyShape] = blank;
   }

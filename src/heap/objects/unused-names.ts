@@ -43,7 +43,10 @@ export class UnusedNames {
 
   /** Call it between turns, when the heap and all stored images outside of it have marked their shapes. Begins the next round. */
   sweep(): void {
-    for (const [shape, kept] of this.find()) this.blanks.set(shape, this.#shapes.retire(shape, kept));
+    for (const [shape, kept] of this.find()) {
+      this.#shapes.retire(shape);
+      this.blanks.set(shape, this.#shapes.blankOf(shape, kept));
+    }
     this.clearMarks();
   }
 

@@ -11,6 +11,8 @@ import {
   pieceHeader,
   type PieceKind,
   pieceKinds,
+  type SnapshotEnd,
+  type SnapshotPosition,
 } from "../format/snapshot-format.ts";
 
 export interface LoneSnapshot {
@@ -25,14 +27,28 @@ export interface LoneSnapshot {
 
 /** Throws DiskErrors. */
 export function writeLoneSnapshot(disk: Disk, directory: string, salt: number, snapshot: LoneSnapshot): void {
-  const { turn, blocks, sequence = 1, lastGroup = 1 } = snapshot;
+  const { turn, chunks, blocks, sequence = 1, lastGroup = 1 } = snapshot;
+  const position = { atTurn: turn, group: lastGroup + 1, skip: 0 };
+  const end = { durableGroup: lastGroup, durableTurn: turn };
+  writeSnapshotFile(disk, pathIn(directory, snapshotName(sequence)), salt, { sequence, position, chunks, blocks, end });
+}
+
+interface SnapshotFile extends Pick<LoneSnapshot, "chunks" | "blocks"> {
+  readonly sequence: number;
+  readonly position: SnapshotPosition;
+  readonly end: Pick<SnapshotEnd, "durableGroup" | "durableTurn">;
+}
+
+/** The content is durable on return, but the name is not. Throws DiskErrors. */
+export function writeSnapshotFile(disk: Disk, path: string, salt: number, snapshot: SnapshotFile): void {
+  const { sequence, position, blocks, end } = snapshot;
   let index = 0;
   const piece = (kind: PieceKind, payload: Uint8Array): Uint8Array[] => [
     pieceHeader(disk, salt, { sequence, index: index++, kind, payloadBytes: payload.length }, payload),
     payload,
   ];
   function* pieces(): Iterable<Uint8Array> {
-    yield* piece(pieceKinds.begin, encodeBegin({ atTurn: turn, group: lastGroup + 1, skip: 0 }));
+    yield* piece(pieceKinds.begin, encodeBegin(position));
     let totalBytes = 0;
     for (const chunk of snapshot.chunks) {
       totalBytes += chunk.length;
@@ -40,7 +56,7 @@ export function writeLoneSnapshot(disk: Disk, directory: string, salt: number, s
     }
     const chunks = index - 1;
     if (blocks.size > 0) yield* piece(pieceKinds.blocks, encodeBlocks(blocks));
-    yield* piece(pieceKinds.end, encodeEnd({ chunks, totalBytes, durableGroup: lastGroup, durableTurn: turn }));
+    yield* piece(pieceKinds.end, encodeEnd({ ...end, chunks, totalBytes }));
   }
-  writeWholeFile(disk, pathIn(directory, snapshotName(sequence)), pieces());
+  writeWholeFile(disk, path, pieces());
 }

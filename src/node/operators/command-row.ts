@@ -38,9 +38,29 @@ export interface NodeWriter extends NodeReader {
   readonly effects: Pick<OutsideEffects, "hurry" | "resume">;
   /** Runs the operation as a system turn. A running node resolves the promise when that turn is durable. */
   readonly operate: (operation: Operation) => Promise<void>;
-  snapshot(): Promise<{ readonly done: boolean; readonly keepsHistory: boolean }>;
+  snapshot(): Promise<SnapshotProgress>;
+  /** Only in a running node whose log is in PostgreSQL. */
+  readonly names?: NamesForBackup | undefined;
   /** True for a node that does not run, in which no operation can go on in the background. */
   readonly isStopped: boolean;
+}
+
+export interface SnapshotProgress {
+  readonly done: boolean;
+  readonly keepsHistory: boolean;
+}
+
+/** See driver/backup-names.ts. */
+export interface NamesForBackup {
+  /** Like `snapshot`, but also looks for the unused names of properties. */
+  search(): Promise<SnapshotProgress>;
+  blanks(): BlanksAnswer;
+}
+
+/** The blanks for a backup, with each definition in base64. It is empty if the search has no result. */
+export interface BlanksAnswer {
+  readonly turn?: number;
+  readonly definitions?: readonly (readonly [shape: number, definition: string])[];
 }
 
 export interface PartAnswer<Answer> {

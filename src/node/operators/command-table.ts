@@ -85,7 +85,13 @@ export const commandTable = {
     merge: (answers, { items }) => mergeInspections(answers, items),
   }),
 
-  snapshot: writes({ arguments: {}, answer: (node) => node.snapshot() }),
+  snapshot: writes({
+    arguments: { searchesNames: optional(exactly(true)) },
+    answer: async ({ names, snapshot }, { searchesNames }) =>
+      searchesNames && names !== undefined ? { ...(await names.search()), searchesNames } : snapshot(),
+  }),
+
+  "snapshot blanks": writes({ arguments: {}, answer: ({ names }) => names?.blanks() ?? {} }),
 
   ...keyCommands,
   ...sortedCommands,

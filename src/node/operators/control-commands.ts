@@ -6,11 +6,13 @@ import { assert } from "../../base/assert.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { delay } from "../../base/timers-node.ts";
+import type { BackupNames } from "../../driver/backup-names.ts";
 import type { Operation } from "../../kernel/contract/kernel-input.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
 import {
   type AnyRow,
+  type BlanksAnswer,
   findRow,
   type NodeReader,
   type ReadLimits,
@@ -27,6 +29,8 @@ export interface ControlTarget extends PartTarget {
   operate(operation: Operation): Promise<Outcome<unknown>>;
   /** Resolves when a snapshot with all turns so far has been taken, or could not be. */
   snapshot(): Promise<void>;
+  /** Only in a running node whose log is in PostgreSQL. */
+  readonly names?: BackupNames | undefined;
   /** Whether turns that a snapshot replaces are kept. */
   readonly keepsHistory?: boolean;
   /** Set if the commands are carried out on the log of a node that does not run. */
@@ -41,7 +45,7 @@ const snapshotAnswerMs = 2_000;
 
 /** The returned function takes any JSON value. Its errors: MK_USAGE, and those of the command. */
 export function controlHandler(target: ControlTarget): (request: unknown) => Promise<unknown> {
-  const { kernel, effects } = target;
+  const { kernel, effects, names } = target;
   // The file is loaded now, because a deployment may replace it later.
   const part =
     kernel.options.part && import("../parts/part-commands.ts").then(({ PartCommands }) => new PartCommands(target));
@@ -51,7 +55,8 @@ export function controlHandler(target: ControlTarget): (request: unknown) => Pro
     limits: runningLimits,
     process: { effects, status: () => target.status(), part },
     operate: (operation) => operateDurably(target, operation),
-    snapshot: sharedSnapshot(target),
+    snapshot: sharedSnapshot(target, () => target.snapshot()),
+    names: names && { search: sharedSnapshot(target, () => names.search()), blanks: () => blanksOf(names) },
     isStopped: target.isStopped === true,
   };
   return async (request) => validRow(request).answer(node, request);
@@ -77,14 +82,24 @@ function validRow(request: unknown): AnyRow<NodeWriter> {
 }
 
 /** A snapshot may take longer than the caller waits. The caller then asks again, and gets the result of the same snapshot. */
-function sharedSnapshot(target: ControlTarget): NodeWriter["snapshot"] {
+function sharedSnapshot(target: ControlTarget, take: () => Promise<void>): NodeWriter["snapshot"] {
   let running: Promise<boolean> | undefined;
   return async () => {
-    running ??= target.snapshot().then(() => true);
+    running ??= take().then(() => true);
     const done = await Promise.race([running, delay(snapshotAnswerMs, false, { ref: false })]);
     if (done) running = undefined;
     return { done, keepsHistory: target.keepsHistory === true };
   };
+}
+
+function blanksOf(names: BackupNames): BlanksAnswer {
+  const found = names.blanks();
+  if (found === undefined) return {};
+  const definitions = Array.from(
+    found.definitions,
+    ([shape, bytes]) => [shape, Buffer.from(bytes).toString("base64")] as const,
+  );
+  return { turn: found.turn, definitions };
 }
 
 async function operateDurably(target: ControlTarget, operation: Operation): Promise<void> {

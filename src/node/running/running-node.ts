@@ -8,6 +8,8 @@ import { performance } from "node:perf_hooks";
 import { enterEmptyContext } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
+import { delay } from "../../base/timers-node.ts";
+import { BackupNames } from "../../driver/backup-names.ts";
 import type { Driver } from "../../driver/driver.ts";
 import { quotedKeys } from "../../turn/state/request-keys.ts";
 import { backpressureOutcome, type Operation } from "../../kernel/contract/kernel-input.ts";
@@ -196,6 +198,8 @@ export class RunningNode {
       effects: this.effects,
       operate: this.operate,
       snapshot: this.snapshot,
+      names:
+        this.storage.log && new BackupNames({ kernel: this.kernel, snapshot: this.snapshot, pause: () => delay(1) }),
       status: () => this.status(),
       get keepsHistory() {
         return lockedLog.keepsHistory;
