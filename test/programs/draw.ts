@@ -43,7 +43,7 @@ const themes = [
   "end end event deferLater returnEvent onEvent sleep awaitSend release",
   "stream stream within spawn cancel erase end throw",
   "forward defer returnSend tryCall all race refuse throw",
-  "read pages write bulk flood erase onUpgrade",
+  "read pages write bulk flood flood erase onUpgrade onUpgrade",
   "onRestart onUpgrade onChange write erase end tell",
   "close release tell call keep awaitKept end",
   "timer every everyByName cancelTimer throw bug end erase",
@@ -53,9 +53,9 @@ const failures = new Set(words<Operation>("throw bug refuse tooLong unstorable")
 const notInCleanup = new Set(words<Operation>("tooLong unstorable bulk"));
 /** A hook that always fails would rightly stop a start, or lock its key. */
 const inHooks = new Set(
-  words<Operation>("write read release close tell keep when send timer everyByName effect cancel end erase"),
+  words<Operation>("write read release close tell flood keep when send timer everyByName effect cancel end erase"),
 );
-/** `born()` must not send messages that make the key again. */
+/** `born()` must start nothing that removes the key or makes it again, which could go on for ever. */
 const inBorn = new Set(words<Operation>("write read timer effect close replaceEvent"));
 const events = words<
   Event["op"]
@@ -128,6 +128,7 @@ class Drawing {
     const random = this.#random;
     const limits = this.#some(Object.entries(tinyLimits), random.from([0, 0, 15, 40]));
     const happenings = ["wait" as const, ...this.#some(events, random.from([30, 60, 100]))];
+    if (this.#actions.includes("flood") && random.chance(50)) limits.push(["inboxMemoryBytes", [300]]);
     return {
       seed: this.#seed,
       parts: random.from([1, 1, 2]),
@@ -135,7 +136,9 @@ class Drawing {
       holds: random.chance(25),
       nightMs: this.#nightMs,
       limits: Object.fromEntries(limits.map(([name, values]) => [name, random.from(values)])),
-      born: random.chance(25) ? this.#script(maxDepth - 1, this.#only(inBorn)) : [],
+      born: random.chance(25)
+        ? this.#script(maxDepth - 1, this.#only(inBorn)).map((step) => ({ ...step, body: [] }))
+        : [],
       history: Array.from({ length: 8 + random.below(40) }, () => {
         const event = this.#event(random.chance(60) ? "request" : random.from(happenings));
         return random.chance(50) ? { ...event, gap: random.below(random.from([3, 12, 60])) } : event;
@@ -161,7 +164,7 @@ class Drawing {
           downMs: random.from([5, 200, 6_000]),
         };
       case "upgrade":
-        return { op, isClean: random.chance(50) };
+        return { op, isClean: random.chance(30) };
       case "wait":
         return { op, ms: random.from([5, 300, 2_000, 20_000]) };
       default:
@@ -209,7 +212,14 @@ class Drawing {
 
   #step(op: Operation, depth: number): Step {
     const time = withTime.has(op) && { ms: this.#random.from([0, 0, 5_000, 2 * this.#nightMs]) };
-    if (op === "flood") return { op, ...this.#message(maxDepth + 1), body: [{ op: "read" }] };
+    // The hub reads global lists, whose rows may be behind these messages in the same channel.
+    if (op === "flood")
+      return {
+        op,
+        ...this.#message(maxDepth + 1),
+        ...(this.#random.chance(50) && { to: "hub" }),
+        body: [{ op: "read" }],
+      };
     if (withMessage.has(op)) return { op, ...this.#message(depth) };
     if (withCleanup.has(op) && this.#random.chance(40)) {
       const allowed = [

@@ -358,9 +358,11 @@ class Run {
   /** Repairs everything, and releases all that waits, until nothing happens any more. */
   async #finishWork(): Promise<void> {
     const machines = this.#machines;
+    this.#endPartition();
+    // Calls that are open or held get older than the time for which answers are kept.
+    if (2 * this.#program.nightMs > dayMs) for (let nights = 0; nights < 2; nights++) await this.#night();
     outside.isRepaired = true;
     this.#outageUntil = 0;
-    this.#endPartition();
     await this.#advance(recoveryMs);
     this.#switchEffects("resumeEffect");
     for (let round = 0; round < maxRounds; round++) {
