@@ -84,6 +84,6 @@ export function changesByClass({
   return Array.from(objects, ([name, changed]) => ({
     class: name,
     objects: changed.objects,
-    first: changed.first.map((change) => ({ ...change, text: changeLine(change, maxLineLength) })),
+    first: changed.first.map(({ service: _, ...change }) => ({ ...change, text: changeLine(change, maxLineLength) })),
   })).sort((a, b) => b.objects - a.objects);
 }
