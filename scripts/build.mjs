@@ -185,12 +185,13 @@ async function buildDashboard() {
   const normalised = (text) => text.replaceAll("\r\n", "\n");
   const script = normalised(`/*\n${licences.join("\n")}*/\n${output[0].code}`);
   if (/<\/script|<!--/i.test(script)) throw new Error("the dashboard's script would end its element");
-  // The plots have neither a legend nor a cursor, so their rules are left out.
+  // The plots have no title, legend or cursor, so their rules are left out.
   const plotStyle = readFileSync(join(root, "node_modules/uplot/dist/uPlot.min.css"), "utf8")
     .split(/(?<=\})/)
-    .filter((rule) => !/^\.u-(?:legend|inline|series|cursor|hz)\b/.test(rule))
+    .filter((rule) => !/^\.u-(?:title|legend|inline|series|cursor|hz)\b/.test(rule))
     .join("");
-  const style = [plotStyle, readFileSync(join(source, "page.css"), "utf8")].map((text) => normalised(text)).join("\n");
+  const pageStyle = readFileSync(join(source, "page.css"), "utf8").replace(/^ +/gm, "");
+  const style = [plotStyle, pageStyle].map((text) => normalised(text)).join("\n");
   const hashOf = (text) => `'sha256-${createHash("sha256").update(text).digest("base64")}'`;
   const policy = `default-src 'none'; script-src ${hashOf(script)}; style-src ${hashOf(style)}; connect-src 'self' http: https:; img-src data:; base-uri 'none'; form-action 'none'`;
   const page = readFileSync(join(source, "page.html"), "utf8")
