@@ -53,4 +53,24 @@ export const found: Readonly<Record<string, Program>> = {
       request(item, "waiting"),
     ],
   },
+  "a held request that its client repeats for days runs once": {
+    ...plain,
+    holds: true,
+    nightMs: 13 * 3_600_000,
+    history: [request("orgs/a", "plain", "bug"), { op: "night" }, { op: "night" }, { op: "night" }],
+  },
+  "a sleeping key whose row is too large for a new list can still be used": {
+    ...plain,
+    sleep: "idle",
+    history: [request(item, "plain", "bulk"), { op: "wait", ms: 2_000 }, { op: "upgrade", isClean: true }],
+  },
+  "the rows of a global list arrive behind the messages that wait for them": {
+    ...plain,
+    parts: 2,
+    limits: { inboxMemoryBytes: 300 },
+    history: [
+      request(item, "plain", { op: "onUpgrade", body: script([{ op: "flood", ...message("hub", "plain", "read") }]) }),
+      { op: "upgrade", isClean: true },
+    ],
+  },
 };
