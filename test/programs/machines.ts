@@ -10,7 +10,7 @@ import type { Ledger } from "./ledger.ts";
 import type { Program } from "./program.ts";
 import { outside, shopOf } from "./services.ts";
 
-const maxTurns = 20_000;
+export const maxTurns = 20_000;
 const maxEvents = 100_000;
 
 /** Makes a run fail that would otherwise never end. */

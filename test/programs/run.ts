@@ -12,7 +12,7 @@ import { changes } from "./first-writes.ts";
 import { judge, type Violation } from "./judge.ts";
 import { type Answer, type FinalState, Ledger, type Request } from "./ledger.ts";
 import { findLeftovers, findOpenWork } from "./leftovers.ts";
-import { Machines } from "./machines.ts";
+import { Machines, maxTurns } from "./machines.ts";
 import { type Client, type Event, type Message, type Program, streamLength } from "./program.ts";
 import { failureOf, outside, peerApp, secret, shopOf, witnessApp } from "./services.ts";
 
@@ -132,7 +132,7 @@ class Run {
     };
     const apps = { shop: shopOf(1, program), peer: peerApp, witness: witnessApp };
     const settings = { seed: program.seed, parts: { shop: program.parts }, effects: { shop: fakes, peer: fakes } };
-    this.#system = await systemOf(apps, settings, this.#machines.overrides);
+    this.#system = await systemOf(apps, { ...settings, maxTurnsInARow: maxTurns }, this.#machines.overrides);
   }
 
   // ---- time
