@@ -133,8 +133,14 @@ class Judge {
   /** Replays the committed turns on a model of the keys. */
   #followKeys(): void {
     for (const entries of groupBy(this.#committed, ({ attempt }) => attempt).values()) {
-      for (const entry of entries) if (entry.what === "read") this.#checkRead(entry);
-      for (const entry of entries) this.#follow(entry);
+      const differing = entries.filter((entry) => entry.what === "read" && !this.#hasRightRows(entry));
+      for (const entry of entries) {
+        this.#follow(entry);
+        if (!differing.includes(entry)) continue;
+        // For `upgraded()`, the node computes an unfinished list from the keys as they are at that moment.
+        const isComputed = this.#turnHas(entry, "upgraded") && this.#hasRightRows(entry);
+        this.#expect(isComputed, "12: a handler has read rows that differ from the keys", entry);
+      }
       for (const entry of entries) if (entry.what === "end" || entry.what === "erase") this.#remove(entry);
     }
   }
@@ -178,9 +184,8 @@ class Judge {
     }
   }
 
-  #checkRead(entry: Entry): void {
-    const { key, value } = entry;
-    if (key === "peer" || key === "loose" || (key === "hub" && this.#settings.parts > 1)) return;
+  #hasRightRows({ key, value }: Entry): boolean {
+    if (key === "peer" || key === "loose" || (key === "hub" && this.#settings.parts > 1)) return true;
     const isListed = (life: Life) =>
       key === "hub" ? life.key.startsWith("orgs/") : life.key.startsWith(`${ownerOf(key)}/`);
     const rowOf = (life: Life) => `${life.key} ${life.text}`;
@@ -191,11 +196,7 @@ class Judge {
     const certain = listed.filter((life) => life.gone === undefined && !life.hadBulk).map(rowOf);
     const rows = value as string[];
     const agrees = rows.every((row) => possible.includes(row)) && certain.every((row) => rows.includes(row));
-    this.#expect(
-      agrees && new Set(rows).size === rows.length,
-      "12: a handler has read rows that differ from the keys",
-      entry,
-    );
+    return agrees && new Set(rows).size === rows.length;
   }
 
   #checkErased(): void {
