@@ -145,3 +145,13 @@ export function formatHandler(handler: string): string {
  * and no key leads to it.
  */
 export const upkeepService = "#keys";
+
+/**
+ * The *owner* among whom a node shares its turns and memory: the top of a path, such as `orgs/acme` for `orgs/acme/tickets/17`.
+ * Any other service is its own owner.
+ */
+export function topOfName(name: string): string {
+  if (!isPathName(name)) return name;
+  const end = name.indexOf(pathSeparator, name.indexOf(pathSeparator) + pathSeparator.length);
+  return end < 0 ? name : name.slice(0, end);
+}
