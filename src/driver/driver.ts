@@ -16,6 +16,7 @@ import {
   backpressureOutcome,
   type KernelInput,
   type Operation,
+  type OperatorRequest,
 } from "../kernel/contract/kernel-input.ts";
 import type { KernelEffect } from "../kernel/contract/kernel-effect.ts";
 import { isExhaustion } from "../log/disk/log-error.ts";
@@ -59,7 +60,7 @@ export class Driver {
   #begun = false;
   readonly #inputs: KernelInput[] = [];
   /** The requests that arrived in this round of the event loop. They run as one batch, before the queued inputs. */
-  #gathered: ExternalRequest[] = [];
+  #gathered: (ExternalRequest | OperatorRequest)[] = [];
   /** While this is set, inputs are only queued, because another process may take over the node. */
   #isSuspended = false;
   #keepsSegments = false;
@@ -240,9 +241,11 @@ export class Driver {
     return kernel.view.waitingRequests === 0 && this.#gathered.length < kernel.view.limits.turnsPerStep - 1;
   }
 
+  /** The operation runs at the end of the round. A command may ask for many, and a step for each would starve all callers. */
   operate(operation: Operation, answered: Answered): void {
     if (this.#failed) return answered(hasStopped());
-    this.step({ kind: "operate", request: this.#callers.add(answered), operation }, true);
+    this.#gathered.push({ kind: "operate", request: this.#callers.add(answered), operation });
+    this.#queueRound();
   }
 
   /**

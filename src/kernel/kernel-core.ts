@@ -27,6 +27,7 @@ import {
   type ExternalRequest,
   backpressureOutcome,
   type KernelInput,
+  type OperatorRequest,
   type TimeOfStep,
 } from "./contract/kernel-input.ts";
 import {
@@ -309,6 +310,7 @@ export class KernelCore implements KernelView {
         this.peers.frames(input.connection, input.frames);
         break;
       case "request":
+      case "operate":
         this.addRequest(input);
         break;
       case "opened":
@@ -359,10 +361,6 @@ export class KernelCore implements KernelView {
           this.queue.keepEffectOutcome(input.key, input.outcome);
         else this.queue.addEffectOutcome(input.key, input.outcome);
         break;
-      case "operate":
-        if (this.sleep?.takeOperation(input.request, input.operation) !== true)
-          this.queue.addSystem(operationTurn(this, input.operation), input.request);
-        break;
       case "tick":
         this.#alarmAt = undefined;
         this.peers.tick();
@@ -408,7 +406,12 @@ export class KernelCore implements KernelView {
     this.#requests.joinFrom(coreOf(earlier).#requests, stillWaits);
   }
 
-  addRequest(input: ExternalRequest): void {
+  #addOperation({ request, operation }: OperatorRequest): void {
+    if (!this.sleep?.takeOperation(request, operation)) this.queue.addSystem(operationTurn(this, operation), request);
+  }
+
+  addRequest(input: ExternalRequest | OperatorRequest): void {
+    if (input.kind === "operate") return this.#addOperation(input);
     // Requests that wait take memory too.
     if (this.memory.verdict.isPaused) this.#setMemory(this.memory.check());
     const why = this.heldBack;

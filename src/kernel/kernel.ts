@@ -5,7 +5,7 @@
  */
 import type { Heap } from "../heap/heap.ts";
 import type { KernelEffect, Note } from "./contract/kernel-effect.ts";
-import type { ExternalRequest, KernelInput, TimeOfStep } from "./contract/kernel-input.ts";
+import type { ExternalRequest, KernelInput, OperatorRequest, TimeOfStep } from "./contract/kernel-input.ts";
 import type { KernelOptions } from "./contract/kernel-options.ts";
 import { KernelCore } from "./kernel-core.ts";
 import type { KernelSnapshot, SnapshotOptions } from "./kernel-snapshot.ts";
@@ -27,7 +27,7 @@ export interface Kernel {
    * Adds a request to the next step, which has to follow at once. A batch of requests takes less time than a step for
    * each.
    */
-  addRequest(input: ExternalRequest): void;
+  addRequest(input: ExternalRequest | OperatorRequest): void;
   /** Also answers the repeated requests that wait in the kernel of an earlier start in this process. */
   joinRequestsOf(earlier: Kernel, stillWaits: (request: number) => boolean): void;
 

@@ -129,6 +129,15 @@ test("requests that come together are one step, in their order, and before what 
   assert.deepEqual([names, joined.count], [["a", "b", "c", "d", "e", "closed"], 3]);
 });
 
+test("the operations of a bulk command are one step, so that they cannot take a time slice each", () => {
+  const { driver, inputs, joined, pass } = wanting(() => Uint8Array.of(1));
+  inputs.length = 0;
+  for (const id of [1, 2, 3]) driver.operate({ kind: "retryDeadLetter", id }, () => {});
+  assert.equal(inputs.length, 0);
+  pass();
+  assert.deepEqual([inputs.length, joined.count], [3, 2]);
+});
+
 test("a log that fails before the node begins is reported to the one who waits for that, once", () => {
   const failure = new Error("the disk is gone");
   const { inputs, fatal } = wanting(

@@ -51,8 +51,14 @@ export type KernelInput =
   | { readonly kind: "memory"; readonly verdict: MemoryVerdict }
   /** The alarm rang, or turns were left over from the last step. */
   | { readonly kind: "tick" }
-  /** An operator's request about dead letters, peers or suspended calls. */
-  | { readonly kind: "operate"; readonly request: number; readonly operation: Operation };
+  | OperatorRequest;
+
+/** An operator's request about dead letters, peers or suspended calls. */
+export interface OperatorRequest {
+  readonly kind: "operate";
+  readonly request: number;
+  readonly operation: Operation;
+}
 
 export interface ExternalRequest {
   readonly kind: "request";

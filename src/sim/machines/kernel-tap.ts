@@ -141,7 +141,7 @@ export class KernelTap {
       if (session !== undefined) this.#acknowledged.set(request, session.acknowledged);
     };
     kernel.addRequest = (request) => {
-      note(request);
+      if (request.kind === "request") note(request);
       addRequest(request);
     };
     let idleTicks = 0;
