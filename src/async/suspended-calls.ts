@@ -5,7 +5,7 @@
  */
 import { splitClassName } from "../base/frame-class.ts";
 import { touch } from "../heap/changes/barrier.ts";
-import { classOfInstance } from "../heap/classes/class-registry.ts";
+import { classOfInstance, isOfUnloadedClass, StandInRecord } from "../heap/classes/class-registry.ts";
 import { type CallFrame, frameFields, isRunning, runningFrame, whenNoneRuns } from "./call-frame.ts";
 import { DurablePromise, pending, rejected, settle, subscribe, unsubscribe, waitersOf } from "./durable-promise.ts";
 import { fileOf } from "./passages.ts";
@@ -234,4 +234,9 @@ function localsOf(frame: object): Record<string, unknown> {
     else if (!/^\$(?:\d+_)?t\d+$/.test(name)) locals[name.replace(/\$\d+$/, "")] = value;
   }
   return locals;
+}
+
+/** Whether the program no longer has the text of the function in which the frame waits. */
+export function isOutdated(frame: object): boolean {
+  return classOfInstance(frame) instanceof StandInRecord && !isOfUnloadedClass(frame);
 }

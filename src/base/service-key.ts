@@ -134,10 +134,19 @@ function formatSegment(text: string): string {
   );
 }
 
-/** `ann.-40example.org.add` for people: `ann@example.org.add`. Names of services may have dots, names of methods do not. */
-export function formatHandler(handler: string): string {
+/**
+ * Splits `bank.transfer` into its service and its method. Names of services may have dots, names of methods do not. A text without a dot,
+ * such as "a timer", has the service "".
+ */
+export function splitHandler(handler: string): { readonly service: string; readonly method: string } {
   const dot = handler.lastIndexOf(".");
-  return dot < 0 ? handler : formatName(handler.slice(0, dot)) + handler.slice(dot);
+  return { service: handler.slice(0, Math.max(0, dot)), method: handler.slice(dot + 1) };
+}
+
+/** `ann.-40example.org.add` for people: `ann@example.org.add`. */
+export function formatHandler(handler: string): string {
+  const { service, method } = splitHandler(handler);
+  return service === "" ? handler : `${formatName(service)}.${method}`;
 }
 
 /**

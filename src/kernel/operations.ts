@@ -8,7 +8,7 @@ import type { NodeState } from "../turn/state/node-state.ts";
 import { dropEffect, pauseEffect } from "../turn/failures/failed-effects.ts";
 import { dropLetter, retryLetter } from "../turn/failures/letter-operations.ts";
 import type { KeyIndexes } from "../turn/keys/key-indexes.ts";
-import { absentServiceOf, cancelCallOfKey, cancelWaiting } from "../turn/keys/sleeper-operations.ts";
+import { cancelCallOfKey, cancelWaiting } from "../turn/keys/sleeper-operations.ts";
 import type { Sleepers } from "../turn/sorted/sleepers.ts";
 import { removeLetter } from "../turn/state/dead-letters.ts";
 import { beginRebuild, cancelLater, retryLater } from "../turn/keys/upkeep.ts";
@@ -16,6 +16,7 @@ import { activeTurn, type ActiveTurn } from "../turn/running/active-turn.ts";
 import { findWaitingCall } from "../turn/state/suspended-call.ts";
 import type { ChannelRestarts } from "./peers/channel-restarts.ts";
 import type { Operation } from "./contract/kernel-input.ts";
+import { absentServiceOf } from "../turn/work/letter-view.ts";
 
 export interface OperationPorts {
   readonly state: NodeState;

@@ -2,11 +2,11 @@
  * Tells the live queries of a standby what the turns of the log change (turn/state/live-reads.ts). A record does not say
  * which key its turn was for, so a query subscribes to the objects of its key, and each patch publishes its objects.
  */
-import { reachableFrom } from "../turn/keys/promise-owners.ts";
 import { sleeperKey } from "../turn/sorted/sleeper-format.ts";
 import { type LiveRead, type LiveReads, topics } from "../turn/state/live-reads.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
 import type { LogWatch } from "./kernel-loader.ts";
+import { reachableFrom } from "../turn/work/key-of-work.ts";
 
 /** A sleeping key changes only after its entry has been deleted from the sorted files. */
 const deletionOf = (entry: string): string => `deleted ${entry}`;

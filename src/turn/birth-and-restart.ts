@@ -24,8 +24,8 @@ import { validateService } from "./running/service-check.ts";
 import type { KeyedServices } from "./keys/keyed-services.ts";
 import { beginKeys, rebuildAfterChanges, runAsKey } from "./keys/keys-at-start.ts";
 import { isBeingErased } from "./state/erasures.ts";
-import { ownerOfFrame } from "./keys/promise-owners.ts";
 import { formatName } from "../base/service-key.ts";
+import { serviceOfFrame } from "./work/key-of-work.ts";
 
 /** Errors: MK_START_FAILED, with what the program threw as cause. */
 export function runBirth(turn: ActiveTurn, app: AppDefinition, keys: KeyedServices | undefined): void {
@@ -123,7 +123,7 @@ export function runRestart(
     if (isRollback) touch(state).takenBack = Math.max(from, state.takenBack ?? 0);
     else if (state.takenBack !== undefined && state.takenBack <= app.version) delete touch(state).takenBack;
   }
-  for (const { frame, method } of work.resumed.filter(({ frame }) => !isErased(ownerOfFrame(state, frame))))
+  for (const { frame, method } of work.resumed.filter(({ frame }) => !isErased(serviceOfFrame(state, frame))))
     runStartStep("MK_UPGRADE_FAILED", `${method}, which goes on for a suspended call,`, () =>
       resumeElsewhere(frame, method),
     );

@@ -6,11 +6,11 @@
 import { DurablePromise, pending } from "../async/durable-promise.ts";
 import { MaceKenError } from "../base/error.ts";
 import { partOfName } from "../base/part.ts";
-import { upkeepService } from "../base/service-key.ts";
+import { upkeepService, splitHandler } from "../base/service-key.ts";
 import { childrenOfObject } from "../heap/heap.ts";
 import { idOf, shapeIn } from "../heap/objects/mark.ts";
 import { keyToWake } from "./running/upkeep-messages.ts";
-import { isHeldLetter } from "./failures/held-calls.ts";
+import { readLetter } from "./state/letter-inputs.ts";
 import {
   type DeadLetter,
   DeferredState,
@@ -24,7 +24,8 @@ import {
 } from "./state/node-state.ts";
 import { partInTombstone, serviceInFingerprint } from "./state/request-keys.ts";
 import { allServices, findService, indexServiceNames, nameOfService } from "./state/service-table.ts";
-import { nameOfLetter, serviceIn } from "./keys/key-work.ts";
+import { nameOfLetter } from "./work/key-of-work.ts";
+import { isHeldLetter, promiseOfLetter } from "./work/letter-view.ts";
 
 export interface DivisionPlan {
   /** The name of the whole node. */
@@ -119,9 +120,8 @@ export class WorkOwners {
   }
 
   ofLetter(letter: DeadLetter): number {
-    const { input } = letter;
-    const { promise } = input as LetterOwners;
-    if (promise !== undefined && isHeldLetter(input)) return this.of(promise);
+    const promise = promiseOfLetter(letter);
+    if (promise !== undefined && isHeldLetter(letter)) return this.of(promise);
     return this.ofName(nameOfLetter(letter));
   }
 
@@ -139,7 +139,7 @@ export class WorkOwners {
   #placeWork(): void {
     const state = this.#state;
     for (const call of state.suspended ?? []) {
-      const name = serviceIn(call.what);
+      const name = splitHandler(call.what).service;
       const known = findService(state, name) === undefined ? this.#ofOrigin(call.origin) : this.ofName(name);
       this.#place(call, call.what, known, name);
       if (call.origin !== null) this.origins.set(call.origin, { part: this.of(call), what: call.what });
@@ -149,15 +149,16 @@ export class WorkOwners {
     for (const reply of state.calls.values()) {
       const { service, forward, what, call } = reply;
       // The answer to `this.turn.send` must not cross parts: only the service itself may call its private methods.
-      const asker = askers.get(call) ?? (what.includes("/") ? undefined : serviceIn(what));
+      const asker = askers.get(call) ?? (what.includes("/") ? undefined : splitHandler(what).service);
       this.#place(reply, what, service === null ? this.#ofOrigin(forward) : this.#get(service), asker);
       if (forward !== null) this.origins.set(forward, { part: this.of(reply), what });
     }
     for (const letter of state.dead.values()) {
-      if (!isHeldLetter(letter.input)) continue;
-      const { promise, origin, service, method, what = `${service}.${method}` } = letter.input as LetterOwners;
-      if (promise !== undefined) this.#place(promise, what, undefined, serviceIn(what));
-      if (origin !== undefined) this.origins.set(origin, { part: this.ofLetter(letter), what });
+      const { kind, input } = readLetter(letter);
+      if (kind === "heldCall" && isHeldLetter(letter))
+        this.#place(input.promise, input.what, undefined, splitHandler(input.what).service);
+      if (kind === "heldRequest")
+        this.origins.set(input.origin, { part: this.ofLetter(letter), what: `${input.service}.${input.method}` });
     }
     for (const request of state.deferred.values()) this.#placeRequest(request);
     for (const message of state.local.values())
@@ -268,15 +269,6 @@ function* servicesWithEnded(state: NodeState): Iterable<[name: string, service: 
 /** Whether part 0 is to pass the request on to another node. */
 export function isLeaving({ service }: { readonly service: string }): boolean {
   return service.includes("/");
-}
-
-/** The fields by which dead letters of the various kinds name their service. */
-interface LetterOwners {
-  readonly service?: string;
-  readonly method?: string;
-  readonly what?: string;
-  readonly promise?: DurablePromise;
-  readonly origin?: Origin;
 }
 
 /** The stored objects that an object refers to. Refs and the constants of the program have no IDs, and are left out. */

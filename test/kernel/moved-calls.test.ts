@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { canRetry } from "#maceken/turn/failures/letter-operations.js";
+import { canRetry } from "#maceken/turn/work/letter-view.js";
 import { codeOf, type TestNode, TestWorld } from "../lib/test-world.ts";
 import { type Modules, programVersion } from "../lib/program-version.ts";
 

@@ -8,8 +8,8 @@ import { touch } from "#maceken/heap/changes/barrier.js";
 import { app, effect, type Messages, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { retryLetter } from "#maceken/turn/failures/letter-operations.js";
-import { effectOfLetter } from "#maceken/turn/keys/key-work.js";
 import { type ActiveTurn, activeTurn } from "#maceken/turn/running/active-turn.js";
+import { unawaitedEffectOf } from "#maceken/turn/work/letter-view.js";
 import { watchKernels } from "../sleep/watched-kernels.ts";
 import { outcomeOf } from "./desk.ts";
 
@@ -123,7 +123,7 @@ for (const name of ["retried", "parked"] as const) {
     await (await node.upload("alive")).ask(name, "of a living key");
     await node.system.advance("1 min");
     await node.operate(({ state }) => {
-      for (const each of [...state.effects.values(), ...Array.from(state.dead.values(), effectOfLetter)])
+      for (const each of [...state.effects.values(), ...Array.from(state.dead.values(), unawaitedEffectOf)])
         delete touch(each!).isLast;
     });
     node.system.crash("files", { downMs: 0 });

@@ -4,7 +4,7 @@ import type { Operation } from "#maceken/kernel/contract/kernel-input.js";
 import { TurnStopwatch } from "#maceken/node/watching/turn-stopwatch.js";
 import type { Watchdog } from "#maceken/node/watching/watchdog.js";
 import type { MachinePorts, SimulatedMachine } from "#maceken/sim/machines/simulated-machine.js";
-import { nameOfLetter, ownerOfReply } from "#maceken/turn/keys/key-work.js";
+import { serviceOfWork, nameOfLetter } from "#maceken/turn/work/key-of-work.js";
 import { Random } from "../lib/random.ts";
 import type { Ledger } from "./ledger.ts";
 import type { Program } from "./program.ts";
@@ -172,7 +172,7 @@ export class Machines {
     return this.shop.flatMap(({ kernel }) => {
       const { state } = kernel!.view;
       const names = Array.from(state.calls.values(), (reply) => {
-        const name = state.ended?.get(ownerOfReply(state, reply)!)?.name;
+        const name = state.ended?.get(serviceOfWork(state, reply)!)?.name;
         return name === undefined || !reply.what.includes("/") || reply.what.includes(`/${name}.`)
           ? []
           : [formatName(name)];

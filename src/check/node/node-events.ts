@@ -4,6 +4,7 @@
  * whose guard holds, or the outcome of an effect.
  */
 import type { Outcome } from "../../base/rejection.ts";
+import { splitHandler } from "../../base/service-key.ts";
 import { formatOutcome, formatReceived, formatInvocation, formatTarget } from "../../sim/world/format-values.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { DeferredRequests } from "../../turn/running/deferred-requests.ts";
@@ -127,10 +128,10 @@ export interface EventSubject {
 export function subjectOfEvent(event: NodeEvent, node: LoadedNode): EventSubject {
   const input = inputOf(event, node);
   const handler = handlerOf(input, node.state);
-  const dot = handler.lastIndexOf(".");
+  const { service, method } = splitHandler(handler);
   return {
     handler,
-    method: dot < 0 ? undefined : handler.slice(dot + 1),
+    method: service === "" ? undefined : method,
     request: requestOf(input, node.state)?.method,
     endedEffect: input.kind === "effect" ? node.state.effects.get(input.key)?.name : undefined,
   };

@@ -3,6 +3,7 @@
  * so its event is not enabled. As in the kernel (kernel/waiting/retry-lanes.ts), a waiting message holds up only the later messages of its
  * sender to the same service, and a peer's message first leaves its channel.
  */
+import { splitHandler } from "../../base/service-key.ts";
 import { keptFor } from "../../turn/set-aside.ts";
 import { incompleteParts } from "../../turn/lists/global-rows.ts";
 import { handlerOf, type TurnInput } from "../../turn/running/turn-input.ts";
@@ -31,5 +32,5 @@ export function isBehindSetAside(input: TurnInput, state: NodeState, peer: strin
 
 function laneOf(input: TurnInput, state: NodeState, peer = ""): string {
   const handler = handlerOf(input, state);
-  return `${peer} to ${handler.slice(0, handler.lastIndexOf("."))}`;
+  return `${peer} to ${splitHandler(handler).service || handler}`;
 }

@@ -7,6 +7,7 @@
  */
 import { stackWithWaits } from "../../async/passages.ts";
 import { describeError, MaceKenError, messageOf, nameAndMessageOf, stackOf } from "../../base/error.ts";
+import { splitHandler } from "../../base/service-key.ts";
 import { handlerOf, requestOf } from "../../turn/running/turn-input.ts";
 import type { Chance } from "./chance.ts";
 import type { ClientStates } from "./clients.ts";
@@ -173,9 +174,9 @@ export class TurnTable {
     const again = this.#effectOf(this.#run(state, event, laterMs), laterMs);
     if (isSame(effect, again)) return;
     const difference = this.#difference(effect, again);
-    const method = this.#handler.slice(this.#handler.lastIndexOf("."));
+    const { method } = splitHandler(this.#handler);
     const variables = [...moduleWrites]
-      .filter(([, { stack = "" }]) => stack.includes(`${method} `))
+      .filter(([, { stack = "" }]) => stack.includes(`.${method} `))
       .map(
         ([name, error]) =>
           `; it changes ${shortName(name)} (${locationOfError(error)?.name}), which is not part of the state`,
@@ -298,9 +299,9 @@ export class TurnTable {
     this.#run(state, this.#shared.events.all[event]!, 0);
     stop();
     locations.delete(undefined);
-    const dot = this.#handler.lastIndexOf(".");
-    const service = findService(node.state, this.#handler.slice(0, dot));
-    const method = service && methodOf(service, this.#handler.slice(dot + 1));
+    const handler = splitHandler(this.#handler);
+    const service = findService(node.state, handler.service);
+    const method = service && methodOf(service, handler.method);
     if (locations.size === 0 && method !== undefined)
       locations.add(locationOfUse((trap) => method.call(trap, trap, trap)));
     return [...locations].filter((location) => location !== undefined);

@@ -11,6 +11,7 @@
  * if the search stops it after a few firings, because it would make the world endless. A *free step* is a random step
  * that ignores these bounds.
  */
+import { splitHandler } from "../../base/service-key.ts";
 import { isOfStates, type WorldDefinition } from "../../sim/world/world-definition.ts";
 import { invalidWorld } from "../../sim/world/world-mistakes.ts";
 import { assertOneMoment, type Member, membersOf, namesOfParts } from "../../sim/world/members.ts";
@@ -395,7 +396,7 @@ export class AppModel implements Model {
     this.#hasStopped = true;
     if (this.notes.has("firings", timer)) return;
     this.notes.gap("firings", timer, undefined);
-    for (const position of this.#turn.timerLocations.get(timer.slice(timer.lastIndexOf(".") + 1)) ?? [])
+    for (const position of this.#turn.timerLocations.get(splitHandler(timer).method) ?? [])
       this.notes.gap("firings", timer, position);
   }
 

@@ -4,10 +4,10 @@ import { describeFrame, isSuspended } from "../../async/suspended-calls.ts";
 import type { StoredGroup } from "../../heap/loading/group-reader.ts";
 import { canHaveChildren, visitChildren } from "../../heap/classes/children.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { reachableFrom } from "../../turn/keys/promise-owners.ts";
 import { groupIn, type ListGroup } from "../../turn/lists/list-group.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { allServices } from "../../turn/state/service-table.ts";
+import { reachableFrom } from "../../turn/work/key-of-work.ts";
 
 /** A variable may lead to much of the state, so the search takes only the first values of nearby arrays and plain objects. */
 const maxSearch = { depth: 2, values: 20 } as const;

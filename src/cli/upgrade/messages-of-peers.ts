@@ -2,6 +2,7 @@
  * Which messages other nodes have sent lately, as far as the log still shows them, and which of these a new version would
  * refuse. Messages in flight are in the data of the other nodes, and are likely to be of the same kinds.
  */
+import { splitHandler } from "../../base/service-key.ts";
 import type { LogWatch, RecordHead, SleeperPlan } from "../../kernel/kernel-loader.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { entryOf } from "../../turn/running/dispatch.ts";
@@ -42,10 +43,9 @@ export class MessagesOfPeers implements LogWatch {
 }
 
 function hasHandler(state: NodeState, asleep: SleeperPlan | undefined, what: string): boolean {
-  const dot = what.lastIndexOf(".");
-  const name = what.slice(0, dot);
+  const { service: name, method } = splitHandler(what);
   const service = findService(state, name) ?? asleep?.code.specimenOfKey(name);
   // A keyed service may be created when its next message arrives.
   if (service === undefined) return state.keyed !== undefined;
-  return entryOf(classOfService(service), what.slice(dot + 1)) !== undefined;
+  return entryOf(classOfService(service), method) !== undefined;
 }

@@ -8,17 +8,17 @@
  */
 import type { CallFrame } from "../../async/call-frame.ts";
 import { awaitNumberOf } from "../../async/same-awaits.ts";
-import { describeFrame, framesBelow, isSuspended } from "../../async/suspended-calls.ts";
+import { describeFrame, framesBelow, isSuspended, isOutdated } from "../../async/suspended-calls.ts";
 import { shortName } from "../../heap/classes/class-record.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import { isOfRetiredModule } from "../../heap/loading/retired-classes.ts";
 import type { SleeperPlan, UpgradeWarning } from "../../kernel/kernel-loader.ts";
 import type { AppDefinition } from "../../service/app.ts";
+import { findMethod } from "../../service/service-class.ts";
 import { outdatedHeldFrames } from "../../turn/failures/held-calls.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import { fateOf, isOutdated, keptArguments } from "../../turn/failures/outdated-frames.ts";
+import { fateOf, keptArguments } from "../../turn/failures/outdated-frames.ts";
 import { entriesFor, functionOf, resumeEntriesOf } from "../../turn/failures/resume-entries.ts";
-import { findMethod } from "../../turn/running/continuation.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import { waitingCalls } from "../../turn/state/suspended-call.ts";
 

@@ -18,7 +18,6 @@ import { childrenOfObject } from "../../heap/heap.ts";
 import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { namedServices } from "../../turn/birth-and-restart.ts";
-import { ownerOfFrame } from "../../turn/keys/promise-owners.ts";
 import { findLostWork, lostFrame, type LostWork } from "../../turn/failures/lost-work.ts";
 import { outdatedHeldFrames } from "../../turn/failures/held-calls.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
@@ -41,6 +40,7 @@ import {
   type SleepingWork,
 } from "./check-sleepers.ts";
 import type { SleeperPlan } from "./sleeper-plan.ts";
+import { serviceOfFrame } from "../../turn/work/key-of-work.ts";
 import { formatSleepers, type UpgradeFacts } from "./upgrade-facts.ts";
 
 export interface AppFit {
@@ -94,7 +94,7 @@ export function checkApp(data: StoredData, app: AppDefinition, takesBack: boolea
   for (const [frame, fate] of fates) {
     if ("method" in fate) resumed.push({ frame, method: fate.method });
     else if ("why" in fate && !again.lost.has(frame))
-      lostFrames.push(lostFrame(frame, fate.why, ownerOfFrame(state, frame)));
+      lostFrames.push(lostFrame(frame, fate.why, serviceOfFrame(state, frame)));
   }
   for (const frame of again.stay) fates.delete(frame);
   const isParked = app.missingMethods === "dead-letters";

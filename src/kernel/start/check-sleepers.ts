@@ -3,13 +3,13 @@
  * and what becomes of their timers, callbacks and suspended calls. The checks run on *specimens*, empty objects that
  * stand for the stored ones (sleeping-code.ts).
  */
+import { isOutdated } from "../../async/suspended-calls.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { formatName } from "../../base/service-key.ts";
 import type { StandInRecord } from "../../heap/classes/class-registry.ts";
 import { movesOf } from "../../heap/loading/field-moves.ts";
-import { classOfService } from "../../service/service-class.ts";
-import { fateOf, formatCallFrame, formatFrameMove, isOutdated } from "../../turn/failures/outdated-frames.ts";
-import { findMethod } from "../../turn/running/continuation.ts";
+import { classOfService, findMethod } from "../../service/service-class.ts";
+import { fateOf, formatCallFrame, formatFrameMove } from "../../turn/failures/outdated-frames.ts";
 import type { SleeperPlan } from "./sleeper-plan.ts";
 
 /** For people: what becomes of some calls or timers, and how many they are. */

@@ -9,6 +9,7 @@
  * A *shape* is the class and the property names of stored objects. A *tag* is a fact about a sleeping key that the
  * state counts, such as a shape that the key uses (turn/sorted/code-tags.ts).
  */
+import { isOutdated } from "../../async/suspended-calls.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { shortName } from "../../heap/classes/class-record.ts";
 import { StandInRecord } from "../../heap/classes/class-registry.ts";
@@ -16,9 +17,7 @@ import { findField, movesOf, todaysNameOf } from "../../heap/loading/field-moves
 import { type LastCode, newlyHidingFields } from "../../heap/loading/field-risks.ts";
 import { type ClassChange, OutdatedObjects } from "../../heap/loading/outdated-objects.ts";
 import { type Constant, Shape } from "../../heap/objects/shapes.ts";
-import { methodOf } from "../../service/service-class.ts";
-import { isOutdated } from "../../turn/failures/outdated-frames.ts";
-import { findMethod } from "../../turn/running/continuation.ts";
+import { methodOf, findMethod } from "../../service/service-class.ts";
 import type { Era, MissedChanges } from "../../turn/state/key-tables.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { SleepingCode, SleepingShape } from "./sleeping-code.ts";

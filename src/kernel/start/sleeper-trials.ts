@@ -13,13 +13,13 @@ import { copyOfUniform } from "../../heap/loading/uniform-fields.ts";
 import { setOwn } from "../../heap/objects/own-properties.ts";
 import type { TurnExecutor, WakingTrial } from "../../turn/executor.ts";
 import type { ArgumentProblem } from "../../turn/failures/outdated-arguments.ts";
-import { reachableFrom } from "../../turn/keys/promise-owners.ts";
 import type { TurnClock } from "../../turn/running/turn-ports.ts";
 import { awaitsUpgrade, methodTagOf, serviceTagOf } from "../../turn/sorted/code-tags.ts";
 import type { Sleeper } from "../../turn/sorted/sleeper-format.ts";
 import { ReplyState, TimerState } from "../../turn/state/node-state.ts";
 import type { PlannedShape, SleeperPlan } from "./sleeper-plan.ts";
 import { specimenOf } from "./sleeping-code.ts";
+import { reachableFrom } from "../../turn/work/key-of-work.ts";
 import type { UpgradeWarning } from "./upgrade-facts.ts";
 import { fieldWarning, requireNoCertainHarm, workWarning } from "./upgrade-harm.ts";
 

@@ -4,17 +4,15 @@
  * kernel decides what a letter contains and whether it can run again.
  */
 import { callsOf, firstLine, MaceKenError } from "../../base/error.ts";
-import { canRetry } from "../../turn/failures/letter-operations.ts";
 import { formatValueList } from "../../observe/format/print-view.ts";
 import { describePayload } from "../../observe/state/describe-payload.ts";
 import { type ContainerView, viewOf, type View, type ViewBounds } from "../../observe/format/view.ts";
-import { isHeldLetter } from "../../turn/failures/held-calls.ts";
 import type { DeadLetter, NodeState } from "../../turn/state/node-state.ts";
 import { readPayload, type Payload } from "../../turn/state/payload.ts";
 import type { NodeWriter } from "./command-row.ts";
 import { type SleeperSource, stateWithKey } from "../../observe/state/sleeper-copies.ts";
-import { absentServiceOf } from "../../turn/keys/sleeper-operations.ts";
 import { inSlices } from "../process/slices.ts";
+import { canRetry, absentServiceOf, type LetterSummary, summarizeLetter } from "../../turn/work/letter-view.ts";
 
 export interface DeadLetterReport {
   readonly id: number;
@@ -79,7 +77,13 @@ export function letterIds(state: NodeState, ids: readonly number[] | undefined):
 }
 
 export function isLetterOf(state: NodeState, id: number, peer: string): boolean {
-  return peerOf(state.dead.get(id)?.input ?? {}) === peer;
+  return summaryOf(state, id)?.peer === peer;
+}
+
+/** Undefined if the letter is gone. */
+function summaryOf(state: NodeState, id: number): LetterSummary | undefined {
+  const letter = state.dead.get(id);
+  return letter && summarizeLetter(letter);
 }
 
 /** With `whole`, the arguments of the message are not shortened unless they are very large. */
@@ -117,7 +121,7 @@ export async function operateOnLetters(
     const letter = state.dead.get(id);
     if (letter === undefined) throw noSuchLetter(id);
     if (request.ids === undefined && id > upTo) return;
-    if (request.peer !== undefined && peerOf(letter.input) !== request.peer) return;
+    if (request.peer !== undefined && summarizeLetter(letter).peer !== request.peer) return;
     if (!isRetry || canRetryLetter(kernel, letter)) chosen.push(id);
     else if (request.ids === undefined) cannotRun++;
     else throw cannotRetry(id, letter);
@@ -127,7 +131,7 @@ export async function operateOnLetters(
   if (isRetry && state.sleep !== undefined) await inSlices(ids, choose);
   else for (const id of ids) choose(id);
   const now = chosen.slice(0, request.ids === undefined ? maxBatch : undefined);
-  const told = now.filter((id) => callerOf(state.dead.get(id)?.input ?? {}) === "told").length;
+  const told = now.filter((id) => summaryOf(state, id)?.caller === "told").length;
   await Promise.all(now.map((id) => operate({ kind: isRetry ? "retryDeadLetter" : "dropDeadLetter", id })));
   return { done: now.length, ...(told === 0 ? {} : { told }), cannotRun, more: now.length < chosen.length, upTo };
 }
@@ -139,18 +143,14 @@ function noSuchLetter(id: number): MaceKenError {
   });
 }
 
-/** A message that may not have reached a peer before one of the two was restored or forgotten. */
-function isUndelivered({ input }: DeadLetter): boolean {
-  return (input as SomeInput).kind === "undelivered";
-}
-
 function cannotRetry(id: number, letter: DeadLetter): MaceKenError {
-  if (isUndelivered(letter))
+  const { undelivered, isFinal } = summarizeLetter(letter);
+  if (undelivered !== undefined)
     return new MaceKenError("MK_USAGE", `dead letter ${id} cannot run again: its peer may have handled it already`, {
       remedy:
         "Look whether the peer has what `maceken dead ls DIR ID` shows, and repeat the work if not. Then `dead drop` deletes the letter.",
     });
-  if ((letter.input as SomeInput).isFinal === true)
+  if (isFinal === true)
     return new MaceKenError("MK_USAGE", `dead letter ${id} cannot run again: its caller relies on it never running`, {
       remedy:
         "It is a step of a saga, or another final call. Let the caller start again; `dead drop` deletes the letter.",
@@ -164,33 +164,10 @@ function cannotRetry(id: number, letter: DeadLetter): MaceKenError {
   );
 }
 
-/** Fields that a letter's input may have; its kind decides which ones. */
-interface SomeInput {
-  readonly kind: string;
-  readonly service?: string;
-  readonly method?: string;
-  readonly node?: string;
-  readonly sender?: { readonly kind: string; readonly name?: string };
-  readonly payload?: Uint8Array;
-  /** The name of an async call: `bank.transfer`. */
-  readonly what?: string;
-  readonly args?: readonly unknown[];
-  readonly outcome?: unknown;
-  /** The arguments that an outcome's handler gets after the outcome. */
-  readonly context?: readonly unknown[];
-  readonly effect?: { readonly args: readonly unknown[] };
-  readonly isFinal?: true;
-}
-
 /** The report without `canRetry`, for which a sleeping key would have to be read. */
-export function describeLetter(
-  id: number,
-  { at, input, error, attempts }: DeadLetter,
-  whole: boolean,
-): DeadLetterReport {
-  const peer = peerOf(input);
-  const { kind, service, method, node, payload, what: call } = input as SomeInput;
-  const caller = callerOf(input);
+export function describeLetter(id: number, letter: DeadLetter, whole: boolean): DeadLetterReport {
+  const { at, input, error, attempts } = letter;
+  const { what = input.kind, peer, caller, args, outcome, context } = summarizeLetter(letter);
   const report = {
     id,
     at: new Date(at).toISOString(),
@@ -198,60 +175,45 @@ export function describeLetter(
     attempts,
     ...(caller === undefined ? {} : { caller }),
   };
-  if (payload !== undefined && node !== undefined) {
-    const message = undelivered(kind, node, payload);
+  if (input.kind === "undelivered") {
+    const { kind, node, payload } = input;
+    const message = { kind, node, ...fieldsOfPayload(payload) };
     return {
       ...report,
       what: undeliveredWhat(node, payload),
-      ...argumentsOf(message),
+      ...argumentsOf(message.args),
       error: `${firstLine(error)}: not known to have reached ${node}`,
       input: inputView(message, whole),
     };
   }
-  const what =
-    service !== undefined ? `${service}.${method ?? "?"}` : (call ?? (node === undefined ? kind : `${kind} ${node}`));
   const stack = callsOf(error);
   return {
     ...report,
     what,
-    ...argumentsOf(input),
+    ...argumentsOf(context === undefined ? args : [outcome, ...context]),
     error: firstLine(error),
     ...(stack.length === 0 ? {} : { stack }),
     input: inputView(input, whole),
   };
 }
 
-function argumentsOf(input: unknown): { readonly args?: string } {
-  const { kind, args, outcome, context, effect } = input as SomeInput;
-  const all = kind === "effect" ? effect?.args : context !== undefined ? [outcome, ...context] : args;
-  return all === undefined ? {} : { args: formatValueList(all) };
+function argumentsOf(args: readonly unknown[] | undefined): { readonly args?: string } {
+  return args === undefined ? {} : { args: formatValueList(args) };
 }
 
 const wholeBounds: ViewBounds = { depth: 20, items: 1_000, stringUnits: 100_000, total: 10_000 };
 /** The fields of an input that hold what a message brought. */
-const brought: ReadonlySet<string> = new Set(["args", "outcome", "context"] satisfies (keyof SomeInput)[]);
+const brought: ReadonlySet<string> = new Set(["args", "outcome", "context"]);
 
-function inputView(input: unknown, whole: boolean): View {
+function inputView(input: { readonly kind: string }, whole: boolean): View {
   const view = viewOf(input) as ContainerView;
   // A timer's arguments may lead to all of the program's state.
-  if (!whole || (input as SomeInput).kind === "timer") return view;
+  if (!whole || input.kind === "timer") return view;
   const fields = view.fields!.map(([name, short]): [string, View] => [
     name,
-    brought.has(name) ? viewOf((input as SomeInput)[name as keyof SomeInput], wholeBounds, `(this).${name}`) : short,
+    brought.has(name) ? viewOf(Reflect.get(input, name), wholeBounds, `(this).${name}`) : short,
   ]);
   return { ...view, fields };
-}
-
-function callerOf(input: unknown): "told" | "waits" | undefined {
-  if (isHeldLetter(input)) return "waits";
-  const { told, promise } = input as { readonly told?: true; readonly promise?: object };
-  // A failed async call whose caller no longer waits was cancelled, so that caller has got an error.
-  return told === true || promise !== undefined ? "told" : undefined;
-}
-
-function peerOf(input: unknown): string | undefined {
-  const { node, sender } = input as SomeInput;
-  return (sender?.kind === "node" ? sender.name : node) || undefined;
 }
 
 function undeliveredWhat(node: string, payload: Uint8Array): string {
@@ -259,20 +221,23 @@ function undeliveredWhat(node: string, payload: Uint8Array): string {
   return service === undefined ? `to ${node}: ${text}` : `${node}/${service}.${method}`;
 }
 
-/** The input, with the decoded message instead of its bytes. */
-function undelivered(kind: string, node: string, payload: Uint8Array): object {
+/** The fields of the decoded message, or its bytes if it cannot be read. */
+function fieldsOfPayload(payload: Uint8Array): {
+  readonly args?: readonly unknown[];
+  readonly [field: string]: unknown;
+} {
   let message: Payload;
   try {
     message = readPayload(payload);
   } catch {
-    return { kind, node, payload };
+    return { payload };
   }
   switch (message.kind) {
     case "request":
-      return { kind, node, service: message.service, method: message.method, args: message.args };
+      return { service: message.service, method: message.method, args: message.args };
     case "outcome":
-      return { kind, node, answerOfCall: message.call, outcome: message.outcome };
+      return { answerOfCall: message.call, outcome: message.outcome };
     case "failure":
-      return { kind, node, failed: message.what, error: message.error };
+      return { failed: message.what, error: message.error };
   }
 }

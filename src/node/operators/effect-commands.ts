@@ -4,9 +4,9 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
-import { canRetry } from "../../turn/failures/letter-operations.ts";
 import { effectsByStep, type FoundEffect } from "../../observe/state/effects.ts";
 import type { NodeWriter } from "./command-row.ts";
+import { canRetry } from "../../turn/work/letter-view.ts";
 
 export interface EffectChoice {
   readonly ids: readonly number[];

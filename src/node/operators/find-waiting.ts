@@ -19,7 +19,6 @@ import { formatValueList } from "../../observe/format/print-view.ts";
 import { containerContents, type ContainerContents } from "../../observe/format/view.ts";
 import type { Matches } from "../../observe/format/word-match.ts";
 import { Service } from "../../service/service.ts";
-import { effectOf } from "../../turn/failures/held-calls.ts";
 import { serviceName } from "../../turn/running/turn-input.ts";
 import {
   DeferredState,
@@ -34,6 +33,7 @@ import { TimedPromise } from "../../turn/state/timed-promises.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
 import { deadLetterReport } from "./dead-letters.ts";
 import { inSlices } from "../process/slices.ts";
+import { effectOf, summarizeLetter } from "../../turn/work/letter-view.ts";
 
 export interface Searched {
   readonly kernel: KernelView;
@@ -253,14 +253,18 @@ export function messageHit(peer: string, payload: Uint8Array, reach: string): Hi
 
 function* letters({ kernel }: Searched): Candidates {
   const { dead } = kernel.state;
-  for (const [id, { input, error }] of dead) {
-    const { payload, promise } = input as { readonly payload?: Uint8Array; readonly promise?: DurablePromise };
-    const effect = effectOf(input);
+  for (const [id, letter] of dead) {
+    const { what, args, context, outcome, promise, undelivered } = summarizeLetter(letter);
+    const effect = effectOf(letter);
     const values = [
       // The stack is left out, because its line numbers could match a word that is a number.
-      error.split(/\n\s+at /, 1)[0],
-      ...valuesOfInput(input),
-      ...(payload === undefined ? [] : valuesOfPayload(payload)),
+      letter.error.split(/\n\s+at /, 1)[0],
+      what,
+      args,
+      context,
+      outcome?.value,
+      outcome?.error,
+      ...(undelivered === undefined ? [] : valuesOfPayload(undelivered.payload)),
       ...(effect === undefined ? [] : valuesOfEffect(effect)),
       ...Array.from(framesBelow(promise ?? null), (frame) => Object.values(describeFrame(frame).locals)),
     ];

@@ -6,7 +6,7 @@
  */
 import { performance } from "node:perf_hooks";
 import { Histograms, type Histogram } from "../../base/histogram.ts";
-import { formatHandler } from "../../base/service-key.ts";
+import { formatHandler, splitHandler } from "../../base/service-key.ts";
 import { setImmediate, wallMs } from "../../base/timers-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { rareNotes } from "../../observe/format/rare-notes.ts";
@@ -115,8 +115,8 @@ export class TurnStopwatch implements TurnWatch {
   }
 
   failed(handler: string, error: unknown): void {
-    const dot = handler.lastIndexOf(".");
-    const group = dot < 0 ? handler : nameOf(this.#labelOf(handler.slice(0, dot)), handler.slice(dot + 1));
+    const { service, method } = splitHandler(handler);
+    const group = service === "" ? handler : nameOf(this.#labelOf(service), method);
     this.failing.add(handler, error, wallMs(), group);
   }
 

@@ -554,11 +554,8 @@ function attemptText({ handler, input }: Attempt): string {
 }
 
 function letterText({ input, error }: DeadLetter): string {
-  const { node, payload } = input as { readonly node?: string; readonly payload?: Uint8Array };
   const first = error.split("\n", 1)[0]!;
-  return payload === undefined || node === undefined
-    ? first
-    : `${first}, for ${node}: ${describePayload(payload).text}`;
+  return input.kind === "undelivered" ? `${first}, for ${input.node}: ${describePayload(input.payload).text}` : first;
 }
 
 /** Idempotency keys of clients and request numbers of sessions share one table (turn/state/request-keys.ts). */

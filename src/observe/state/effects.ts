@@ -3,12 +3,10 @@
  * being notified. Only the running process knows the results of single tries.
  */
 import { callsOf, firstLine } from "../../base/error.ts";
-import { triesOf } from "../../turn/failures/failed-effects.ts";
-import { effectOf } from "../../turn/failures/held-calls.ts";
 import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
-import type { LostCall } from "../../turn/running/turn-input.ts";
 import { runOf } from "../../kernel/contract/crash-note.ts";
 import { formatValueList } from "../format/print-view.ts";
+import { triesOf, effectOf, summarizeLetter } from "../../turn/work/letter-view.ts";
 
 export interface EffectReport {
   readonly id: number;
@@ -72,8 +70,8 @@ export interface FoundEffect {
  */
 export function* effectsByStep({ effects, dead }: NodeState): Iterable<FoundEffect | undefined> {
   const failed = new Map<number, FoundEffect>();
-  for (const [letter, { input }] of dead) {
-    const effect = effectOf(input);
+  for (const [letter, stored] of dead) {
+    const effect = effectOf(stored);
     if (effect !== undefined) failed.set(effect.call, { effect, letter });
     yield undefined;
   }
@@ -108,9 +106,10 @@ export function effectReport(
     ...(last === undefined ? {} : { last: formatValueList([last]) }),
   };
   if (letter !== undefined) {
-    const { input, error, attempts } = state.dead.get(letter)!;
+    const stored = state.dead.get(letter)!;
+    const { error, attempts } = stored;
     // The letter may hold a failed async call, which may have been tried more often than its effect.
-    const reason = (input as Partial<LostCall>).outcome?.error;
+    const reason = summarizeLetter(stored).outcome?.error;
     const tries = reason === undefined ? attempts : triesOf(reason);
     const calls = callsOf(reason?.stack ?? error);
     return {

@@ -2,7 +2,6 @@
  * Reports the pending work (timers and calls) of sleeping keys, for the whole node or for one key. A *sleeper* is a key
  * that is only on disk, where its *tags* say which kinds of work it has. Only a bounded number of sleepers is read.
  */
-import { nameOfLetter, ownerOfReply, ownerOfTimer } from "../../turn/keys/key-work.ts";
 import { callsOfKey, findCallOfKey } from "../../turn/keys/sleeper-operations.ts";
 import { countTags } from "../../turn/keys/sleeper-work.ts";
 import { type Sleeper, workTag } from "../../turn/sorted/sleeper-format.ts";
@@ -22,6 +21,7 @@ import { isOfProgram, soonestTimers, type TimerReport } from "./timers.ts";
 import { storedNamesOf } from "../format/typed-keys.ts";
 import { storedKinds } from "./key-figures.ts";
 import type { WaitingCall } from "../../turn/state/suspended-call.ts";
+import { serviceOfWork, nameOfLetter } from "../../turn/work/key-of-work.ts";
 
 export const callTags: readonly string[] = [workTag.handler, workTag.unawaitedCall];
 
@@ -130,8 +130,8 @@ export function pendingOfKey(state: NodeState, node: NodeState, name: string, ma
   const service = state.keyed!.get(name);
   const own: NodeState = {
     ...state,
-    timers: only(state.timers, (timer) => isOfProgram(timer) && ownerOfTimer(state, timer) === service),
-    calls: only(state.calls, (reply) => reply.promise === undefined && ownerOfReply(state, reply) === service),
+    timers: only(state.timers, (timer) => isOfProgram(timer) && serviceOfWork(state, timer) === service),
+    calls: only(state.calls, (reply) => reply.promise === undefined && serviceOfWork(state, reply) === service),
     suspended: new Set(),
     local: only(node.local, (message) => "request" in message && message.request.service === name),
     deferred: only(node.deferred, (request) => request.service === name),

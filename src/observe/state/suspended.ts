@@ -7,13 +7,13 @@ import type { CallFrame } from "../../async/call-frame.ts";
 import type { DurablePromise } from "../../async/durable-promise.ts";
 import { describeFrame, framesBelow } from "../../async/suspended-calls.ts";
 import { idOf } from "../../heap/objects/mark.ts";
-import { ownerOfCall } from "../../turn/keys/promise-owners.ts";
 import { nameOfService } from "../../turn/state/service-table.ts";
 import { EventState, ReplyState, TimerState, type NodeState } from "../../turn/state/node-state.ts";
 import { waitingCalls, type WaitingCall } from "../../turn/state/suspended-call.ts";
 import { callTitle, type JoinProgress, waitText } from "../format/phrase.ts";
 import { formatValue } from "../format/print-view.ts";
 import { firstItems } from "./first-items.ts";
+import { serviceOfCall } from "../../turn/work/key-of-work.ts";
 
 export interface SuspendedFunctionReport {
   /** `Bank.transfer` */
@@ -63,7 +63,7 @@ export function suspendedCallReports(state: NodeState, after: number, max: numbe
 export function suspendedCallReport({ promise, call }: WaitingCall, state: NodeState): SuspendedCallReport {
   const frames = firstFew(framesBelow(promise));
   const join = largeJoinOf(promise, frames);
-  const owner = call === undefined && state.keyed !== undefined ? ownerOfCall(state, promise) : undefined;
+  const owner = call === undefined && state.keyed !== undefined ? serviceOfCall(state, promise) : undefined;
   const service = owner && nameOfService(state, owner);
   return {
     id: idOf(promise),

@@ -1,6 +1,7 @@
 /**
  * Lists the handlers of services: the methods that a turn can run. Needed to name those that never ran.
  */
+import { splitHandler } from "../../base/service-key.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { Service } from "../../service/service.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
@@ -30,9 +31,9 @@ export function handlersOf(state: NodeState, { kinds }: AppDefinition): string[]
 /** The name by which `handlersOf` lists a handler that has run. All keys of a kind count as one service. */
 export function listedHandler(handler: string, { kinds }: AppDefinition): string {
   if (kinds.all.size === 0) return handler;
-  const dot = handler.lastIndexOf(".");
-  const key = kinds.keyOf(handler.slice(0, dot));
-  return key === undefined ? handler : key.kind.name + handler.slice(dot);
+  const { service, method } = splitHandler(handler);
+  const key = kinds.keyOf(service);
+  return key === undefined ? handler : `${key.kind.name}.${method}`;
 }
 
 function methodsOf(type: ServiceClass): ReadonlySet<string> {

@@ -9,6 +9,7 @@ import { touch } from "../../heap/changes/barrier.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { requireRoomForLetter } from "../state/dead-letters.ts";
 import type { EffectState, NodeState } from "../state/node-state.ts";
+import { triesOf } from "../work/letter-view.ts";
 
 /** A rejection is an answer, and no failure. */
 export function hasFailed(outcome: Outcome<unknown>): boolean {
@@ -23,12 +24,6 @@ export function keepFailedEffect(turn: ActiveTurn, effect: EffectState, error: E
     `${withoutFalseCalls(String(error))}${callsIn(ownStackOf(error) ?? "")}`,
     triesOf(error),
   );
-}
-
-/** How often the effect was tried, as the error of its outcome says. */
-export function triesOf(error: unknown): number {
-  const { tries } = ((error as Partial<MaceKenError> | undefined)?.details ?? {}) as { readonly tries?: number };
-  return tries ?? 1;
 }
 
 /** In a system turn: queues the effect again, with its old idempotency key. */

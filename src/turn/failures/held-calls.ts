@@ -3,10 +3,11 @@
  * caller waits. An operator retries it, with repaired code, or drops it; only then is the caller answered.
  */
 import type { CallFrame } from "../../async/call-frame.ts";
-import { settle, waitersOf, type DurablePromise } from "../../async/durable-promise.ts";
-import { abandonCall, framesBelow, outermost } from "../../async/suspended-calls.ts";
+import { settle, type DurablePromise } from "../../async/durable-promise.ts";
+import { abandonCall, outermost } from "../../async/suspended-calls.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
+import { splitHandler } from "../../base/service-key.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { ServiceClass } from "../../service/messages.ts";
@@ -15,21 +16,22 @@ import type { ActiveTurn } from "../running/active-turn.ts";
 import { watchCallsAbove } from "../running/clean-calls.ts";
 import { entryOf } from "../running/dispatch.ts";
 import { hasFailed, runEffectAgain } from "./failed-effects.ts";
+import type { EndedCall, HeldCall, HeldRequest } from "../state/letter-inputs.ts";
 import {
   claim,
   ReplyState,
-  type EffectState,
   type NodeState,
   type RequestMessage,
   type Origin,
+  type DeadLetter,
 } from "../state/node-state.ts";
 import { setOpenOutcome } from "../state/kept-answers.ts";
-import { isOutdated } from "./outdated-frames.ts";
 import { findService } from "../state/service-table.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { callsAbove, SuspendedCall } from "../state/suspended-call.ts";
-import { outcomeOf, type DeadInput, type LostCall, type TurnInput, requestOf } from "../running/turn-input.ts";
+import { outcomeOf, type TurnInput, requestOf } from "../running/turn-input.ts";
 import { waitingFunction, whoWaitsFor } from "../running/who-waits.ts";
+import { outdatedFramesOf } from "../work/letter-view.ts";
 
 /** Finds the class of a key by its name, because a key whose first message fails does not exist. */
 type TypeOfKey = (name: string) => ServiceClass | undefined;
@@ -61,10 +63,10 @@ export function isToBeHeld(
   what: string,
   typeOfKey: TypeOfKey | undefined,
 ): boolean {
-  const dot = what.lastIndexOf(".");
-  const service = findService(state, what.slice(0, dot));
-  const type = service === undefined ? typeOfKey?.(what.slice(0, dot)) : classOfService(service);
-  return ((type && entryOf(type, what.slice(dot + 1))?.failure) ?? failure) === "hold";
+  const { service: name, method } = splitHandler(what);
+  const service = findService(state, name);
+  const type = service === undefined ? typeOfKey?.(name) : classOfService(service);
+  return ((type && entryOf(type, method)?.failure) ?? failure) === "hold";
 }
 
 /** Whether the caller can have the answer when an operator has retried the call. */
@@ -81,7 +83,7 @@ export function describeWaiting(
   state: NodeState,
   awaited: DurablePromise,
   isHeld: boolean,
-): LostCall {
+): EndedCall | HeldCall {
   const [call] = callsAbove(awaited);
   const what = call?.what ?? whoWaitsFor(awaited, state.services);
   const lost = {
@@ -125,41 +127,40 @@ const goesOnAlone =
   "Do not repeat the request: what it has done so far stays, and the call goes on when the handler is repaired. With an Idempotency-Key you can get its answer then.";
 
 /** In a system turn: runs a held call again, from where it stopped. */
-export function releaseHeld(turn: ActiveTurn, input: DeadInput): void {
+export function releaseHeld(turn: ActiveTurn, input: HeldRequest | HeldCall): void {
   if (input.kind === "request") {
     const { service, method, args, sender, origin } = input;
-    if (origin?.kind === "external") expectAnswer(turn.state, origin.key);
-    turn.addLocal({ request: { service, method, args, sender, origin: origin! } });
-  } else if (input.kind === "call") {
-    for (const { origin } of callsAbove(input.promise!))
+    if (origin.kind === "external") expectAnswer(turn.state, origin.key);
+    turn.addLocal({ request: { service, method, args, sender, origin } });
+  } else {
+    for (const { origin } of callsAbove(input.promise))
       if (origin?.kind === "external") expectAnswer(turn.state, origin.key);
     const { effect, promise, outcome } = input;
     const reply = new ReplyState(effect?.call ?? turn.nextId(), "", input.what);
-    claim(reply, { promise: promise! });
+    claim(reply, { promise });
     turn.state.calls.set(reply.call, reply);
-    if (effect === undefined) turn.addLocal({ call: reply.call, outcome: outcome! });
+    if (effect === undefined) turn.addLocal({ call: reply.call, outcome });
     else runEffectAgain(turn, effect);
   }
 }
 
 /** In a system turn: the caller of a held call is told that nothing will come. `catch` and `finally` blocks run. */
-export function dropHeld(turn: ActiveTurn, input: DeadInput): void {
-  if (input.kind !== "request" && input.kind !== "call") return;
+export function dropHeld(turn: ActiveTurn, letter: DeadLetter, input: HeldRequest | HeldCall): void {
   const what = input.kind === "request" ? `${input.service}.${input.method}` : input.what;
   const message = `${what} failed, and an operator has given it up`;
   if (input.kind === "request") {
     // Each of its tries was undone.
     const undone = new MaceKenError("MK_PARKED", message, { certainlyDidNotRun: true });
-    return turn.answer(input.origin!, { ok: false, error: undone }, what);
+    return turn.answer(input.origin, { ok: false, error: undone }, what);
   }
-  if (turn.keys?.enterCall(turn, input.promise!) === false) return;
+  if (turn.keys?.enterCall(turn, input.promise) === false) return;
   const error = new MaceKenError("MK_PARKED", message);
-  const hasCode = !waitsInLostCode(input);
+  const hasCode = outdatedFramesOf(letter).length === 0;
   // Where nobody waits for the answer, the call ends without another letter.
-  const hasCaller = callsAbove(input.promise!).some(({ origin }) => turn.isAnswered(origin));
+  const hasCaller = callsAbove(input.promise).some(({ origin }) => turn.isAnswered(origin));
   const reason = hasCaller ? error : new MaceKenError("MK_CANCELLED", error.message);
-  watchCallsAbove(turn, input.promise!);
-  for (const call of outermost(input.promise!)) {
+  watchCallsAbove(turn, input.promise);
+  for (const call of outermost(input.promise)) {
     if (hasCode) turn.work.cancel(call, reason);
     else {
       abandonCall(call);
@@ -173,31 +174,7 @@ function expectAnswer(state: NodeState, key: string | null): void {
   if (key !== null) setOpenOutcome(state, key, null);
 }
 
-/** The suspended functions of a held call. */
-function* framesOf(input: unknown): Iterable<CallFrame> {
-  const { promise } = input as Partial<LostCall>;
-  if (promise !== undefined) for (const call of outermost(promise)) yield* framesBelow(call);
-}
-
 /** The suspended functions of all held calls that could not go on as they were loaded. */
 export function outdatedHeldFrames({ dead }: NodeState): readonly CallFrame[] {
-  return [...dead.values()].flatMap(({ input }) => [...framesOf(input)]).filter(isOutdated);
-}
-
-/** Whether a held call cannot go on, because its code has changed since it failed. */
-export function waitsInLostCode(input: unknown): boolean {
-  for (const frame of framesOf(input)) if (isOutdated(frame)) return true;
-  return false;
-}
-
-/** The failed effect that a dead letter is about: nobody waited for it, or a call still does. */
-export function effectOf(input: unknown): EffectState | undefined {
-  const { kind, effect } = input as { readonly kind: string; readonly effect?: EffectState };
-  return kind === "effect" || isHeldLetter(input) ? effect : undefined;
-}
-
-/** Whether somebody waits until this letter is retried or dropped. A held call may have been cancelled since. */
-export function isHeldLetter(input: unknown): boolean {
-  const { origin, promise } = input as Partial<Extract<DeadInput, { kind: "request" }> & LostCall>;
-  return origin !== undefined || (promise !== undefined && waitersOf(promise).length > 0);
+  return [...dead.values()].flatMap(outdatedFramesOf);
 }

@@ -3,27 +3,27 @@
  * or stored its long "try later" like a final answer. A repetition of the request could then run beside the held call.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { formatHandler, isPathName, keyOfName } from "../../base/service-key.ts";
+import { formatHandler, isPathName, keyOfName, splitHandler } from "../../base/service-key.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import type { DeadInput } from "../running/turn-input.ts";
 import { removeLetter } from "../state/dead-letters.ts";
 import { forgetKey, heldOutcome } from "../state/kept-answers.ts";
+import { type HeldRequest, readLetter } from "../state/letter-inputs.ts";
 import { type DeadLetter, KeyState, type NodeState, type Origin } from "../state/node-state.ts";
 import { fingerprintOf, partialFingerprint } from "../state/request-keys.ts";
 import { callsAbove } from "../state/suspended-call.ts";
-import { isHeldLetter } from "./held-calls.ts";
+import { isHeldLetter } from "../work/letter-view.ts";
 
 /** In the turn of a restart. */
 export function repairHeldKeys(turn: ActiveTurn): void {
   const { state } = turn;
-  const letters = [...state.dead].filter(([, { input }]) => isHeldLetter(input));
+  const letters = [...state.dead].filter(([, letter]) => isHeldLetter(letter));
   dropRepeated(turn, letters);
   for (const [id, letter] of letters) {
-    const input = letter.input as DeadInput;
+    const { kind, input } = readLetter(letter);
     if (!state.dead.has(id)) continue;
-    if (input.kind === "request") reopen(turn, input.origin, `${input.service}.${input.method}`, letter);
-    if (input.kind !== "call") continue;
-    for (const { origin, what } of callsAbove(input.promise!)) reopen(turn, origin, what, letter);
+    if (kind === "heldRequest") reopen(turn, input.origin, `${input.service}.${input.method}`, letter);
+    if (kind !== "heldCall") continue;
+    for (const { origin, what } of callsAbove(input.promise)) reopen(turn, origin, what, letter);
   }
   // These include the held requests that an operator has retried.
   for (const message of state.local.values()) {
@@ -41,9 +41,10 @@ function keyOf(origin: Origin | null | undefined): string | null {
 function dropRepeated({ state, outputs }: ActiveTurn, letters: readonly [number, DeadLetter][]): void {
   const newer = new Set<string>();
   for (const [id, letter] of letters.toSorted(([a], [b]) => b - a)) {
-    const input = letter.input as DeadInput;
-    const key = input.kind === "request" ? keyOf(input.origin) : null;
-    if (input.kind !== "request" || key === null) continue;
+    const { kind, input } = readLetter(letter);
+    if (kind !== "heldRequest") continue;
+    const key = keyOf(input.origin);
+    if (key === null) continue;
     const fingerprint = fingerprintOfStored(state, input, key);
     if (fingerprint === undefined) continue;
     const request = `${key} ${fingerprint}`;
@@ -75,8 +76,8 @@ function reopen(
   // An entry that is newer than the letter belongs to a later request.
   const isSealed = known?.answer !== undefined && known.at <= (letter?.at ?? Infinity);
   if (known !== undefined && !isSealed) return;
-  const dot = what.lastIndexOf(".");
-  const handler = spellingOf(state, what.slice(0, dot)) + what.slice(dot);
+  const { service, method } = splitHandler(what);
+  const handler = `${spellingOf(state, service)}.${method}`;
   const entry = new KeyState(known?.fingerprint ?? partialFingerprint(handler), known?.at ?? now);
   if (letter !== undefined) entry.outcome = heldOutcome("see its dead letter");
   forgetKey(state, key);
@@ -84,11 +85,7 @@ function reopen(
 }
 
 /** The fingerprint that a held request had when it came with this key. Undefined if its arguments cannot be encoded any more. */
-function fingerprintOfStored(
-  state: NodeState,
-  request: Extract<DeadInput, { kind: "request" }>,
-  key: string,
-): string | undefined {
+function fingerprintOfStored(state: NodeState, request: HeldRequest, key: string): string | undefined {
   const id = /^u ("(?:[^"\\]|\\.)*") /.exec(key)?.[1];
   const caller = id === undefined ? undefined : { id: JSON.parse(id) as string };
   const { method, args } = request;

@@ -1,20 +1,21 @@
 /** What an operator can do with a dead letter: drop it, or retry it if the program still has the code for it. */
+import { assert } from "../../base/assert.ts";
 import { appended } from "../../base/short-list.ts";
-import { isOfUnloadedClass } from "../../heap/classes/class-registry.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { findMethod } from "../running/continuation.ts";
-import type { DeadInput } from "../running/turn-input.ts";
 import { isPoisonLetter, removeLetter } from "../state/dead-letters.ts";
-import { claim, ReplyState, TimerState, type DeadLetter, type NodeState } from "../state/node-state.ts";
+import { type FailedCallback, type FailedRequest, type FailedTimer, readLetter } from "../state/letter-inputs.ts";
+import { claim, ReplyState, TimerState } from "../state/node-state.ts";
 import { rereadArguments } from "../state/payload.ts";
 import { findService } from "../state/service-table.ts";
 import { runEffectAgain } from "./failed-effects.ts";
-import { dropHeld, isHeldLetter, releaseHeld, waitsInLostCode } from "./held-calls.ts";
+import { dropHeld, releaseHeld } from "./held-calls.ts";
+import { isHeldLetter, canRetry } from "../work/letter-view.ts";
 
 export function dropLetter(turn: ActiveTurn, id: number): void {
   const letter = removeLetter(turn.state, id);
-  if (letter === undefined) return;
-  if (isHeldLetter(letter.input)) dropHeld(turn, letter.input as DeadInput);
+  if (letter === undefined || !isHeldLetter(letter)) return;
+  const { kind, input } = readLetter(letter);
+  if (kind === "heldRequest" || kind === "heldCall") dropHeld(turn, letter, input);
 }
 
 /**
@@ -26,46 +27,33 @@ export function dropLetter(turn: ActiveTurn, id: number): void {
 export function retryLetter(turn: ActiveTurn, id: number): void {
   const { state } = turn;
   const letter = state.dead.get(id);
-  if (letter === undefined) return;
-  const input = letter.input as DeadInput;
-  if (!canRetry(state, letter)) return;
-  if (isHeldLetter(input)) releaseHeld(turn, input);
-  else if (input.kind === "effect" && "effect" in input) runEffectAgain(turn, input.effect);
-  else if ("sleeper" in input) turn.addLocal({ call: input.call, outcome: input.outcome });
-  else if (!("service" in input)) return;
-  else if (input.kind === "request") {
-    const { service, method, args, sender, unread } = input;
-    const read = unread === undefined ? { args } : rereadArguments(unread);
-    turn.addLocal({ request: { service, method, ...read, sender, origin: { kind: "local", call: 0 } } });
-  } else {
-    const service = findService(state, input.service)!;
-    if (input.kind === "timer") retryTimer(turn, service, input, isPoisonLetter(letter));
-    else {
-      const reply = new ReplyState(input.call, input.node, input.what);
-      claim(reply, { service, method: input.method, context: input.context });
-      state.calls.set(reply.call, reply);
-      turn.addLocal({ call: reply.call, outcome: input.outcome });
-    }
+  if (letter === undefined || !canRetry(state, letter)) return;
+  const { kind, input } = readLetter(letter);
+  if (kind === "heldRequest" || kind === "heldCall") releaseHeld(turn, input);
+  else if (kind === "effect") runEffectAgain(turn, input.effect);
+  else if (kind === "unwokenOutcome") turn.addLocal({ call: input.call, outcome: input.outcome });
+  else if (kind === "request") retryRequest(turn, input);
+  else if (kind === "timer") retryTimer(turn, input, isPoisonLetter(letter));
+  else {
+    assert(kind === "callback", "no other letter can be retried");
+    retryCallback(turn, input);
   }
   removeLetter(state, id);
 }
 
-export function canRetry(state: NodeState, { input }: DeadLetter): boolean {
-  if (isHeldLetter(input)) return !waitsInLostCode(input);
-  const { kind, service, method, effect } = input as {
-    readonly kind: string;
-    readonly effect?: object;
-    readonly service?: string;
-    readonly method?: string;
-  };
-  if (kind === "effect") return effect !== undefined;
-  // An outcome whose key could not wake.
-  if ("sleeper" in (input as object)) return true;
-  if (service === undefined || method === undefined) return false;
-  const found = findService(state, service);
-  // A request for a method that no longer exists is refused, as a new request would be.
-  if (kind === "request") return true;
-  return found !== undefined && (findMethod(found, method) !== undefined || isOfUnloadedClass(found));
+function retryRequest(turn: ActiveTurn, { service, method, args, sender, unread }: FailedRequest): void {
+  const read = unread === undefined ? { args } : rereadArguments(unread);
+  turn.addLocal({ request: { service, method, ...read, sender, origin: { kind: "local", call: 0 } } });
+}
+
+function retryCallback(
+  turn: ActiveTurn,
+  { call, node, what, service, method, context, outcome }: FailedCallback,
+): void {
+  const reply = new ReplyState(call, node, what);
+  claim(reply, { service: findService(turn.state, service)!, method, context });
+  turn.state.calls.set(call, reply);
+  turn.addLocal({ call, outcome });
 }
 
 /**
@@ -75,10 +63,10 @@ export function canRetry(state: NodeState, { input }: DeadLetter): boolean {
  */
 function retryTimer(
   turn: ActiveTurn,
-  service: object,
-  { id, method, args, periodMs, timetable }: Extract<DeadInput, { kind: "timer" }>,
+  { id, service: name, method, args, periodMs, timetable }: FailedTimer,
   wasStopped: boolean,
 ): void {
+  const service = findService(turn.state, name)!;
   const goesOn = turn.state.timers.has(id);
   const repeats = wasStopped && !goesOn;
   const timer = new TimerState(goesOn ? turn.nextId() : id, service, method, args, turn.now, repeats ? periodMs : 0);

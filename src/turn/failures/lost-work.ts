@@ -6,8 +6,10 @@
 import { settle } from "../../async/durable-promise.ts";
 import { abandonCall, describeFrame } from "../../async/suspended-calls.ts";
 import { MaceKenError } from "../../base/error.ts";
+import { splitHandler } from "../../base/service-key.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import { findMethod } from "../running/continuation.ts";
+import { findMethod } from "../../service/service-class.ts";
+import type { DeadInput } from "../state/letter-inputs.ts";
 import { type NodeState, ReplyState, type RequestMessage, TimerState } from "../state/node-state.ts";
 import { failFrame, formatCallFrame } from "./outdated-frames.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
@@ -138,12 +140,12 @@ function findLostIn(state: NodeState, staying: ReadonlySet<object>, work: Stored
     );
   }
   for (const call of work.suspended ?? []) {
-    const dot = call.what.lastIndexOf(".");
-    const service = findService(state, call.what.slice(0, dot));
+    const { service: name, method } = splitHandler(call.what);
+    const service = findService(state, name);
     if (service === undefined || staying.has(service)) continue;
     add(
       0,
-      ofRemoved(call.what.slice(0, dot), call.what.slice(dot + 1)),
+      ofRemoved(name, method),
       (where) => `suspended call ${where}`,
       (turn) => parkCall(turn, call),
     );
@@ -220,7 +222,7 @@ function parkRequest(
   );
 }
 
-function addLetter(turn: ActiveTurn, input: unknown, what: string, owner?: object): void {
+function addLetter(turn: ActiveTurn, input: DeadInput, what: string, owner?: object): void {
   turn.addLetter(
     input,
     `MK_METHOD_MISSING: ${what} does not exist any more since the upgrade`,

@@ -15,13 +15,12 @@ import {
   parametersOf,
   parametersOfEffect,
 } from "../../service/parameters.ts";
-import { classOfService } from "../../service/service-class.ts";
-import { findMethod } from "../running/continuation.ts";
+import { classOfService, findMethod } from "../../service/service-class.ts";
 import { entryOf } from "../running/dispatch.ts";
-import type { DeadInput } from "../running/turn-input.ts";
 import { countGiven } from "../sorted/code-tags.ts";
 import { spaceOf } from "../sorted/sleeper-format.ts";
 import type { LastOutline } from "../state/code-outline.ts";
+import { readLetter } from "../state/letter-inputs.ts";
 import type { EffectState, NodeState } from "../state/node-state.ts";
 import { findService } from "../state/service-table.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
@@ -186,15 +185,15 @@ function* storedCalls(state: NodeState, find: ServiceFinder): Iterable<StoredCal
       yield* byName(find, message.request, { work: "a queued message", table: local, key, how: "message" });
   for (const [key, effect] of effects) yield { work: "a waiting effect", table: effects, key, ...callOfEffect(effect) };
   for (const [key, letter] of dead) {
-    const input = letter.input as DeadInput;
-    const { effect } = input as { readonly effect?: EffectState };
+    const { kind, input } = readLetter(letter);
+    const effect = kind === "effect" || kind === "heldCall" ? input.effect : undefined;
     const position = { table: dead, key };
     if (effect !== undefined) yield { ...position, work: "a failed effect", ...callOfEffect(effect) };
-    else if (input.kind === "request") {
-      const work = input.origin === undefined ? "a dead letter" : "a held call";
+    else if (kind === "request" || kind === "heldRequest") {
+      const work = kind === "request" ? "a dead letter" : "a held call";
       yield* byName(find, input, { ...position, work, how: "message" });
-    } else if (input.kind === "timer") yield* byName(find, input, { ...position, work: "a timer's dead letter" });
-    else if ("context" in input && input.kind === "outcome")
+    } else if (kind === "timer") yield* byName(find, input, { ...position, work: "a timer's dead letter" });
+    else if (kind === "callback")
       yield* byName(
         find,
         { ...input, args: input.context },
@@ -214,11 +213,11 @@ function byName(
     service: serviceName,
     method,
     args,
-  }: { readonly service?: string; readonly method: string; readonly args: readonly unknown[] },
+  }: { readonly service: string; readonly method: string; readonly args: readonly unknown[] },
   position: Omit<StoredCall, "service" | "name" | "args">,
 ): StoredCall[] {
   // A message in part 0 may be on its way to another node.
-  if (serviceName === undefined || serviceName.includes("/")) return [];
+  if (serviceName.includes("/")) return [];
   const service = find(serviceName);
   return service === undefined ? [] : [{ ...position, service, name: method, args }];
 }

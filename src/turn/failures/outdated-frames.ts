@@ -10,9 +10,8 @@ import { awaitNumberOf } from "../../async/same-awaits.ts";
 import { describeFrame } from "../../async/suspended-calls.ts";
 import { noteHandled, type Waiter } from "../../async/ready-jobs.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import { classOfInstance, isOfUnloadedClass, StandInRecord } from "../../heap/classes/class-registry.ts";
-import { findMethod } from "../running/continuation.ts";
 import { resumeMethodOf, whyNotResumed } from "./resume-entries.ts";
+import { findMethod } from "../../service/service-class.ts";
 
 /** A frame as it was loaded: fields as in async/call-frame.ts, and no methods. */
 interface StoredFrame extends Waiter {
@@ -49,11 +48,6 @@ export interface ResumedFrame {
   readonly frame: object;
   /** A method of the frame's `this`. */
   readonly method: string;
-}
-
-/** Whether the program no longer has the text of the function in which the frame waits. */
-export function isOutdated(frame: object): boolean {
-  return classOfInstance(frame) instanceof StandInRecord && !isOfUnloadedClass(frame);
 }
 
 /**

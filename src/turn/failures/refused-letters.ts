@@ -6,7 +6,8 @@
 import { MaceKenError } from "../../base/error.ts";
 import type { Rejection } from "../../base/rejection.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { hasRoomForLetter, type RefusedShare } from "../state/dead-letters.ts";
+import { hasRoomForLetter } from "../state/dead-letters.ts";
+import type { RefusedShare } from "../state/letter-inputs.ts";
 import { lengthOfArguments } from "../state/payload.ts";
 import { type TurnInput, requestOf } from "../running/turn-input.ts";
 

@@ -7,8 +7,7 @@ import { awaitNumberOf } from "../../async/same-awaits.ts";
 import { describeFrame } from "../../async/suspended-calls.ts";
 import { shortName } from "../../heap/classes/class-record.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
-import { classOfService } from "../../service/service-class.ts";
-import { findMethod } from "../running/continuation.ts";
+import { classOfService, findMethod } from "../../service/service-class.ts";
 
 /** The entries of an object's class, each with the name of its method. */
 export function resumeEntriesOf(owner: unknown): Readonly<Record<string, string>> {

@@ -4,10 +4,9 @@
  * replies any more, so they are rejected. After that nothing refers to the key.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { formatName } from "../../base/service-key.ts";
+import { formatName, splitHandler } from "../../base/service-key.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { Service } from "../../service/service.ts";
-import { isHeldLetter } from "../failures/held-calls.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { DeferredState, EventState, type NodeState, type ReplyState } from "../state/node-state.ts";
 import { findService, nameOfService } from "../state/service-table.ts";
@@ -15,10 +14,11 @@ import { callsAbove, SuspendedCall } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { dropSuspended } from "./erasing.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
-import { type KeyWork, ownerOfLetter, ownerOfReply, ownerOfTimer, serviceIn } from "./key-work.ts";
+import type { KeyWork } from "./key-work.ts";
 import { markEffectsOfEnded } from "./last-effects.ts";
 import { objectsOfKey, type OpenAnswer, openAnswersAmong, waitingOriginOf } from "./open-answers.ts";
-import { isAwaited, ownerOfCall, reachableFrom } from "./promise-owners.ts";
+import { serviceOfWork, serviceOfCall, isAwaited, reachableFrom } from "../work/key-of-work.ts";
+import { isHeldLetter } from "../work/letter-view.ts";
 
 /** At the end of the turn in which the key has ended, and of each turn that has changed its work since. */
 export function settleEnded(turn: ActiveTurn, indexes: KeyIndexes, name: string, service: object): void {
@@ -52,8 +52,8 @@ export function settleEnded(turn: ActiveTurn, indexes: KeyIndexes, name: string,
   for (const { promise } of ownCalls)
     if (promise !== undefined) dropSuspended(turn, callsAbove(promise), endedError(name));
   // What is left wakes no code, such as the timer that has lost a race, but would keep the service's data.
-  for (const [id, timer] of work.timers.of(name)) if (ownerOfTimer(state, timer) === service) state.timers.delete(id);
-  for (const [call, reply] of work.calls.of(name)) if (ownerOfReply(state, reply) === service) indexes.dropReply(call);
+  for (const [id, timer] of work.timers.of(name)) if (serviceOfWork(state, timer) === service) state.timers.delete(id);
+  for (const [call, reply] of work.calls.of(name)) if (serviceOfWork(state, reply) === service) indexes.dropReply(call);
   markEffectsOfEnded(work, name);
   state.ended?.delete(service);
 }
@@ -88,13 +88,13 @@ function noteEnded(state: NodeState, service: object, name: string, hasRejected:
 /** The replies for which the key waits, and which only the key itself could give. They do not keep it going. */
 function callsToItself(state: NodeState, work: KeyWork, name: string, service: object): ReadonlySet<ReplyState> {
   const replies = work.calls.of(name).map(([, reply]) => reply);
-  const candidates = replies.filter((reply) => isCallTo(name, reply) && ownerOfReply(state, reply) === service);
+  const candidates = replies.filter((reply) => isCallTo(name, reply) && serviceOfWork(state, reply) === service);
   if (candidates.length === 0) return new Set();
   const received = new Set<number>();
   for (const object of objectsOfKey(state, work, name, service)) {
     const origin = waitingOriginOf(object);
     // A later key of the same name may have got the call.
-    const owner = object instanceof SuspendedCall ? ownerOfCall(state, object.promise) : service;
+    const owner = object instanceof SuspendedCall ? serviceOfCall(state, object.promise) : service;
     if (origin?.kind === "local" && owner === service) received.add(origin.call);
   }
   return new Set(candidates.filter(({ call }) => received.has(call)));
@@ -102,7 +102,7 @@ function callsToItself(state: NodeState, work: KeyWork, name: string, service: o
 
 /** `what` is `NAME.METHOD` after `this.turn.send`, and has the node in front after a call through a ref. */
 function isCallTo(name: string, { node, what }: ReplyState): boolean {
-  return node === "" && serviceIn(what.slice(what.indexOf("/") + 1)) === name;
+  return node === "" && splitHandler(what.slice(what.indexOf("/") + 1)).service === name;
 }
 
 /** Whether an input will come that runs code of the key. */
@@ -117,15 +117,15 @@ function canStillRun(
     const promise = timer.service;
     // The time limit of an `exclusive` group has no outcome, and only cancels.
     if (!(promise instanceof TimedPromise) || promise.outcome === undefined) continue;
-    if (ownerOfTimer(state, timer) === service && isAwaited(promise)) return true;
+    if (serviceOfWork(state, timer) === service && isAwaited(promise)) return true;
   }
   for (const [, reply] of work.calls.of(name)) {
-    if (ownerOfReply(state, reply) !== service || (reply instanceof EventState && reply.outcome === null)) continue;
+    if (serviceOfWork(state, reply) !== service || (reply instanceof EventState && reply.outcome === null)) continue;
     if (ownCalls.has(reply)) continue;
     if (reply.promise === undefined || isAwaited(reply.promise)) return true;
   }
   if (work.local.of(name).some(([, message]) => "target" in message && message.target === service)) return true;
-  return work.dead.of(name).some(([, { input }]) => isHeldLetter(input) && ownerOfLetter(state, input) === service);
+  return work.dead.of(name).some(([, letter]) => isHeldLetter(letter) && serviceOfWork(state, letter) === service);
 }
 
 function hasCaller(answer: OpenAnswer): boolean {
@@ -145,8 +145,8 @@ function noteWaitingCaller({ outputs }: ActiveTurn, name: string): void {
 export function* endedOfOldReleases(state: NodeState): Iterable<[service: object, name: string]> {
   for (const { promise, what } of state.suspended ?? []) {
     const service = (promise.source as { readonly $this?: unknown } | null)?.$this;
-    if (isUnlisted(state, service) && findService(state, serviceIn(what)) === undefined)
-      yield [service, serviceIn(what)];
+    if (isUnlisted(state, service) && findService(state, splitHandler(what).service) === undefined)
+      yield [service, splitHandler(what).service];
   }
 }
 

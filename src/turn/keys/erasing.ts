@@ -18,6 +18,7 @@ import { forgetMovesBelow } from "../lists/generations.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { erasureOf, nextErasure } from "../state/erasures.ts";
 import { removeLetter } from "../state/dead-letters.ts";
+import { readLetter } from "../state/letter-inputs.ts";
 import { topics } from "../state/live-reads.ts";
 import {
   DeferredState,
@@ -266,14 +267,14 @@ class KeyErasure {
       state.local.delete(id);
       if ("request" in message) this.#refuseRequest(message.request);
     }
-    for (const [id, { input }] of this.#counted(byId(work.dead.of(name)))) {
+    for (const [id, letter] of this.#counted(byId(work.dead.of(name)))) {
       removeLetter(state, id);
-      const held = input as Partial<RequestMessage>;
-      if (held.origin !== undefined) this.#refuseRequest(held as RequestMessage);
+      const { kind, input } = readLetter(letter);
+      if (kind === "heldRequest") this.#refuseRequest(input);
     }
   }
 
-  #refuseRequest({ origin, method }: RequestMessage): void {
+  #refuseRequest({ origin, method }: Pick<RequestMessage, "origin" | "method">): void {
     this.#refuse(origin, `${this.#name}.${method}`);
   }
 

@@ -8,7 +8,6 @@ import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { GroupImageWriter, markAsleep } from "../../heap/images/group-image.ts";
 import { SharingCheck } from "../../heap/images/sharing.ts";
-import { isHeldLetter } from "../failures/held-calls.ts";
 import {
   bytesOfRows,
   deletePackedRows,
@@ -40,6 +39,7 @@ import { SuspendedCall } from "../state/suspended-call.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { callingServiceOf, isForwardedEvent, waitingOriginOf } from "./open-answers.ts";
 import { workTagsOf } from "./sleeper-work.ts";
+import { isHeldLetter } from "../work/letter-view.ts";
 
 /** About how many objects and slots a slice visits. That takes a few milliseconds. */
 const sliceWork = 30_000;
@@ -264,7 +264,7 @@ export class FallingAsleep {
     if (work.effects.has(name)) return "effect";
     if (work.deferred.has(name)) return "deferred";
     if (this.#state.holds?.has(name) === true) return "exclusive";
-    if (work.dead.of(name).some(([, { input }]) => isHeldLetter(input))) return "held";
+    if (work.dead.of(name).some(([, letter]) => isHeldLetter(letter))) return "held";
     if (work.ended.has(name)) return "ended";
     if (erasureOf(this.#state, kinds, name) !== undefined) return "erasing";
     const dueBy = this.#plan.dueBy();

@@ -2,10 +2,8 @@
  * An index in memory from the name of a key to its entries in the node's tables: timers, calls, effects, messages and dead letters.
  * With it, ending or erasing a key costs what the key has, and not what the node has.
  */
-import { DurablePromise } from "../../async/durable-promise.ts";
 import { upkeepService } from "../../base/service-key.ts";
 import type { Kinds } from "../../service/kinds.ts";
-import type { TurnInput } from "../running/turn-input.ts";
 import type { EndedKey } from "../state/key-tables.ts";
 import type {
   DeadLetter,
@@ -18,11 +16,11 @@ import type {
   TimerState,
 } from "../state/node-state.ts";
 import { serviceInFingerprint } from "../state/request-keys.ts";
-import { lastNameOf, nameOfService } from "../state/service-table.ts";
+import { nameOfService } from "../state/service-table.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import type { TableWatcher } from "../state/table-watcher.ts";
-import { ownerOf } from "./promise-owners.ts";
 import { WorkTable } from "./work-table.ts";
+import { keyNamed, keyOfWork, type Work } from "../work/key-of-work.ts";
 
 type AnyTable = Pick<WorkTable<unknown, unknown>, "watch" | "addUncommitted" | "forgetUncommitted" | "namesWith">;
 
@@ -45,50 +43,25 @@ export class KeyWork {
   #hasUncommitted = false;
 
   constructor(state: () => NodeState, kinds: Kinds, watcher: TableWatcher) {
-    const nameOf = (service: object | undefined): string | undefined => service && lastNameOf(service);
-    const ifKeyed = (name: string | undefined): string | undefined =>
-      name === undefined || state().services.has(name) ? undefined : kinds.storedName(name);
+    const keyOf = (work: Work): string | undefined => keyOfWork(state(), kinds, work);
     // These tables can have work for a name that has no service.
     const ordered = { isOrdered: true };
     this.#watcher = watcher;
     this.timers = new WorkTable(
       () => state().timers,
       (timer) =>
-        timer.timetable?.name === undefined
-          ? nameOf(ownerOfTimer(state(), timer))
-          : (nameOf(timer.service) ?? nameOfService(state(), timer.service)),
+        keyOf(timer) ?? (timer.timetable?.name === undefined ? undefined : nameOfService(state(), timer.service)),
     );
-    this.calls = new WorkTable(
-      () => state().calls,
-      (reply) => nameOf(ownerOfReply(state(), reply)),
-    );
-    this.suspended = new WorkTable(
-      () => state().suspended,
-      ({ what }) => ifKeyed(serviceIn(what)),
-    );
-    this.effects = new WorkTable(
-      () => state().effects,
-      ({ service, isLast }) => (isLast === true ? undefined : ifKeyed(service)),
-      ordered,
-    );
-    this.deferred = new WorkTable(
-      () => state().deferred,
-      ({ service }) => ifKeyed(service),
-      ordered,
-    );
+    this.calls = new WorkTable<number, ReplyState>(() => state().calls, keyOf);
+    this.suspended = new WorkTable<SuspendedCall, SuspendedCall>(() => state().suspended, keyOf);
+    this.effects = new WorkTable<string, EffectState>(() => state().effects, keyOf, ordered);
+    this.deferred = new WorkTable<number, RequestMessage>(() => state().deferred, keyOf, ordered);
     this.local = new WorkTable(
       () => state().local,
-      (message) => ifKeyed(indexedReceiver(message)),
+      (message) => keyNamed(state(), kinds, indexedReceiver(message)),
       ordered,
     );
-    this.dead = new WorkTable(
-      () => state().dead,
-      (letter) =>
-        effectOfLetter(letter)?.isLast === true
-          ? undefined
-          : (nameOf(ownerOfLetter(state(), letter.input)) ?? ifKeyed(nameOfLetter(letter))),
-      ordered,
-    );
+    this.dead = new WorkTable<number, DeadLetter>(() => state().dead, keyOf, ordered);
     this.ended = new WorkTable(
       () => state().ended,
       ({ name }) => name,
@@ -140,51 +113,6 @@ export class KeyWork {
   }
 }
 
-export function ownerOfTimer(state: NodeState, { service }: TimerState): object | undefined {
-  return service instanceof DurablePromise ? ownerOf(state, service) : service;
-}
-
-export function ownerOfReply(state: NodeState, { service, promise }: ReplyState): object | undefined {
-  return service ?? (promise && ownerOf(state, promise));
-}
-
-/** The service whose timer, continuation, waiting call or message to itself an input is for. `reply`: the one that the input settles. */
-export function ownerOfInput(state: NodeState, input: TurnInput, reply: ReplyState | undefined): object | undefined {
-  if (reply !== undefined) return ownerOfReply(state, reply);
-  const timer = input.kind === "timer" ? state.timers.get(input.id) : undefined;
-  if (timer !== undefined) return ownerOfTimer(state, timer);
-  const message = input.kind === "local" ? state.local.get(input.id) : undefined;
-  return message !== undefined && "request" in message ? message.target : undefined;
-}
-
-/** The service of a held call. */
-export function ownerOfLetter(state: NodeState, input: unknown): object | undefined {
-  const { promise } = input as { readonly promise?: DurablePromise };
-  return promise && ownerOf(state, promise);
-}
-
-/** The effect that has failed while nobody waited for it; undefined for any other dead letter. */
-export function effectOfLetter({ input }: DeadLetter): EffectState | undefined {
-  const { kind, effect } = input as { readonly kind: string; readonly effect?: EffectState };
-  return kind === "effect" ? effect : undefined;
-}
-
-/** The name of the service that a dead letter belongs to. */
-export function nameOfLetter({ key, input }: DeadLetter): string | undefined {
-  return key ?? serviceOfLetter(input);
-}
-
-/** The name of the service that the input of a dead letter was for, if the input says so. */
-export function serviceOfLetter(input: unknown): string | undefined {
-  const { kind, service, what, effect } = input as {
-    readonly kind: string;
-    readonly service?: string;
-    readonly what?: string;
-    readonly effect?: EffectState;
-  };
-  return service ?? effect?.service ?? (kind === "call" ? serviceIn(what!) : undefined);
-}
-
 /** The key that has sent this message to itself or within its path; undefined for any other message. */
 export function senderWithin(message: LocalMessage): string | undefined {
   if (!("request" in message)) return undefined;
@@ -199,7 +127,4 @@ function indexedReceiver(message: LocalMessage): string | undefined {
   return senderWithin(message) === undefined ? undefined : service;
 }
 
-/** `ann` of `ann.add`. Names of services may have dots, names of methods do not. */
-export function serviceIn(what: string): string {
-  return what.slice(0, Math.max(0, what.lastIndexOf(".")));
-}
+export { serviceOfInput as ownerOfInput } from "../work/key-of-work.ts";

@@ -32,7 +32,6 @@ import { endedOfOldReleases, settleEnded } from "./ending.ts";
 import { beginErasure, eraseKey } from "./erasing.ts";
 import { KeyIndexes } from "./key-indexes.ts";
 import { Newborn, requireCreating } from "./newborn.ts";
-import { adoptPromises, ownerOf, ownerOfCall } from "./promise-owners.ts";
 import { scheduleErasure, upgradeLater } from "./upkeep.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import { Sleepers } from "../sorted/sleepers.ts";
@@ -42,6 +41,7 @@ import { copyBeforeUpgrade } from "./read-copies.ts";
 import { requireOwner } from "./required-owners.ts";
 import { SleepingKeys } from "./sleeping-keys.ts";
 import type { WakingWatch } from "./waking.ts";
+import { serviceOfPromise, serviceOfCall, adoptPromises } from "../work/key-of-work.ts";
 
 export class KeyedServices implements TurnKeys<ActiveTurn> {
   readonly kinds: Kinds;
@@ -246,11 +246,11 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
 
   /** Call it before the functions that wait for the promise are resumed. */
   enterWaiting(turn: ActiveTurn, promise: DurablePromise): void {
-    this.enterOwner(turn, ownerOf(turn.state, promise));
+    this.enterOwner(turn, serviceOfPromise(turn.state, promise));
   }
 
   enterCall(turn: ActiveTurn, call: DurablePromise): boolean {
-    const service = ownerOfCall(turn.state, call);
+    const service = serviceOfCall(turn.state, call);
     if (isBeingErased(turn.state, this.kinds, service)) return false;
     this.enterOwner(turn, service);
     return true;

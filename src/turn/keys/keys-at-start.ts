@@ -9,8 +9,8 @@ import type { NodeState } from "../state/node-state.ts";
 import { adoptEndedOfOldReleases, settleEnded } from "./ending.ts";
 import type { KeyedServices } from "./keyed-services.ts";
 import { adoptLastEffects } from "./last-effects.ts";
-import { adoptPromises } from "./promise-owners.ts";
 import { scheduleErasure, scheduleRebuild, scheduleUpgrade } from "./upkeep.ts";
+import { adoptPromises } from "../work/key-of-work.ts";
 
 /** Before any code of the program runs. */
 export function beginKeys(turn: ActiveTurn, keys: KeyedServices, isBirth: boolean): void {

@@ -6,7 +6,8 @@ import { touch } from "../../heap/changes/barrier.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
 import type { EffectState, NodeState } from "../state/node-state.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
-import { effectOfLetter, type KeyWork } from "./key-work.ts";
+import type { KeyWork } from "./key-work.ts";
+import { unawaitedEffectOf } from "../work/letter-view.ts";
 
 /** In the turn that erases the key. The effects of that turn are not stored yet. */
 export function markLastEffects(work: KeyWork, name: string): void {
@@ -16,7 +17,7 @@ export function markLastEffects(work: KeyWork, name: string): void {
 /** When nothing else is left of an ended key. Its effects stay with its name, and must not be taken for last effects at the next start. */
 export function markEffectsOfEnded(work: KeyWork, name: string): void {
   const running = work.effects.of(name).map(([, effect]) => effect);
-  const failed = work.dead.of(name).map(([, letter]) => effectOfLetter(letter));
+  const failed = work.dead.of(name).map(([, letter]) => unawaitedEffectOf(letter));
   for (const effect of [...running, ...failed])
     if (effect !== undefined && effect.isLast === undefined) touch(effect).isLast = false;
 }
@@ -40,7 +41,7 @@ export function adoptLastEffects(state: NodeState, { work, sleepers }: KeyIndexe
     touch(effect).isLast = true;
   }
   for (const [id, letter] of state.dead) {
-    const effect = effectOfLetter(letter);
+    const effect = unawaitedEffectOf(letter);
     if (effect === undefined || !isLeftBehind(effect)) continue;
     work.dead.remove(id, letter);
     touch(effect).isLast = true;

@@ -3,12 +3,13 @@
  * be removed: keys below an erasure that is under way, with their work, and keys that a release before 0.4.0 has ended
  * while a timer refers to them. A start runs no initialisers and makes no volatile fields for these.
  */
+import { splitHandler } from "../../base/service-key.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import { erasureOf } from "../state/erasures.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { indexServiceNames, lastNameOf } from "../state/service-table.ts";
 import { isUnlisted } from "./ending.ts";
-import { ownerOfLetter, ownerOfReply, ownerOfTimer, serviceIn } from "./key-work.ts";
+import { serviceOfWork } from "../work/key-of-work.ts";
 
 /** `kinds` is undefined if the app has no keys. Services come first, because a search usually ends among them. */
 export function* liveRoots(state: NodeState, kinds: Kinds | undefined): Iterable<unknown> {
@@ -25,12 +26,12 @@ export function* liveRoots(state: NodeState, kinds: Kinds | undefined): Iterable
   for (const [service, { name }] of ended ?? []) if (isLiveName(name)) yield service;
   for (const timer of timers.values()) {
     if (kinds !== undefined && isUnlisted(state, timer.service)) continue;
-    if (!isErasing || isLive(ownerOfTimer(state, timer))) yield timer;
+    if (!isErasing || isLive(serviceOfWork(state, timer))) yield timer;
   }
-  for (const reply of calls.values()) if (!isErasing || isLive(ownerOfReply(state, reply))) yield reply;
-  for (const call of suspended ?? []) if (isLiveName(serviceIn(call.what))) yield call;
-  for (const hold of holds?.values() ?? []) if (isLiveName(serviceIn(hold.call.what))) yield hold;
+  for (const reply of calls.values()) if (!isErasing || isLive(serviceOfWork(state, reply))) yield reply;
+  for (const call of suspended ?? []) if (isLiveName(splitHandler(call.what).service)) yield call;
+  for (const hold of holds?.values() ?? []) if (isLiveName(splitHandler(hold.call.what).service)) yield hold;
   for (const message of local.values()) if (!("target" in message) || isLive(message.target)) yield message;
-  for (const letter of dead.values()) if (!isErasing || isLive(ownerOfLetter(state, letter.input))) yield letter;
+  for (const letter of dead.values()) if (!isErasing || isLive(serviceOfWork(state, letter))) yield letter;
   yield* Object.values(others);
 }

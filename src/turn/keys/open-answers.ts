@@ -5,7 +5,7 @@
 import { DeferredState, EventState, type NodeState, type Origin } from "../state/node-state.ts";
 import { SuspendedCall } from "../state/suspended-call.ts";
 import type { KeyWork } from "./key-work.ts";
-import { isAwaited, reachableFrom } from "./promise-owners.ts";
+import { isAwaited, reachableFrom } from "../work/key-of-work.ts";
 
 export type OpenAnswer = EventState | DeferredState;
 

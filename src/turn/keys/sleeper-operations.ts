@@ -5,17 +5,15 @@
 import { framesBelow } from "../../async/suspended-calls.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { hash53 } from "../../base/hash.ts";
+import { splitHandler } from "../../base/service-key.ts";
 import { Writer } from "../../codec/writer.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import { retryLetter } from "../failures/letter-operations.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import type { DeadInput } from "../running/turn-input.ts";
 import { putLetter } from "../state/dead-letters.ts";
 import { DeadLetter, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
-import { findService } from "../state/service-table.ts";
 import { type WaitingCall, waitingCalls } from "../state/suspended-call.ts";
-import { serviceIn } from "./key-work.ts";
-import { ownerOfCall } from "./promise-owners.ts";
+import { serviceOfCall } from "../work/key-of-work.ts";
 
 /**
  * The suspended calls of a key that is in `state`, each with a *token*. The heap's IDs do not survive a sleep, so the token is a hash of facts
@@ -30,7 +28,8 @@ export function callsOfKey(
   const counts = new Map<string, number>();
   for (const waiting of waitingCalls(state)) {
     const { promise, call } = waiting;
-    const isOwn = call === undefined ? ownerOfCall(state, promise) === service : serviceIn(call.what) === name;
+    const isOwn =
+      call === undefined ? serviceOfCall(state, promise) === service : splitHandler(call.what).service === name;
     if (!isOwn || service === undefined) continue;
     const hash = hashOf(waiting);
     calls.push({ hash, waiting });
@@ -83,13 +82,6 @@ export function cancelWaiting(turn: ActiveTurn, found: WaitingCall | undefined):
 export function cancelCallOfKey(turn: ActiveTurn, name: string, token: string): void {
   turn.keys?.requireAwake(turn, name);
   cancelWaiting(turn, findCallOfKey(turn.state, name, token));
-}
-
-/** The name of the service that must be awake for a retry of the letter, if it is not in the heap. A request wakes its key by itself. */
-export function absentServiceOf(state: NodeState, letter: DeadLetter): string | undefined {
-  const input = letter.input as DeadInput;
-  if (state.sleep === undefined || input.kind === "request" || !("service" in input)) return undefined;
-  return findService(state, input.service) === undefined ? input.service : undefined;
 }
 
 /** `letter` has left the table. It returns there if it cannot run, unless its key has ended or was erased since. */

@@ -88,7 +88,7 @@ export function upgradeLater(turn: ActiveTurn, indexes: KeyIndexes, name: string
 
 /** Whether the key's upgrade has ended the process until its message became a dead letter. Only a retry of that letter runs it again. */
 function isPoison({ work }: KeyIndexes, name: string): boolean {
-  return work.dead.of(name).some(([, { input }]) => (input as RequestMessage).method === "upgradeKey");
+  return work.dead.of(name).some(([, { input }]) => input.kind === "request" && input.method === "upgradeKey");
 }
 
 /** Wakes a key by a message, which is tried again and parked if that fails. */

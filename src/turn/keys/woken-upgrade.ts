@@ -4,7 +4,7 @@
  * the key by its tags, and have noted in its era what it has missed (kernel/start/sleeper-plan.ts).
  */
 import { hasAsyncWork } from "../../async/ready-jobs.ts";
-import { isSuspended } from "../../async/suspended-calls.ts";
+import { isSuspended, isOutdated } from "../../async/suspended-calls.ts";
 import { AssertionFailure } from "../../base/assert.ts";
 import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
 import type { ErrorCode } from "../../base/error-codes.ts";
@@ -16,7 +16,7 @@ import type { OutdatedObjects } from "../../heap/loading/outdated-objects.ts";
 import type { Shape } from "../../heap/objects/shapes.ts";
 import { currentTurn, setRunningTurn } from "../../service/turn-context.ts";
 import { findLostWorkOfKey, lostFrame } from "../failures/lost-work.ts";
-import { applyFates, fateOf, type FrameFate, isOutdated, resumeElsewhere } from "../failures/outdated-frames.ts";
+import { applyFates, fateOf, type FrameFate, resumeElsewhere } from "../failures/outdated-frames.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { causeOf } from "../running/async-turn.ts";
 import { callHook } from "../running/call-handler.ts";
@@ -25,8 +25,8 @@ import { awaitsUpgrade, eraOf, isOfFrame } from "../sorted/code-tags.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { Era } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
-import { reachableFrom } from "./promise-owners.ts";
 import type { WakingPorts } from "./waking.ts";
+import { reachableFrom } from "../work/key-of-work.ts";
 
 /** Gives a copy of a key its new fields. Returns false, and does nothing, if only waking can upgrade the key. */
 export function upgradeCopy(state: NodeState, ports: WakingPorts, sleeper: Sleeper, group: StoredGroup): boolean {

@@ -18,18 +18,19 @@ import {
 import { caughtErrors, hasEnded, type UndoneRuns } from "../../async/unwinding.ts";
 import { MaceKenError, nameAndMessageOf, stackOf } from "../../base/error.ts";
 import { Rejection, type Outcome } from "../../base/rejection.ts";
+import { splitHandler } from "../../base/service-key.ts";
 import { appended, none } from "../../base/short-list.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
 import type { Sender } from "../../service/turn-context.ts";
 import { isFinalCall } from "../state/final-calls.ts";
 import { watchCallsAbove } from "./clean-calls.ts";
+import type { EndedCall } from "../state/letter-inputs.ts";
 import { DeferredState, releaseGroup } from "../state/node-state.ts";
 import { mayHaveRun } from "../state/outcome-bytes.ts";
 import { publicError } from "../state/payload.ts";
 import type { ActiveTurn } from "./active-turn.ts";
 import { requireRoomForLetter } from "../state/dead-letters.ts";
 import { callsAbove, type SuspendedCall } from "../state/suspended-call.ts";
-import type { LostCall } from "./turn-input.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { whoWaitsFor } from "./who-waits.ts";
 import { withTrueCause } from "./call-handler.ts";
@@ -105,9 +106,8 @@ export class TurnWork {
     if (holds) this.#held = outcome?.error;
     const { watch } = this.#turn.ports;
     if (watch !== undefined) {
-      const who = whoWaitsFor(promise, this.#turn.state.services);
-      const dot = who.lastIndexOf(".");
-      watch.begins(who.slice(0, Math.max(0, dot)), who.slice(dot + 1));
+      const { service, method } = splitHandler(whoWaitsFor(promise, this.#turn.state.services));
+      watch.begins(service, method);
     }
     if (promise instanceof TimedPromise) promise.due();
     else if (outcome !== undefined) settle(promise, outcome.ok, outcome.ok ? outcome.value : outcome.error);
@@ -284,7 +284,7 @@ export class TurnWork {
     this.#reported ??= new Set();
     this.#reported.add(promise);
     if (this.#turn.comesAgain) requireRoomForLetter(this.#turn.state, this.#turn.ports, error);
-    const letter: LostCall = {
+    const letter: EndedCall = {
       kind: "call",
       what,
       sender: { ...sender },

@@ -8,6 +8,7 @@ import { CallFrame } from "../../async/call-frame.ts";
 import { type DurablePromise, pending, waitersOf } from "../../async/durable-promise.ts";
 import { framesBelow, childrenOf } from "../../async/suspended-calls.ts";
 import type { MaceKenError } from "../../base/error.ts";
+import { splitHandler } from "../../base/service-key.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { KeyedChanges } from "../../heap/changes/keyed-changes.ts";
 import { childrenOfObject, type Heap } from "../../heap/heap.ts";
@@ -96,7 +97,7 @@ export class CleanCalls {
     for (const [call, { objects }] of this.#watched) {
       for (const object of objects) own.add(object);
       for (const object of promisesOf(call).flatMap(objectsOfPromise)) own.add(object);
-      const lock = state.holds?.get(call.what.slice(0, call.what.lastIndexOf(".")));
+      const lock = state.holds?.get(splitHandler(call.what).service);
       if (lock?.call === call) own.add(lock.timer?.service);
     }
     if (outputs.timers.some(({ id, service }) => state.timers.has(id) && !own.has(service))) return false;

@@ -3,9 +3,8 @@
  * which the class registry can reach.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import { storedArrow } from "../../heap/classes/stored-arrows.ts";
-import { classOfService, methodOf, type Handler } from "../../service/service-class.ts";
+import { classOfService, type Handler, findMethod } from "../../service/service-class.ts";
 
 /**
  * What is stored of a continuation: a method's name, and the arguments `given` with it. If the continuation is an arrow
@@ -50,18 +49,4 @@ function continuationName(service: object, method: unknown, where: string): stri
 function isMethodText(method: Handler, name: string): boolean {
   const text = Function.prototype.toString.call(method).trimStart();
   return text.startsWith(name) || text.startsWith(`async ${name}`) || text.startsWith(`*${name}`);
-}
-
-/** The method called `name`, also a private one; undefined when the class has none. */
-export function findMethod(service: object, name: string): Handler | undefined {
-  if (name.startsWith("#")) {
-    const chain = classOfInstance(service)?.chain ?? [];
-    for (let i = chain.length - 1; i >= 0; i--) {
-      const get = chain[i]!.info?.methods?.[name];
-      if (get !== undefined) return get(service) as Handler;
-    }
-    return undefined;
-  }
-  if (name === "constructor") return undefined;
-  return methodOf(service, name);
 }

@@ -6,7 +6,7 @@
  */
 import { runIn } from "../../base/async-context.ts";
 import { Queue } from "../../base/queue.ts";
-import { isPathName } from "../../base/service-key.ts";
+import { isPathName, splitHandler } from "../../base/service-key.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { entryOf } from "./dispatch.ts";
 import { isLockedOut } from "./exclusive.ts";
@@ -96,10 +96,7 @@ export class DeferredRequests {
   }
 
   #guardHolds(state: NodeState, method: string): boolean {
-    // Names of services may hold dots, names of methods do not.
-    const dot = method.lastIndexOf(".");
-    const serviceName = method.slice(0, dot);
-    const methodName = method.slice(dot + 1);
+    const { service: serviceName, method: methodName } = splitHandler(method);
     const service = findService(state, serviceName);
     if (service === undefined) return true;
     const type = classOfService(service);

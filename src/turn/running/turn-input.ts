@@ -4,7 +4,6 @@
  * default, here or elsewhere, so that the compiler names each place where a new kind needs a decision.
  */
 import { DurablePromise } from "../../async/durable-promise.ts";
-import type { SuspendedFunction } from "../../async/suspended-calls.ts";
 import { contextAbove } from "../../async/context-above.ts";
 import { assert } from "../../base/assert.ts";
 import { handlerName } from "../../base/address.ts";
@@ -13,21 +12,19 @@ import type { MaceKenError } from "../../base/error.ts";
 import { indexOfPart, type NodePart } from "../../base/part.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { Sender } from "../../service/turn-context.ts";
+import type { BareInput, DeadInput } from "../state/letter-inputs.ts";
 import {
   type DeferredRequest,
-  type EffectState,
   type NodeState,
   type ReplyState,
   type RequestMessage,
   withTrace,
   type Origin,
 } from "../state/node-state.ts";
-import type { RefusedShare } from "../state/dead-letters.ts";
 import { isFinalCall } from "../state/final-calls.ts";
 import type { LiveRead } from "../state/live-reads.ts";
 import type { Payload } from "../state/payload.ts";
 import { nameOfService } from "../state/service-table.ts";
-import type { Timetable } from "../state/timetable.ts";
 import { whoWaitsFor } from "./who-waits.ts";
 import { classOfService } from "../../service/service-class.ts";
 
@@ -278,79 +275,7 @@ export function serviceName(service: object, state: NodeState): string {
   return nameOfService(state, service) ?? state.ended?.get(service)?.name ?? classOfService(service).name;
 }
 
-/** What a dead letter keeps of its input. Inputs of which it keeps only the kind cannot run again. */
-export type DeadInput =
-  | {
-      readonly kind: "request";
-      readonly service: string;
-      readonly method: string;
-      readonly args: readonly unknown[];
-      readonly sender: Sender;
-      /** The caller, who waits until the letter is retried or dropped. */
-      readonly origin?: Origin;
-      /** The caller got an error. */
-      readonly told?: true;
-      readonly refused?: RefusedShare;
-      /** The bytes of arguments that could not be read. Then `args` is empty, and a retry reads them again. */
-      readonly unread?: Uint8Array;
-    }
-  | {
-      readonly kind: "timer";
-      readonly id: number;
-      readonly service: string;
-      readonly method: string;
-      readonly args: readonly unknown[];
-      readonly periodMs: number;
-      /** Absent in letters of versions before 0.5.0, and for a timer that has only a period. */
-      readonly timetable?: Timetable;
-    }
-  | {
-      readonly kind: "outcome";
-      readonly call: number;
-      readonly node: string;
-      readonly what: string;
-      readonly service: string;
-      readonly method: string;
-      readonly context: readonly unknown[];
-      readonly outcome: Outcome<unknown>;
-    }
-  | UnwokenOutcome
-  | LostCall
-  | { readonly kind: "effect"; readonly what: string; readonly effect: EffectState }
-  | { readonly kind: KindAlone };
-
-/** An outcome whose key could not wake. The key still waits for it. */
-export interface UnwokenOutcome {
-  readonly kind: "outcome";
-  /** The name of the key; null if not even that could be read. */
-  readonly sleeper: string | null;
-  /** For people. */
-  readonly what: string;
-  readonly call: number;
-  readonly outcome: Outcome<unknown>;
-}
-
-type KindAlone = "outcome" | "local" | "effect" | "system" | "nothing";
-
-/** An async handler that failed after an `await`, and whose caller was not told; or a final call that failed at every try. */
-export interface LostCall {
-  readonly kind: "call";
-  /** `bank.transfer`. */
-  readonly what: string;
-  readonly sender: Sender;
-  /** The arguments of the call. Absent if there were none. */
-  readonly args?: readonly unknown[];
-  /** Where the call waited last, and with which variables. */
-  readonly waited: SuspendedFunction | undefined;
-  /** A held call still waits there for this promise, which gets the outcome again when the letter is retried. */
-  readonly promise?: DurablePromise;
-  readonly outcome?: Outcome<unknown>;
-  /** The outcome was the failure of this effect, which runs again instead. */
-  readonly effect?: EffectState;
-  /** Both are given for a final call. Its caller was told that it did not run. */
-  readonly told?: true;
-  readonly isFinal?: true;
-}
+export type { DeadInput };
 
 /** To be called before the input is consumed. Keeps enough for people to read, and to run the input again. */
 export function describeInput(
@@ -364,7 +289,7 @@ export function describeInput(
     case "request":
       return describeRequest(task.request, state, isHeld);
     case "outcome": {
-      if (reply === undefined || reply.service === null) return { kind: input.kind as KindAlone };
+      if (reply === undefined || reply.service === null) return { kind: input.kind as BareInput["kind"] };
       const { call, node, what, method, context } = reply;
       const service = serviceName(reply.service, state);
       return { kind: "outcome", call, node, what, service, method, context, outcome: task.outcome };

@@ -4,11 +4,13 @@
  * is tried again later (kernel/waiting/parking.ts).
  */
 import { MaceKenError, messageOf } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
 import { touch } from "../../heap/changes/barrier.ts";
+import { type DeadInput, readLetter, type RefusedShare } from "./letter-inputs.ts";
 import { lengthOfArguments } from "./payload.ts";
 
 interface Letter {
-  readonly input: unknown;
+  readonly input: DeadInput;
   readonly error: string;
   bytes?: number;
 }
@@ -20,14 +22,7 @@ interface LetterTable<L extends Letter = Letter> {
   refused?: Map<string, RefusedTotal>;
 }
 
-/**
- * The quota that a refused one-way message counts against (failures/refused-letters.ts), and the size of the message.
- */
-export interface RefusedShare {
-  /** The peer's name; empty for this node itself, and "?" for all peers that are not configured. */
-  readonly share: string;
-  readonly bytes: number;
-}
+export type { RefusedShare };
 
 /** The number and total size of the refused letters of a share. */
 export interface RefusedTotal {
@@ -61,7 +56,7 @@ export function isFull(error: unknown): boolean {
 
 /** In a turn: stores the letter and counts its size. */
 export function putLetter<L extends Letter>(state: LetterTable<L>, id: number, letter: L): void {
-  letter.bytes = letter.error.length + bytesOf(letter.input as Partial<Weighed>);
+  letter.bytes = letter.error.length + bytesOf(letter);
   state.dead.set(id, letter);
   count(state, letter, 1);
 }
@@ -77,7 +72,7 @@ export function removeLetter<L extends Letter>(state: LetterTable<L>, id: number
 
 function count(state: LetterTable, { input, bytes = 0 }: Letter, by: 1 | -1): void {
   touch(state).letterBytes = (state.letterBytes ?? 0) + by * bytes;
-  const { refused } = input as { readonly refused?: RefusedShare };
+  const refused = "refused" in input ? input.refused : undefined;
   if (refused !== undefined) countRefused(state, refused, by);
 }
 
@@ -95,26 +90,45 @@ function countRefused(state: LetterTable, { share, bytes }: RefusedShare, by: 1 
   }
 }
 
-/** The parts of a letter's input that messages have brought, or that were copied like one. */
-interface Weighed {
-  readonly kind: string;
-  readonly args: readonly unknown[];
-  readonly outcome: { readonly value?: unknown };
-  readonly payload: Uint8Array;
-  readonly unread: Uint8Array;
-  readonly effect: { readonly args: readonly unknown[] };
-}
-
 /**
  * Only what came in a message is measured. Variables of the program, and what it gave to its timers, may belong to its
  * state, which the letter does not make larger.
  */
-function bytesOf({ kind, args = [], outcome, payload, unread, effect }: Partial<Weighed>): number {
-  if (payload !== undefined) return payload.length;
-  if (unread !== undefined) return unread.length;
-  if (kind === "timer") return 0;
+function bytesOf(letter: Letter): number {
+  const { kind, input } = readLetter(letter);
+  switch (kind) {
+    case "undelivered":
+      return input.payload.length;
+    case "request":
+    case "heldRequest":
+      return input.unread?.length ?? lengthOfValues(input.args);
+    case "endedCall":
+      return lengthOfValues(input.args);
+    case "heldCall":
+      return lengthOfValues(input.args, input.outcome, input.effect?.args);
+    case "callback":
+    case "unwokenOutcome":
+      return lengthOfValues([], input.outcome);
+    case "effect":
+      return lengthOfValues([], undefined, input.effect.args);
+    case "lostCallback":
+    case "lostFrame":
+    case "bare":
+      return lengthOfValues();
+    case "timer":
+    case "lostTimer":
+      return 0;
+  }
+}
+
+/** The length of these values in one message; 0 if no message can have them. */
+function lengthOfValues(
+  args: readonly unknown[] = [],
+  outcome?: Outcome<unknown>,
+  argsOfEffect: readonly unknown[] = [],
+): number {
   try {
-    return lengthOfArguments([...args, outcome?.value, ...(effect?.args ?? [])]);
+    return lengthOfArguments([...args, outcome?.value, ...argsOfEffect]);
   } catch (error) {
     if (!(error instanceof MaceKenError)) throw error;
     return 0;

@@ -7,6 +7,7 @@
 import { awaited, type DurablePromise, pending } from "../../async/durable-promise.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { Rejection, type Outcome } from "../../base/rejection.ts";
+import { splitHandler } from "../../base/service-key.ts";
 import { appended } from "../../base/short-list.ts";
 import { asText } from "../../base/visible-text.ts";
 import { touch } from "../../heap/changes/barrier.ts";
@@ -16,6 +17,7 @@ import type { ConstructedFields } from "../../heap/classes/constructed-fields.ts
 import type { StoredGrowth } from "../../heap/loading/growth.ts";
 import type { Heap } from "../../heap/heap.ts";
 import type { RefusedTotal } from "./dead-letters.ts";
+import type { DeadInput } from "./letter-inputs.ts";
 import { type Sender, runningTurn } from "../../service/turn-context.ts";
 import type { KeptAnswers } from "./kept-answers.ts";
 import type { Planned, Timetable } from "./timetable.ts";
@@ -159,7 +161,7 @@ export function releaseGroup(
   outputs: { unlocked: readonly string[] },
 ): void {
   if (holds === undefined || holds.size === 0) return;
-  const service = call.what.slice(0, call.what.lastIndexOf("."));
+  const { service } = splitHandler(call.what);
   const lock = holds.get(service);
   if (lock?.call !== call) return;
   lock.timer?.cancel();
@@ -445,7 +447,7 @@ export class SessionState {
 export class DeadLetter {
   readonly at: number;
   /** What would have run, for people and for `dead retry`. */
-  readonly input: unknown;
+  readonly input: DeadInput;
   readonly error: string;
   readonly attempts: number;
   /** The size of the letter, as far as it is measured (dead-letters.ts). Absent in letters of earlier versions. */
@@ -455,7 +457,7 @@ export class DeadLetter {
 
   constructor(at: number, input: unknown, error: string, attempts: number, key?: string) {
     this.at = at;
-    this.input = input;
+    this.input = input as DeadInput;
     this.error = error;
     this.attempts = attempts;
     if (key !== undefined) this.key = key;

@@ -4,7 +4,7 @@
  */
 import { hash53 } from "../../base/hash.ts";
 import { maxParts, partOfName } from "../../base/part.ts";
-import { isPathName, nameOfKey, pathSeparator } from "../../base/service-key.ts";
+import { isPathName, nameOfKey, pathSeparator, splitHandler } from "../../base/service-key.ts";
 import { writeArguments } from "../../codec/message-writer.ts";
 import { Writer } from "../../codec/writer.ts";
 import { touch } from "../../heap/changes/barrier.ts";
@@ -110,7 +110,7 @@ export function handlerInFingerprint(fingerprint: string): string | undefined {
 export function serviceInFingerprint({ kinds, services }: NodeState, fingerprint: string): string | undefined {
   const handler = handlerInFingerprint(fingerprint);
   if (handler === undefined) return undefined;
-  const service = handler.slice(0, Math.max(0, handler.lastIndexOf(".")));
+  const { service } = splitHandler(handler);
   const isOfKind = isPathName(service) && kinds?.has(service.slice(0, service.indexOf(pathSeparator))) === true;
   return isOfKind || services.has(service) ? service : nameOfKey(service);
 }

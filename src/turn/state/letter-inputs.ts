@@ -1,0 +1,179 @@
+/**
+ * What a dead letter keeps of its input: every shape that a release has stored, and `readLetter`, which tells them apart. Several shapes
+ * have the same `kind`, because older releases read that field and it cannot change. Nothing here writes.
+ */
+import type { DurablePromise } from "../../async/durable-promise.ts";
+import type { SuspendedFunction } from "../../async/suspended-calls.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import type { Sender } from "../../service/turn-context.ts";
+import type { EffectState, Origin } from "./node-state.ts";
+import type { Timetable } from "./timetable.ts";
+
+/** The quota that a refused one-way message counts against (failures/refused-letters.ts), and the size of the message. */
+export interface RefusedShare {
+  /** The peer's name; empty for this node itself, and "?" for all peers that are not configured. */
+  readonly share: string;
+  readonly bytes: number;
+}
+
+/** A request that has failed or was refused, or whose method an upgrade has removed. */
+export interface FailedRequest {
+  readonly kind: "request";
+  readonly service: string;
+  readonly method: string;
+  readonly args: readonly unknown[];
+  readonly sender: Sender;
+  /** The caller got an error. */
+  readonly told?: true;
+  readonly refused?: RefusedShare;
+  /** The bytes of arguments that could not be read. Then `args` is empty, and a retry reads them again. */
+  readonly unread?: Uint8Array;
+}
+
+export interface HeldRequest extends FailedRequest {
+  /** The caller, who waits until the letter is retried or dropped. */
+  readonly origin: Origin;
+}
+
+/** A timer whose method or service an upgrade has removed. */
+export interface LostTimer {
+  readonly kind: "timer";
+  readonly id: number;
+  readonly method: string;
+  readonly args: readonly unknown[];
+  readonly periodMs: number;
+}
+
+export interface FailedTimer extends LostTimer {
+  readonly service: string;
+  /** Absent in letters of versions before 0.5.0, and for a timer that has only a period. */
+  readonly timetable?: Timetable;
+}
+
+/** An outcome whose callback has failed. */
+export interface FailedCallback {
+  readonly kind: "outcome";
+  readonly call: number;
+  readonly node: string;
+  /** The call whose outcome it is, for people. */
+  readonly what: string;
+  readonly service: string;
+  readonly method: string;
+  readonly context: readonly unknown[];
+  readonly outcome: Outcome<unknown>;
+}
+
+/** A callback whose method or service an upgrade has removed before its outcome came. */
+export interface LostCallback {
+  readonly kind: "continuation";
+  readonly call: number;
+  readonly what: string;
+  readonly method: string;
+  readonly context: readonly unknown[];
+}
+
+/** An outcome whose key could not wake. The key still waits for it. */
+export interface UnwokenOutcome {
+  readonly kind: "outcome";
+  /** The name of the key; null if not even that could be read. */
+  readonly sleeper: string | null;
+  /** For people. */
+  readonly what: string;
+  readonly call: number;
+  readonly outcome: Outcome<unknown>;
+}
+
+/**
+ * A call that cannot run again: an async handler that failed after an `await`, and whose caller was not told; a final call that failed at
+ * every try; or a suspended call whose service an upgrade has removed, of which only `what` is kept.
+ */
+export interface EndedCall {
+  readonly kind: "call";
+  /** `bank.transfer`. */
+  readonly what: string;
+  readonly sender?: Sender;
+  /** The arguments of the call. Absent if there were none. */
+  readonly args?: readonly unknown[];
+  /** Where the call waited last, and with which variables. */
+  readonly waited?: SuspendedFunction | undefined;
+  /** Both are given for a final call. Its caller was told that it did not run. */
+  readonly told?: true;
+  readonly isFinal?: true;
+  readonly refused?: RefusedShare;
+}
+
+/** An async handler that failed after an `await`, and waits there for an operator, unless it has been cancelled since. */
+export interface HeldCall extends EndedCall {
+  /** The promise that the call waits for. It gets the outcome again when the letter is retried. */
+  readonly promise: DurablePromise;
+  readonly outcome: Outcome<unknown>;
+  /** The outcome was the failure of this effect, which runs again instead. */
+  readonly effect?: EffectState;
+}
+
+/** A suspended function whose code an upgrade has changed. */
+export interface LostFrame extends SuspendedFunction {
+  readonly kind: "frame";
+}
+
+/** An effect that failed at every try, while nobody waited for it. */
+export interface FailedEffect {
+  readonly kind: "effect";
+  readonly what: string;
+  readonly effect: EffectState;
+}
+
+/** A message that may not have reached its peer before one of the two was restored or forgotten. */
+export interface UndeliveredMessage {
+  readonly kind: "undelivered";
+  readonly node: string;
+  readonly payload: Uint8Array;
+}
+
+/** An input of which only the kind is kept. "nothing" is a peer's message that was unusable. */
+export interface BareInput {
+  readonly kind: "outcome" | "local" | "effect" | "system" | "nothing";
+}
+
+/** The input of a dead letter, with a distinct `kind` for each shape. `input` is the stored object itself. */
+export type LetterCase =
+  | { readonly kind: "request"; readonly input: FailedRequest }
+  | { readonly kind: "heldRequest"; readonly input: HeldRequest }
+  | { readonly kind: "timer"; readonly input: FailedTimer }
+  | { readonly kind: "lostTimer"; readonly input: LostTimer }
+  | { readonly kind: "callback"; readonly input: FailedCallback }
+  | { readonly kind: "lostCallback"; readonly input: LostCallback }
+  | { readonly kind: "unwokenOutcome"; readonly input: UnwokenOutcome }
+  | { readonly kind: "endedCall"; readonly input: EndedCall }
+  | { readonly kind: "heldCall"; readonly input: HeldCall }
+  | { readonly kind: "lostFrame"; readonly input: LostFrame }
+  | { readonly kind: "effect"; readonly input: FailedEffect }
+  | { readonly kind: "undelivered"; readonly input: UndeliveredMessage }
+  | { readonly kind: "bare"; readonly input: BareInput };
+
+export type DeadInput = LetterCase["input"];
+
+export function readLetter({ input }: { readonly input: DeadInput }): LetterCase {
+  switch (input.kind) {
+    case "request":
+      return "origin" in input ? { kind: "heldRequest", input } : { kind: "request", input };
+    case "timer":
+      return "service" in input ? { kind: "timer", input } : { kind: "lostTimer", input };
+    case "outcome":
+      if ("sleeper" in input) return { kind: "unwokenOutcome", input };
+      return "service" in input ? { kind: "callback", input } : { kind: "bare", input };
+    case "continuation":
+      return { kind: "lostCallback", input };
+    case "call":
+      return "promise" in input ? { kind: "heldCall", input } : { kind: "endedCall", input };
+    case "frame":
+      return { kind: "lostFrame", input };
+    case "effect":
+      return "effect" in input ? { kind: "effect", input } : { kind: "bare", input };
+    case "undelivered":
+      return { kind: "undelivered", input };
+    default:
+      // After a rollback, this includes the kinds of a later version. Such a letter can be listed and dropped.
+      return { kind: "bare", input: input satisfies BareInput };
+  }
+}

@@ -1,0 +1,148 @@
+/**
+ * Reads a dead letter: what it is about, who waits for it, and whether it can run again. Writes nothing, and also works for a log that is
+ * read without the app's code. failures/letter-operations.ts retries and drops letters.
+ */
+import type { CallFrame } from "../../async/call-frame.ts";
+import { type DurablePromise, waitersOf } from "../../async/durable-promise.ts";
+import { framesBelow, isOutdated, outermost } from "../../async/suspended-calls.ts";
+import type { MaceKenError } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { isOfUnloadedClass } from "../../heap/classes/class-registry.ts";
+import { findMethod } from "../../service/service-class.ts";
+import type { Sender } from "../../service/turn-context.ts";
+import { readLetter, type UndeliveredMessage } from "../state/letter-inputs.ts";
+import type { DeadLetter, EffectState, NodeState } from "../state/node-state.ts";
+import { findService } from "../state/service-table.ts";
+
+/** What people are shown of a letter's input, whatever its shape. A field is undefined where the letter does not have it. */
+export interface LetterSummary {
+  /** `bank.open`, or `outside mail`. */
+  readonly what: string | undefined;
+  /** The node that sent the message, should have received it, or was asked. */
+  readonly peer?: string | undefined;
+  /** The arguments of the handler. */
+  readonly args?: readonly unknown[] | undefined;
+  /** The outcome that the handler was to get. A callback gets `context` after it. */
+  readonly outcome?: Outcome<unknown>;
+  readonly context?: readonly unknown[];
+  /** "told": the caller got an error. "waits": it gets the answer when the letter is retried, or an error when it is dropped. */
+  readonly caller?: "told" | "waits" | undefined;
+  /** The caller relies on the call never running. */
+  readonly isFinal?: true | undefined;
+  /** The promise that a held call waits for. */
+  readonly promise?: DurablePromise;
+  readonly undelivered?: UndeliveredMessage;
+}
+
+export function summarizeLetter(letter: DeadLetter): LetterSummary {
+  const { kind, input } = readLetter(letter);
+  switch (kind) {
+    case "request":
+    case "heldRequest": {
+      const caller = kind === "heldRequest" ? "waits" : input.told && "told";
+      return { what: `${input.service}.${input.method}`, peer: peerOf(input.sender), args: input.args, caller };
+    }
+    case "timer":
+      return { what: `${input.service}.${input.method}`, args: input.args };
+    case "lostTimer":
+      return { what: undefined, args: input.args };
+    case "callback": {
+      const { service, method, node, outcome, context } = input;
+      return { what: `${service}.${method}`, peer: node || undefined, outcome, context };
+    }
+    case "lostCallback":
+      return { what: input.what, context: input.context };
+    case "unwokenOutcome":
+      return { what: input.what, outcome: input.outcome };
+    case "endedCall": {
+      const { what, sender, args, told, isFinal } = input;
+      return { what, peer: peerOf(sender), args, caller: told && "told", isFinal };
+    }
+    case "heldCall": {
+      const { what, sender, args, outcome, promise } = input;
+      // A call for which nobody waits any more was cancelled, so its caller has got an error.
+      return { what, peer: peerOf(sender), args, outcome, promise, caller: isHeldLetter(letter) ? "waits" : "told" };
+    }
+    case "effect":
+      return { what: input.what, args: input.effect.args };
+    case "undelivered":
+      return { what: undefined, peer: input.node, undelivered: input };
+    case "lostFrame":
+    case "bare":
+      return { what: undefined };
+  }
+}
+
+function peerOf(sender: Sender | undefined): string | undefined {
+  return (sender?.kind === "node" && sender.name) || undefined;
+}
+
+/** Whether somebody waits until this letter is retried or dropped. A held call may have been cancelled since. */
+export function isHeldLetter(letter: DeadLetter): boolean {
+  const { kind, input } = readLetter(letter);
+  return kind === "heldRequest" || (kind === "heldCall" && waitersOf(input.promise).length > 0);
+}
+
+/** The promise that a held call waits for, or has waited for until it was cancelled; undefined for any other letter. */
+export function promiseOfLetter(letter: DeadLetter): DurablePromise | undefined {
+  const { kind, input } = readLetter(letter);
+  return kind === "heldCall" ? input.promise : undefined;
+}
+
+/** The failed effect that a dead letter is about: nobody waited for it, or a call still does. */
+export function effectOf(letter: DeadLetter): EffectState | undefined {
+  const { kind, input } = readLetter(letter);
+  return kind === "effect" || (kind === "heldCall" && isHeldLetter(letter)) ? input.effect : undefined;
+}
+
+/** The effect that has failed while nobody waited for it; undefined for any other dead letter. */
+export function unawaitedEffectOf(letter: DeadLetter): EffectState | undefined {
+  const { kind, input } = readLetter(letter);
+  return kind === "effect" ? input.effect : undefined;
+}
+
+/** How often the effect was tried, as the error of its outcome says. */
+export function triesOf(error: unknown): number {
+  const { tries } = ((error as Partial<MaceKenError> | undefined)?.details ?? {}) as { readonly tries?: number };
+  return tries ?? 1;
+}
+
+/** The suspended functions of a held call that cannot go on, because their code has changed since the call failed. */
+export function outdatedFramesOf(letter: DeadLetter): CallFrame[] {
+  const promise = promiseOfLetter(letter);
+  if (promise === undefined) return [];
+  return Array.from(outermost(promise)).flatMap((call) => [...framesBelow(call)].filter(isOutdated));
+}
+
+export function canRetry(state: NodeState, letter: DeadLetter): boolean {
+  const { kind, input } = readLetter(letter);
+  switch (kind) {
+    // A request for a method that no longer exists is refused, as a new request would be.
+    case "request":
+    case "heldRequest":
+    case "effect":
+    case "unwokenOutcome":
+      return true;
+    case "heldCall":
+      return isHeldLetter(letter) && outdatedFramesOf(letter).length === 0;
+    case "timer":
+    case "callback": {
+      const service = findService(state, input.service);
+      return service !== undefined && (findMethod(service, input.method) !== undefined || isOfUnloadedClass(service));
+    }
+    case "lostTimer":
+    case "lostCallback":
+    case "lostFrame":
+    case "endedCall":
+    case "undelivered":
+    case "bare":
+      return false;
+  }
+}
+
+/** The name of the service that must be awake for a retry of the letter, if it is not in the heap. A request wakes its key by itself. */
+export function absentServiceOf(state: NodeState, letter: DeadLetter): string | undefined {
+  const { kind, input } = readLetter(letter);
+  if (state.sleep === undefined || (kind !== "timer" && kind !== "callback")) return undefined;
+  return findService(state, input.service) === undefined ? input.service : undefined;
+}
