@@ -25,10 +25,9 @@ import { AspectWatcher } from "./running/aspects.ts";
 import { causeOf, PutOff, type LostCalls } from "./running/async-turn.ts";
 import { consume } from "./running/consume.ts";
 import { entryOf } from "./running/dispatch.ts";
-import { type RefusedShare, removeLetter } from "./state/dead-letters.ts";
+import { removeLetter } from "./state/dead-letters.ts";
 import {
   contextOfInput,
-  type DeadInput,
   describeInput,
   handlerOf,
   requestOf,
@@ -40,10 +39,10 @@ import { describeWaiting, holdsFailure, isToBeHeld, postpone } from "./failures/
 import { InputRunner } from "./input-runner.ts";
 import { KeyedServices } from "./keys/keyed-services.ts";
 import { finishKeys } from "./keys/keys-at-start.ts";
-import { ownerOfInput } from "./keys/key-work.ts";
 import type { SleeperCopy } from "./lists/lists.ts";
 import { mustWait, postponeForMemory } from "./running/postponing.ts";
 import { runBirth, runRestart, type RestartWork } from "./birth-and-restart.ts";
+import type { DeadInput, RefusedShare } from "./state/letter-inputs.ts";
 import { type TimerState, type NodeState, raiseFormat, type RequestMessage } from "./state/node-state.ts";
 import { isFinalCall } from "./state/final-calls.ts";
 import { LiveRead, LiveReads } from "./state/live-reads.ts";
@@ -71,6 +70,7 @@ import type { WakingWatch } from "./keys/waking.ts";
 import { describeFailure } from "./keys/woken-upgrade.ts";
 import { keyToWake } from "./running/upkeep-messages.ts";
 import { SortedStore } from "./sorted/sorted-store.ts";
+import { serviceOfInput, keyOfInput } from "./work/key-of-work.ts";
 
 export type TurnResult =
   /**
@@ -295,6 +295,11 @@ export class TurnExecutor {
     return this.replies.promiseSettledBy(input) !== undefined && (mustWait(error) || this.holdsFailure(input));
   }
 
+  /** The stored name of the key that an input is for, as far as the heap says it (`keyOfInput`). Call it before the input is consumed. */
+  keyOf(input: TurnInput): string | undefined {
+    return keyOfInput(this.state, this.#app.kinds, input, this.replies.to(this.replies.callSettledBy(input)));
+  }
+
   /** Whether the call stays as it is when this input has failed at every try. */
   holdsFailure(input: TurnInput): boolean {
     return holdsFailure(this.state, this.#app, input, this.replies.promiseSettledBy(input), this.#typeOfKey);
@@ -362,7 +367,7 @@ export class TurnExecutor {
     const reply = this.replies.to(settledCall);
     const awaited = this.replies.promiseSettledBy(input);
     const holds = letter?.holds === true;
-    const owner = this.#keyed && ownerOfInput(this.state, input, reply);
+    const owner = this.#keyed && serviceOfInput(this.state, input, reply);
     // Functions that wait for this input will not get it: they end with the error, and none of their code runs.
     const lost =
       awaited === undefined || holds
@@ -410,11 +415,13 @@ export class TurnExecutor {
   #keepLetter(
     turn: ActiveTurn,
     kept: DeadInput,
-    { error, attempts, refused }: NonNullable<ParkOptions["letter"]>,
+    { error, attempts, refused, endsTimer = false }: NonNullable<ParkOptions["letter"]>,
     timer: TimerState | undefined,
   ): void {
     const before = timer?.letter === undefined ? undefined : removeLetter(this.state, timer.letter);
-    turn.addLetter(refused === undefined ? kept : { ...kept, refused }, error, attempts + (before?.attempts ?? 0));
+    const isRefused = refused !== undefined && (kept.kind === "request" || kept.kind === "call");
+    turn.addLetter(isRefused ? { ...kept, refused } : kept, error, attempts + (before?.attempts ?? 0));
+    if (kept.kind === "timer") this.state.dead.get(turn.lastId)!.hasStoppedTimer = endsTimer;
     if (timer !== undefined && timer.periodMs > 0) touch(timer).letter = turn.lastId;
   }
 

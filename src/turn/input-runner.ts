@@ -24,7 +24,6 @@ import { lockGroup } from "./running/exclusive.ts";
 import { hasFailed, keepFailedEffect } from "./failures/failed-effects.ts";
 import type { KeyedServices } from "./keys/keyed-services.ts";
 import { eraseInput } from "./keys/erasing.ts";
-import { ownerOfInput } from "./keys/key-work.ts";
 import { subscribeToService } from "./live-topics.ts";
 import { mustWait } from "./running/postponing.ts";
 import { isUpkeep, runUpkeep } from "./keys/upkeep.ts";
@@ -125,8 +124,7 @@ export class InputRunner {
 
   /** Work of a key that is being erased does not run. Returns whether the input was such work, and is gone now. */
   #erases(turn: ActiveTurn, input: TurnInput, settledCall: number): boolean {
-    const owner = ownerOfInput(turn.state, input, this.#replies.to(settledCall));
-    if (!eraseInput(turn, this.#keyed!.indexes, input, owner)) return false;
+    if (!eraseInput(turn, this.#keyed!.indexes, input, this.#replies.to(settledCall))) return false;
     consume(turn, input, settledCall);
     return true;
   }

@@ -11,7 +11,7 @@ import { touch } from "../heap/changes/barrier.ts";
 import type { ActiveTurn } from "./running/active-turn.ts";
 import { putLetter } from "./state/dead-letters.ts";
 import type { LostWork } from "./failures/lost-work.ts";
-import { DeadLetter, type NodeState, claim, ReplyState } from "./state/node-state.ts";
+import { type NodeState, claim, ReplyState, type DeadLetter } from "./state/node-state.ts";
 import { failFrame, formatCallFrame } from "./failures/outdated-frames.ts";
 import { DurablePromise, subscribe } from "../async/durable-promise.ts";
 import type { CallFrame } from "../async/call-frame.ts";
@@ -84,7 +84,7 @@ function putBack(turn: ActiveTurn, id: number, letter: DeadLetter): void {
   }
   takeOutcome(state, id);
   state.local.delete(id);
-  putLetter(state, turn.nextId(), new DeadLetter(letter.at, letter.input, letter.error, letter.attempts, letter.key));
+  putLetter(state, turn.nextId(), letter.copy());
 }
 
 function endCancelled({ state }: ActiveTurn, id: number, frame: object): void {

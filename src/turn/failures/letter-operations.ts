@@ -2,9 +2,9 @@
 import { assert } from "../../base/assert.ts";
 import { appended } from "../../base/short-list.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { isPoisonLetter, removeLetter } from "../state/dead-letters.ts";
+import { removeLetter } from "../state/dead-letters.ts";
 import { type FailedCallback, type FailedRequest, type FailedTimer, readLetter } from "../state/letter-inputs.ts";
-import { claim, ReplyState, TimerState } from "../state/node-state.ts";
+import { claim, ReplyState, TimerState, type DeadLetter } from "../state/node-state.ts";
 import { rereadArguments } from "../state/payload.ts";
 import { findService } from "../state/service-table.ts";
 import { runEffectAgain } from "./failed-effects.ts";
@@ -33,12 +33,17 @@ export function retryLetter(turn: ActiveTurn, id: number): void {
   else if (kind === "effect") runEffectAgain(turn, input.effect);
   else if (kind === "unwokenOutcome") turn.addLocal({ call: input.call, outcome: input.outcome });
   else if (kind === "request") retryRequest(turn, input);
-  else if (kind === "timer") retryTimer(turn, input, isPoisonLetter(letter));
+  else if (kind === "timer") retryTimer(turn, input, hasStoppedTimer(letter));
   else {
     assert(kind === "callback", "no other letter can be retried");
     retryCallback(turn, input);
   }
   removeLetter(state, id);
+}
+
+/** Letters of versions before 0.5.0 say it only in the text of their error. */
+function hasStoppedTimer(letter: DeadLetter): boolean {
+  return letter.hasStoppedTimer ?? /^the process ended \d+ times while /.test(letter.error);
 }
 
 function retryRequest(turn: ActiveTurn, { service, method, args, sender, unread }: FailedRequest): void {

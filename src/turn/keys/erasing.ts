@@ -25,12 +25,11 @@ import {
   type LocalMessage,
   type NodeState,
   type Origin,
-  type ReplyState,
   releaseGroup,
   type RequestMessage,
+  type ReplyState,
 } from "../state/node-state.ts";
 import { mayHaveRun } from "../state/outcome-bytes.ts";
-import { lastNameOf } from "../state/service-table.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import type { TurnInput } from "../running/turn-input.ts";
 import { erasureRangeBelow, erasureRangeOf } from "../sorted/idempotency-format.ts";
@@ -44,6 +43,7 @@ import { markLastEffects } from "./last-effects.ts";
 import { objectsOfKey, openAnswersAmong } from "./open-answers.ts";
 import { requireRestorable, restoreKey } from "./waking.ts";
 import { mergeSorted } from "../state/sorted-texts.ts";
+import { keyOfInput, serviceOfInput } from "../work/key-of-work.ts";
 
 /** Searching this many objects of a key takes as long as removing one entry from a table. */
 const objectsPerEntry = 4;
@@ -72,21 +72,21 @@ export function continueErasure(turn: ActiveTurn, indexes: KeyIndexes): void {
 }
 
 /**
- * If the input is work of a key that is being erased, erases that key now, with the input, and returns true. `owner`: the service whose
- * timer or call the input continues.
+ * If the input is work of a key that is being erased, erases that key now, with the input, and returns true. `reply`: the one that the
+ * input settles.
  */
 export function eraseInput(
   turn: ActiveTurn,
   indexes: KeyIndexes,
   input: TurnInput,
-  owner: object | undefined,
+  reply: ReplyState | undefined,
 ): boolean {
   const { state } = turn;
   const { kinds } = indexes;
   const message = input.kind === "local" ? state.local.get(input.id) : undefined;
   const sent = message !== undefined && "request" in message ? message.request : undefined;
-  const request = input.kind === "deferred" ? input.request : sent;
-  const name = request === undefined ? owner && lastNameOf(owner) : kinds.storedName(request.service);
+  const isStored = input.kind === "deferred" || sent !== undefined || serviceOfInput(state, input, reply) !== undefined;
+  const name = isStored ? keyOfInput(state, kinds, input, reply) : undefined;
   const root = name === undefined ? undefined : erasureOf(state, kinds, name);
   if (root === undefined || (sent !== undefined && !isSentWithin(kinds, message!, root))) return false;
   eraseKey(turn, indexes, name!, root);

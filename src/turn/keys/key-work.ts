@@ -126,5 +126,3 @@ function indexedReceiver(message: LocalMessage): string | undefined {
   if (service === upkeepService) return `${service}.${method}`;
   return senderWithin(message) === undefined ? undefined : service;
 }
-
-export { serviceOfInput as ownerOfInput } from "../work/key-of-work.ts";

@@ -11,7 +11,7 @@ import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import { retryLetter } from "../failures/letter-operations.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { putLetter } from "../state/dead-letters.ts";
-import { DeadLetter, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
+import { type NodeState, ReplyState, TimerState, type DeadLetter } from "../state/node-state.ts";
 import { type WaitingCall, waitingCalls } from "../state/suspended-call.ts";
 import { serviceOfCall } from "../work/key-of-work.ts";
 
@@ -88,6 +88,6 @@ export function cancelCallOfKey(turn: ActiveTurn, name: string, token: string): 
 export function retryLetterOfKey(turn: ActiveTurn, name: string, id: number, letter: DeadLetter): void {
   turn.keys!.requireAwake(turn, name);
   if (!turn.state.keyed!.has(name)) return;
-  putLetter(turn.state, id, new DeadLetter(letter.at, letter.input, letter.error, letter.attempts, letter.key));
+  putLetter(turn.state, id, letter.copy());
   retryLetter(turn, id);
 }

@@ -26,6 +26,7 @@ import { CleanCalls } from "./clean-calls.ts";
 import { withFinalMark } from "../state/final-calls.ts";
 import { putLetter } from "../state/dead-letters.ts";
 import { asFinalAnswer, keepAnswer, setOpenOutcome } from "../state/kept-answers.ts";
+import type { DeadInput } from "../state/letter-inputs.ts";
 import {
   DeadLetter,
   claim,
@@ -589,7 +590,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   }
 
   /** Stores an input that cannot run as a dead letter, for an operator. */
-  addLetter(input: unknown, error: string, attempts: number, key = this.keys?.ownerName): void {
+  addLetter(input: DeadInput, error: string, attempts: number, key = this.keys?.ownerName): void {
     putLetter(this.state, this.nextId(), new DeadLetter(this.now, input, error, attempts, key));
   }
 

@@ -275,8 +275,6 @@ export function serviceName(service: object, state: NodeState): string {
   return nameOfService(state, service) ?? state.ended?.get(service)?.name ?? classOfService(service).name;
 }
 
-export type { DeadInput };
-
 /** To be called before the input is consumed. Keeps enough for people to read, and to run the input again. */
 export function describeInput(
   input: TurnInput,

@@ -22,8 +22,6 @@ interface LetterTable<L extends Letter = Letter> {
   refused?: Map<string, RefusedTotal>;
 }
 
-export type { RefusedShare };
-
 /** The number and total size of the refused letters of a share. */
 export interface RefusedTotal {
   letters: number;
@@ -133,9 +131,4 @@ function lengthOfValues(
     if (!(error instanceof MaceKenError)) throw error;
     return 0;
   }
-}
-
-/** Whether the input was parked because it ended the process again and again. All releases store only the text that says so. */
-export function isPoisonLetter({ error }: Letter): boolean {
-  return /^the process ended \d+ times while /.test(error);
 }

@@ -454,13 +454,25 @@ export class DeadLetter {
   declare bytes?: number;
   /** The key whose turn or work has failed, so that erasing finds the letter. Absent where only `input` says it. */
   declare key?: string;
+  /**
+   * In the letter of a timer: whether the node has stopped the timer, because it ended the process again and again. Absent in letters of
+   * versions before 0.5.0.
+   */
+  declare hasStoppedTimer?: boolean;
 
-  constructor(at: number, input: unknown, error: string, attempts: number, key?: string) {
+  constructor(at: number, input: DeadInput, error: string, attempts: number, key?: string) {
     this.at = at;
-    this.input = input as DeadInput;
+    this.input = input;
     this.error = error;
     this.attempts = attempts;
     if (key !== undefined) this.key = key;
+  }
+
+  /** A letter like this one, to return to the table after this one has left it. */
+  copy(): DeadLetter {
+    const copy = new DeadLetter(this.at, this.input, this.error, this.attempts, this.key);
+    if (this.hasStoppedTimer !== undefined) copy.hasStoppedTimer = this.hasStoppedTimer;
+    return copy;
   }
 }
 

@@ -73,7 +73,7 @@ function workOfInput(state: NodeState, input: TurnInput, reply: ReplyState | und
     case "timer":
       return state.timers.get(input.id);
     case "effect":
-      return state.effects.get(input.key);
+      return reply !== undefined && serviceOfWork(state, reply) !== undefined ? reply : state.effects.get(input.key);
     case "system":
     case "unusable":
       return undefined;
