@@ -2,15 +2,18 @@
 // what the published package runs, because Node takes a millisecond a file to start. The service library is written like anybody's services,
 // so it gets the write barrier here, once for both: its classes have the same names in both, and need no loader. Writes only below dist/,
 // and nothing when it was built from the same files: nodes may be running from it.
-import { spawnSync } from "node:child_process";
+// After an edit, only the changed files are compiled again, but all bundles are made again, so that none is ever stale.
+// `--from-scratch` reuses nothing from a build that was incremental; packing and CI use it.
 import { createHash } from "node:crypto";
-import { chmodSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { basename, dirname, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
+import { parseArgs } from "node:util";
 import remapping from "@jridgewell/remapping";
 import { transformSync } from "oxc-transform";
 import { rolldown } from "rolldown";
+import { IncrementalCompiler } from "./incremental-compiler.mjs";
 import { describeStartScript } from "./start-script.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
@@ -39,46 +42,62 @@ function packageText(name, licence, wrap) {
   return `/*! ${name}:\n${readFileSync(join(file, licence), "utf8")}*/\n${wrap(readFileSync(file, "utf8"))}`;
 }
 
+const { values: options } = parseArgs({ options: { "from-scratch": { type: "boolean" } } });
 const stamp = join(dist, ".built-from");
 await waitForOthers();
-const source = `${fingerprint()} ${exportedTypes()}`;
-if (!existsSync(stamp) || readFileSync(stamp, "utf8") !== source) {
+const settings = hashOfSettings();
+const source = `${withFiles(createHash("sha256"), join(root, "src")).digest("hex")} ${settings} ${exportedTypes()}`;
+const stamped = existsSync(stamp) ? readFileSync(stamp, "utf8") : "";
+const upToDate = options["from-scratch"] ? [`${source} from scratch`] : [`${source} from scratch`, source];
+if (!upToDate.includes(stamped)) {
   rmSync(stamp, { force: true });
-  await build();
-  writeFileSync(stamp, source);
+  const compiler = new IncrementalCompiler(root, settings, options["from-scratch"] === true);
+  await build(compiler);
+  writeFileSync(stamp, compiler.isFromScratch ? `${source} from scratch` : source);
 }
 
-async function build() {
-  const tsc = join(root, "node_modules/typescript/bin/tsc");
-  const result = spawnSync(process.execPath, [tsc, "-p", join(root, "tsconfig.json"), ...process.argv.slice(2)], {
-    stdio: "inherit",
-    cwd: root,
-  });
-  if (result.status !== 0) process.exit(result.status ?? 1);
+/** The bundles need only the JavaScript, so they are made while the types are checked. */
+async function build(compiler) {
+  mkdirSync(dist, { recursive: true });
   removeOrphans(dist, join(root, "src"));
-  writeFileSync(join(dist, "compiler-version"), compilerVersion());
-  await compileLibrary();
+  const [checked, built] = await Promise.allSettled([compiler.checkAndDeclare(), buildCode(compiler)]);
+  // A mistake that stops the bundler is explained better by the type check, which has printed it.
+  if (checked.value === false) process.exit(1);
+  for (const { status, reason } of [checked, built]) if (status === "rejected") throw reason;
+  ignoreOtherDeclarations();
+}
+
+async function buildCode(compiler) {
+  const version = compilerVersion();
+  writeFileSync(join(dist, "compiler-version"), version);
+  const compilerWithBase = withFiles(createHash("sha256").update(version), join(root, "src/base")).digest("hex");
+  const isLibrary = (name) => name.startsWith("library/");
+  // The library is rewritten in place, so another version of our compiler must start from tsc's output again.
+  await compiler.emitChanged({
+    extraInput: (name) => (isLibrary(name) ? compilerWithBase : ""),
+    rewrite: (emitted) => compileLibrary(emitted.filter(isLibrary)),
+  });
   await bundle();
   buildTracePage();
   await buildDashboard();
   for (const command of ["cli/maceken.js", "cli/main.js", "bundle/maceken.js", "bundle/main.js"])
     chmodSync(join(dist, command), 0o755);
-  ignoreOtherDeclarations();
 }
 
-/** Of all that decides what comes out, the bytes. */
-function fingerprint() {
-  const hash = createHash("sha256").update(process.argv.slice(2).join(" "));
+/** A hash of everything beside src/ that decides what comes out. */
+function hashOfSettings() {
+  const hash = createHash("sha256");
   for (const name of [
     "package-lock.json",
     "tsconfig.json",
     "tsconfig.page.json",
     "scripts/build.mjs",
     "scripts/bundle-entries.json",
+    "scripts/incremental-compiler.mjs",
     "scripts/start-script.mjs",
   ])
     hash.update(readFileSync(join(root, name)));
-  return withFiles(hash, join(root, "src")).digest("hex");
+  return hash.digest("hex");
 }
 
 function withFiles(hash, folder) {
@@ -126,13 +145,13 @@ function isAbandoned(lock) {
 }
 
 /** With the compiler just built. The maps lead on to the sources. */
-async function compileLibrary() {
+async function compileLibrary(names) {
+  if (names.length === 0) return;
   const { compileModule } = await import("../dist/compile/module/compile-module.js");
   const { classPathOf } = await import("../dist/compile/text/class-path.js");
   const { runtimeModule } = await import("../dist/compile/compile-for-bundler.js");
-  const folder = join(dist, "library");
-  for (const name of readdirSync(folder, { recursive: true }).filter((each) => each.endsWith(".js"))) {
-    const filename = join(folder, name);
+  for (const name of names) {
+    const filename = join(dist, name.replace(/\.ts$/, ".js"));
     const code = readFileSync(filename, "utf8");
     const compiled = compileModule({
       code,
@@ -205,13 +224,19 @@ async function buildDashboard() {
 async function bundle() {
   const outdir = join(dist, "bundle");
   rmSync(outdir, { recursive: true, force: true });
-  const chunks = await bundleInto(outdir, bundleEntries.shared, true);
-  describeStartScript(outdir, chunks.find(({ name }) => name === "start").fileName);
-  for (const entries of bundleEntries.alone) await bundleInto(outdir, entries, false);
-  await bundleCommonJs(outdir);
+  await Promise.all([
+    bundleShared(outdir),
+    bundleCommonJs(outdir),
+    ...bundleEntries.alone.map((entries) => bundleInto(outdir, entries, false)),
+  ]);
   // Next.js makes each module asynchronous that imports an ES module from outside, and does not let CommonJS require one.
   writeFileSync(join(outdir, "runtime.cjs"), 'require("./runtime.js");\n');
   writeFileSync(join(outdir, "next-layer.cjs"), 'require("maceken/runtime");\nmodule.exports = {};\n');
+}
+
+async function bundleShared(outdir) {
+  const chunks = await bundleInto(outdir, bundleEntries.shared, true);
+  describeStartScript(outdir, chunks.find(({ name }) => name === "start").fileName);
 }
 
 /** One file for test runners that cannot load ES modules, as most dependencies are, without blanks: nobody reads it. */
@@ -305,9 +330,9 @@ function exportedTypes() {
   return Object.values(exports).flatMap(({ types }) => types ?? []);
 }
 
-/** A file that was renamed in src/ must not live on in dist/. */
+/** A file that was renamed in src/ must not live on in dist/. The hidden files are the build's own records. */
 function removeOrphans(built, source) {
-  for (const name of readdirSync(built)) {
+  for (const name of readdirSync(built).filter((each) => !each.startsWith("."))) {
     const path = join(built, name);
     if (statSync(path).isDirectory()) {
       if (existsSync(join(source, name))) removeOrphans(path, join(source, name));

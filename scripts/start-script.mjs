@@ -4,7 +4,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { parseSync, Visitor } from "oxc-parser";
+import { parseSync } from "oxc-parser";
 
 export function describeStartScript(folder, file) {
   // In ASCII, a text needs no decoding and half the memory, and positions in it are those in the file.
@@ -12,7 +12,7 @@ export function describeStartScript(folder, file) {
     /[\u0080-\uffff]/g,
     (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
-  const { program } = parseSync(file, text);
+  const { program, module } = parseSync(file, text);
   text = withVar(text, program);
   writeFileSync(join(folder, file), text);
   const imports = program.body.filter(({ type }) => type === "ImportDeclaration");
@@ -31,14 +31,13 @@ export function describeStartScript(folder, file) {
   replace(0, imports.at(-1).end, `(function ($mport, import_meta, ${given}) { "use strict";`);
   replace(exports.start, exports.end, `return [${returned}]; })`);
   const inside = new Map();
-  new Visitor({
-    MetaProperty: ({ meta, start, end }) => meta.name === "import" && replace(start, end, "import_meta"),
-    ImportExpression({ start, source }) {
-      replace(start, start + "import".length, "$mport");
-      const passed = source.value && passedOn(join(folder, source.value), file);
-      if (passed) inside.set(source.value, passed.map(([name, as]) => `${as}: ${localOf.get(name)}`).join());
-    },
-  }).visit(program);
+  for (const { start, end } of module.importMetas) replace(start, end, "import_meta");
+  for (const { start, moduleRequest } of module.dynamicImports) {
+    replace(start, start + "import".length, "$mport");
+    const [, path] = /^"(\.[^"]+)"$/.exec(text.slice(moduleRequest.start, moduleRequest.end)) ?? [];
+    const passed = path && passedOn(join(folder, path), file);
+    if (passed) inside.set(path, passed.map(([name, as]) => `${as}: ${localOf.get(name)}`).join());
+  }
 
   const standIn = [
     ...imports.map((each) => cheaperImport(each) ?? text.slice(each.start, each.end)),
@@ -80,7 +79,10 @@ function refuseChangingExports(program, names) {
 
 /** The names, as [there, here], if the module at `path` only exports names of `file`. Such a module need not be read. */
 function passedOn(path, file) {
-  const [only, ...more] = parseSync(path, readFileSync(path, "utf8")).program.body;
+  const text = readFileSync(path, "utf8");
+  // Parsing the large modules only to reject them would slow each build down.
+  if (!text.startsWith("export {")) return undefined;
+  const [only, ...more] = parseSync(path, text).program.body;
   if (more.length > 0 || only.type !== "ExportNamedDeclaration" || only.source?.value !== `./${file}`) return undefined;
   return only.specifiers.map(({ local, exported }) => [local.name, exported.name]);
 }
