@@ -9,14 +9,8 @@ import { MaceKenError } from "../../base/error.ts";
 import { formatName } from "../../base/service-key.ts";
 import type { TurnExecutor } from "../../turn/executor.ts";
 import { isUpkeep } from "../../turn/keys/upkeep.ts";
-import { decodeCount, type DeletedRows } from "../../turn/lists/row-counts.ts";
-import { copiedRowsKey, countKeyOf, isRowKey, rowInEntry, rowKey, rowPrefix } from "../../turn/lists/row-entries.ts";
-import { areSameRows, groupOfRow, rowsIn, storedRowsOf } from "../../turn/lists/row-format.ts";
-import type { RowSource } from "../../turn/running/turn-keys.ts";
-import { decodeTexts } from "../../turn/sorted/sleeper-format.ts";
-import type { NumberedRows, RowTable, StoredList } from "../../turn/state/key-tables.ts";
+import { type DiskContents, findMiscopiedKey, findWrongList } from "../../turn/lists/list-audit.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import { afterAll } from "../../turn/state/sorted-texts.ts";
 import { runTrapped } from "../time/turn-traps.ts";
 import { rowEntriesOf, sleepersOf } from "../world/sleeper-mirror.ts";
 
@@ -40,63 +34,13 @@ export function findDrift(executor: TurnExecutor, nowMs: number): string | undef
   }
 }
 
-/** Describes the first list whose index in memory, or whose ordered entries on disk, differ from the stored rows of its keys. */
+/** Describes the first list whose readers get other rows than its keys have stored. */
 export function findWrongIndex({ state, keyIndexes }: TurnExecutor): string | undefined {
-  for (const [id, list] of state.lists ?? []) {
-    const { stored } = keyIndexes!.lists;
-    const isRight = (table: NumberedRows): boolean =>
-      isIndexOf(table.rows, stored.indexOf(table.rows)) && hasRightEntries(state, table, stored.counts.deleted);
-    if (![list, ...(list.copies?.values() ?? [])].every(isRight))
-      return `readers of the list ${id} get other rows or counts than are stored`;
-  }
-  return undefined;
+  return state.lists && findWrongList(state, keyIndexes!.lists.stored, diskOf(state));
 }
 
-function isIndexOf(table: RowTable, index: RowSource): boolean {
-  const stored = [...table.values()].flatMap(rowsIn).sort();
-  if (!areSameRows(stored, index.first(Infinity, "", afterAll))) return false;
-  const counts = new Map<string, number>();
-  for (const group of stored.map(groupOfRow)) counts.set(group, (counts.get(group) ?? 0) + 1);
-  return [...counts].every(([group, count]) => index.count(group) === count);
-}
-
-/**
- * Whether the entries of a table in the sorted files match the rows that are stored there with the keys, and the counts
- * match the entries.
- */
-function hasRightEntries(state: NodeState, table: NumberedRows, deleted: DeletedRows): boolean {
-  const prefix = rowPrefix(table.table);
-  const found: string[] = [];
-  const counts = new Map<string, number>();
-  const addToCount = (key: string, change: number): unknown => counts.set(key, (counts.get(key) ?? 0) + change);
-  for (const [key, value] of rowEntriesOf(state)) {
-    if (!key.startsWith(prefix)) continue;
-    if (isRowKey(key)) {
-      found.push(rowInEntry(key, value));
-      addToCount(countKeyOf(key), -1);
-    } else addToCount(key, (decodeCount(value) ?? Number.NaN) - deleted.count(key));
-  }
-  const stored = [...rowsOnDisk(state, table).values()].flatMap(rowsIn).sort();
-  const areCountsRight = [...counts.values()].every((difference) => difference === 0 || Number.isNaN(difference));
-  return areCountsRight && stored.length === (table.rowsOnDisk ?? 0) && areSameRows(stored, found.sort());
-}
-
-/** The rows that sleepers, or in a copy the keys of another part, have in the sorted files. */
-function rowsOnDisk(state: NodeState, { table, hasWithdrawnRows }: NumberedRows & Partial<StoredList>): RowTable {
-  const found: RowTable = new Map();
-  const live = hasWithdrawnRows && new Map(rowEntriesOf(state));
-  for (const { name, rows } of sleepersOf(state)) {
-    const [first] = rowsIn(rows.get(table));
-    if (first !== undefined && live?.has(rowKey(table, first)) !== false) found.set(name, rows.get(table)!);
-  }
-  const prefix = copiedRowsKey(table, "");
-  for (const [key, value] of rowEntriesOf(state))
-    if (key.startsWith(prefix)) found.set(key.slice(prefix.length), storedRowsOf(decodeTexts(value))!);
-  return found;
-}
-
-function allRows(state: NodeState, table: NumberedRows): RowTable {
-  return new Map([...rowsOnDisk(state, table), ...table.rows]);
+function diskOf(state: NodeState): DiskContents {
+  return { sleepers: () => sleepersOf(state), rowEntries: () => rowEntriesOf(state) };
 }
 
 /**
@@ -114,11 +58,9 @@ export function findStaleCopy(first: NodeState, other: NodeState): string | unde
     const copy = collected.copies?.get(index);
     if (copy?.isComplete !== true || copy.source !== source)
       return `part 0 waits for the rows of part ${index} in the list ${id}, and none are on their way`;
-    const rows = allRows(other, list);
-    const copied = allRows(first, copy);
-    for (const name of [...rows.keys(), ...copied.keys()])
-      if (!areSameRows(rows.get(name), copied.get(name)))
-        return `part 0 has other rows for ${formatName(name)} in the list ${id} than part ${index}, and none are on their way`;
+    const name = findMiscopiedKey({ table: list, disk: diskOf(other) }, { table: copy, disk: diskOf(first) });
+    if (name !== undefined)
+      return `part 0 has other rows for ${formatName(name)} in the list ${id} than part ${index}, and none are on their way`;
   }
   return undefined;
 }

@@ -61,6 +61,10 @@ export interface StuckKeys {
   readonly object: object | undefined;
 }
 
+/** For warnings about keys that cannot sleep. */
+export const sharingRemedy =
+  "Sleeping keys can share data, up to 100,000 objects in a node, but no services, timers, promises, replies or ArrayBuffers. Keep a ref or a copy instead, or declare the kind with { sleep: false }.";
+
 export interface SleepPlan {
   /** The most recently used keys stay awake as long as they fit into this. */
   readonly keepBytes: number;

@@ -13,10 +13,6 @@ import { isOfFrame, isShapeOfProgram } from "./code-tags.ts";
 /** Keys that would need more stay awake. Each sweep begins with a pass over the table, which must not stall the node. */
 const maxSharedObjects = 100_000;
 
-/** For warnings about keys that cannot sleep. */
-export const sharingRemedy =
-  "Sleeping keys can share data, up to 100,000 objects in a node, but no services, timers, promises, replies or ArrayBuffers. Keep a ref or a copy instead, or declare the kind with { sleep: false }.";
-
 const tagPrefix = "shared ";
 
 export function sharedTag(number: number): string {
