@@ -6,6 +6,7 @@ import type { AsyncContext } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { SortedFileSize } from "../../base/sorted-files.ts";
+import type { StateOperation } from "../../turn/operator-turns.ts";
 import type { AcceptsAnswer, MustRead } from "../../turn/running/turn-input.ts";
 import type { MemoryVerdict } from "./kernel-options.ts";
 
@@ -114,19 +115,10 @@ export interface Caller {
 }
 
 export type Operation =
-  | { readonly kind: "retryDeadLetter"; readonly id: number }
-  | { readonly kind: "dropDeadLetter"; readonly id: number }
-  /** `key` is the key that the node has given to an effect that is under way. */
-  | { readonly kind: "dropEffect"; readonly key: string }
-  | { readonly kind: "pauseEffect" | "resumeEffect"; readonly name: string }
+  | StateOperation
   | { readonly kind: "forgetPeer"; readonly peer: string }
-  | { readonly kind: "rebuildList"; readonly id: string }
   /** Writes the tombstones of all deleted entries of the sorted files. "compact" then merges all files into one. */
-  | { readonly kind: "flushSorted" | "compact" }
-  /** `id` identifies the suspended call, as `maceken calls ls` shows it. */
-  | { readonly kind: "cancelCall"; readonly id: number }
-  /** For a key that may be asleep. `token` identifies the call within the key (turn/keys/sleeper-operations.ts). */
-  | { readonly kind: "cancelCallOfKey"; readonly name: string; readonly token: string };
+  | { readonly kind: "flushSorted" | "compact" };
 
 export interface TimeOfStep {
   /** Milliseconds of a clock that never goes back. Only differences mean anything. */

@@ -1,0 +1,101 @@
+/**
+ * The system turns in which an operator changes a node's state: retry or drop dead letters, drop, pause or resume effects, cancel a
+ * call, rebuild a list.
+ */
+import { touch } from "../heap/changes/barrier.ts";
+import type { TurnInput } from "./running/turn-input.ts";
+import type { NodeState } from "./state/node-state.ts";
+import { dropEffect, pauseEffect } from "./failures/failed-effects.ts";
+import { dropLetter, retryLetter } from "./failures/letter-operations.ts";
+import type { KeyIndexes } from "./keys/key-indexes.ts";
+import { cancelCallOfKey, cancelWaiting } from "./keys/sleeper-operations.ts";
+import type { Sleepers } from "./sorted/sleepers.ts";
+import { removeLetter } from "./state/dead-letters.ts";
+import { beginRebuild, cancelLater, retryLater } from "./keys/upkeep.ts";
+import { activeTurn, type ActiveTurn } from "./running/active-turn.ts";
+import { findWaitingCall } from "./state/suspended-call.ts";
+import { absentServiceOf } from "./work/letter-view.ts";
+
+export type StateOperation =
+  | { readonly kind: "retryDeadLetter"; readonly id: number }
+  | { readonly kind: "dropDeadLetter"; readonly id: number }
+  /** `key` is the key that the node has given to an effect that is under way. */
+  | { readonly kind: "dropEffect"; readonly key: string }
+  | { readonly kind: "pauseEffect" | "resumeEffect"; readonly name: string }
+  | { readonly kind: "rebuildList"; readonly id: string }
+  /** `id` identifies the suspended call, as `maceken calls ls` shows it. */
+  | { readonly kind: "cancelCall"; readonly id: number }
+  /** For a key that may be asleep. `token` identifies the call within the key (keys/sleeper-operations.ts). */
+  | { readonly kind: "cancelCallOfKey"; readonly name: string; readonly token: string };
+
+/** What the operations need. The executor has all of it. */
+export interface OperatedState {
+  readonly state: NodeState;
+  readonly keyIndexes: KeyIndexes | undefined;
+  readonly sleepers: Sleepers;
+}
+
+export function operatorTurn(node: OperatedState, operation: StateOperation): Extract<TurnInput, { kind: "system" }> {
+  switch (operation.kind) {
+    case "dropDeadLetter":
+      return {
+        kind: "system",
+        what: "drop a dead letter",
+        run: () => dropLetter(activeTurn("dead drop"), operation.id),
+      };
+    case "retryDeadLetter":
+      return {
+        kind: "system",
+        what: "retry a dead letter",
+        run: () => retry(activeTurn("dead retry"), node.sleepers, operation.id),
+      };
+    case "dropEffect":
+      return {
+        kind: "system",
+        what: "drop an effect",
+        run: () => dropEffect(activeTurn("effects drop"), operation.key),
+      };
+    case "pauseEffect":
+    case "resumeEffect": {
+      const { kind, name } = operation;
+      const isPaused = kind === "pauseEffect";
+      const what = `${isPaused ? "pause" : "resume"} the effect ${name}`;
+      return { kind: "system", what, run: () => pauseEffect(node.state, name, isPaused) };
+    }
+    case "cancelCall":
+      return {
+        kind: "system",
+        what: "cancel a call",
+        run: () => cancelWaiting(activeTurn("calls cancel"), findWaitingCall(node.state, operation.id)),
+      };
+    case "cancelCallOfKey":
+      return { kind: "system", what: "cancel a call", run: () => cancelOfKey(activeTurn("calls cancel"), operation) };
+    case "rebuildList":
+      return {
+        kind: "system",
+        what: `rebuild the list ${operation.id}`,
+        run: () => rebuildList(activeTurn("list --rebuild"), node.keyIndexes, operation.id),
+      };
+  }
+}
+
+/** A stopped node has neither its app nor indexes. It only marks the list, and the next start finds that work to do. */
+function rebuildList(turn: ActiveTurn, indexes: KeyIndexes | undefined, id: string): void {
+  const reason = "an operator has asked for it";
+  const list = turn.state.lists?.get(id);
+  if (indexes !== undefined) beginRebuild(turn, indexes, id, reason);
+  else if (list !== undefined) touch(list).rebuild = { reason, after: "", ahead: new Map() };
+}
+
+/** Retries a dead letter. If its key may be asleep on disk, a later turn wakes the key and does the retry. */
+function retry(turn: ActiveTurn, sleepers: Sleepers, id: number): void {
+  const letter = turn.state.dead.get(id);
+  const name = letter && absentServiceOf(turn.state, letter);
+  if (name === undefined || !sleepers.mayHave(name)) retryLetter(turn, id);
+  else retryLater(turn, name, id, removeLetter(turn.state, id)!);
+}
+
+function cancelOfKey(turn: ActiveTurn, { name, token }: { readonly name: string; readonly token: string }): void {
+  if (turn.state.keyed?.has(name) === true) cancelCallOfKey(turn, name, token);
+  else cancelLater(turn, name, token);
+}
