@@ -29,6 +29,11 @@ const valibotTree: v.GenericSchema = v.lazy(() => v.object({ below: v.array(v.op
 const arkTree = type.module({ Tree: { below: "(Tree | undefined)[]" } }).Tree;
 const trees = [{ below: [undefined, { below: [undefined] }] }];
 
+const emoji = "😀";
+const withFallback = v.fallback(v.pipe(v.string(), v.minLength(3)), "abc");
+const branch = (): v.GenericSchema => v.object({ name: withFallback, below: v.array(v.lazy(branch)) });
+const arkNames = type.module({ Names: { "below?": "Names", name: /^a$/i } }).Names;
+
 const cases: Readonly<Record<string, Case>> = {
   "zod: undefined as the answer": [z.string().optional(), [undefined, "a"], 1],
   "zod: void": [z.void(), [undefined], 1],
@@ -92,6 +97,21 @@ const cases: Readonly<Record<string, Case>> = {
     1,
   ],
   "zod: anything": [z.array(z.any()), [[Infinity], [undefined, date], [new Date(NaN)]], 1],
+  "zod: an object without properties": [
+    z.object({ a: z.object({}), b: z.strictObject({}) }),
+    [{ a: date, b: date }],
+    { a: [], b: {} },
+  ],
+  "zod: an object with optional properties stays an object": [z.object({ a: z.string().optional() }), [{}], "a"],
+  "zod: a length in code points": [z.string().length(2), [emoji + emoji], "a"],
+  "zod: a format whose pattern has flags": [z.stringFormat("letter", /^a$/i), ["A"], 1],
+  "zod: a pattern that counts any characters": [
+    z.tuple([z.string().regex(/^..$/), z.templateLiteral([z.string().min(2)])]),
+    [[emoji, emoji]],
+    [1, 1],
+  ],
+  "zod: an ordinary pattern stays": [z.string().regex(/^[^@]+@.+\.[a-z]{2,}$/), [`${emoji}@a.org`], "a"],
+  "zod: includes from a position": [z.string().includes("a", { position: 1 }), ["\na"], 1],
   "zod mini: optional elements": [mini.array(mini.optional(mini.string())), inArray, [1]],
 
   "valibot: undefined as the answer": [v.optional(v.string()), [undefined, "a"], 1],
@@ -117,6 +137,14 @@ const cases: Readonly<Record<string, Case>> = {
   "valibot: checks after trim": [v.pipe(v.string(), v.trim(), v.maxLength(1)), [" a "], 1],
   "valibot: checks of a brand": [v.pipe(v.string(), v.maxLength(1), v.brand("letter")), ["a"], "aa"],
   "valibot: a pattern with flags": [v.pipe(v.string(), v.regex(/^a$/i)), ["A"], 1],
+  "valibot: a length in UTF-16 units": [v.pipe(v.string(), v.length(4)), [emoji + emoji, "abcd"], "a"],
+  "valibot: a text that is not empty": [v.pipe(v.string(), v.minLength(1)), [emoji], ""],
+  "valibot: an object without properties": [v.array(v.object({})), [[{}, date, [1]]], [1]],
+  "valibot: a record stays an object": [v.record(v.string(), v.unknown()), [{}], "a"],
+  "valibot: a fallback for a pipe": [v.object({ a: withFallback }), [{ a: 1 }, { a: "a" }, {}], 1],
+  "valibot: a fallback inside a pipe": [v.array(v.pipe(withFallback, v.maxLength(3))), [[1, "a", undefined]], 1],
+  "valibot: a fallback in a recursive schema": [branch(), [{ name: 1, below: [{ below: [] }] }], { below: [1] }],
+  "valibot: undefined as the fallback": [v.array(v.fallback(v.optional(v.string()), undefined)), [[1]], 1],
   "valibot: values beyond JSON": [
     v.union([v.nan(), v.number(), v.bigint(), v.map(v.any(), v.any()), v.set(v.any())]),
     [NaN, Infinity, 1n, new Map(), new Set(), 1],
@@ -143,6 +171,13 @@ const cases: Readonly<Record<string, Case>> = {
   "arktype: an index signature": [type({ "[string]": "number | undefined" }), inObject, { a: "a" }],
   "arktype: Dates": [type("(Date | undefined)[]"), [[date, undefined]], [1]],
   "arktype: any object": [type("object"), [{}, [], date], 1],
+  "arktype: a length in UTF-16 units": [type("string >= 4"), [emoji + emoji], "a"],
+  "arktype: patterns with and without flags": [type([/^a$/i, /^b$/m, /^c$/]), [["A", "a\nb", "c"]], ["a", "b", "C"]],
+  "arktype: flags in a recursive schema": [
+    type({ names: arkNames }),
+    [{ names: { name: "A", below: { name: "A" } } }],
+    { names: { name: 1 } },
+  ],
   "arktype: a morph": [type("string.numeric.parse[]"), [["1"]], [1]],
   "arktype: values beyond JSON": [type("number | bigint | Map | Set"), [Infinity, 1n, new Map(), new Set(), 1], "a"],
 };

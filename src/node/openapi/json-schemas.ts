@@ -9,6 +9,7 @@ import type { StandardJSONSchemaV1, StandardSchemaV1 } from "@standard-schema/sp
 import { firstLine, messageOf } from "../../base/error.ts";
 import { type JsonSchema, mapPieces, withReferences } from "./schema-pieces.ts";
 import { annotations, undefinedMark, withUndefinedAsJson } from "./undefined-in-json.ts";
+import { widensPattern, wideningFor, withVisibleFallbacks } from "./wider-answers.ts";
 
 /** The use of a schema. A Date can be an answer, because it is sent as its text. */
 export type Use = "argument" | "answer";
@@ -62,6 +63,7 @@ interface ZodNode {
       readonly values?: unknown[];
       readonly in?: ZodNode;
       readonly discriminator?: string;
+      readonly pattern?: unknown;
       readonly checks?: readonly {
         readonly _zod: { readonly def: { readonly check: string; readonly pattern?: unknown } };
       }[];
@@ -80,6 +82,7 @@ function correctedForZod({ _zod: { def, bag } }: ZodNode, generated: JsonSchema,
     const checks = (def.checks ?? []).map(({ _zod }) => _zod.def);
     const isInexact = checks.some(({ check, pattern }) => check === "overwrite" || hasFlags(pattern));
     if (isInexact && (def.type === "string" || def.type === "number")) return { type: def.type };
+    if (hasFlags(def.pattern)) return { ...generated, pattern: undefined, allOf: undefined };
     // Values that the schema tells apart, such as a Date and a string, may be the same in JSON.
     if (def.type === "union" && def.discriminator === undefined && "oneOf" in generated)
       return { anyOf: generated["oneOf"] };
@@ -94,7 +97,7 @@ function correctedForZod({ _zod: { def, bag } }: ZodNode, generated: JsonSchema,
 
 /** Whether the value is a regular expression that matches more than its source does, because JSON Schema has no flags. */
 function hasFlags(pattern: unknown): boolean {
-  return pattern instanceof RegExp && /[ims]/.test(pattern.flags);
+  return pattern instanceof RegExp && widensPattern(pattern.flags);
 }
 
 interface ValibotNode {
@@ -106,7 +109,7 @@ interface ValibotNode {
 
 /** As `correctedForZod`. */
 function correctedForValibot(piece: ValibotNode, use: Use): JsonSchema | undefined {
-  if (use === "answer" && piece.fallback !== undefined) return {};
+  if (use === "answer" && "fallback" in piece) return {};
   return beyondJson(typeof piece.literal === "bigint" ? "bigint" : (piece.class ?? piece.type), use);
 }
 
@@ -202,7 +205,8 @@ function described(schema: StandardSchemaV1, use: Use): JsonSchema {
   const { vendor, jsonSchema } = schema["~standard"] as Partial<StandardJSONSchemaV1.Props> & { vendor: string };
   const libraryOptions = Object.hasOwn(lenient, vendor) ? lenient[vendor]!(use) : {};
   if (jsonSchema !== undefined) return jsonSchema.input({ target, libraryOptions });
-  if (Object.hasOwn(describers, vendor)) return describers[vendor]!(schema, libraryOptions);
+  const shown = vendor === "valibot" && use === "answer" ? withVisibleFallbacks(schema) : schema;
+  if (Object.hasOwn(describers, vendor)) return describers[vendor]!(shown, libraryOptions);
   throw new Error(`schemas of ${vendor} have no Standard JSON Schema`);
 }
 
@@ -257,15 +261,7 @@ function asSent(definitions: Definitions, schema: StandardSchemaV1): Definitions
     const [piece, rest] = split(reference, definitions);
     return rest === "" ? definitions.get(piece) : undefined;
   };
-  const isArkType = schema["~standard"].vendor === "arktype";
-  const widen = (piece: JsonSchema): JsonSchema => {
-    // ArkType's `object` is that of TypeScript, so it includes arrays and Dates.
-    const isAnyObject =
-      isArkType &&
-      piece["type"] === "object" &&
-      Object.keys(piece).every((key) => key === "type" || annotations.has(key));
-    return isAnyObject ? { ...piece, type: ["object", "array", "string"] } : piece;
-  };
+  const widen = wideningFor(schema);
   return new Map(
     Array.from(definitions, ([name, piece]) => [name, mapPieces(withUndefinedAsJson(piece, resolve), widen)]),
   );
