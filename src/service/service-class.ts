@@ -13,6 +13,9 @@ export function classOfService(service: object): ServiceClass {
 
 export type Handler = (...args: unknown[]) => unknown;
 
+/** The methods that a service may have for its start. */
+export type HookName = "born" | "restarted" | "upgraded";
+
 /** Undefined if the service has no such method. */
 export function methodOf(service: object, name: string): Handler | undefined {
   let found = (service as Record<string, unknown>)[name];

@@ -61,14 +61,13 @@ import { WaitingReplies } from "./running/waiting-replies.ts";
 import type { TurnClock, TurnPorts } from "./running/turn-ports.ts";
 import { postponeFunctions } from "./returned-work.ts";
 import type { KeyIndexes } from "./keys/key-indexes.ts";
-import { isUpkeep } from "./keys/upkeep.ts";
 import { Sleepers } from "./sorted/sleepers.ts";
 import { AssertionFailure } from "../base/assert.ts";
 import type { StoredGroup } from "../heap/loading/group-reader.ts";
 import { describeUnwoken } from "./failures/unwoken-inputs.ts";
 import type { WakingWatch } from "./keys/waking.ts";
 import { describeFailure } from "./keys/woken-upgrade.ts";
-import { keyToWake } from "./running/upkeep-messages.ts";
+import { keyToWake, isUpkeep } from "./running/upkeep-messages.ts";
 import { SortedStore } from "./sorted/sorted-store.ts";
 import { serviceOfInput, keyOfInput } from "./work/key-of-work.ts";
 

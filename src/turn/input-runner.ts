@@ -14,6 +14,7 @@ import { touch, whileReading } from "../heap/changes/barrier.ts";
 import type { Heap } from "../heap/heap.ts";
 import { isPersistent } from "../heap/objects/mark.ts";
 import { ownCopy } from "../heap/own-copy.ts";
+import { isUpkeep } from "./running/upkeep-messages.ts";
 import { classOfService, type Handler, findMethod } from "../service/service-class.ts";
 import type { ActiveTurn } from "./running/active-turn.ts";
 import { PutOff } from "./running/async-turn.ts";
@@ -26,7 +27,7 @@ import type { KeyedServices } from "./keys/keyed-services.ts";
 import { eraseInput } from "./keys/erasing.ts";
 import { subscribeToService } from "./live-topics.ts";
 import { mustWait } from "./running/postponing.ts";
-import { isUpkeep, runUpkeep } from "./keys/upkeep.ts";
+import { runUpkeep } from "./keys/upkeep.ts";
 import {
   claim,
   DeferredState,

@@ -35,6 +35,7 @@ const named = {
     "handlerOf",
     "describeInput",
   ],
+  "turn/work/key-of-work.ts": ["workOfInput"],
 };
 
 test("the compiler names each place that a new kind concerns", (t) => {

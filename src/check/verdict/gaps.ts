@@ -6,9 +6,9 @@
 import type { EffectOptions } from "../../service/effect.ts";
 import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
 import type { AppOptions } from "../../service/app.ts";
+import type { HookName } from "../../service/service-class.ts";
 import type { Outside, Timer, Turn } from "../../service/turn-context.ts";
 import type { WorldOptions } from "../../sim/world/world-definition.ts";
-import type { HookName } from "../../turn/running/call-handler.ts";
 
 /**
  * What a search can leave out.

@@ -30,7 +30,7 @@ import {
   type ResumedFrame,
 } from "../../turn/failures/outdated-frames.ts";
 import { allServices, indexServiceNames } from "../../turn/state/service-table.ts";
-import { TimedPromise } from "../../turn/state/timed-promises.ts";
+import { promiseOfTimer } from "../../turn/state/suspended-call.ts";
 import { checkKeyed } from "./check-keys.ts";
 import {
   findMissingClasses,
@@ -296,7 +296,7 @@ function remedyFor(missing: readonly { readonly name: string }[]): { remedy?: st
 function* whatStays(state: NodeState, staying: ReadonlySet<object>): Iterable<[string, unknown]> {
   for (const [name, service] of allServices(state)) if (staying.has(service)) yield [name, service];
   for (const [id, timer] of state.timers)
-    if (staying.has(timer.service) || timer.service instanceof TimedPromise)
+    if (staying.has(timer.service) || promiseOfTimer(timer) !== undefined)
       yield [`timer ${timer.method} (${id})`, timer];
   for (const [, reply] of state.calls)
     if (reply.service === null || staying.has(reply.service))

@@ -14,10 +14,9 @@
  * like any other.
  */
 import { formatName } from "../../base/service-key.ts";
-import { isUpkeep } from "../../turn/keys/upkeep.ts";
 import { handlerOf, requestOf } from "../../turn/running/turn-input.ts";
 import type { RebuiltKey } from "../../turn/running/turn-ports.ts";
-import { keyToWake } from "../../turn/running/upkeep-messages.ts";
+import { keyToWake, isUpkeep } from "../../turn/running/upkeep-messages.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { type Attempt, type CrashNote, isWorthwhile, longRunMs } from "../contract/crash-note.ts";
 import type { RunEvent, RunLedger } from "../records/run-ledger.ts";

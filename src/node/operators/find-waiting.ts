@@ -28,8 +28,7 @@ import {
   type NodeState,
 } from "../../turn/state/node-state.ts";
 import { readPayload } from "../../turn/state/payload.ts";
-import { type WaitingCall, waitingCallsByStep } from "../../turn/state/suspended-call.ts";
-import { TimedPromise } from "../../turn/state/timed-promises.ts";
+import { type WaitingCall, waitingCallsByStep, promiseOfTimer } from "../../turn/state/suspended-call.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
 import { deadLetterReport } from "./dead-letters.ts";
 import { inSlices } from "../process/slices.ts";
@@ -196,7 +195,7 @@ function* deferred({ kernel: { state } }: Searched): Candidates {
 function* timers(state: NodeState): Candidates {
   for (const timer of state.timers.values()) {
     const { service, method, timetable, args } = timer;
-    if (service instanceof TimedPromise) yield;
+    if (promiseOfTimer(timer) !== undefined) yield;
     else
       yield {
         values: [`${serviceName(service, state)}.${method}`, timetable?.name, ...args],

@@ -22,8 +22,7 @@ import {
   type RequestMessage,
 } from "../../turn/state/node-state.ts";
 import { handlerInFingerprint, serviceInFingerprint } from "../../turn/state/request-keys.ts";
-import { SuspendedCall } from "../../turn/state/suspended-call.ts";
-import { TimedPromise } from "../../turn/state/timed-promises.ts";
+import { SuspendedCall, promiseOfTimer } from "../../turn/state/suspended-call.ts";
 import { YieldedValues } from "../../turn/state/yielded-values.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import { maxDescriptionLength } from "../../turn/running/turn-input.ts";
@@ -433,9 +432,10 @@ class SystemDescriber {
   }
 
   #timer(what: "new" | "gone", timer: TimerState): void {
-    if (timer.service instanceof TimedPromise) {
+    const promise = promiseOfTimer(timer);
+    if (promise !== undefined) {
       if (what === "new")
-        this.#keep(`${whoWaitsFor(timer.service, this.#state.services)} waits for ${span(timer.dueAt - this.#now)}`);
+        this.#keep(`${whoWaitsFor(promise, this.#state.services)} waits for ${span(timer.dueAt - this.#now)}`);
       else if (timer.dueAt <= this.#now) this.input ??= { text: "timer of a call that waited" };
       return;
     }

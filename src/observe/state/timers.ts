@@ -1,7 +1,7 @@
 /** Describes the durable timers of a node for operators. Those that async functions wait for are shown with their calls. */
 import { exactSpan } from "../../base/span.ts";
 import type { NodeState, TimerState } from "../../turn/state/node-state.ts";
-import { TimedPromise } from "../../turn/state/timed-promises.ts";
+import { promiseOfTimer } from "../../turn/state/suspended-call.ts";
 import { formatValueList } from "../format/print-view.ts";
 import { firstItems } from "./first-items.ts";
 import { serviceName } from "../../turn/running/turn-input.ts";
@@ -39,8 +39,8 @@ export function soonestTimers(
 }
 
 /** False for a timer that an async function waits for. */
-export function isOfProgram({ service }: TimerState): boolean {
-  return !(service instanceof TimedPromise);
+export function isOfProgram(timer: TimerState): boolean {
+  return promiseOfTimer(timer) === undefined;
 }
 
 export function timerReport(timer: TimerState, state: NodeState): TimerReport {

@@ -8,8 +8,8 @@
 import { MaceKenError } from "../../base/error.ts";
 import { formatName } from "../../base/service-key.ts";
 import type { TurnExecutor } from "../../turn/executor.ts";
-import { isUpkeep } from "../../turn/keys/upkeep.ts";
 import { type DiskContents, findMiscopiedKey, findWrongList } from "../../turn/lists/list-audit.ts";
+import { isUpkeep } from "../../turn/running/upkeep-messages.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { runTrapped } from "../time/turn-traps.ts";
 import { rowEntriesOf, sleepersOf } from "../world/sleeper-mirror.ts";

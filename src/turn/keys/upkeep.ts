@@ -19,11 +19,6 @@ import { continueErasure } from "./erasing.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { cancelCallOfKey, retryLetterOfKey } from "./sleeper-operations.ts";
 
-/** Only the node itself, and its other parts, can send these. To anybody else there is no such service. */
-export function isUpkeep({ service, sender }: RequestMessage): boolean {
-  return service === upkeepService && sender.kind === "self";
-}
-
 export function runUpkeep(
   turn: ActiveTurn,
   indexes: KeyIndexes,
@@ -89,11 +84,6 @@ export function upgradeLater(turn: ActiveTurn, indexes: KeyIndexes, name: string
 /** Whether the key's upgrade has ended the process until its message became a dead letter. Only a retry of that letter runs it again. */
 function isPoison({ work }: KeyIndexes, name: string): boolean {
   return work.dead.of(name).some(([, { input }]) => input.kind === "request" && input.method === "upgradeKey");
-}
-
-/** Wakes a key by a message, which is tried again and parked if that fails. */
-export function wakeLater(turn: ActiveTurn, name: string): void {
-  sendUpkeep(turn, "wake", [name]);
 }
 
 /** Cancels a call of a sleeping key in a later turn, which wakes the key. */

@@ -10,7 +10,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { Rejection } from "../../base/rejection.ts";
 import { ReplyState } from "../state/node-state.ts";
 import type { ActiveTurn } from "./active-turn.ts";
-import { classOfService, methodOf, type Handler } from "../../service/service-class.ts";
+import { classOfService, methodOf, type Handler, type HookName } from "../../service/service-class.ts";
 import { noteCopyOf, oneCopyRemedy } from "../../base/other-copy.ts";
 
 export type HandlerResult = { readonly value: unknown } | { readonly rejection: Rejection };
@@ -36,8 +36,6 @@ export function refuseThenable(value: unknown, what: string): void {
   abandon(value);
   throw new MaceKenError("MK_TURN_ASYNC", `${what} returned a promise`);
 }
-
-export type HookName = "born" | "restarted" | "upgraded";
 
 /** Runs a method that a service may have for its start. */
 export function callHook(service: object, name: HookName, ...args: unknown[]): void {

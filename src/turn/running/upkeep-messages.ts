@@ -13,3 +13,13 @@ export function keyToWake({ service, method, args, sender }: RequestMessage): st
   const wakes = method === "wake" || method === "retry" || method === "cancel" || method === "upgradeKey";
   return wakes && service === upkeepService && sender.kind === "self" ? (args[0] as string) : undefined;
 }
+
+/** Only the node itself, and its other parts, can send these. To anybody else there is no such service. */
+export function isUpkeep({ service, sender }: RequestMessage): boolean {
+  return service === upkeepService && sender.kind === "self";
+}
+
+/** Wakes a key by a message, which is tried again and parked if that fails. */
+export function wakeLater(turn: ActiveTurn, name: string): void {
+  sendUpkeep(turn, "wake", [name]);
+}

@@ -11,7 +11,7 @@ import type { Heap } from "../../heap/heap.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { idOf } from "../../heap/objects/mark.ts";
 import { type Sender, runningTurn } from "../../service/turn-context.ts";
-import type { NodeState, Origin, StateTurn } from "./node-state.ts";
+import type { NodeState, Origin, StateTurn, TimerState } from "./node-state.ts";
 
 export class SuspendedCall implements Waiter {
   /** Null for timers and continuations, which have no caller to answer, and when the caller has been told that the call is held. */
@@ -96,6 +96,11 @@ export function* waitingCallsByStep(state: CallTables): Iterable<WaitingCall | u
       yield { promise, call: undefined };
     }
   }
+}
+
+/** The promise that a timer settles, such as that of `this.turn.sleep`; undefined if it calls a method of a service. */
+export function promiseOfTimer({ service }: TimerState): DurablePromise | undefined {
+  return service instanceof DurablePromise ? service : undefined;
 }
 
 /** The promises that replies and timers will settle. */
