@@ -96,7 +96,11 @@ export function snapshotObjectName({ first, turn, ms }: Omit<SnapshotObject, "na
  * a node.
  */
 export function chunkName(turn: number, number: number): string {
-  return `part-${digits(turn)}-${digits(number)}`;
+  return `${chunkPrefix(turn)}${digits(number)}`;
+}
+
+export function chunkPrefix(turn: number): string {
+  return `part-${digits(turn)}-`;
 }
 
 export function answersObjectName(last: number, number: number): string {
@@ -106,6 +110,11 @@ export function answersObjectName(last: number, number: number): string {
 /** The beginning of the names of a sorted file's chunks. Its number alone would not do: a crash may free it for another file. */
 export function sortedLabel({ number, salt }: SortedFileId): string {
   return `sorted-${digits(number)}-${digits(salt)}`;
+}
+
+export function sortedIdOf(label: string): SortedFileId {
+  const [number = 0, salt = 0] = label.split("-").slice(1).map(Number);
+  return { number, salt };
 }
 
 export function sortedChunkName(chunk: Omit<SortedChunk, "name" | "bytes">): string {

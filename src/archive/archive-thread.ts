@@ -5,6 +5,7 @@
  */
 import { parentPort, workerData } from "node:worker_threads";
 import { MaceKenError, messageOf } from "../base/error.ts";
+import type { SortedFileId } from "../base/sorted-files.ts";
 import { delay, wallMs } from "../base/timers-node.ts";
 import type { ArchiveProgress } from "../log/disk/kept-for-archive.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
@@ -16,10 +17,13 @@ export interface ThreadData {
   readonly location: string;
   readonly keepMs: number | undefined;
   readonly name: string;
+  readonly parts: readonly string[] | undefined;
   readonly incarnation: string;
   readonly grownAfterTurn: number | undefined;
   readonly directory: string;
   readonly also: readonly string[];
+  /** The sorted files that the state lists when the thread starts. The main thread sends the list again when it has changed. */
+  readonly listed: readonly SortedFileId[];
 }
 
 export type FromThread =
@@ -28,9 +32,11 @@ export type FromThread =
   | { readonly say: "take snapshot" }
   /** The store is versioned, so removed objects still take space. */
   | { readonly say: "only hidden" }
+  /** The archive has lost these files, which are uploaded again. */
+  | { readonly say: "lost"; readonly names: readonly string[] }
   /** A new line, a folder with a gapless sequence of turns, has begun. */
   | { readonly say: "line"; readonly hasGap: boolean };
-export type ToThread = "snapshot taken" | "finish";
+export type ToThread = "snapshot taken" | "finish" | Pick<ThreadData, "listed">;
 
 /** The poll intervals: while turns wait for their batch to fill, and while no turns wait. */
 const pollMs = 1_000;
@@ -49,6 +55,7 @@ const reportProgress = (change: Partial<ArchiveProgress>): void => {
   send({ say: "progress", progress });
 };
 
+let { listed } = data;
 let isLogClosed = false;
 let wake = (): void => {};
 let snapshotTaken = (): void => {};
@@ -58,7 +65,8 @@ port.on("message", (message: ToThread) => {
     // The node takes no more snapshots, so stop waiting for one.
     snapshotTaken();
     wake();
-  } else snapshotTaken();
+  } else if (message === "snapshot taken") snapshotTaken();
+  else listed = message.listed;
 });
 
 const writer = new ArchiveWriter({
@@ -74,7 +82,9 @@ const writer = new ArchiveWriter({
       if (isLogClosed) resolve();
       else send({ say: "take snapshot" });
     }),
+  listedSorted: () => listed,
   onProgress: reportProgress,
+  onLost: (names) => send({ say: "lost", names }),
   onCleaned: ({ trouble, isOnlyHidden }) => {
     reportProgress({ uncleaned: trouble });
     if (isOnlyHidden) send({ say: "only hidden" });

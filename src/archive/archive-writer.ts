@@ -11,20 +11,12 @@ import { listLogFiles } from "../log/disk/file-names.ts";
 import { frameHeaderBytes, getU48 } from "../log/format/group-format.ts";
 import { withLogErrors } from "../log/disk/log-error.ts";
 import { LogFollower } from "../log/reading/log-follower.ts";
-import {
-  answersObjectOf,
-  beforeGroup,
-  grownName,
-  lineOf,
-  linesIn,
-  logPieceOf,
-  snapshotObjectOf,
-} from "./archive-names.ts";
+import { grownName, lineOf, linesIn } from "./archive-names.ts";
 import { Cleaner, type CleanerPorts } from "./cleaner.ts";
-import { framesOfPiece } from "./log-pieces.ts";
-import { getChecked, putChecked } from "./object-store.ts";
+import { framesOfPiece, type PieceFrame } from "./log-pieces.ts";
+import { getChecked, problemOf, putChecked } from "./object-store.ts";
 import { costOf, type LinePorts, OpenLine } from "./open-line.ts";
-import { sortedFilesIn } from "./sorted-chunks.ts";
+import { listFiles, listPieces, listSnapshots } from "./restore-needs.ts";
 
 export interface ArchiveWriterPorts extends LinePorts, CleanerPorts {
   readonly incarnation: string;
@@ -61,7 +53,8 @@ export class ArchiveWriter {
       }
       // Without a first snapshot, nothing can be restored.
       if (isLast) return !line.hasSnapshot && (await line.copySnapshot());
-      return (await line.copySnapshot()) || (await line.copySortedAhead()) || (await this.#cleaner.step());
+      await line.review();
+      return (await line.copySnapshot()) || (await line.tendSorted()) || (await this.#cleaner.step());
     } catch (error) {
       // Reopen the line in the next step, which detects the gap if the node has removed files that were not read yet.
       if (!(error instanceof MaceKenError && error.code === "MK_ARCHIVE_UNAVAILABLE")) this.#line = undefined;
@@ -81,9 +74,9 @@ export class ArchiveWriter {
     const { folder } = isResumed ? mine : lineOf(name, nowMs(), incarnation);
     await store.makeFolder(folder);
     const hasGap = mine !== undefined && !isResumed && (await this.#linkTo(mine.folder, folder));
-    const sorted = isResumed ? await sortedFilesIn(store, folder) : new Map();
+    const files = await listFiles(store, folder);
     await takeSnapshot();
-    const line = OpenLine.begin(this.#ports, folder, salt, sorted);
+    const line = OpenLine.begin(this.#ports, files, salt);
     onLine(hasGap);
     return line;
   }
@@ -106,35 +99,35 @@ export class ArchiveWriter {
   async #linkTo(earlier: string, folder: string): Promise<boolean> {
     const { store, grownAfterTurn } = this.#ports;
     if (grownAfterTurn === undefined) return true;
-    const lastTurn = (await store.list(earlier, "log-")).map(logPieceOf).at(-1)?.turn ?? 0;
+    const lastTurn = (await listPieces(store, earlier)).at(-1)?.turn ?? 0;
     if (lastTurn <= grownAfterTurn) await putChecked(store, folder, grownName(grownAfterTurn), new Uint8Array(0));
     return lastTurn !== grownAfterTurn;
   }
 
   async #continue(folder: string, salt: number): Promise<OpenLine | undefined> {
     const { disk, directory, store } = this.#ports;
-    const pieces = (await store.list(folder, "log-", beforeGroup(this.#firstGroup()))).map(logPieceOf);
+    const pieces = await listPieces(store, folder, this.#firstGroup());
     const end = pieces.at(-1);
     if (end === undefined) return undefined;
     await store.tidy(folder);
-    const frames = [...framesOfPiece(disk, salt, end.name, await getChecked(store, folder, end.name))];
+    let frames: PieceFrame[] = [];
+    const damage = await problemOf(async () => {
+      frames = [...framesOfPiece(disk, salt, end.name, await getChecked(store, folder, end.name))];
+    });
+    // Later turns would be behind the damaged piece.
+    if (damage !== undefined) return undefined;
     const log = new LogFollower(disk, directory, salt, end.last - 1);
     for (const { frame } of log.groups()) {
       if (frame.group !== end.last || frame.payloadCrc !== frames.at(-1)!.frame.payloadCrc) return undefined;
-      const snapshot = (await store.list(folder, "snapshot-")).map(snapshotObjectOf).at(-1);
+      const snapshot = (await listSnapshots(store, folder)).at(-1);
       const since = pieces.filter(({ turn }) => turn > (snapshot?.turn ?? 0));
-      const answers = (await store.list(folder, "answers-")).map((object) => answersObjectOf(object).number);
-      const highest = answers.reduce((highest, number) => Math.max(highest, number), 0);
       return new OpenLine(this.#ports, folder, salt, log, {
         group: end.last,
         turn: end.turn,
         ms: end.ms,
         snapshot,
         sinceSnapshotBytes: since.reduce((sum, { bytes }) => sum + costOf(bytes), 0),
-        // The last file counts as not archived: if a crash lost the record that would have named it, its number is used
-        // again.
-        answers: answers.filter((number) => number < highest),
-        sorted: await sortedFilesIn(store, folder),
+        files: await listFiles(store, folder),
       });
     }
     return undefined;

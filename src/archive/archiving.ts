@@ -6,6 +6,8 @@
 import { Worker } from "node:worker_threads";
 import { type Duration, type DurationLike, durationRemedy, millisecondsOf } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
+import { nameOfPart } from "../base/part.ts";
+import type { SortedFileId } from "../base/sorted-files.ts";
 import { delay, wallMs } from "../base/timers-node.ts";
 import { formatGiven } from "../base/visible-text.ts";
 import type { KernelView } from "../kernel/kernel-view.ts";
@@ -22,8 +24,8 @@ export interface ArchiveOptions<Time extends DurationLike = Duration> {
    */
   readonly archive?: string | undefined;
   /**
-   * How long every turn can be restored from the archive. Objects that only older turns need are removed, but the
-   * newest state never is. Default: for ever.
+   * How long every turn can be restored from the archive. Objects that only older turns need are removed, once
+   * the turns after them are known to be restorable. The newest state is never removed. Default: for ever.
    * @example await startNode({ app, name: "shop", data: "./data", archive: "s3://backups/nodes", keepArchive: "30 d" });
    */
   readonly keepArchive?: Time | undefined;
@@ -40,7 +42,8 @@ export class Archiving {
   readonly #keepMs: number | undefined;
   readonly #onNote: (note: Note) => void;
   readonly #also: readonly string[];
-  #node: Omit<ThreadData, "location" | "keepMs"> | undefined;
+  #node: Omit<ThreadData, "location" | "keepMs" | "listed"> | undefined;
+  #listed: () => readonly SortedFileId[] | undefined = () => undefined;
   #takeSnapshot: () => Promise<void> = () => Promise.resolve();
   #thread: Worker | undefined;
   #ended: Promise<void> = Promise.resolve();
@@ -75,17 +78,28 @@ export class Archiving {
   }
 
   /** Call this when the node is ready and its log is open. */
-  begin({ options, incarnation, state }: KernelView, directory: string, takeSnapshot: () => Promise<void>): void {
+  begin(kernel: KernelView, directory: string, takeSnapshot: () => Promise<void>): void {
+    const { incarnation, state } = kernel;
+    const { name, part } = kernel.options;
+    const parts = part && Array.from({ length: part.count }, (_, index) => nameOfPart(part.node, index));
     const grownAfterTurn = state.restoredWith?.grownAfterTurn;
-    this.#node = { name: options.name, incarnation, grownAfterTurn, directory, also: this.#also };
+    this.#node = { name, parts, incarnation, grownAfterTurn, directory, also: this.#also };
+    this.#listed = () => kernel.state.sorted?.files;
     this.#takeSnapshot = takeSnapshot;
     this.#start();
   }
 
   #start(): void {
     if (this.#node === undefined) return;
+    let sent = this.#listed();
+    const listed = (): SortedFileId[] => Array.from(sent ?? [], ({ number, salt }) => ({ number, salt }));
     const thread = new Worker(new URL("./archive-thread.js", import.meta.url), {
-      workerData: { ...this.#node, location: this.#location, keepMs: this.#keepMs } satisfies ThreadData,
+      workerData: {
+        ...this.#node,
+        location: this.#location,
+        keepMs: this.#keepMs,
+        listed: listed(),
+      } satisfies ThreadData,
       // The thread needs none of the modules that the program preloads.
       execArgv: [],
     });
@@ -94,10 +108,15 @@ export class Archiving {
     thread.on("message", (message: FromThread) => {
       // Ignore an earlier thread, which may still be finishing after the log was reopened.
       if (thread !== this.#thread) return;
+      if (sent !== this.#listed()) {
+        sent = this.#listed();
+        thread.postMessage({ listed: listed() } satisfies ToThread);
+      }
       if (message.say === "progress") this.#onProgress(message.progress);
       else if (message.say === "take snapshot")
         void this.#takeSnapshot().then(() => thread.postMessage("snapshot taken" satisfies ToThread));
       else if (message.say === "only hidden") this.#noteVersions();
+      else if (message.say === "lost") this.#noteLost(message.names);
       else if (!message.hasGap)
         this.#onNote({ level: "info", message: `from now on, every turn is archived in ${this.#location}` });
       else
@@ -116,6 +135,16 @@ export class Archiving {
     this.#ended = new Promise((resolve) => thread.once("exit", () => resolve()));
   }
 
+  #noteLost(names: readonly string[]): void {
+    const others = names.length === 1 ? "" : ` and ${names.length - 1} more`;
+    this.#onNote({
+      level: "warn",
+      code: "MK_ARCHIVE_DAMAGED",
+      message: `the archive in ${this.#location} has lost files, which are uploaded again: ${names[0]}${others}`,
+      fields: { remedy: "Remove any rule of the store that deletes old objects, and run `maceken archive --verify`." },
+    });
+  }
+
   #noteVersions(): void {
     if (this.#hasNotedVersions) return;
     this.#hasNotedVersions = true;
@@ -130,6 +159,12 @@ export class Archiving {
       this.#onNote({
         level: "warn",
         message: `turns are archived, but old ones cannot be removed from ${this.#location}: ${progress.uncleaned}`,
+      });
+    if (progress.damage && progress.damage !== this.kept.progress.damage)
+      this.#onNote({
+        level: "error",
+        code: "MK_ARCHIVE_DAMAGED",
+        message: `the archive in ${this.#location} has no whole copy of the present state: ${progress.damage}`,
       });
     this.kept.reached(progress);
     const { trouble } = progress;

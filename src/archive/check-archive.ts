@@ -1,79 +1,143 @@
 /**
- * Reads every object that a restore may need, and names those that are damaged or missing. A *stretch* is a range of
- * turns that the archive can restore (stretches.ts). A *label* identifies a sorted file (archive-names.ts).
+ * Checks that every turn which an archive offers can be restored, and names the objects that are damaged or missing. It
+ * fetches each snapshot with its log as a restore does, has the turns loaded, and checks the files that any of them names.
+ * Objects that no restore needs are not read. A *stretch* is a range of turns that the archive offers (stretches.ts).
  */
-import { MaceKenError } from "../base/error.ts";
-import type { SortedFileId } from "../base/sorted-files.ts";
-import { sortedLabel } from "./archive-names.ts";
-import { getChecked, type ObjectStore, type StoredObject } from "./object-store.ts";
+import type { MaceKenError } from "../base/error.ts";
+import { nameOfPart } from "../base/part.ts";
+import { readManifest } from "../log/disk/data-directory.ts";
+import { NodeDisk, removeTree } from "../log/disk/disk-node.ts";
+import { withLogErrors } from "../log/disk/log-error.ts";
+import { makeTemporaryDirectory } from "../log/disk/temporary-directory-node.ts";
+import type { SnapshotObject } from "./archive-names.ts";
+import { damagedBeforeUpload, ObjectCheck } from "./check-objects.ts";
+import { fetchMoment } from "./fetch-moment.ts";
+import { archiveDamaged, type ObjectStore, problemOf } from "./object-store.ts";
+import {
+  type FileListing,
+  listFiles,
+  namedBySnapshot,
+  type NamedFiles,
+  neededFiles,
+  neededPieces,
+  snapshotNeeds,
+} from "./restore-needs.ts";
 import { readSnapshotObject } from "./snapshot-copy.ts";
-import { sortedFilesIn, sortedMissing } from "./sorted-chunks.ts";
-import type { Stretch } from "./stretches.ts";
+import { type ArchiveSurvey, formatStranded, type Stretch } from "./stretches.ts";
 
 const readAtOnce = 16;
-/** Chunks of sorted files are large, so fewer are in memory at a time. */
-const sortedAtOnce = 4;
 
-export interface ArchiveCheckOptions {
-  /** Called with the size of each object. */
-  onRead?(bytes: number): void;
-  /** Returns the sorted files that the last state of a stretch lists. No object's name says that. */
-  lastListed?(stretch: Stretch): Promise<readonly SortedFileId[]>;
+export interface LoadedTurns extends NamedFiles {
+  /** Given if the log is that of a part. */
+  readonly part: { readonly index: number; readonly count: number } | undefined;
+}
+
+export interface ArchiveCheckPorts {
+  /** Where snapshots and their logs are put, one at a time. */
+  readonly temporary: string;
+  /** Loads a fetched log, and returns the files that the states from `firstTurn` on name. Errors: those of a restore. */
+  loadTurns(directory: string, firstTurn: number): Promise<LoadedTurns>;
 }
 
 /** Returns the errors of single objects. Throws MK_ARCHIVE_UNAVAILABLE. */
 export async function checkArchive(
   store: ObjectStore,
-  stretches: readonly Stretch[],
-  { onRead = () => {}, lastListed }: ArchiveCheckOptions = {},
+  survey: ArchiveSurvey,
+  ports: ArchiveCheckPorts,
 ): Promise<MaceKenError[]> {
+  const check = new ArchiveCheck(store, survey, ports);
   const problems: MaceKenError[] = [];
-  const check = async (action: () => Promise<unknown>): Promise<void> => {
-    try {
-      await action();
-    } catch (error) {
-      if (!(error instanceof MaceKenError) || error.code === "MK_ARCHIVE_UNAVAILABLE") throw error;
-      problems.push(error);
+  /** A running node may have removed an expired snapshot, and what only that snapshot needs, during the check. */
+  const addUnlessExpired = async (folder: string, { name }: SnapshotObject, found: readonly MaceKenError[]) => {
+    if (found.length > 0 && (await store.list(folder, name)).length > 0) problems.push(...found);
+  };
+  for (const stranded of survey.stranded) {
+    const { folder, hole, snapshot } = stranded;
+    if (hole !== undefined) problems.push(archiveDamaged(formatStranded(stranded)));
+    if (snapshot === undefined) continue;
+    const problem = await problemOf(async () => {
+      for (const error of (await snapshotNeeds(store, folder, snapshot)).missing) throw error;
+    });
+    await addUnlessExpired(folder, snapshot, problem === undefined ? [] : [problem]);
+  }
+  for (const stretch of survey.stretches) {
+    const listing = await listFiles(store, stretch.folder);
+    for (const [at, snapshot] of stretch.snapshots.entries()) {
+      const lastTurn = (stretch.snapshots[at + 1]?.turn ?? stretch.to.turn + 1) - 1;
+      if (lastTurn < snapshot.turn) continue;
+      await addUnlessExpired(stretch.folder, snapshot, await check.turns(stretch, listing, snapshot, lastTurn));
     }
-  };
-  const read = async (folder: string, name: string): Promise<void> =>
-    onRead((await getChecked(store, folder, name)).length);
-  const checkAll = async (folder: string, names: readonly string[], atOnce = readAtOnce): Promise<void> => {
-    for (let at = 0; at < names.length; at += atOnce)
-      await Promise.all(names.slice(at, at + atOnce).map((name) => check(() => read(folder, name))));
-  };
-  /** The sorted files that were in each folder when one of its snapshots was taken. */
-  const expected = new Map<string, Set<string>>();
-  for (const { folder, pieces, snapshots } of stretches) {
-    const labels = expected.get(folder) ?? new Set<string>();
-    expected.set(folder, labels);
-    await checkAll(folder, namesOf(pieces));
-    for (const snapshot of snapshots)
-      await check(async () => {
-        const { parts, sorted } = await readSnapshotObject(store, folder, snapshot);
-        for (const label of sorted?.archived ?? []) labels.add(label);
-        await checkAll(folder, parts);
-      });
   }
-  for (const [folder, labels] of expected) {
-    await checkAll(folder, namesOf(await store.list(folder, "answers-")));
-    const files = await sortedFilesIn(store, folder);
-    // A state can be loaded only from objects that are whole.
-    if (files.size > 0 && problems.length === 0 && lastListed !== undefined)
-      await check(async () => {
-        for (const id of await lastListed(stretches.findLast((each) => each.folder === folder)!))
-          labels.add(sortedLabel(id));
-      });
-    for (const [label, { hasGap }] of files) if (hasGap) labels.add(label);
-    for (const label of labels)
-      if (files.get(label)?.isComplete !== true) problems.push(sortedMissing(folder, label, files.get(label)));
-    // A file without its last chunk was given up, or is being uploaded.
-    const chunks = [...files.values()].flatMap((file) => (file.isComplete ? file.chunks : []));
-    await checkAll(folder, namesOf(chunks), sortedAtOnce);
-  }
-  return problems;
+  return [...new Map(problems.map((problem) => [problem.message, problem])).values()];
 }
 
-function namesOf(objects: readonly StoredObject[]): string[] {
-  return objects.map(({ name }) => name);
+class ArchiveCheck {
+  readonly #disk = new NodeDisk();
+  readonly #store: ObjectStore;
+  readonly #survey: ArchiveSurvey;
+  readonly #ports: ArchiveCheckPorts;
+  readonly #objects: ObjectCheck;
+
+  constructor(store: ObjectStore, survey: ArchiveSurvey, ports: ArchiveCheckPorts) {
+    this.#store = store;
+    this.#survey = survey;
+    this.#ports = ports;
+    this.#objects = new ObjectCheck(store, readAtOnce);
+  }
+
+  /** Checks the turns from that of the snapshot up to `lastTurn`. */
+  async turns(
+    stretch: Stretch,
+    listing: FileListing,
+    snapshot: SnapshotObject,
+    lastTurn: number,
+  ): Promise<MaceKenError[]> {
+    const { folder } = stretch;
+    const directory = makeTemporaryDirectory(this.#ports.temporary, "restore");
+    let problems: MaceKenError[] = [];
+    try {
+      const failure = await problemOf(async () => {
+        await fetchMoment(this.#store, stretch, { turn: lastTurn }, this.#disk, directory);
+        const loaded = await this.#ports.loadTurns(directory, snapshot.turn);
+        const { salt } = readManifest(this.#disk, directory)!;
+        problems = await this.#objects.files(folder, neededFiles(listing, loaded), salt);
+        problems.push(...this.#missingParts(stretch, loaded));
+      });
+      if (failure === undefined) return problems;
+      const others = await this.#withoutLoading(stretch, listing, snapshot, lastTurn);
+      return [damagedBeforeUpload(`the state of ${folder}/${snapshot.name}`, failure), ...others];
+    } finally {
+      withLogErrors(() => removeTree(directory));
+    }
+  }
+
+  /** A restore ends at the first damaged object. This finds the others. */
+  async #withoutLoading(
+    { folder, pieces }: Stretch,
+    listing: FileListing,
+    snapshot: SnapshotObject,
+    lastTurn: number,
+  ): Promise<MaceKenError[]> {
+    const log = neededPieces(snapshot, pieces, ({ turn }) => turn >= lastTurn).map(({ name }) => name);
+    const problems = await this.#objects.objects(folder, log);
+    await problemOf(async () => {
+      const content = await readSnapshotObject(this.#store, folder, snapshot);
+      problems.push(...(await this.#objects.objects(folder, content.parts)));
+      problems.push(...(await this.#objects.files(folder, neededFiles(listing, namedBySnapshot(content)))));
+    });
+    return problems;
+  }
+
+  /** A part is restored only together with the others. */
+  #missingParts({ node }: Stretch, { part }: LoadedTurns): MaceKenError[] {
+    if (part === undefined) return [];
+    const whole = part.index === 0 ? node : node.slice(0, node.lastIndexOf("."));
+    return Array.from({ length: part.count }, (_, index) => index)
+      .filter((index) => !this.#survey.lines.some((line) => line.node === nameOfPart(whole, index)))
+      .map((index) => partMissing(whole, index));
+  }
+}
+
+export function partMissing(node: string, index: number): MaceKenError {
+  return archiveDamaged(`part ${index} of ${node} is missing in the archive`);
 }

@@ -1,11 +1,14 @@
 /**
  * Periodically removes the objects that retention.ts finds superfluous. The cleaner runs concurrently with the writer,
- * so neither a long listing nor a store that refuses to delete keeps turns from being archived.
+ * so neither a long listing nor a store that refuses to delete keeps turns from being archived. In a node in parts, the
+ * first part that writes to a store cleans up for all parts.
  */
-import { messageOf } from "../base/error.ts";
+import { MaceKenError, messageOf } from "../base/error.ts";
 import { delay } from "../base/timers-node.ts";
+import { linesIn } from "./archive-names.ts";
+import type { ObjectCheck } from "./check-objects.ts";
 import type { ObjectStore } from "./object-store.ts";
-import { type Superfluous, superfluousObjects } from "./retention.ts";
+import { type Superfluous, successorCheck, superfluousObjects } from "./retention.ts";
 
 export interface Cleaned {
   /** Why expired objects could not be removed; null if all were. */
@@ -16,6 +19,8 @@ export interface Cleaned {
 
 export interface CleanerPorts {
   readonly name: string;
+  /** The names of all parts, if the node has several. */
+  readonly parts?: readonly string[] | undefined;
   readonly store: ObjectStore;
   readonly keepMs: number | undefined;
   nowMs(): number;
@@ -33,9 +38,12 @@ export class Cleaner {
   #nextCleanupMs = 0;
   #running: Promise<void> | undefined;
   #isOnlyHidden = false;
+  /** It remembers the objects that were found whole until a cleanup succeeds, so that a retry does not read them again. */
+  #check: ObjectCheck;
 
   constructor(ports: CleanerPorts) {
     this.#ports = ports;
+    this.#check = successorCheck(ports.store);
   }
 
   /** Starts a cleanup if one is due, and waits for it for at most a second. Returns true if it is still running. */
@@ -43,9 +51,11 @@ export class Cleaner {
     const { keepMs, nowMs, onCleaned } = this.#ports;
     if (keepMs === undefined || (this.#running === undefined && nowMs() < this.#nextCleanupMs)) return false;
     this.#running ??= this.#clean(keepMs)
-      .catch(messageOf)
+      .catch(formatTrouble)
       .then((trouble) => {
         this.#running = undefined;
+        if (trouble === null) this.#check = successorCheck(this.#ports.store);
+        else this.#check.forgetProblems();
         this.#nextCleanupMs =
           nowMs() + Math.min(keepMs / scansPerRetention, trouble === null ? Infinity : retryAfterFailureMs);
         onCleaned?.({ trouble, isOnlyHidden: this.#isOnlyHidden });
@@ -59,10 +69,12 @@ export class Cleaner {
    * only objects of twice the age are tried.
    */
   async #clean(keepMs: number): Promise<string | null> {
-    const { name, store, nowMs } = this.#ports;
+    const { name, parts = [name], store, nowMs } = this.#ports;
+    const archived = new Set(linesIn(await store.folders()).map(({ node }) => node));
+    if (parts.find((part) => archived.has(part)) !== name) return null;
     let refusal: string | null = null;
     for (let ageMs = keepMs; ageMs < nowMs(); ageMs *= 2) {
-      const superfluous = await superfluousObjects(store, name, nowMs() - ageMs);
+      const superfluous = await superfluousObjects(store, parts, nowMs() - ageMs, this.#check);
       try {
         await this.#remove(superfluous);
         break;
@@ -87,4 +99,9 @@ export class Cleaner {
       at += some.length;
     }
   }
+}
+
+function formatTrouble(error: unknown): string {
+  const isDamage = error instanceof MaceKenError && error.code === "MK_ARCHIVE_DAMAGED";
+  return isDamage ? `they stay until later turns can be restored: ${error.message}` : messageOf(error);
 }

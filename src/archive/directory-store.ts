@@ -37,7 +37,11 @@ export class DirectoryStore implements ObjectStore {
         .filter((name) => name.startsWith(prefix) && name > after && !isPartial(name))
         .sort();
       const found: StoredObject[] = [];
-      for (const name of names) found.push({ name, bytes: (await stat(join(this.shown, folder, name))).size });
+      for (const name of names) {
+        // The object may have expired since the folder was read.
+        const stats = await stat(join(this.shown, folder, name)).catch(unlessMissing);
+        if (stats !== undefined) found.push({ name, bytes: stats.size });
+      }
       return found;
     });
   }

@@ -4,7 +4,6 @@
  * turns. Sorted files and the files with long answers for idempotency keys are fetched afterwards, once it is known
  * which of them the state needs.
  */
-import type { SortedFileId } from "../base/sorted-files.ts";
 import { turnsIn } from "../kernel/kernel-loader.ts";
 import { readManifest, writeManifest } from "../log/disk/data-directory.ts";
 import { closeFile, pathIn, type Disk, type DiskFile } from "../log/disk/disk.ts";
@@ -12,11 +11,11 @@ import { answersName, segmentName, sortedName } from "../log/disk/file-names.ts"
 import { GroupBuffer } from "../log/writing/group-writer.ts";
 import type { Frame } from "../log/format/segment-walk.ts";
 import { alignFrame, frameHeaderBytes, sealFrame } from "../log/format/group-format.ts";
-import { answersObjectOf, type Moment, sortedLabel } from "./archive-names.ts";
+import { type Moment, sortedIdOf } from "./archive-names.ts";
 import { framesOfPiece, type PieceFrame } from "./log-pieces.ts";
 import { archiveDamaged, getChecked, type ObjectStore } from "./object-store.ts";
+import { listFiles, type NamedFiles, neededFiles, neededPieces } from "./restore-needs.ts";
 import { readSnapshotObject } from "./snapshot-copy.ts";
-import { sortedFilesIn, sortedMissing } from "./sorted-chunks.ts";
 import type { Stretch, Wanted } from "./stretches.ts";
 
 export interface FetchedMoment extends Moment {
@@ -56,9 +55,7 @@ export async function fetchMoment(
   const manifest = readManifest(disk, directory)!;
   const { salt } = manifest;
 
-  const behind = stretch.pieces.filter(({ last }) => last >= snapshot.first);
-  const end = behind.findIndex(isReached);
-  const pieces = end < 0 ? behind : behind.slice(0, end + 1);
+  const pieces = neededPieces(snapshot, stretch.pieces, isReached);
   const log = new FetchedLog(disk, directory, salt, snapshot.first - 1);
   let at: Moment = snapshot;
   let piece = 0;
@@ -90,54 +87,28 @@ function lastTurnIn(frames: readonly PieceFrame[], end: Moment, isIn: (moment: M
   return { turn: turns.at(-1)!.turn - 1, ms };
 }
 
-/** Fetches the files of answers that the state names. Errors: MK_ARCHIVE_UNAVAILABLE, MK_ARCHIVE_DAMAGED. */
-export async function fetchAnswers(
+/** Fetches the files that the state names. Errors: MK_ARCHIVE_UNAVAILABLE, MK_ARCHIVE_DAMAGED. */
+export async function fetchFiles(
   store: ObjectStore,
-  { folder }: Stretch,
-  { group }: FetchedMoment,
-  numbers: Iterable<number>,
-  disk: Disk,
-  directory: string,
-): Promise<void> {
-  const wanted = [...numbers];
-  if (wanted.length === 0) return;
-  const there = (await store.list(folder, "answers-")).map(answersObjectOf);
-  const objects = wanted.map((number) => {
-    // Prefer the latest file with this number: a number is used again if a crash lost the record that would have named
-    // the file.
-    const object = there.findLast((each) => each.number === number && each.last <= group);
-    const later = object ?? there.find((each) => each.number === number);
-    if (later === undefined) throw archiveDamaged(`${folder}/answers-…-${number} is missing in the archive`);
-    return later;
-  });
-  let at = 0;
-  for await (const bytes of inOrder(objects, ({ name }) => getChecked(store, folder, name)))
-    writeWhole(disk, pathIn(directory, answersName(objects[at++]!.number)), bytes);
-}
-
-/** Fetches the sorted files that the state lists. Errors: MK_ARCHIVE_UNAVAILABLE, MK_ARCHIVE_DAMAGED. */
-export async function fetchSorted(
-  store: ObjectStore,
-  { folder }: Stretch,
-  listed: readonly SortedFileId[],
+  folder: string,
+  named: NamedFiles,
   disk: Disk,
   directory: string,
   onFetched: (bytes: number) => void = () => {},
 ): Promise<void> {
-  if (listed.length === 0) return;
-  const there = await sortedFilesIn(store, folder);
-  const found = listed.map((id) => {
-    const file = there.get(sortedLabel(id));
-    if (file?.isComplete !== true) throw sortedMissing(folder, sortedLabel(id), file);
-    return { ...file, name: sortedName(id.number) };
-  });
+  const { answers, sorted, missing } = neededFiles(await listFiles(store, folder), named);
+  if (missing.length > 0) throw missing[0];
   const get = async ({ name }: { readonly name: string }): Promise<Uint8Array> => {
     const bytes = await getChecked(store, folder, name);
     onFetched(bytes.length);
     return bytes;
   };
-  const chunks = found.flatMap((file) => file.chunks);
-  await writeFiles(disk, directory, found, inOrder(chunks, get, sortedAtOnce));
+  let at = 0;
+  for await (const bytes of inOrder(answers, get))
+    writeWhole(disk, pathIn(directory, answersName(answers[at++]!.number)), bytes);
+  const files = Array.from(sorted, ([label, { bytes }]) => ({ name: sortedName(sortedIdOf(label).number), bytes }));
+  const chunks = [...sorted.values()].flatMap((file) => file.chunks);
+  await writeFiles(disk, directory, files, inOrder(chunks, get, sortedAtOnce));
 }
 
 /** Fetches several items concurrently, and yields them in order. */

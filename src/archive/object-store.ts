@@ -28,18 +28,54 @@ export interface ObjectStore {
   tidy(folder: string): Promise<void>;
 }
 
+/** Returns the store with other methods for reading. */
+export function storeWith(store: ObjectStore, own: Partial<Pick<ObjectStore, "list" | "get">>): ObjectStore {
+  return {
+    shown: store.shown,
+    folders: () => store.folders(),
+    makeFolder: (folder) => store.makeFolder(folder),
+    list: (folder, prefix, after) => store.list(folder, prefix, after),
+    put: (folder, name, bytes) => store.put(folder, name, bytes),
+    get: (folder, name) => store.get(folder, name),
+    remove: (folder, name) => store.remove(folder, name),
+    tidy: (folder) => store.tidy(folder),
+    ...own,
+  };
+}
+
 export function archiveUnavailable(shown: string, error: unknown, why = messageOf(error)): MaceKenError {
   return new MaceKenError("MK_ARCHIVE_UNAVAILABLE", `the archive in ${shown} cannot be used: ${why}`, { cause: error });
 }
 
-export function archiveDamaged(what: string): MaceKenError {
-  return new MaceKenError("MK_ARCHIVE_DAMAGED", what);
+/** `object` is `FOLDER/NAME`, if the damage is that of one object. */
+export function archiveDamaged(what: string, object?: string): MaceKenError {
+  return new MaceKenError("MK_ARCHIVE_DAMAGED", what, object === undefined ? {} : { details: { object } });
+}
+
+/** Returns the error that says what is wrong with the data that `check` reads, or undefined. Throws all other errors. */
+export async function problemOf(check: () => unknown): Promise<MaceKenError | undefined> {
+  try {
+    await check();
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof MaceKenError) || error.code === "MK_ARCHIVE_UNAVAILABLE") throw error;
+    return error;
+  }
 }
 
 const disk = new NodeDisk();
 
 function checksum(bytes: Uint8Array): string {
   return disk.crc32(bytes, 0, 0, bytes.length).toString(16).padStart(8, "0");
+}
+
+/** Whether these are the bytes of the object with this name. */
+export function isContentOf(name: string, bytes: Uint8Array): boolean {
+  return name.endsWith(`-${checksum(bytes)}`);
+}
+
+export function objectMissing(store: ObjectStore, folder: string, name: string): MaceKenError {
+  return archiveDamaged(`${folder}/${name} is missing in the archive in ${store.shown}`, `${folder}/${name}`);
 }
 
 /** Stores the bytes under this name with their checksum appended. Returns the full name. */
@@ -52,10 +88,11 @@ export async function putChecked(store: ObjectStore, folder: string, name: strin
 /** Errors: MK_ARCHIVE_DAMAGED if the object is missing or is not as it was written. */
 export async function getChecked(store: ObjectStore, folder: string, name: string): Promise<Uint8Array> {
   const bytes = await store.get(folder, name);
-  if (bytes === undefined) throw archiveDamaged(`${folder}/${name} is missing in the archive in ${store.shown}`);
-  if (!name.endsWith(`-${checksum(bytes)}`))
+  if (bytes === undefined) throw objectMissing(store, folder, name);
+  if (!isContentOf(name, bytes))
     throw archiveDamaged(
       `${folder}/${name} in the archive in ${store.shown} is damaged: it has ${bytes.length} bytes, and their checksum is wrong`,
+      `${folder}/${name}`,
     );
   return bytes;
 }

@@ -3,40 +3,43 @@
  * added. Tails the log and stores its durable groups in batches, called pieces. Each piece is stored after the files
  * that it names: sorted files, and *files of answers*, which hold long answers for idempotency keys. From time to time
  * a snapshot is copied too.
+ *
+ * A store may lose objects, for instance to a lifecycle rule. So the line is *reviewed* before and after each snapshot, and
+ * every hour: lost files are uploaded again, and if the newest turn still lacks something, a new snapshot is archived.
  */
 import { statSync } from "node:fs";
 import { MaceKenError } from "../base/error.ts";
+import { isDamage } from "../base/sorted-files.ts";
 import { wallMs } from "../base/timers-node.ts";
 import { Reader } from "../codec/reader.ts";
 import { readSnapshotBeginning, turnsIn } from "../kernel/kernel-loader.ts";
 import type { ArchiveProgress } from "../log/disk/kept-for-archive.ts";
-import { pathIn, type Disk, readWholeFile } from "../log/disk/disk.ts";
+import { pathIn } from "../log/disk/disk.ts";
 import { listLogFiles } from "../log/disk/file-names.ts";
 import { alignFrame, frameHeaderBytes } from "../log/format/group-format.ts";
 import { LogFollower } from "../log/reading/log-follower.ts";
 import { newestSnapshot } from "../log/reading/snapshot-reader.ts";
-import { answersObjectName, logPieceName, type Moment } from "./archive-names.ts";
-import { type ObjectStore, putChecked } from "./object-store.ts";
+import { AnswerUploads } from "./answer-uploads.ts";
+import { logPieceName, type Moment } from "./archive-names.ts";
+import { archiveDamaged, problemOf, putChecked } from "./object-store.ts";
+import { type FileListing, listFiles, listSnapshots, snapshotNeeds } from "./restore-needs.ts";
 import { SnapshotCopy } from "./snapshot-copy.ts";
-import type { ArchivedSorted } from "./sorted-chunks.ts";
-import { SortedUploads } from "./sorted-uploads.ts";
+import { SortedUploads, type UploadPorts } from "./sorted-uploads.ts";
 
-export interface LinePorts {
-  readonly directory: string;
+export interface LinePorts extends UploadPorts {
   /** Files of other rooms in the directory that a restored node needs. */
   readonly also: readonly string[];
-  readonly disk: Disk;
-  readonly store: ObjectStore;
   /** The retention period; undefined means for ever. */
   readonly keepMs: number | undefined;
   /** How long turns wait for their batch to fill. */
   readonly batchMs: number;
-  readonly batchBytes: number;
   /** Milliseconds since 1970. */
   nowMs(): number;
   /** Resolves when the node has taken a snapshot, or has declined to. */
   takeSnapshot(): Promise<void>;
   onProgress(progress: Omit<ArchiveProgress, "trouble" | "uncleaned">): void;
+  /** Called with the names of files that the archive has lost. They are uploaded again. */
+  onLost(names: readonly string[]): void;
 }
 
 /** The position up to which a line is archived. */
@@ -46,9 +49,7 @@ export interface LineEnd extends Moment {
   readonly snapshot: Moment | undefined;
   /** The size of the log after that snapshot, as measured by `costOf`. */
   readonly sinceSnapshotBytes: number;
-  /** The numbers of the files of answers whose current content is archived. */
-  readonly answers: readonly number[];
-  readonly sorted: ReadonlyMap<string, ArchivedSorted>;
+  readonly files: FileListing;
 }
 
 interface ReadGroup extends Moment {
@@ -72,11 +73,11 @@ export function costOf(pieceBytes: number): number {
 
 /** The number of snapshots per retention period. The log between two snapshots can only be removed as a whole. */
 const snapshotsPerRetention = 8;
-const storedAtOnce = 8;
+const reviewIntervalMs = 3_600_000;
+/** The time between two snapshots that should repair the line begins with this, and doubles up to the interval of reviews. */
+const minRepairBackoffMs = 10_000;
 /** A modification time that is older than this changes with the next write. */
 const settledMs = 100;
-/** The recorded state of a file that an earlier process has archived. Such a file counts as unchanged. */
-const assumedUnchanged = "";
 
 export class OpenLine {
   readonly #ports: LinePorts;
@@ -95,8 +96,7 @@ export class OpenLine {
   #unreadSinceMs: number | null = null;
   /** The modification times of the segments at the last read; empty if the next read must not be skipped. */
   #seen = "";
-  /** For each archived file of answers: its inode, size and modification time when it was uploaded. */
-  readonly #answers: Map<number, string>;
+  readonly #answers: AnswerUploads;
   readonly #sorted: SortedUploads;
   /** The size of the sorted files that the log has waited for since it was last caught up. */
   #backlogBytes = 0;
@@ -110,12 +110,18 @@ export class OpenLine {
   #betweenSnapshotsBytes = minBytesBetweenSnapshots;
   /** True while a snapshot waits to be copied until the archive has all turns that it reflects. */
   #isAwaited = false;
+  #nextReviewMs = 0;
+  /** Why a new snapshot is needed, if the line has to be repaired. */
+  #broken: MaceKenError | undefined;
+  #noRepairBeforeMs = 0;
+  #repairBackoffMs = minRepairBackoffMs;
+  #reportedDamage: string | null = null;
 
   /**
    * Begins a line with the node's newest snapshot and the last group before it. That group lets the next process check
    * whether it can continue the line. Errors: MK_LOG_READ_FAILED, MK_LOG_DAMAGED.
    */
-  static begin(ports: LinePorts, folder: string, salt: number, sorted: LineEnd["sorted"]): OpenLine {
+  static begin(ports: LinePorts, files: FileListing, salt: number): OpenLine {
     const { disk, directory } = ports;
     const snapshot = newestSnapshot(disk, directory, salt);
     if (snapshot === null) throw new MaceKenError("MK_LOG_READ_FAILED", "the node has not taken a snapshot yet");
@@ -123,8 +129,8 @@ export class OpenLine {
     const { turn, now: ms } = readSnapshotBeginning(new Reader(beginning!));
     const group = snapshot.position.group - 2;
     const log = new LogFollower(disk, directory, salt, group);
-    const end = { group, turn, ms, snapshot: undefined, sinceSnapshotBytes: 0, answers: [], sorted };
-    return new OpenLine(ports, folder, salt, log, end);
+    const end = { group, turn, ms, snapshot: undefined, sinceSnapshotBytes: 0, files };
+    return new OpenLine(ports, files.folder, salt, log, end);
   }
 
   /** `log` must be positioned just after the end of the line. */
@@ -140,13 +146,21 @@ export class OpenLine {
     this.#lastSnapshot = end.snapshot;
     this.#lastSnapshotMs = end.snapshot?.ms ?? 0;
     this.#sinceSnapshotBytes = end.sinceSnapshotBytes;
-    this.#answers = new Map(end.answers.map((number) => [number, assumedUnchanged]));
-    this.#sorted = new SortedUploads(ports, folder, end.sorted);
+    this.#answers = new AnswerUploads(ports, end.files, salt);
+    this.#sorted = new SortedUploads(ports, folder);
+    this.#sorted.adopt(end.files);
     this.#reportProgress();
   }
 
+  get #damage(): string | null {
+    const file = this.#sorted.damage ?? this.#answers.damage;
+    return this.#broken?.message ?? (file === undefined ? null : `${file.message}, and was archived like that`);
+  }
+
   #reportProgress(): void {
+    this.#reportedDamage = this.#damage;
     this.#ports.onProgress({
+      damage: this.#reportedDamage,
       group: this.#group,
       files: this.#copy === undefined ? this.#group : this.#copy.group - 1,
       turn: this.#stored.turn,
@@ -222,7 +236,7 @@ export class OpenLine {
     const { durableGroup } = this.#log;
     const groups = this.#waiting.filter(({ group }) => group <= durableGroup);
     const { group, turn, ms } = groups.at(-1)!;
-    await this.#storeAnswers(group);
+    await this.#answers.store(group);
     await this.#storeSorted();
     const bytes = Buffer.concat(groups.map((each) => each.bytes));
     await putChecked(store, this.#folder, logPieceName({ last: group, first: groups[0]!.group, turn, ms }), bytes);
@@ -235,30 +249,6 @@ export class OpenLine {
     this.#reportProgress();
   }
 
-  /**
-   * Stores new files of answers. Each file was durable before the records that name it, and the log keeps it until
-   * those records are archived.
-   */
-  async #storeAnswers(group: number): Promise<void> {
-    const { disk, directory, store } = this.#ports;
-    const there = new Map(listLogFiles(disk, directory).answers.map(({ name, number }) => [number, name]));
-    for (const number of this.#answers.keys()) if (!there.has(number)) this.#answers.delete(number);
-    const storeOne = async ([number, name]: readonly [number, string]): Promise<void> => {
-      const path = pathIn(directory, name);
-      // After a crash, a number that no record names is used again.
-      const { ino, size, mtimeMs } = statSync(path);
-      const state = `${ino} ${size} ${mtimeMs}`;
-      const known = this.#answers.get(number);
-      if (known !== state && known !== assumedUnchanged)
-        await putChecked(store, this.#folder, answersObjectName(group, number), readWholeFile(disk, path));
-      this.#answers.set(number, state);
-    };
-    // Store several files concurrently: a node may have gigabytes of them when its archive begins, and the log has to
-    // wait.
-    const files = [...there];
-    while (files.length > 0) await Promise.all(files.splice(0, storedAtOnce).map(storeOne));
-  }
-
   /** Stores the sorted files that the durable turns may list. They are durable before these turns, and kept like answers. */
   async #storeSorted(): Promise<void> {
     const due = this.#sorted.due();
@@ -269,9 +259,46 @@ export class OpenLine {
     await this.#sorted.store(due, this.#group + 1);
   }
 
-  /** Copies one chunk of a large sorted file before the log needs it. Returns false if there is none. Errors: MK_ARCHIVE_UNAVAILABLE. */
-  copySortedAhead(): Promise<boolean> {
-    return this.#sorted.storeAhead(this.#group + 1);
+  /**
+   * Copies one chunk of a large sorted file before the log needs it, or checks one. Returns true if more work is ready. Errors:
+   * MK_ARCHIVE_UNAVAILABLE.
+   */
+  async tendSorted(): Promise<boolean> {
+    const hasMore = (await this.#sorted.storeAhead(this.#group + 1)) || this.#sorted.checkChunk();
+    if (this.#damage !== this.#reportedDamage) this.#reportProgress();
+    return hasMore;
+  }
+
+  /** Uploads the node's files that the archive lacks, whether they are new or lost. */
+  async #completeFiles(): Promise<void> {
+    const listing = await listFiles(this.#ports.store, this.#folder);
+    const lost = [...this.#sorted.adopt(listing), ...this.#answers.adopt(listing)];
+    if (lost.length > 0) this.#ports.onLost(lost);
+    await this.#answers.store(this.#group + 1);
+    await this.#storeSorted();
+  }
+
+  /** Finds out whether the archive has all objects that its newest turn needs, if that is due. Errors: MK_ARCHIVE_UNAVAILABLE. */
+  async review(): Promise<void> {
+    const { store, nowMs } = this.#ports;
+    if (!this.hasSnapshot || this.#copy !== undefined || nowMs() < this.#nextReviewMs) return;
+    await this.#completeFiles();
+    const error = await problemOf(async () => {
+      const snapshot = (await listSnapshots(store, this.#folder)).at(-1);
+      if (snapshot === undefined) throw archiveDamaged(`${this.#folder}/snapshot-… is missing in the archive`);
+      for (const missing of (await snapshotNeeds(store, this.#folder, snapshot, this.#group)).missing) throw missing;
+    });
+    this.#nextReviewMs = nowMs() + reviewIntervalMs;
+    this.#setBroken(error);
+  }
+
+  #setBroken(error: MaceKenError | undefined): void {
+    this.#broken = error;
+    if (error === undefined) {
+      this.#noRepairBeforeMs = 0;
+      this.#repairBackoffMs = minRepairBackoffMs;
+    }
+    if (this.#damage !== this.#reportedDamage) this.#reportProgress();
   }
 
   /**
@@ -285,27 +312,45 @@ export class OpenLine {
     this.#betweenSnapshotsBytes = Math.max(minBytesBetweenSnapshots, betweenSnapshotsFactor * this.#copy.totalBytes);
     this.#copy = undefined;
     this.hasSnapshot = true;
+    this.#nextReviewMs = 0;
     this.#reportProgress();
     return true;
   }
 
   async #beginCopy(): Promise<SnapshotCopy | undefined> {
     if (!this.#isSnapshotDue()) return undefined;
-    const { disk, directory, also, batchBytes, takeSnapshot } = this.#ports;
-    let snapshot = newestSnapshot(disk, directory, this.#salt);
-    if (snapshot === null || snapshot.atTurn <= (this.#lastSnapshot?.turn ?? -1)) {
-      await takeSnapshot();
-      snapshot = newestSnapshot(disk, directory, this.#salt);
+    let copy: SnapshotCopy | undefined;
+    try {
+      copy = await this.#newCopy();
+      if (copy === undefined) return undefined;
+    } catch (error) {
+      if (!isDamage(error)) throw error;
+      // A damaged snapshot is not archived, because the node can write a new one from its memory.
+      const isFirst = this.#broken === undefined;
+      this.#setBroken(error);
+      if (isFirst) return undefined;
     }
+    if (this.#broken !== undefined) {
+      this.#noRepairBeforeMs = this.#ports.nowMs() + this.#repairBackoffMs;
+      this.#repairBackoffMs = Math.min(reviewIntervalMs, 2 * this.#repairBackoffMs);
+    }
+    return copy;
+  }
+
+  async #newCopy(): Promise<SnapshotCopy | undefined> {
+    const { disk, directory, also, batchBytes, takeSnapshot } = this.#ports;
+    const isNew = (): boolean =>
+      (newestSnapshot(disk, directory, this.#salt)?.atTurn ?? -1) > (this.#lastSnapshot?.turn ?? -1);
+    if (this.#broken === undefined ? !isNew() : !this.#isAwaited) await takeSnapshot();
+    const snapshot = newestSnapshot(disk, directory, this.#salt);
     if (snapshot === null) return undefined;
     this.#isAwaited = this.#stored.turn < snapshot.end.durableTurn;
     if (this.#isAwaited) return undefined;
-    // A line that has no piece yet may lack the files that its first state lists.
-    if (!this.hasSnapshot) await this.#storeSorted();
+    await this.#completeFiles();
     const group = this.#group;
     const moment = this.#stored;
-    const sorted = this.#sorted.inventory();
-    const copy = new SnapshotCopy({ disk, directory, snapshot, also, sorted, group, moment, chunkBytes: batchBytes });
+    const files = { also, answers: this.#answers.inventory(), sorted: this.#sorted.inventory() };
+    const copy = new SnapshotCopy({ disk, directory, snapshot, ...files, group, moment, chunkBytes: batchBytes });
     this.#lastSnapshot = moment;
     this.#lastSnapshotMs = this.#ports.nowMs();
     this.#sinceSnapshotBytes = 0;
@@ -313,8 +358,9 @@ export class OpenLine {
   }
 
   #isSnapshotDue(): boolean {
-    if (this.#lastSnapshot === undefined || this.#sinceSnapshotBytes >= this.#betweenSnapshotsBytes) return true;
     const { keepMs = Infinity, nowMs } = this.#ports;
+    if (this.#broken !== undefined) return nowMs() >= this.#noRepairBeforeMs;
+    if (this.#lastSnapshot === undefined || this.#sinceSnapshotBytes >= this.#betweenSnapshotsBytes) return true;
     return this.#sinceSnapshotBytes > 0 && nowMs() - this.#lastSnapshotMs > keepMs / snapshotsPerRetention;
   }
 }

@@ -1,20 +1,17 @@
 /**
  * The retention policy: finds the objects that are not needed to restore any moment since a given time. These are whole
- * lines (folders with a gapless sequence of turns) that ended before that time, and in the other lines everything
- * before the last snapshot that is old enough. The newest line keeps its newest snapshot and the log after it, however
- * old they are.
+ * lines (folders with a gapless sequence of turns) that a later line had replaced by that time, and in the other lines
+ * everything before the last snapshot that is old enough. The newest line keeps its newest snapshot and the log after it,
+ * however old they are.
+ *
+ * The snapshot that takes the place of older turns is their *successor*. Nothing expires until all that the successor needs
+ * has been read back and found whole.
  */
-import { answersName } from "../log/disk/file-names.ts";
-import {
-  answersObjectOf,
-  linesIn,
-  logPieceOf,
-  snapshotObjectOf,
-  sortedChunkOf,
-  sortedLabel,
-  turnOfChunk,
-} from "./archive-names.ts";
-import type { ObjectStore, StoredObject } from "./object-store.ts";
+import type { MaceKenError } from "../base/error.ts";
+import { type ArchiveLine, linesIn, type SnapshotObject } from "./archive-names.ts";
+import { ObjectCheck } from "./check-objects.ts";
+import { archiveDamaged, type ObjectStore, problemOf } from "./object-store.ts";
+import { listSnapshots, namedBySnapshot, type SnapshotNeeds, snapshotNeeds, supersededBy } from "./restore-needs.ts";
 import { readSnapshotObject } from "./snapshot-copy.ts";
 
 export interface Superfluous {
@@ -22,41 +19,89 @@ export interface Superfluous {
   readonly name: string;
 }
 
-/**
- * Returns the objects in the order in which to remove them, so that the remainder is consistent at any time. `sinceMs`
- * is in ms since 1970.
- */
-export async function superfluousObjects(store: ObjectStore, node: string, sinceMs: number): Promise<Superfluous[]> {
-  const lines = linesIn(await store.folders()).filter((line) => line.node === node);
-  const found: Superfluous[] = [];
-  for (const [at, { folder }] of lines.entries()) {
-    const next = lines[at + 1];
-    const objects =
-      next !== undefined && next.beganMs <= sinceMs
-        ? [...(await store.list(folder, "snapshot-")), ...(await store.list(folder, ""))]
-        : await beforeSnapshot(store, folder, sinceMs);
-    for (const name of new Set(objects.map((object) => object.name))) found.push({ folder, name });
-  }
-  return found;
+/** The check runs in the node's process, so it keeps few objects in memory. */
+const readAtOnce = 2;
+
+export function successorCheck(store: ObjectStore): ObjectCheck {
+  return new ObjectCheck(store, readAtOnce);
 }
 
-async function beforeSnapshot(store: ObjectStore, folder: string, sinceMs: number): Promise<StoredObject[]> {
-  const snapshots = (await store.list(folder, "snapshot-")).map(snapshotObjectOf);
-  const oldest = snapshots.findLast(({ ms }) => ms <= sinceMs);
-  if (oldest === undefined) return [];
-  const { answers, group, sorted } = await readSnapshotObject(store, folder, oldest);
-  const labels = new Set([...(sorted?.archived ?? []), ...(sorted?.others ?? [])]);
-  return [
-    ...snapshots.filter(({ turn }) => turn < oldest.turn),
-    ...(await store.list(folder, "part-")).filter((chunk) => turnOfChunk(chunk) < oldest.turn),
-    // Keep the group before the snapshot: the next process needs it to check whether it can continue the line.
-    ...(await store.list(folder, "log-")).map(logPieceOf).filter(({ last }) => last < oldest.first - 1),
-    // Files that were archived later belong to the log after the snapshot.
-    ...(await store.list(folder, "answers-"))
-      .map(answersObjectOf)
-      .filter(({ last, number }) => last <= group && !answers.includes(answersName(number))),
-    ...(await store.list(folder, "sorted-"))
-      .map(sortedChunkOf)
-      .filter((chunk) => chunk.last <= group && !labels.has(sortedLabel(chunk))),
-  ];
+/**
+ * Returns the objects in the order in which to remove them, so that the remainder is consistent at any time. `names` are
+ * those of all parts of a node, because the older turns of one part are of no use without those of the others. `sinceMs` is
+ * in ms since 1970. Errors: MK_ARCHIVE_UNAVAILABLE, and the damage of a successor.
+ */
+export async function superfluousObjects(
+  store: ObjectStore,
+  names: readonly string[],
+  sinceMs: number,
+  check = successorCheck(store),
+): Promise<Superfluous[]> {
+  const all = linesIn(await store.folders());
+  const found: Superfluous[][] = [];
+  for (const name of names) {
+    const lines = all.filter(({ node }) => node === name);
+    found.push(await superfluousIn(store, lines, sinceMs, check));
+  }
+  return found.flat();
+}
+
+async function superfluousIn(
+  store: ObjectStore,
+  lines: readonly ArchiveLine[],
+  sinceMs: number,
+  check: ObjectCheck,
+): Promise<Superfluous[]> {
+  const found: Superfluous[][] = [];
+  let isReplaced = false;
+  for (const [at, { folder, beganMs }] of [...lines.entries()].reverse()) {
+    const snapshots = await listSnapshots(store, folder);
+    const add = (objects: readonly { readonly name: string }[]): void => {
+      found.unshift(Array.from(new Set(objects.map(({ name }) => name)), (name) => ({ folder, name })));
+    };
+    if (isReplaced) {
+      add([...snapshots, ...(await store.list(folder, ""))]);
+      continue;
+    }
+    const replacesLines = at > 0 && beganMs <= sinceMs;
+    const [oldest] = snapshots;
+    if (oldest === undefined && replacesLines && at === lines.length - 1)
+      throw archiveDamaged(`${folder} has no snapshot yet`);
+    const successor = snapshots.findLast(({ ms }) => ms <= sinceMs) ?? (replacesLines ? oldest : undefined);
+    if (successor === undefined) continue;
+    const needs = await snapshotNeeds(store, folder, successor);
+    if (replacesLines) await requireWhole(check, needs);
+    else if (successor !== oldest) await requireWhole(check, await withoutFilesOf(store, oldest!, needs));
+    add(await supersededBy(store, needs));
+    isReplaced = replacesLines;
+  }
+  return found.flat();
+}
+
+/**
+ * Leaves out the sorted files that an earlier snapshot needs too. If one of them is damaged, the turns between the two
+ * snapshots are no better than the successor. So each file is read back once, and not for each snapshot.
+ */
+async function withoutFilesOf(
+  store: ObjectStore,
+  earlier: SnapshotObject,
+  needs: SnapshotNeeds,
+): Promise<SnapshotNeeds> {
+  const sorted = new Map(needs.sorted);
+  await problemOf(async () => {
+    for (const label of namedBySnapshot(await readSnapshotObject(store, needs.folder, earlier)).sorted)
+      sorted.delete(label);
+  });
+  return { ...needs, sorted };
+}
+
+async function requireWhole(check: ObjectCheck, needs: SnapshotNeeds): Promise<void> {
+  const { folder, content, pieces, missing, hasLog } = needs;
+  const refuse = ([problem]: readonly MaceKenError[]): void => {
+    if (problem !== undefined) throw problem;
+  };
+  refuse(missing);
+  if (!hasLog) throw archiveDamaged(`${folder} has no log yet`);
+  refuse(await check.objects(folder, [...content.parts, ...pieces.map(({ name }) => name)]));
+  refuse(await check.files(folder, needs));
 }

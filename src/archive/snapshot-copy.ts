@@ -5,9 +5,11 @@
  * copy.
  */
 import { MaceKenError } from "../base/error.ts";
+import { readManifest } from "../log/disk/data-directory.ts";
 import { pathIn, type Disk, withFile, sizeOfFile } from "../log/disk/disk.ts";
-import { blockName, listLogFiles, snapshotName } from "../log/disk/file-names.ts";
+import { blockName, snapshotName } from "../log/disk/file-names.ts";
 import { manifestName } from "../log/disk/manifest.ts";
+import { readPiece } from "../log/format/piece-file.ts";
 import type { SnapshotReader } from "../log/reading/snapshot-reader.ts";
 import { type Moment, chunkName, type SnapshotObject, snapshotObjectName } from "./archive-names.ts";
 import { getChecked, type ObjectStore, putChecked } from "./object-store.ts";
@@ -47,6 +49,8 @@ export interface SnapshotToCopy {
   readonly snapshot: SnapshotReader;
   /** Files of other rooms that a node needs. */
   readonly also: readonly string[];
+  /** The names of the files of answers that are archived. */
+  readonly answers: readonly string[];
   readonly sorted: SortedInventory;
   /** The last group and turn that are in the archive. The snapshot shows no later turn. */
   readonly group: number;
@@ -57,20 +61,24 @@ export interface SnapshotToCopy {
 export class SnapshotCopy {
   readonly #from: SnapshotToCopy;
   readonly #files: { readonly name: string; readonly bytes: number }[];
-  readonly #answers: readonly string[];
   readonly #chunks: string[] = [];
   #chunk: Uint8Array | undefined;
   /** The index of the file that is being read, and the offset in it. */
   #file = 0;
   #at = 0;
 
-  /** This and later calls throw MK_LOG_READ_FAILED or a DiskError if the node has removed a file. */
+  /**
+   * Checks the files, and throws MK_LOG_DAMAGED for a damaged one. This and later calls throw MK_LOG_READ_FAILED or a DiskError if
+   * the node has removed a file.
+   */
   constructor(from: SnapshotToCopy) {
     this.#from = from;
     const { disk, directory, also, snapshot } = from;
-    this.#answers = listLogFiles(disk, directory).answers.map(({ name }) => name);
     const names = [manifestName, ...also, snapshotName(snapshot.sequence), ...snapshot.blocks.map(blockName)];
     this.#files = names.map((name) => ({ name, bytes: sizeOfFile(disk, pathIn(directory, name)) }));
+    const { salt } = readManifest(disk, directory)!;
+    for (const _ of snapshot.chunks());
+    for (const block of snapshot.blocks) readPiece(disk, directory, salt, blockName(block), block);
   }
 
   get totalBytes(): number {
@@ -87,7 +95,7 @@ export class SnapshotCopy {
    * again.
    */
   async copy(store: ObjectStore, folder: string): Promise<boolean> {
-    const { moment, snapshot, group, sorted } = this.#from;
+    const { moment, snapshot, group, answers, sorted } = this.#from;
     // Keep the chunk until it is stored, so that a failed upload can be retried.
     this.#chunk ??= this.#read();
     if (this.#chunk.length > 0) {
@@ -99,7 +107,7 @@ export class SnapshotCopy {
       format: archiveFormat,
       files: this.#files,
       parts: this.#chunks,
-      answers: this.#answers,
+      answers,
       group,
       ...(sorted.archived.length + sorted.others.length > 0 && { sorted }),
     };

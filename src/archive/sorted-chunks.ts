@@ -1,7 +1,7 @@
-/** Finds the sorted files in a folder of the archive, from the names of their chunks alone. */
-import type { MaceKenError } from "../base/error.ts";
-import { type SortedChunk, sortedChunkOf, sortedLabel } from "./archive-names.ts";
-import { archiveDamaged, type ObjectStore } from "./object-store.ts";
+/** Puts the sorted files in a folder of the archive together from the names of their chunks, and checks their blocks. */
+import type { Disk } from "../log/disk/disk.ts";
+import { type SortedCheckSteps, sortedCheckSteps } from "../log/reading/sorted-damage.ts";
+import { type SortedChunk, sortedIdOf, sortedLabel } from "./archive-names.ts";
 
 export interface ArchivedSorted {
   /** The chunks from the file's beginning on, as far as they have no gap. */
@@ -9,33 +9,52 @@ export interface ArchivedSorted {
   /** The size of these chunks. */
   bytes: number;
   isComplete: boolean;
-  /** The file's last chunk is there, but an earlier one is not. */
-  hasGap: boolean;
 }
 
-/**
- * Returns the files by their labels, which consist of number and salt (`sortedLabel`). Errors: MK_ARCHIVE_UNAVAILABLE.
- */
-export async function sortedFilesIn(store: ObjectStore, folder: string): Promise<Map<string, ArchivedSorted>> {
-  const files = new Map<string, ArchivedSorted>();
-  for (const chunk of (await store.list(folder, "sorted-")).map(sortedChunkOf)) {
-    const label = sortedLabel(chunk);
-    const file = files.get(label) ?? { chunks: [], bytes: 0, isComplete: false, hasGap: false };
-    files.set(label, file);
-    // A chunk is there twice if its upload was repeated. Names sort by offset.
-    if (file.isComplete || chunk.offset < file.bytes) continue;
-    if (chunk.offset > file.bytes) {
-      file.hasGap ||= chunk.fileBytes > 0;
-      continue;
-    }
-    file.chunks.push(chunk);
-    file.bytes += chunk.bytes;
-    file.isComplete = chunk.fileBytes > 0;
+/** Returns the chunks of each file by its label, which consists of number and salt (`sortedLabel`). */
+export function chunksByLabel(chunks: readonly SortedChunk[]): Map<string, SortedChunk[]> {
+  const files = new Map<string, SortedChunk[]>();
+  for (const chunk of chunks) {
+    const own = files.get(sortedLabel(chunk)) ?? [];
+    files.set(sortedLabel(chunk), own);
+    own.push(chunk);
   }
   return files;
 }
 
-export function sortedMissing(folder: string, label: string, file: ArchivedSorted | undefined): MaceKenError {
-  const from = file === undefined ? "" : ` from byte ${file.bytes} on`;
-  return archiveDamaged(`${folder}/${label}-…, a file with sleeping keys, is missing in the archive${from}`);
+/**
+ * `chunks` are those of one file, in the order of their names. If an upload was repeated, the later chunk counts. A chunk that
+ * ends neither at another chunk nor at the end of the file may have been cut short, so it counts only at the end of an upload
+ * that is unfinished.
+ */
+export function assembleSorted(chunks: readonly SortedChunk[] = []): ArchivedSorted {
+  const offsets = new Set(chunks.map(({ offset }) => offset));
+  const fits = ({ offset, bytes, fileBytes }: SortedChunk): boolean =>
+    fileBytes > 0 ? offset + bytes === fileBytes : offsets.has(offset + bytes) || offset === chunks.at(-1)!.offset;
+  const byOffset = new Map<number, SortedChunk>();
+  for (const chunk of chunks) if (chunk.bytes > 0 && fits(chunk)) byOffset.set(chunk.offset, chunk);
+  const file: ArchivedSorted = { chunks: [], bytes: 0, isComplete: false };
+  while (!file.isComplete && byOffset.has(file.bytes)) addChunk(file, byOffset.get(file.bytes)!);
+  return file;
+}
+
+export function addChunk(file: ArchivedSorted, chunk: SortedChunk): void {
+  file.chunks.push(chunk);
+  file.bytes += chunk.bytes;
+  file.isComplete = chunk.fileBytes > 0;
+}
+
+/** The steps that check a complete file. Each asks for the content of one chunk. */
+export function checkChunks(
+  disk: Disk,
+  label: string,
+  { chunks, bytes }: ArchivedSorted,
+): SortedCheckSteps<SortedChunk> {
+  let chunk = chunks[0]!;
+  const chunkAt = (position: number): SortedChunk => {
+    if (position < chunk.offset || position >= chunk.offset + chunk.bytes)
+      chunk = chunks.findLast(({ offset }) => offset <= position)!;
+    return chunk;
+  };
+  return sortedCheckSteps(disk, sortedIdOf(label), bytes, chunkAt);
 }

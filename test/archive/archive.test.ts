@@ -1,151 +1,38 @@
 /**
  * Goal: an archive has every turn of a node, and each can be restored, whenever the node or the archive's writer is ended; incarnations and gaps are told
- * apart; what is damaged is named; what is too old goes, and nothing else. Method: a real node in this process, and a writer that is driven step by
+ * apart; what is too old goes, and nothing else. Method: a real node in this process, and a writer that is driven step by
  * step, with a store in memory that fails before and after its operations.
  */
 import assert from "node:assert/strict";
-import { appendFileSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { appendFileSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
-import { ArchiveWriter } from "#maceken/archive/archive-writer.js";
-import { checkArchive } from "#maceken/archive/check-archive.js";
+import { test } from "node:test";
 import { DirectoryStore } from "#maceken/archive/directory-store.js";
-import { fetchAnswers, fetchMoment, fetchSorted } from "#maceken/archive/fetch-moment.js";
+import { fetchMoment } from "#maceken/archive/fetch-moment.js";
 import { superfluousObjects } from "#maceken/archive/retention.js";
-import { gapsBetween, stretchesIn, stretchWith, type Wanted } from "#maceken/archive/stretches.js";
-import { MaceKenError } from "#maceken/base/error.js";
+import { gapsBetween } from "#maceken/archive/stretches.js";
 import type { SortedFileId } from "#maceken/base/sorted-files.js";
-import { type MaceNode, startNode } from "#maceken/index.js";
-import type { Kernel } from "#maceken/kernel/kernel.js";
-import { readManifest, writeManifest } from "#maceken/log/disk/data-directory.js";
-import { NodeDisk } from "#maceken/log/disk/disk-node.js";
-import { sortedName } from "#maceken/log/disk/file-names.js";
-import { writeSortedFile } from "#maceken/log/sorted/whole-file.js";
+import { startNode } from "#maceken/index.js";
 import { coreOf } from "#maceken/kernel/kernel-core.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
-import { identityName } from "#maceken/transport/identity-node.js";
 import { releases } from "../fixtures/releases.ts";
 import { effort, generator, testSeed } from "../log/harness.ts";
-import { entriesOf } from "../log/sorted-harness.ts";
-import { MemoryStore } from "./memory-store.ts";
-import { appOf, Counter, Echo, Talker } from "../lib/services.ts";
+import {
+  Archived,
+  counterApp,
+  day,
+  disk,
+  fetchedSorted,
+  isCode,
+  problemsIn,
+  root,
+  sortedContent,
+  sortedObjects,
+  sortedPath,
+  stretchesIn,
+} from "./archived-node.ts";
 import { until } from "../lib/until.ts";
-
-const root = mkdtempSync(join(tmpdir(), "maceken-archive-"));
-after(() => rmSync(root, { recursive: true, force: true }));
-const disk = new NodeDisk();
-const day = 86_400_000;
-
-const counterApp = appOf({ counter: Counter, echo: Echo, talker: Talker });
-
-/** A node whose turns are archived when the test says so. */
-class Archived {
-  readonly store = new MemoryStore();
-  readonly directory = mkdtempSync(join(root, "node-"));
-  readonly #options: { readonly keepMs?: number; readonly batchBytes?: number };
-  node!: MaceNode<{ counter: Counter; echo: Echo; talker: Talker }>;
-  writer!: ArchiveWriter;
-  gaps = 0;
-  waitingSinceMs: number | null = null;
-  uncleaned: string | null | undefined;
-  /** How much later it is for the writer. */
-  laterMs = 0;
-  /** The count after each turn. */
-  readonly values = new Map<number, number>();
-
-  constructor(options: { readonly keepMs?: number; readonly batchBytes?: number } = {}) {
-    this.#options = options;
-  }
-
-  async start(directory = this.directory): Promise<this> {
-    const peers = { away: null };
-    this.node = await startNode({
-      app: counterApp,
-      name: "counter",
-      data: directory,
-      audit: "off",
-      peers,
-      onNote() {},
-    });
-    this.newWriter(directory);
-    return this;
-  }
-
-  newWriter(directory = this.directory): void {
-    const { kernel, snapshot } = nodeInternals(this.node);
-    this.writer = new ArchiveWriter({
-      name: "counter",
-      incarnation: kernel.view.incarnation,
-      directory,
-      also: [identityName],
-      disk,
-      store: this.store,
-      keepMs: this.#options.keepMs,
-      batchMs: 0,
-      batchBytes: this.#options.batchBytes ?? 400,
-      nowMs: () => Date.now() + this.laterMs,
-      takeSnapshot: snapshot,
-      onProgress: ({ waitingSinceMs }) => void (this.waitingSinceMs = waitingSinceMs),
-      onCleaned: ({ trouble }) => void (this.uncleaned = trouble),
-      onLine: (hasGap) => void (this.gaps += Number(hasGap)),
-    });
-  }
-
-  async add(times = 1): Promise<void> {
-    for (let i = 0; i < times; i++) {
-      const value = await this.node.client("counter").add();
-      this.values.set(this.node.turn, value);
-    }
-  }
-
-  /** Until the archive has all that is durable. The mark behind the last group comes after some milliseconds. */
-  async archive(): Promise<void> {
-    for (;;) {
-      while (await this.writer.step().catch(unlessReplaced));
-      const last = (await stretchesIn(this.store)).at(-1);
-      if (last !== undefined && last.to.turn >= this.node.turn) return;
-      await new Promise((resolve) => setTimeout(resolve, 5));
-    }
-  }
-
-  /** Restores this moment, as the command does. */
-  async restore(wanted: Wanted): Promise<{ readonly directory: string; readonly kernel: Kernel }> {
-    const directory = mkdtempSync(join(root, "restored-"));
-    const stretch = stretchWith(await stretchesIn(this.store), wanted, "memory");
-    const fetched = await fetchMoment(this.store, stretch, wanted, disk, directory);
-    const { kernel } = readDirectory(directory);
-    await fetchAnswers(this.store, stretch, fetched, kernel.view.state.answers?.files.keys() ?? [], disk, directory);
-    assert.equal(kernel.view.executed, fetched.turn);
-    return { directory, kernel };
-  }
-
-  async valueAt(wanted: Wanted): Promise<{ readonly turn: number; readonly value: number }> {
-    const { kernel } = await this.restore(wanted);
-    return {
-      turn: kernel.view.executed,
-      value: (kernel.view.state.services.get("counter") as unknown as Counter).count,
-    };
-  }
-
-  /** Goes on from there, as a new incarnation. */
-  async startRestored(wanted: Wanted): Promise<void> {
-    const { directory } = await this.restore(wanted);
-    const { backup: _, ...manifest } = readManifest(disk, directory)!;
-    writeManifest(disk, directory, { ...manifest, restoredAs: "feedfeedfeedfeed" });
-    await this.start(directory);
-  }
-}
-
-/** Nothing keeps segments for the writer here, as a node with an archive does. After a large snapshot it has to begin anew. */
-function unlessReplaced(error: unknown): boolean {
-  const isGone = (error as NodeJS.ErrnoException).code === "ENOENT";
-  assert.ok(isGone || isCode("MK_LOG_READ_FAILED")(error), String(error));
-  return true;
-}
-
-const isCode = (code: string) => (error: unknown) => error instanceof MaceKenError && error.code === code;
 
 test("each turn can be restored, though node and writer end at any moment and the store fails", async () => {
   const random = generator(testSeed("archive"));
@@ -183,7 +70,7 @@ test("each turn can be restored, though node and writer end at any moment and th
     if (turn < stretch!.from.turn || random() < 0.6) continue;
     assert.deepEqual(await archived.valueAt({ turn }), { turn, value });
   }
-  assert.deepEqual(await checkArchive(archived.store, [stretch!]), []);
+  assert.deepEqual(await problemsIn(archived.store), []);
 });
 
 test("a time means the last turn until then", async () => {
@@ -245,47 +132,6 @@ test("turns that the node has given up are a gap, and what is before and behind 
   assert.equal((await archived.valueAt(undefined)).value, 10);
   await assert.rejects(archived.valueAt({ turn: lost }), isCode("MK_USAGE"));
   await assert.rejects(archived.valueAt({ ms: gap!.after.ms + 1 }), isCode("MK_USAGE"));
-});
-
-test("a damaged, shortened or missing object is named, and other turns can still be restored", async () => {
-  const archived = await new Archived().start();
-  await archived.archive();
-  for (let i = 0; i < 6; i++) {
-    await archived.add(4);
-    await archived.archive();
-  }
-  await archived.node.stop();
-  const { objects } = archived.store;
-  const stretches = await stretchesIn(archived.store);
-  const [first] = archived.values.keys();
-  let refused = 0;
-  for (const [key, bytes] of [...objects]) {
-    for (const damaged of [bytes.map((byte, at) => (at === 40 ? byte ^ 4 : byte)), bytes.subarray(0, 20), undefined]) {
-      if (damaged === undefined) objects.delete(key);
-      else objects.set(key, damaged);
-      const problems = await checkArchive(archived.store, stretches);
-      assert.equal(problems.length, 1, key);
-      assert.match(problems[0]!.message, new RegExp(key));
-      const isLogPiece = key.includes("/log-");
-      if (damaged !== undefined)
-        await archived.valueAt(undefined).then(
-          // The state does not need it.
-          ({ value }) => assert.equal(value, 24),
-          (error) => assert.ok(++refused && isCode("MK_ARCHIVE_DAMAGED")(error), String(error)),
-        );
-      else if (isLogPiece)
-        assert.notEqual((await stretchesIn(archived.store)).at(-1)?.pieces.length, stretches[0]!.pieces.length);
-      objects.set(key, bytes);
-    }
-  }
-  assert.ok(refused > 5);
-  objects.delete(
-    [...objects.keys()]
-      .filter((key) => key.includes("/log-"))
-      .sort()
-      .at(-2)!,
-  );
-  assert.equal((await archived.valueAt({ turn: first! })).value, 1);
 });
 
 test("a restored node has a line of its own, and the turn of the newer incarnation is meant", async () => {
@@ -383,7 +229,7 @@ test("what only older moments need is removed, and never the newest", async () =
   archived.laterMs += 1_000 * day;
   for (let i = 0; i < 3; i++) while (await archived.writer.step());
   assert.equal((await archived.valueAt(undefined)).value, 8);
-  assert.deepEqual(await checkArchive(archived.store, await stretchesIn(archived.store)), []);
+  assert.deepEqual(await problemsIn(archived.store), []);
   await archived.node.stop();
   assert.ok(readdirSync(archived.directory).length > 0);
 });
@@ -405,24 +251,6 @@ test("long answers and messages that wait for a peer are in the archive too", as
   assert.equal(nodeInternals(archived.node).kernel.view.state.dead.size, 150);
   await archived.node.stop();
 });
-
-/** The content of a sorted file of about 2 KB, which is five chunks. */
-function sortedContent(id: SortedFileId): Buffer {
-  const directory = mkdtempSync(join(root, "sorted-"));
-  writeSortedFile(disk, directory, id, entriesOf(0, 20, 90));
-  return readFileSync(join(directory, sortedName(id.number)));
-}
-
-/** The archive treats the files in the node's directory alike, whether or not a state lists them. */
-const sortedPath = ({ directory }: Archived, { number }: SortedFileId): string => join(directory, sortedName(number));
-const sortedObjects = ({ store }: Archived): string[] =>
-  [...store.objects.keys()].filter((key) => key.includes("/sorted-"));
-
-async function fetchedSorted({ store }: Archived, id: SortedFileId): Promise<Buffer> {
-  const directory = mkdtempSync(join(root, "fetched-"));
-  await fetchSorted(store, (await stretchesIn(store)).at(-1)!, [id], disk, directory);
-  return readFileSync(join(directory, sortedName(id.number)));
-}
 
 test("a sorted file is uploaded once, also while it is written and by writers that end, and before the log", async () => {
   const archived = await new Archived().start();
@@ -457,13 +285,7 @@ test("a sorted file is uploaded once, also while it is written and by writers th
   assert.equal(sortedObjects(archived).length, 2 * chunks + 2);
   assert.match([...archived.store.objects.keys()].at(-1)!, /\/log-/);
   const stretches = await stretchesIn(archived.store);
-  assert.deepEqual([stretches.length, archived.gaps, await checkArchive(archived.store, stretches)], [1, 0, []]);
-
-  const [firstChunk] = sortedObjects(archived);
-  archived.store.objects.get(firstChunk!)![20]! ^= 1;
-  archived.store.objects.delete(sortedObjects(archived).at(-2)!);
-  const problems = (await checkArchive(archived.store, stretches)).map(({ message }) => message).join("\n");
-  assert.match(problems, /^.*sorted-0+2-0+33-.* is missing .*\n.*sorted-0+1-0+11-.* is damaged.*$/);
+  assert.deepEqual([stretches.length, archived.gaps, await problemsIn(archived.store)], [1, 0, []]);
 });
 
 test("a sorted file stays in the archive as long as a turn that is kept may list it", async () => {
@@ -485,12 +307,12 @@ test("a sorted file stays in the archive as long as a turn that is kept may list
   assert.deepEqual(await fetchedSorted(archived, replaced), sortedContent(replaced));
   await archiveWith(later);
   rmSync(sortedPath(archived, later));
-  const superfluous = await superfluousObjects(archived.store, "counter", Date.now() + day);
+  const superfluous = await superfluousObjects(archived.store, ["counter"], Date.now() + day);
   await archived.node.stop();
   for (const { folder, name } of superfluous) await archived.store.remove(folder, name);
   await assert.rejects(fetchedSorted(archived, replaced), isCode("MK_ARCHIVE_DAMAGED"));
   for (const id of [lasting, later]) assert.deepEqual(await fetchedSorted(archived, id), sortedContent(id));
-  assert.deepEqual(await checkArchive(archived.store, await stretchesIn(archived.store)), []);
+  assert.deepEqual(await problemsIn(archived.store), []);
 });
 
 test("options that make no sense are refused before the node starts", async () => {
@@ -518,7 +340,7 @@ test("archives that releases have written can be restored", async () => {
   for (const archive of archives) {
     const store = new DirectoryStore(archive);
     const stretches = await stretchesIn(store);
-    assert.deepEqual(await checkArchive(store, stretches), []);
+    assert.deepEqual(await problemsIn(store), []);
     for (const [turn, length] of [
       [8, 7],
       [27, 24],

@@ -8,8 +8,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { DirectoryStore } from "#maceken/archive/directory-store.js";
-import { fetchMoment, fetchSorted } from "#maceken/archive/fetch-moment.js";
-import { stretchesIn } from "#maceken/archive/stretches.js";
+import { fetchFiles, fetchMoment } from "#maceken/archive/fetch-moment.js";
+import { surveyArchive } from "#maceken/archive/stretches.js";
+import { namedByState } from "#maceken/cli/data/named-files.js";
 import { startNode } from "#maceken/index.js";
 import { readManifest, writeManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
@@ -26,9 +27,9 @@ const disk = new NodeDisk();
 
 async function fetchLastTurn(directory: string): Promise<void> {
   const store = new DirectoryStore(keptArchive);
-  const stretch = (await stretchesIn(store)).at(-1)!;
+  const stretch = (await surveyArchive(store)).stretches.at(-1)!;
   await fetchMoment(store, stretch, undefined, disk, directory);
-  await fetchSorted(store, stretch, readDirectory(directory).kernel.view.state.sorted!.files, disk, directory);
+  await fetchFiles(store, stretch.folder, namedByState(readDirectory(directory).kernel.view.state), disk, directory);
   const { backup: _, ...manifest } = readManifest(disk, directory)!;
   writeManifest(disk, directory, manifest);
 }

@@ -4,18 +4,26 @@
  * A *stretch* is a range of consecutive turns of one log, any of which can be restored (archive/stretches.ts). A
  * *period* is the time from one first start, restore or change in the number of parts to the next.
  */
+import { tmpdir } from "node:os";
 import { openStore } from "../../archive/archive-location.ts";
 import { checkArchive } from "../../archive/check-archive.ts";
-import type { ObjectStore } from "../../archive/object-store.ts";
+import { type ObjectStore, storeWith } from "../../archive/object-store.ts";
 import { type Period, periodsOf } from "../../archive/periods.ts";
-import { gapsBetween, minLagMs, type Stretch, stretchesIn, wholeNodeOf } from "../../archive/stretches.ts";
+import {
+  type ArchiveSurvey,
+  gapsBetween,
+  minLagMs,
+  type Stretch,
+  surveyArchive,
+  wholeNodeOf,
+} from "../../archive/stretches.ts";
 import type { MaceKenError } from "../../base/error.ts";
-import type { SortedFileId } from "../../base/sorted-files.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import { ByteProgress } from "../command/byte-progress.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { print, printError, printJson, table } from "../command/output.ts";
+import { describeStranded } from "./stranded-turns.ts";
 
 export const command: CommandSpec = {
   name: "archive",
@@ -28,13 +36,18 @@ export const command: CommandSpec = {
     "command shows the times for which the archive has all parts, also from before the node got more parts or was restored. The",
     "archive of an idle part ends with its last turn, so later times may be restorable too.",
     "",
+    "--verify loads every turn as a restore would, so it needs as much memory as the node, and room in TMPDIR for one snapshot",
+    "and its log. If it ends with 0, every listed turn can be restored. Gaps and unfinished uploads are not damage.",
+    "",
     "Several nodes can share an archive. It contains their private TLS keys: keep it as private as the data directories.",
     "",
     "S3 and compatible stores need `npm install @aws-sdk/client-s3`. Region, credentials and address come from ~/.aws/config,",
     "or from AWS_REGION, AWS_PROFILE, AWS_ENDPOINT_URL_S3 and the like. The node must be allowed to list the bucket, to get and",
     "put objects, and with --keep-archive to delete them. Directory buckets work too.",
-    "With Object Lock or versioning, deleted objects stay as old versions: add a lifecycle rule that expires them and their",
-    "delete markers. If the store refuses to delete, the node reports it and continues to archive.",
+    "With Object Lock or versioning, deleted objects stay as old versions: add a lifecycle rule with NoncurrentVersionExpiration",
+    "and ExpiredObjectDeleteMarker. If the store refuses to delete, the node reports it and continues to archive.",
+    "Never let a rule expire current objects: the newest turn may need sorted files of any age. For the same reason, a needed",
+    "object can outlive its Object Lock, which the node does not extend.",
     "",
     "An archive is a quarter larger than the log (maceken_log_bytes_total). A node that works all day uploads 8,640 objects,",
     "and one more for every 8 MiB of log: about 5 cents at Amazon. An idle node uploads nothing.",
@@ -42,7 +55,7 @@ export const command: CommandSpec = {
   ].join("\n"),
   arguments: [{ name: "ARCHIVE", help: "the value of the node's --archive: a directory, or s3://BUCKET/PREFIX" }],
   options: {
-    verify: { type: "boolean", help: "read everything, and name what is damaged or missing" },
+    verify: { type: "boolean", help: "read all that a restore needs, and name what is damaged or missing" },
     json: { type: "boolean", help: "print JSON" },
   },
   example: "maceken archive /mnt/backups/bank",
@@ -51,9 +64,11 @@ export const command: CommandSpec = {
 
 async function run(input: CommandInput): Promise<number> {
   const store = openStore(input.arguments["ARCHIVE"]!);
-  const stretches = await stretchesIn(store);
+  const survey = await surveyArchive(store);
+  const { stretches } = survey;
+  const stranded = survey.stranded.map(describeStranded);
   const gaps = gapsBetween(stretches);
-  const problems = input.flags["verify"] === true ? await verify(store, stretches) : [];
+  const problems = input.flags["verify"] === true ? await verify(store, survey) : [];
   const sortedBytes = await sortedBytesByFolder(store, stretches);
   const parts = nodesInParts(stretches);
   if (input.flags["json"] === true)
@@ -72,6 +87,7 @@ async function run(input: CommandInput): Promise<number> {
         after: { turn: after.turn, at: timeOf(after.ms) },
         before: { turn: before.turn, at: timeOf(before.ms) },
       })),
+      ...(stranded.length > 0 && { stranded }),
       parts,
       problems: problems.map(({ code, message, remedy }) => ({ code, message, remedy })),
     });
@@ -85,17 +101,23 @@ async function run(input: CommandInput): Promise<number> {
       await print(
         `gap: turns ${after.turn + 1} to ${before.turn - 1} of ${node} are missing, ${timeOf(after.ms)} to ${timeOf(before.ms)}\n`,
       );
+    for (const { isHole, message } of stranded) await print(`${isHole ? "hole" : "unfinished"}: ${message}\n`);
     for (const problem of problems) printError(problem, false);
   }
   return problems.length === 0 ? exitCode.ok : exitCodeOf(problems[0]);
 }
 
-async function verify(store: ObjectStore, stretches: readonly Stretch[]): Promise<MaceKenError[]> {
+async function verify(store: ObjectStore, survey: ArchiveSurvey): Promise<MaceKenError[]> {
+  const { loadTurns } = await import("./named-files.ts");
   const progress = new ByteProgress("checked");
-  const onRead = (bytes: number): void => progress.add(bytes);
-  const lastListed = async (stretch: Stretch): Promise<readonly SortedFileId[]> =>
-    (await import("./archived-moment.ts")).lastSortedFiles(store, stretch);
-  return checkArchive(store, stretches, { onRead, lastListed }).finally(() => progress.end());
+  const counted = storeWith(store, {
+    async get(folder, name) {
+      const bytes = await store.get(folder, name);
+      progress.add(bytes?.length ?? 0);
+      return bytes;
+    },
+  });
+  return checkArchive(counted, survey, { temporary: tmpdir(), loadTurns }).finally(() => progress.end());
 }
 
 /** Has only the folders with sorted files. */

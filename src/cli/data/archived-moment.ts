@@ -9,19 +9,21 @@ import { mkdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { openStore } from "../../archive/archive-location.ts";
-import { fetchAnswers, fetchMoment, fetchSorted } from "../../archive/fetch-moment.ts";
-import type { ObjectStore } from "../../archive/object-store.ts";
+import { partMissing } from "../../archive/check-archive.ts";
+import { fetchFiles, fetchMoment } from "../../archive/fetch-moment.ts";
+import { type ObjectStore, problemOf } from "../../archive/object-store.ts";
 import { periodsOf } from "../../archive/periods.ts";
 import {
+  type ArchiveSurvey,
   isSameIncarnation,
+  strandedAfter,
   type Stretch,
-  stretchesIn,
   stretchWith,
+  surveyArchive,
   type Wanted,
   wholeNodeOf,
 } from "../../archive/stretches.ts";
 import { nameOfPart } from "../../base/part.ts";
-import type { SortedFileId } from "../../base/sorted-files.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { readManifest } from "../../log/disk/data-directory.ts";
 import { makeTemporaryDirectory } from "../../log/disk/temporary-directory-node.ts";
@@ -33,7 +35,9 @@ import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart } from "../command/each-part.ts";
 import { parseMoment } from "../command/moment-option.ts";
 import { usage } from "../command/parse.ts";
+import { namedByState } from "./named-files.ts";
 import { findCut } from "./parts-cut.ts";
+import { describeStranded, type StrandedTurns } from "./stranded-turns.ts";
 
 /** The sequence numbers of the channel between the node and a peer. */
 export interface PeerMarks {
@@ -50,7 +54,9 @@ export interface ArchivedMoment {
   readonly last: { readonly turn: number; readonly ms: number };
   /** The time of the moment, if the archive of this log ends with it; otherwise Infinity. */
   readonly completeUntilMs: number;
-  /** By peer, the sequence numbers after the last turn in the archive. */
+  /** Later turns that the archive cannot restore. */
+  readonly stranded: readonly StrandedTurns[];
+  /** By peer, the sequence numbers after the last turn in the archive. Empty if that turn cannot be read. */
   readonly peers: ReadonlyMap<string, PeerMarks>;
   /**
    * Fetches the answer files (results kept for idempotency keys) and sorted files (keys moved to disk) that the state
@@ -73,7 +79,8 @@ export async function isArchive(location: string, input: CommandInput): Promise<
   if (input.values["at"] !== undefined || location.includes("://")) return true;
   const disk = new NodeDisk();
   if (withLogErrors(() => disk.kind(location)) !== "directory" || readManifest(disk, location) !== null) return false;
-  return (await stretchesIn(openStore(location))).length > 0;
+  const { stretches, stranded } = await surveyArchive(openStore(location));
+  return stretches.length + stranded.length > 0;
 }
 
 /**
@@ -88,25 +95,26 @@ export async function withArchived<T>(
   action: (moments: readonly ArchivedMoment[]) => Promise<T>,
 ): Promise<T> {
   const store = openStore(location);
-  const all = await stretchesIn(store);
-  const name = nodeIn(command, all, input.values["name"]);
+  const survey = await surveyArchive(store);
+  const name = nodeIn(command, survey, input.values["name"]);
   const wanted = parseMoment(command, input.values["at"]);
-  const ofPart = (index: number): Stretch[] => all.filter(({ node }) => node === nameOfPart(name, index));
   // This call refuses a moment that the archive does not have, before anything is written.
-  stretchWith(ofPart(0), wanted, store.shown);
+  stretchOf(store, survey, name, wanted);
   const parent = target === undefined ? tmpdir() : dirname(target);
   mkdirSync(parent, { recursive: true });
   // Only its owner may read the temporary directory, because it gets the node's key.
   const below = makeTemporaryDirectory(parent, "restore");
   const fetchPart = (index: number, isEarly: boolean): Promise<ArchivedMoment> =>
-    fetchOne(store, all, nameOfPart(name, index), wanted, join(below, `part-${index}`), isEarly, index === 0);
+    fetchOne(store, survey, nameOfPart(name, index), wanted, join(below, `part-${index}`), isEarly, index === 0);
   try {
     const moments = [await fetchPart(0, false)];
-    const count =
-      ofPart(1).length === 0 ? 1 : (readDirectory(moments[0]!.directory).kernel.view.state.part?.count ?? 1);
+    const hasParts = survey.lines.some(({ node }) => node !== name && node.startsWith(`${name}.`));
+    const count = hasParts ? (readDirectory(moments[0]!.directory).kernel.view.state.part?.count ?? 1) : 1;
     if (count === 1) return await action(moments);
     if (wanted !== undefined && "turn" in wanted)
       throw usage(command, `each part of ${name} counts its own turns: give --at a time, as \`maceken log\` shows it`);
+    for (let index = 1; index < count; index++)
+      if (!survey.lines.some(({ node }) => node === nameOfPart(name, index))) throw partMissing(name, index);
     const fetchFrom = async (first: number, isEarly: boolean): Promise<void> => {
       for (let index = first; index < count; index++)
         moments[index] = await fetchPart(index, isEarly).catch((error: unknown) => {
@@ -128,37 +136,49 @@ export async function withArchived<T>(
   }
 }
 
+function stretchOf(store: ObjectStore, { stretches, stranded }: ArchiveSurvey, node: string, wanted: Wanted): Stretch {
+  const isOwn = (each: { readonly node: string }): boolean => each.node === node;
+  return stretchWith(stretches.filter(isOwn), wanted, store.shown, stranded.filter(isOwn));
+}
+
 /** `isEarly`: begins with the snapshot before the nearest one, if there is one. `hasPeers`: whether other nodes talk with this part. */
 async function fetchOne(
   store: ObjectStore,
-  all: readonly Stretch[],
+  survey: ArchiveSurvey,
   node: string,
   wanted: Wanted,
   directory: string,
   isEarly: boolean,
   hasPeers: boolean,
 ): Promise<ArchivedMoment> {
-  const stretches = all.filter((each) => each.node === node);
-  const stretch = stretchWith(stretches, wanted, store.shown);
-  const newest = stretches.findLast((each) => isSameIncarnation(each, stretch))!;
+  const stretch = stretchOf(store, survey, node, wanted);
+  const newest = survey.stretches.findLast((each) => isSameIncarnation(each, stretch))!;
   const before = stretch.snapshots.filter(({ ms }) => wanted === undefined || !("ms" in wanted) || ms <= wanted.ms);
   const snapshots = isEarly && before.length > 1 ? before.slice(0, -1) : before;
   withLogErrors(() => removeTree(directory));
   mkdirSync(directory);
   const disk = new NodeDisk();
   const fetched = await fetchMoment(store, { ...stretch, snapshots }, wanted, disk, directory);
-  const isLast = newest.to.turn === fetched.turn;
+  const stranded = strandedAfter(survey.stranded, stretch, fetched.turn);
+  const ends = [newest, ...stranded.filter((each) => isSameIncarnation(each, stretch))].map(({ to }) => to);
+  const last = ends.reduce((latest, end) => (end.turn > latest.turn ? end : latest));
+  let peers = new Map<string, PeerMarks>();
+  // Damage in later turns must not keep an earlier one from being restored.
+  if (hasPeers && newest.to.turn !== fetched.turn)
+    await problemOf(async () => {
+      peers = await readLastPeers(store, newest, dirname(directory));
+    });
   return {
     directory,
     lastGroup: fetched.group,
-    last: withLaterParts(all, stretch, newest.to),
+    last: withLaterParts(survey.stretches, stretch, last),
+    stranded: stranded.map(describeStranded),
     completeUntilMs: stretch.to.turn === fetched.turn ? fetched.ms : Infinity,
-    peers: isLast || !hasPeers ? new Map() : await readLastState(store, newest, dirname(directory), marksOf),
+    peers,
     async complete({ state }) {
-      await fetchAnswers(store, stretch, fetched, state.answers?.files.keys() ?? [], disk, directory);
       const progress = new ByteProgress("fetched from the archive");
-      const listed = state.sorted?.files ?? [];
-      await fetchSorted(store, stretch, listed, disk, directory, (bytes) => progress.add(bytes)).finally(() =>
+      const onFetched = (bytes: number): void => progress.add(bytes);
+      await fetchFiles(store, stretch.folder, namedByState(state), disk, directory, onFetched).finally(() =>
         progress.end(),
       );
     },
@@ -184,32 +204,21 @@ function withLaterParts(
   return { turn, ms };
 }
 
-/** The sorted files that the state lists after the last turn of the stretch. Errors: those of `fetchMoment`. */
-export async function lastSortedFiles(store: ObjectStore, stretch: Stretch): Promise<readonly SortedFileId[]> {
-  const { installRuntime } = await import("../../async/install.ts");
-  installRuntime();
-  return readLastState(store, stretch, tmpdir(), ({ state }) => state.sorted?.files ?? []);
-}
-
-/** The state is fetched into a temporary directory below `parent`. */
-async function readLastState<T>(
-  store: ObjectStore,
-  stretch: Stretch,
-  parent: string,
-  read: (kernel: KernelView) => T,
-): Promise<T> {
+/** The last state of the stretch is fetched into a temporary directory below `parent`. */
+async function readLastPeers(store: ObjectStore, stretch: Stretch, parent: string): Promise<Map<string, PeerMarks>> {
   const directory = makeTemporaryDirectory(parent, "restore");
   try {
     await fetchMoment(store, stretch, undefined, new NodeDisk(), directory);
-    return read(readDirectory(directory).kernel.view);
+    return marksOf(readDirectory(directory).kernel.view);
   } finally {
     withLogErrors(() => removeTree(directory));
   }
 }
 
 /** The name of the node that is meant; empty if the archive has none. */
-function nodeIn(command: CommandSpec, stretches: readonly Stretch[], name: string | undefined): string {
-  const all = [...new Set(stretches.map(({ node }) => node))];
+function nodeIn(command: CommandSpec, { stretches, stranded }: ArchiveSurvey, name: string | undefined): string {
+  const holes = stranded.filter(({ hole }) => hole !== undefined);
+  const all = [...new Set([...stretches, ...holes].map(({ node }) => node))];
   const names = all.filter((each) => wholeNodeOf(each, all) === each);
   if (name === undefined && names.length > 1)
     throw usage(command, `the archive has several nodes: choose one of ${names.join(", ")} with --name`);

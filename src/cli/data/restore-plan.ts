@@ -3,6 +3,7 @@
  * receives a copy of its log. The logs of any other node are made anew (restore-division.ts). Planning writes nothing
  * to the target.
  */
+import { partMissing } from "../../archive/check-archive.ts";
 import { StoppedKernel } from "../../kernel/stopped-kernel.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { snapshotName } from "../../log/disk/file-names.ts";
@@ -35,7 +36,9 @@ export async function planCopy(source: RestoreSource, keyFiles: readonly string[
   const { kernel, sorted: reader } = loaded;
   reader.close();
   const { view } = kernel;
-  if (view.state.part !== undefined) throw wrongPart(source, view.state.part, true);
+  const { part } = view.state;
+  if (part?.index === 0 && archived !== undefined) throw partMissing(manifest.name, 1);
+  if (part !== undefined) throw wrongPart(source, part, true);
   assertComplete(manifest, view.executed);
   await archived?.complete(view);
   const sorted = view.state.sorted?.files ?? [];

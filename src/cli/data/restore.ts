@@ -11,10 +11,8 @@ import { type DirectoryLock, lockDirectory } from "../../log/disk/directory-lock
 import { ensureDirectory, writeManifest, readManifest } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
-import type { Manifest } from "../../log/disk/manifest.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
 import { readParts } from "../../node/discovery/parts-directory.ts";
-import { identityName, openIdentity } from "../../transport/identity-node.ts";
 import type { ArchivedMoment } from "./archived-moment.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { partsAt } from "../command/each-part.ts";
@@ -23,6 +21,7 @@ import { print, printJson } from "../command/output.ts";
 import { logOption } from "../command/log-option.ts";
 import { requireDirectory } from "../../observe/log/read-directory.ts";
 import { numberIn, usage } from "../command/parse.ts";
+import { checkedKeyFiles } from "./named-files.ts";
 import { planCopy } from "./restore-plan.ts";
 import { formatRestored, type Restored, type RestoreSource } from "./restore-report.ts";
 import { restoreTarget } from "./restore-target.ts";
@@ -229,6 +228,7 @@ async function restoreLogs(input: CommandInput, sources: readonly RestoreSource[
   const replaced = written === undefined ? await target?.check() : written.replaced;
   const turn = sum(plan.turns);
   const archiveEnds = sources.flatMap(({ archived }) => archived?.last ?? []);
+  const stranded = sources.flatMap(({ archived }) => archived?.stranded ?? []);
   return {
     name,
     turn,
@@ -237,6 +237,7 @@ async function restoreLogs(input: CommandInput, sources: readonly RestoreSource[
       lostTurns: sum(archiveEnds.map((end) => end.turn)) - turn,
       until: new Date(Math.max(...archiveEnds.map(({ ms }) => ms))).toISOString(),
     }),
+    ...(stranded.length > 0 && { stranded }),
     ...plan.forPeers,
     ...(written && {
       directory: written.directory,
@@ -250,14 +251,4 @@ async function restoreLogs(input: CommandInput, sources: readonly RestoreSource[
 
 function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, each) => total + each, 0);
-}
-
-/**
- * Returns the names of the files that contain the node's key, after checking that it is the key that the manifest
- * names. Errors: MK_IDENTITY_MISSING.
- */
-async function checkedKeyFiles(directory: string, { meta }: Manifest): Promise<readonly string[]> {
-  if (meta.length === 0) return [];
-  await openIdentity(directory, String.fromCharCode(...meta));
-  return [identityName];
 }

@@ -21,6 +21,8 @@ export interface ArchiveProgress {
   readonly backlogBytes?: number;
   /** Why archiving is failing at the moment; null if it works. */
   readonly trouble: string | null;
+  /** Why the newest archived turn cannot be restored whole, although turns are archived. */
+  readonly damage?: string | null;
   /** Why expired objects could not be removed from the archive. */
   readonly uncleaned?: string | null;
 }

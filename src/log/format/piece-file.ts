@@ -43,19 +43,22 @@ export function readPiece(disk: Disk, directory: string, salt: number, name: str
     if (disk.kind(path) !== "file") throw damaged(name, 0, "it is missing");
     return withFile(disk, path, "read", (file) => {
       const bytes = new Uint8Array(disk.size(file));
-      if (disk.read(file, 0, bytes) !== bytes.length || bytes.length < pieceHeaderBytes)
-        throw damaged(name, 0, "the file ends early");
-      const header = bytes.subarray(0, pieceHeaderBytes);
-      const content = bytes.subarray(pieceHeaderBytes);
-      const fits =
-        getU32(header, 0) === pieceMagic &&
-        getU32(header, 8) === number &&
-        getU32(header, 12) === 0 &&
-        getU32(header, 16) === pieceKinds.block;
-      if (!fits || getU32(header, 20) !== content.length)
-        throw damaged(name, 0, "it is not the block that its name says");
-      if (getU32(header, 4) !== pieceCrc(disk, salt, header, content)) throw damaged(name, 0, "its checksum is wrong");
-      return content;
+      return contentOfPiece(disk, salt, name, number, bytes.subarray(0, disk.read(file, 0, bytes)));
     });
   });
+}
+
+/** `bytes` are the whole file. Errors: MK_LOG_DAMAGED. */
+export function contentOfPiece(disk: Disk, salt: number, name: string, number: number, bytes: Uint8Array): Uint8Array {
+  if (bytes.length < pieceHeaderBytes) throw damaged(name, 0, "the file ends early");
+  const header = bytes.subarray(0, pieceHeaderBytes);
+  const content = bytes.subarray(pieceHeaderBytes);
+  const fits =
+    getU32(header, 0) === pieceMagic &&
+    getU32(header, 8) === number &&
+    getU32(header, 12) === 0 &&
+    getU32(header, 16) === pieceKinds.block;
+  if (!fits || getU32(header, 20) !== content.length) throw damaged(name, 0, "it is not the block that its name says");
+  if (getU32(header, 4) !== pieceCrc(disk, salt, header, content)) throw damaged(name, 0, "its checksum is wrong");
+  return content;
 }

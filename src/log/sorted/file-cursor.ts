@@ -140,7 +140,7 @@ export class FileCursor<Source extends BlockSource = BlockSource> {
   }
 }
 
-function keyAt(index: Uint8Array, slot: number): string {
+export function keyAt(index: Uint8Array, slot: number): string {
   const key = new KeyBytes();
   indexEntry.locate(index, slot).readKey(index, key);
   return key.decode();

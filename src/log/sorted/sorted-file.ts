@@ -28,7 +28,9 @@ export class SortedFile implements SortedFileId {
   #descriptor: DiskFile | undefined;
   #sizeBytes: number | undefined;
 
-  constructor(disk: Disk, directory: string, { number, salt }: SortedFileId) {
+  /** With `sizeBytes`, `check` and `footer` need no file on the disk. */
+  constructor(disk: Disk, directory: string, { number, salt }: SortedFileId, sizeBytes?: number) {
+    this.#sizeBytes = sizeBytes;
     this.number = number;
     this.salt = salt;
     this.#disk = disk;

@@ -14,6 +14,7 @@ import {
   checksumBytes,
   damagedSortedFile,
   footerBytes,
+  footerSaltAt,
   missingSortedFile,
   pointerBytes,
   readFooter,
@@ -148,25 +149,23 @@ export function readSortedFileId(disk: Disk, directory: string, number: number):
 }
 
 /**
- * For a file that may still be growing: its salt, and whether its footer is there. Undefined if it has no whole header yet.
- * Throws DiskErrors.
+ * For a file that may still be growing: its salt, and whether its footer is there. Undefined if neither its header nor its
+ * footer is whole. Throws DiskErrors.
  */
 export function peekSortedFile(
   disk: Disk,
   file: DiskFile,
 ): { readonly salt: number; readonly isComplete: boolean } | undefined {
-  const read = ({ position, length }: FilePointer): Uint8Array => {
+  const saltIn = ({ position, length }: FilePointer, saltAt: number): number | undefined => {
     const bytes = new Uint8Array(length + checksumBytes);
-    disk.read(file, position, bytes);
-    return bytes;
+    if (position < 0 || disk.read(file, position, bytes) < bytes.length) return undefined;
+    const salt = getU32(bytes, saltAt);
+    return getU32(bytes, length) === blockChecksum(disk, salt, position, bytes.subarray(0, length)) ? salt : undefined;
   };
-  const header = read(sortedHeader);
-  const salt = getU32(header, 4);
-  const isWhole = ({ position, length }: FilePointer, bytes: Uint8Array): boolean =>
-    getU32(bytes, length) === blockChecksum(disk, salt, position, bytes.subarray(0, length));
-  if (!isWhole(sortedHeader, header)) return undefined;
   const footer = { position: disk.size(file) - footerBytes - checksumBytes, length: footerBytes };
-  return { salt, isComplete: footer.position > 0 && isWhole(footer, read(footer)) };
+  const ofFooter = saltIn(footer, footerSaltAt);
+  const salt = saltIn(sortedHeader, 4) ?? ofFooter;
+  return salt === undefined ? undefined : { salt, isComplete: ofFooter === salt };
 }
 
 /** Checks only that the files exist, and opens none: damage in a file concerns only the keys in the damaged block. */

@@ -180,18 +180,21 @@ export function scanIfLong(manifest: Manifest, open: () => LogFollower): LongLog
   return isLongLog(open) ? new LongLog(open(), new KernelLoader(kernelWithoutApp(manifest))) : undefined;
 }
 
+/** `onSnapshot` is called between the snapshot and the first record. */
 export function loadInto(
   loader: KernelLoader,
   disk: Disk,
   directory: string,
   manifest: Manifest,
   upTo = Infinity,
+  onSnapshot: () => void = () => {},
 ): void {
   const open = (): LogFollower => followFrom(disk, directory, manifest.salt, upTo);
   // A node keeps its own log short enough for its heap, but a backup may have been made from an archive.
   const long = manifest.backup === undefined ? undefined : scanIfLong(manifest, open);
   const log = open();
   for (const chunk of log.chunks()) loader.snapshotChunk(chunk);
+  onSnapshot();
   for (const { bytes, lastTurn } of long?.entries(log, loader) ?? log.entries()) {
     loader.records(bytes, upTo);
     // Later records need the names in those that were skipped.
