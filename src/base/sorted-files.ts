@@ -65,6 +65,11 @@ export class NotCached {}
  */
 export const lastDamagedKeys = new WeakMap<object, string>();
 
+/** Unlike damage, an error of the disk may pass. */
+export function isDiskError(error: unknown): error is MaceKenError {
+  return error instanceof MaceKenError && error.code === "MK_LOG_READ_FAILED";
+}
+
 export function isDamage(error: unknown): error is MaceKenError {
   return error instanceof MaceKenError && error.code === "MK_LOG_DAMAGED";
 }

@@ -6,20 +6,16 @@
  */
 import { assert, unreachable } from "../base/assert.ts";
 import { Heap } from "../heap/heap.ts";
-import type { Channel } from "../protocol/channel.ts";
 import { OutboxWatch } from "../protocol/outbox-watch.ts";
-import { hasRoomForLetter } from "../turn/state/dead-letters.ts";
-import { TurnExecutor, type TurnResult } from "../turn/executor.ts";
-import { type Parking, parkingOf } from "../turn/parked-inputs.ts";
+import { TurnExecutor } from "../turn/executor.ts";
 import type { RestartWork } from "../turn/birth-and-restart.ts";
 import { declareTables, labelsOfRoot, NodeState } from "../turn/state/node-state.ts";
-import type { OutgoingMessage, TurnOutputs } from "../turn/running/turn-outputs.ts";
+import type { TurnOutputs } from "../turn/running/turn-outputs.ts";
 import { AnswerStorage } from "./requests/answer-storage.ts";
 import { ChannelRestarts, incarnationTowards } from "./peers/channel-restarts.ts";
 import { ChannelTable } from "./records/channel-table.ts";
 import { ClockKeeper } from "./waiting/clock-keeper.ts";
 import { ClientRequests } from "./requests/client-requests.ts";
-import { type Attempt, runOf } from "./contract/crash-note.ts";
 import { PoisonInputs, nothingRuns, type InputFilter } from "./start/poison-inputs.ts";
 import { KernelClock } from "./time/kernel-clock.ts";
 import type { KernelEffect, Note } from "./contract/kernel-effect.ts";
@@ -39,34 +35,25 @@ import {
   type MemoryVerdict,
 } from "./contract/kernel-options.ts";
 import { partRecordFormat, recordFormat } from "./records/record.ts";
-import { RunLedger, type RunEvent } from "./records/run-ledger.ts";
+import { RunLedger } from "./records/run-ledger.ts";
 import { operationTurn } from "./operations.ts";
 import { OutboxStorage } from "./peers/outbox-storage.ts";
-import {
-  poisonNote,
-  failureNote,
-  letterNote,
-  isFullOutbox,
-  postponedRetry,
-  parkingOfPoison,
-  retryOf,
-} from "./waiting/parking.ts";
 import { abandonmentOf, EffectStarts } from "./waiting/effect-starts.ts";
 import { MemoryUse } from "./waiting/memory-use.ts";
 import { Peers } from "./peers/peers.ts";
-import { TurnQueue, type NextTurn } from "./waiting/turn-queue.ts";
+import { TurnQueue } from "./waiting/turn-queue.ts";
 import { TurnCommit } from "./records/turn-commit.ts";
 import { UnsyncedTurns } from "./records/unsynced-turns.ts";
 import { KernelSnapshot, type SnapshotOptions } from "./kernel-snapshot.ts";
 import type { KernelView } from "./kernel-view.ts";
 import { auditSlice, StrictAudit } from "./audits.ts";
-import { isPostponed, type Need, Unready, waitsBriefly } from "../turn/running/postponing.ts";
+import { TurnRunner } from "./turn-runner.ts";
 import { KernelSleep } from "./sleep/kernel-sleep.ts";
 import { KeyMemory } from "./requests/key-memory.ts";
 import { UnsentAnswers } from "./requests/unsent-answers.ts";
 import { KeyExpiry } from "./requests/key-expiry.ts";
 import { turnPortsOf } from "./turn-ports-of.ts";
-import type { TurnInput } from "../turn/running/turn-input.ts";
+import type { TurnClock } from "../turn/running/turn-ports.ts";
 import { countDeath } from "./start/count-death.ts";
 
 /** An output of a turn to the outside, other than a message to a peer. */
@@ -93,6 +80,7 @@ export class KernelCore implements KernelView {
   readonly counters = newCounters();
   readonly executor: TurnExecutor;
   readonly queue: TurnQueue;
+  readonly turns = new TurnRunner(this);
   readonly memory: MemoryUse;
   readonly ledger = new RunLedger();
   /** Decides which inputs may run after a start, and lets nothing run once the node is stopped; undefined otherwise. */
@@ -207,8 +195,8 @@ export class KernelCore implements KernelView {
     if (this.options.keepsOutline !== false) root.outline = new Map();
     this.executed = 1;
     this.recorder.begin();
-    const result = this.executor.birth(root, this.recorder.writer, this.#turnClock());
-    this.#record(result, undefined);
+    const result = this.executor.birth(root, this.recorder.writer, this.turnClock());
+    this.turns.record(result, undefined);
     declareTables(this.heap, this.state);
     this.executor.watchFromHere();
     return this.#begin(true);
@@ -240,8 +228,8 @@ export class KernelCore implements KernelView {
       keepTime();
       work.adoptIncarnation();
     };
-    const result = this.executor.restart(this.recorder.writer, this.#turnClock(), { ...work, adoptIncarnation });
-    this.#record(result, undefined, began);
+    const result = this.executor.restart(this.recorder.writer, this.turnClock(), { ...work, adoptIncarnation });
+    this.turns.record(result, undefined, began);
     // An upgrade may have added a table.
     declareTables(this.heap, this.state);
     this.executor.watchFromHere();
@@ -269,13 +257,13 @@ export class KernelCore implements KernelView {
     if (!this.#running || !this.options.durable) return [];
     this.clock.advance(time);
     this.filter = nothingRuns;
-    this.noteRun({ kind: "ended" });
+    this.turns.noteRun({ kind: "ended" });
     return this.#endStep();
   }
 
   continueAfterEnd(time: TimeOfStep): KernelEffect[] {
     this.clock.advance(time);
-    this.noteRun({ kind: "began", counts: false });
+    this.turns.noteRun({ kind: "began", counts: false });
     this.filter = new PoisonInputs(this, undefined);
     return this.#endStep();
   }
@@ -467,7 +455,8 @@ export class KernelCore implements KernelView {
     for (let count = 0; count < this.limits.turnsPerStep && !this.unsentAnswers.isFull; count++) {
       const next = this.filter === undefined ? this.queue.next() : this.filter.next();
       if (next === undefined) return;
-      this.#runTurn(next);
+      this.turns.run(next);
+      this.#strictAudit?.afterTurn();
       this.filter?.ran();
       this.queue.done(next);
       if (this.memory.isCheckDue()) this.#setMemory(this.memory.check());
@@ -475,152 +464,11 @@ export class KernelCore implements KernelView {
     }
   }
 
-  #turnClock() {
+  turnClock(): TurnClock {
     return { now: this.clock.now, turnNumber: this.executed, lastId: this.lastId };
   }
 
-  #runTurn(next: NextTurn): void {
-    const { input, channel } = next;
-    // A record must say that an input was consumed, even if nothing changed, except for a request without a key.
-    const mustRecord =
-      input.kind !== "request" ||
-      channel !== undefined ||
-      (input.request.origin.kind === "external" && input.request.origin.key !== null);
-    const parked = input.kind === "effect" && input.isDeadly === true ? this.#parkedEventOf(input.key) : undefined;
-    let tried: TurnResult | undefined = this.#try(input, mustRecord);
-    if (tried.kind === "failed" && tried.error instanceof Unready) tried = this.#makeReady(next, tried.error.need);
-    if (tried === undefined) return;
-    if (tried.kind === "failed" && input.kind === "system" && input.cannotFail === true) throw tried.error;
-    const result = tried.kind === "failed" ? this.#retryOrPark(next, tried.error, tried.outputs) : tried;
-    if (result === undefined) return this.#strictAudit?.afterTurn();
-    this.queue.consumed(next, result.kind === "committed");
-    this.#record(result, channel, parked);
-    if (input.kind === "system" && tried.kind !== "failed") input.committed?.();
-    this.#strictAudit?.afterTurn();
-    if (next.operation !== undefined)
-      this.emitWhenDurable({ kind: "answer", request: next.operation, outcome: { ok: true, value: null } });
-  }
-
-  #try(input: TurnInput, mustRecord: boolean): TurnResult {
-    this.recorder.begin(input);
-    this.executed++;
-    this.counters.turns++;
-    return this.executor.run(input, this.recorder.writer, this.#turnClock(), { mustRecord });
-  }
-
-  /** Discards the record of the current turn, so that the next turn gets its number. */
-  #abandonTurn(): void {
-    this.recorder.abandon();
-    this.executed--;
-  }
-
-  /**
-   * The input's turn was undone, because its data are on disk. Wakes its key and runs it again, or lets its lane wait. If the key cannot
-   * wake, returns that failure as the result of the input's own turn.
-   */
-  #makeReady(next: NextTurn, need: Need): TurnResult | undefined {
-    this.#abandonTurn();
-    this.counters.turns--;
-    if (need.kind !== "key") return void this.sleep!.wait(next.lane, need);
-    const waking = this.sleep!.wakingOf(need.name);
-    const woken = this.#try(waking, true);
-    if (woken.kind === "failed") {
-      this.recorder.abandon();
-      this.recorder.begin(next.input);
-      return woken;
-    }
-    this.#record(woken, undefined);
-    waking.committed!();
-    const again = this.queue.peekAgain(next);
-    if (again !== undefined) this.#runTurn(again);
-    return undefined;
-  }
-
-  /**
-   * Handles a failed turn: schedules a retry and returns undefined, or parks the input and returns the result of that
-   * turn.
-   */
-  #retryOrPark(next: NextTurn, error: unknown, outputs: TurnOutputs): TurnResult | undefined {
-    const mayWait = waitsBriefly(error) && this.queue.mayPostponeRequest(next);
-    const retry = mayWait ? postponedRetry : retryOf(next.lane, this.limits, this.state, error);
-    const hasFailed = !isFullOutbox(error) && !isPostponed(error);
-    if (hasFailed) {
-      this.counters.failures++;
-      this.note(retry?.note ?? failureNote(next, this.state, error));
-    }
-    this.#noteOutputs(outputs);
-    if (retry !== undefined) {
-      this.#abandonTurn();
-      this.queue.retry(next, this.clock.now + retry.delayMs, retry.counts);
-      return undefined;
-    }
-    const holds = hasFailed && this.executor.holdsFailure(next.input);
-    const parking = parkingOf(next.lane, error, holds, hasRoomForLetter(this.state, this.limits));
-    const { letter } = parking.options;
-    if (letter !== undefined) {
-      this.counters.parked++;
-      this.note(letterNote(next, this.state, letter.holds === true));
-    }
-    return this.#park(next, parking);
-  }
-
-  /** Consumes an input whose tries are used up, so that an input that always fails never blocks a channel. */
-  #park({ input }: NextTurn, { outcome, options }: Parking): TurnResult {
-    const result = this.executor.park(input, outcome, this.recorder.writer, this.#turnClock(), options);
-    assert(result.kind !== "failed", "parking runs no user code");
-    return result;
-  }
-
-  #parkedEventOf(effectKey: string): RunEvent {
-    return { kind: "parked", attempt: runOf(this.state.effects.get(effectKey)!) };
-  }
-
-  /** Called by poison-inputs.ts: consumes an input that has ended the process too often, without running it. */
-  parkDeadly(next: NextTurn, attempt: Attempt, deaths: number): void {
-    this.recorder.begin(next.input);
-    this.executed++;
-    this.counters.parked++;
-    const result = this.#park(next, parkingOfPoison(attempt, deaths));
-    this.note(poisonNote(attempt, deaths));
-    this.queue.consumed(next, true);
-    this.#record(result, next.channel, { kind: "parked", attempt });
-  }
-
-  /** Writes a record that contains only this event. */
-  noteRun(event: RunEvent): void {
-    this.recorder.begin();
-    this.executed++;
-    this.counters.records++;
-    this.#finishRecord(this.lastId, [], undefined, event);
-  }
-
-  #finishRecord(
-    lastId: number,
-    messages: readonly OutgoingMessage[],
-    consumed: Channel | undefined,
-    event: RunEvent | undefined,
-  ): void {
-    const before = this.recorder.recorded.now;
-    this.recorder.commit(this.executed, lastId, messages, consumed, event);
-    if (event !== undefined) this.ledger.note(event, this.clock.now, before);
-  }
-
-  /** Completes the turn. A committed turn gets its record; after one that only read, its number is used again. */
-  #record(result: TurnResult, consumed: Channel | undefined, event?: RunEvent): void {
-    assert(result.kind !== "failed", "a failed turn was undone");
-    const { outputs } = result;
-    if (result.kind === "committed") {
-      this.lastId = result.lastId;
-      this.#finishRecord(result.lastId, outputs.messages, consumed, event);
-      this.counters.records++;
-      this.counters.sent += outputs.messages.length;
-      if (outputs.messages.length > 0) for (const { node } of outputs.messages) this.peers.warnUnknown(node);
-      if (outputs.hasOthers) this.queue.addOutputs(outputs);
-    } else this.#abandonTurn();
-    if (outputs.answers.length > 0 || outputs.hasOthers) this.#emitOutputs(outputs);
-  }
-
-  #emitOutputs(outputs: TurnOutputs): void {
+  emitOutputs(outputs: TurnOutputs): void {
     for (const answer of outputs.answers) {
       this.unsentAnswers.add(answer.bytes);
       if (answer.isLong) this.#answers.kept(answer.key!);
@@ -630,7 +478,7 @@ export class KernelCore implements KernelView {
     if (!outputs.hasOthers) return;
     for (const key of outputs.effectKeys) this.emitWhenDurable({ kind: "outside", key });
     for (const key of outputs.abandonedKeys) this.emitWhenDurable(abandonmentOf(key, outputs));
-    this.#noteOutputs(outputs);
+    this.noteOutputs(outputs);
   }
 
   // ---- durability
@@ -686,7 +534,7 @@ export class KernelCore implements KernelView {
     this.#effects.push({ kind: "alarm", afterMs: Math.max(0, at - this.clock.now) });
   }
 
-  #noteOutputs(outputs: TurnOutputs): void {
+  noteOutputs(outputs: TurnOutputs): void {
     for (const { fields, ...note } of outputs.notes) this.note(fields === undefined ? note : { ...note, fields });
   }
 

@@ -5,13 +5,13 @@
 import { MaceKenError } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { Writer } from "../codec/writer.ts";
-import { failureOutcome, type TurnResult } from "../turn/executor.ts";
+import { failureOutcome } from "../turn/executor.ts";
 import type { TurnInput } from "../turn/running/turn-input.ts";
 import type { ExternalRequest } from "./contract/kernel-input.ts";
 import type { Kernel } from "./kernel.ts";
 import { coreOf, type KernelCore } from "./kernel-core.ts";
 import type { KernelLoader } from "./kernel-loader.ts";
-import { isPostponed } from "../turn/running/postponing.ts";
+import { isDiskNeed, type TurnResult } from "../turn/running/turn-result.ts";
 import { LiveRead } from "../turn/state/live-reads.ts";
 import { StandbyChanges } from "./standby-changes.ts";
 
@@ -54,7 +54,8 @@ export class StandbyReads {
       if (request.mustRead instanceof LiveRead) this.#changes.subscribeToContent(request.mustRead, service);
       // The program may have caught the error, and answered as if there were no such data.
       if (executor.sorted.failures.counts.read > failedReads) return undefined;
-      if (result.kind === "failed") return isPostponed(result.error) ? undefined : failureOutcome(result.error);
+      if (result.kind === "waiting") return undefined;
+      if (result.kind === "failed") return failureOutcome(result.error);
       const outcome = result.outputs.answers[0]?.outcome;
       return outcome !== undefined && !outcome.ok && mayWrite(outcome.error) ? undefined : outcome;
     } finally {
@@ -71,6 +72,7 @@ export class StandbyReads {
       const run = (): void => this.#loader.renewVolatiles();
       const made = this.#run({ kind: "system", what: "volatile fields", run }, this.#loader.nowAt(wallMs));
       if (made.kind === "failed") return failureOutcome(made.error);
+      if (made.kind === "waiting") return isDiskNeed(made.need) ? undefined : failureOutcome(made.need.error);
       this.#turn = executed;
       return undefined;
     } finally {

@@ -4,7 +4,6 @@
  * for the next start. Until then the node's time stands still, so that the next start can still work out how long the
  * node was down.
  */
-import { assert } from "../base/assert.ts";
 import { activeTurn } from "../turn/running/active-turn.ts";
 import { declareTables } from "../turn/state/node-state.ts";
 import { noteRetried } from "../turn/returned-work.ts";
@@ -65,7 +64,6 @@ export class StoppedKernel {
       turnNumber: kernel.executed,
       lastId: kernel.lastId,
     });
-    assert(result.kind !== "failed", "an operation runs no code of the program");
     if (result.kind === "read") {
       recorder.abandon();
       kernel.executed--;

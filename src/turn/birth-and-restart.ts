@@ -22,7 +22,7 @@ import { readPayload } from "./state/payload.ts";
 import { allServices } from "./state/service-table.ts";
 import { validateService } from "./running/service-check.ts";
 import type { KeyedServices } from "./keys/keyed-services.ts";
-import { beginKeys, rebuildAfterChanges, runAsKey } from "./keys/keys-at-start.ts";
+import { beginKeys, isBelowErased, rebuildAfterChanges, runAsKey } from "./keys/keys-at-start.ts";
 import { isBeingErased } from "./state/erasures.ts";
 import { formatName } from "../base/service-key.ts";
 import { serviceOfFrame } from "./work/key-of-work.ts";
@@ -150,8 +150,8 @@ function callUpgraded(turn: ActiveTurn, keys: KeyedServices | undefined, from: n
   if (keys !== undefined) rebuildAfterChanges(turn, keys, "upgraded");
   for (const [name, service] of turn.state.services) upgrade(name, service);
   for (const [name, service] of turn.state.keyed ?? [])
-    if (methodOf(service, "upgraded") !== undefined && !keys!.isBelowErased(turn, name))
-      runAsKey(turn, keys!, service, () => upgrade(name, service));
+    if (methodOf(service, "upgraded") !== undefined && !isBelowErased(turn, keys!.kinds, name))
+      runAsKey(turn, service, () => upgrade(name, service));
 }
 
 /**

@@ -22,7 +22,7 @@ import { isYielding } from "../service/effect.ts";
 import type { ServiceClass } from "../service/messages.ts";
 import { setRunningTurn, type Sender } from "../service/turn-context.ts";
 import { AspectWatcher } from "./running/aspects.ts";
-import { causeOf, PutOff, type LostCalls } from "./running/async-turn.ts";
+import { causeOf, type LostCalls } from "./running/async-turn.ts";
 import { consume } from "./running/consume.ts";
 import { entryOf } from "./running/dispatch.ts";
 import { removeLetter } from "./state/dead-letters.ts";
@@ -40,7 +40,9 @@ import { InputRunner } from "./input-runner.ts";
 import { KeyedServices } from "./keys/keyed-services.ts";
 import { finishKeys } from "./keys/keys-at-start.ts";
 import type { SleeperCopy } from "./lists/lists.ts";
-import { mustWait, postponeForMemory } from "./running/postponing.ts";
+import { finishEntered, keepEntered, settleEndedKeys } from "./keys/finishing.ts";
+import { mustWait, needOf, waitFor } from "./running/needs.ts";
+import type { DoneTurn, TurnResult, UndoneTurn } from "./running/turn-result.ts";
 import { runBirth, runRestart, type RestartWork } from "./birth-and-restart.ts";
 import type { DeadInput, RefusedShare } from "./state/letter-inputs.ts";
 import { type TimerState, type NodeState, raiseFormat, type RequestMessage } from "./state/node-state.ts";
@@ -65,30 +67,13 @@ import { Sleepers } from "./sorted/sleepers.ts";
 import { AssertionFailure } from "../base/assert.ts";
 import type { StoredGroup } from "../heap/loading/group-reader.ts";
 import { describeUnwoken } from "./failures/unwoken-inputs.ts";
-import type { WakingWatch } from "./keys/waking.ts";
+import type { WakingWatch } from "./running/entered-keys.ts";
 import { describeFailure } from "./keys/woken-upgrade.ts";
 import { keyToWake, isUpkeep } from "./running/upkeep-messages.ts";
 import { SortedStore } from "./sorted/sorted-store.ts";
 import { serviceOfInput, keyOfInput } from "./work/key-of-work.ts";
 
-export type TurnResult =
-  /**
-   * The turn is committed: its patch is in the record. `threw`: an error, other than a Rejection, that a resumed
-   * function threw in this turn and nobody caught. `callFailure`: such an error with which a call has ended, also one
-   * that came from an await or from an earlier turn.
-   */
-  | {
-      readonly kind: "committed";
-      readonly outputs: TurnOutputs;
-      readonly lastId: number;
-      readonly threw?: unknown;
-      readonly callFailure?: unknown;
-    }
-  /** Nothing changed and nothing was sent, so no record is needed. */
-  | { readonly kind: "read"; readonly outputs: TurnOutputs }
-  /** The handler threw; everything is undone and the input is not consumed. */
-  | { readonly kind: "failed"; readonly error: unknown; readonly outputs: TurnOutputs };
-
+/** `lost`: the suspended calls that have failed, and must end before the input can be consumed. */
 type TriedTurn = TurnResult & { readonly lost?: LostCalls | undefined };
 
 export interface ParkOptions {
@@ -130,7 +115,7 @@ export class TurnExecutor {
   /** The heap asks this before a large collection grows. */
   readonly #room = {
     has: (bytes: number): boolean => this.#ports.hasRoomFor?.(bytes) !== false,
-    refuse: (why: string): Error => postponeForMemory(activeTurn("a collection"), why),
+    refuse: (why: string): Error => waitFor(activeTurn("a collection"), "memory", why),
   };
 
   constructor(heap: Heap, app: AppDefinition, ports: TurnPorts) {
@@ -139,7 +124,7 @@ export class TurnExecutor {
     this.#ports = ports;
     this.#aspects = new AspectWatcher(heap);
     this.sorted = new SortedStore(heap, ports);
-    this.#keyed = app.hasKeys ? new KeyedServices(app, heap, this.#aspects, this.sorted, ports.awake) : undefined;
+    this.#keyed = app.hasKeys ? new KeyedServices(app, heap, this.sorted, ports.awake) : undefined;
     this.#host = {
       ports,
       heap,
@@ -244,28 +229,27 @@ export class TurnExecutor {
 
   #run(input: TurnInput, writer: Writer, clock: TurnClock, options: { readonly mustRecord: boolean }): TurnResult {
     const result = this.#try(input, writer, clock, options, undefined);
-    return result.kind === "failed" ? this.#afterFailure(result, input, writer, clock, options) : result;
+    if (result.kind === "committed" || result.kind === "read") return result;
+    if (this.#passTakes(input, result)) return this.#try(input, writer, clock, options, undefined);
+    return this.#endFailedCalls(result, input, writer, clock, options);
   }
 
-  #afterFailure(
-    failed: TriedTurn,
+  /** If suspended calls have failed, they end. The input is consumed all the same, and the other calls that it resumed continue. */
+  #endFailedCalls(
+    first: TriedTurn,
     input: TurnInput,
     writer: Writer,
     clock: TurnClock,
     options: { readonly mustRecord: boolean },
   ): TurnResult {
-    if (failed.kind === "failed" && this.#passTakes(input, failed.error))
-      return this.#try(input, writer, clock, options, undefined);
-    let result = failed;
-    // Some suspended calls failed. They end, the input is consumed all the same, and the other calls that it resumed
-    // continue.
+    let result = first;
     let threw: unknown;
     while (result.kind === "failed" && result.lost !== undefined && !this.#staysWaiting(input, result.error)) {
       const {
         error,
         outputs: { notes },
       } = result;
-      if (!(error instanceof Rejection || error instanceof PutOff)) {
+      if (!(error instanceof Rejection)) {
         threw ??= error;
         this.#reportFailure(input, error);
       }
@@ -276,22 +260,25 @@ export class TurnExecutor {
     return result.kind === "committed" && threw !== undefined ? { ...result, threw } : result;
   }
 
-  /** A key that the pass of an upgrade cannot wake is only reported. The pass goes on at once. */
-  #passTakes(input: TurnInput, error: unknown): boolean {
+  /** A key that the pass of an upgrade cannot wake, or for which the heap is too small, is only reported. The pass goes on at once. */
+  #passTakes(input: TurnInput, result: UndoneTurn): boolean {
     const request = this.state.sleep?.pass === undefined ? undefined : requestOf(input, this.state);
     const name = request?.method === "upgradeKey" ? keyToWake(request) : undefined;
-    return name !== undefined && this.#keyed!.indexes.pass.takeFailure(name, error);
+    if (name === undefined) return false;
+    const { pass } = this.#keyed!.indexes;
+    if (result.kind === "failed") return pass.takeFailure(name, result.error);
+    return result.need.kind === "memory" && pass.takeFailure(name, result.need.error);
   }
 
   /** Call it when the turn is undone, so that the tables still say whose input it was. */
   #reportFailure(input: TurnInput, error: unknown): void {
-    if (!mustWait(error)) this.#ports.watch?.failed?.(handlerOf(input, this.state), error);
+    this.#ports.watch?.failed?.(handlerOf(input, this.state), error);
   }
 
   /** Whether the functions that the input resumed keep waiting for it, as if it had not come yet. */
   #staysWaiting(input: TurnInput, error: unknown): boolean {
-    if (error instanceof Rejection || error instanceof PutOff) return false;
-    return this.replies.promiseSettledBy(input) !== undefined && (mustWait(error) || this.holdsFailure(input));
+    if (error instanceof Rejection) return false;
+    return this.replies.promiseSettledBy(input) !== undefined && this.holdsFailure(input);
   }
 
   /** The stored name of the key that an input is for, as far as the heap says it (`keyOfInput`). Call it before the input is consumed. */
@@ -324,43 +311,48 @@ export class TurnExecutor {
     try {
       if (lost !== undefined) turn.work.endLost();
       const failure = this.#inputs.run(turn, input, settledCall);
-      if (turn.postponed !== undefined) throw turn.postponed;
-      if (failure !== undefined) return this.#refused(turn, input, failure, writer, clock, options);
-      this.#finishWork(turn);
-      if (turn.postponed !== undefined) throw turn.postponed;
-      if (turn.unacceptable !== undefined) return this.#refused(turn, input, turn.unacceptable, writer, clock, options);
-      if (this.#keyed?.keepNewborn(turn) === false) return this.#withoutBirth(turn, input, writer, clock, options);
+      if (turn.need === undefined && failure === undefined) this.#finishWork(turn);
+      if (turn.need !== undefined) return this.#undone(turn, input, undefined);
+      if (turn.runsAgain) return this.#again(input, writer, clock, options);
+      const refusal = failure ?? turn.unacceptable;
+      if (refusal !== undefined) return this.#refused(turn, input, refusal, writer, clock, options);
+      if (!keepEntered(turn, this.#heap)) return this.#withoutBirth(turn, input, writer, clock, options);
       if (leftPromises().length > 0) endObsoleteEffects(turn, this.#app.effects);
       turn.settleSends();
-      this.#keyed?.finish(turn);
+      if (this.#keyed !== undefined) finishEntered(turn, this.#keyed.indexes, this.#heap);
       return this.#commit(turn, writer, options.mustRecord, settledCall);
     } catch (thrown) {
-      // The program may have caught the postponement, and thrown something else.
-      const error = turn.postponed ?? thrown;
-      this.#undo();
-      return {
-        kind: "failed",
-        error: causeOf(error),
-        outputs: turn.outputs,
-        lost: turn.hasWork ? turn.work.lostBy(error) : undefined,
-      };
+      return this.#undone(turn, input, thrown);
     } finally {
       this.#end();
       this.#ports.watch?.ends();
     }
   }
 
+  /** Undoes a turn that did not reach its end. This is the one place that tells an input that has to wait from one that has failed. */
+  #undone(turn: ActiveTurn, input: TurnInput, thrown: unknown): TriedTurn {
+    this.#undo();
+    const { outputs } = turn;
+    const error = causeOf(thrown);
+    const lost = turn.hasWork && !mustWait(turn, thrown) ? turn.work.lostBy(thrown) : undefined;
+    // A call that meets a full outbox can wait only if the input that has resumed it is its own, and so comes again.
+    const canWait = lost === undefined || this.replies.promiseSettledBy(input) !== undefined;
+    const need = canWait ? needOf(turn, error) : undefined;
+    return need === undefined ? { kind: "failed", error, outputs, lost } : { kind: "waiting", need, outputs };
+  }
+
+  #again(input: TurnInput, writer: Writer, clock: TurnClock, options: { readonly mustRecord: boolean }): TriedTurn {
+    this.#undo();
+    this.#end();
+    this.#ports.watch?.ends();
+    return this.#try(input, writer, clock, options, undefined);
+  }
+
   /**
    * Consumes an input that was refused or whose handler failed for good: removes it from its table, writes a dead
    * letter if asked, and sends the error to its caller.
    */
-  park(
-    input: TurnInput,
-    outcome: Outcome<unknown>,
-    writer: Writer,
-    clock: TurnClock,
-    options: ParkOptions,
-  ): TurnResult {
+  park(input: TurnInput, outcome: Outcome<unknown>, writer: Writer, clock: TurnClock, options: ParkOptions): DoneTurn {
     const { letter } = options;
     const settledCall = this.replies.callSettledBy(input);
     const reply = this.replies.to(settledCall);
@@ -378,7 +370,7 @@ export class TurnExecutor {
           };
     const turn = this.#begin(this.state, this.#senderOf(input), clock, lost);
     try {
-      if (owner !== undefined && !isNamed(this.state, owner)) this.#keyed!.owner = owner;
+      if (owner !== undefined && !isNamed(this.state, owner)) turn.entered.enter(owner);
       if (lost !== undefined) {
         turn.work.endLost();
         turn.work.run();
@@ -403,7 +395,7 @@ export class TurnExecutor {
       } else if (reply !== undefined && reply.forward !== null)
         turn.answer(reply.forward, mayHaveRun(outcome), reply.what);
       turn.settleSends();
-      this.#keyed?.settleOwnerIfEnded(turn);
+      if (this.#keyed !== undefined) settleEndedKeys(turn, this.#keyed.indexes);
       return this.#commit(turn, writer, options.mustRecord, settledCall);
     } finally {
       this.#end();
@@ -425,7 +417,7 @@ export class TurnExecutor {
   }
 
   /** A system turn of a node that does not run: no code of the program is loaded. */
-  runStopped(run: () => void, writer: Writer, clock: TurnClock): TurnResult {
+  runStopped(run: () => void, writer: Writer, clock: TurnClock): DoneTurn {
     const turn = this.#begin(this.state, { kind: "self" }, clock);
     try {
       run();
@@ -441,7 +433,7 @@ export class TurnExecutor {
    * The birth turn: constructs the services in order, then calls `born()` of each. Throws if one of them fails; then
    * nothing has changed.
    */
-  birth(root: NodeState, writer: Writer, clock: TurnClock): TurnResult {
+  birth(root: NodeState, writer: Writer, clock: TurnClock): DoneTurn {
     this.indexKeys();
     return this.#startTurn(root, writer, clock, (turn) => {
       this.#heap.plant(root);
@@ -453,7 +445,7 @@ export class TurnExecutor {
    * The turn after a recovery: adds new fields, then calls `upgraded(from)` and creates new services if the version
    * rose, then calls `restarted()`.
    */
-  restart(writer: Writer, clock: TurnClock, work: RestartWork): TurnResult {
+  restart(writer: Writer, clock: TurnClock, work: RestartWork): DoneTurn {
     this.indexKeys();
     return this.#startTurn(this.state, writer, clock, (turn) => runRestart(turn, this.#app, work, this.#keyed));
   }
@@ -461,16 +453,16 @@ export class TurnExecutor {
   /** Runs functions that are ready, and aspects for what these changed, until there is nothing left to do. */
   #finishWork(turn: ActiveTurn): void {
     if (hasAsyncWork()) turn.work.run();
-    this.#aspects.run();
+    this.#aspects.run(turn.entered);
     if (!hasAsyncWork()) return;
     while (hasReadyJobs()) {
       turn.work.run();
-      this.#aspects.run();
+      this.#aspects.run(turn.entered);
     }
     turn.work.demandCaught();
   }
 
-  #startTurn(state: NodeState, writer: Writer, clock: TurnClock, run: (turn: ActiveTurn) => void): TurnResult {
+  #startTurn(state: NodeState, writer: Writer, clock: TurnClock, run: (turn: ActiveTurn) => void): DoneTurn {
     const turn = this.#begin(state, { kind: "birth" }, clock);
     try {
       run(turn);
@@ -479,7 +471,7 @@ export class TurnExecutor {
         turn.work.demandCaught();
       }
       turn.settleSends();
-      if (this.#keyed !== undefined) finishKeys(turn, this.#keyed);
+      if (this.#keyed !== undefined) finishKeys(turn, this.#keyed, this.#heap);
       // The first record after a start says that the process has started, so it is written even if nothing else
       // happened.
       return this.#commit(turn, writer, true);
@@ -513,16 +505,16 @@ export class TurnExecutor {
       trial.loaded(stored);
     };
     try {
-      keyed.watchWaking({ ...trial, loaded });
+      turn.entered.trial = { ...trial, loaded };
       keyed.wake(turn, name);
       turn.settleSends();
-      keyed.finish(turn);
-      if (keyed.owner) this.#heap.tryCommit();
+      finishEntered(turn, keyed.indexes, this.#heap);
+      if (turn.entered.currentKey !== undefined) this.#heap.tryCommit();
       if (group !== undefined) trial.done(group, turn.outputs);
       return undefined;
     } catch (error) {
       if (error instanceof AssertionFailure) throw error;
-      return mustWait(error) ? undefined : describeFailure(name, error);
+      return mustWait(turn, error) ? undefined : describeFailure(name, error);
     } finally {
       this.#undo();
       this.#end();
@@ -557,15 +549,16 @@ export class TurnExecutor {
     return turn;
   }
 
-  #noteEnd(): void {
+  #noteEnd(turn: ActiveTurn): void {
     this.#aspects.committed();
-    this.#keyed?.done();
+    this.#keyed?.done(turn);
+    this.#keyed?.indexes.forgetTurn();
   }
 
   #undo(): void {
     this.#heap.undo();
     this.#aspects.undone();
-    this.#keyed?.undone();
+    this.#keyed?.indexes.forgetTurn();
   }
 
   #end(): void {
@@ -574,7 +567,7 @@ export class TurnExecutor {
     keepUnusedValues(none);
   }
 
-  #commit(turn: ActiveTurn, writer: Writer, mustRecord: boolean, settledCall = 0): TurnResult {
+  #commit(turn: ActiveTurn, writer: Writer, mustRecord: boolean, settledCall = 0): DoneTurn {
     if (this.changesNothing) {
       this.#undo();
       return { kind: "read", outputs: turn.outputs };
@@ -582,18 +575,18 @@ export class TurnExecutor {
     if (!mustRecord && this.#heap.dirtyCount === 0 && !turn.hasOutgoing && turn.outputs.isEmpty) {
       requireNothingShared();
       this.#heap.undo();
-      this.#noteEnd();
+      this.#noteEnd(turn);
       return { kind: "read", outputs: turn.outputs };
     }
     if (!turn.outputs.isEmpty) turn.outputs.dropRemoved(turn.state);
-    this.#keyed?.willCommit();
+    this.#keyed?.indexes.watcher.willCommit();
     this.#heap.commit(writer, raiseFormat);
     this.replies.settled(settledCall);
     turn.finishSends(this.replies.sent);
     if (turn.outputs.droppedCalls.length > 0) this.replies.dropped(turn.outputs.droppedCalls);
-    this.#keyed?.didCommit(this.replies);
+    this.#keyed?.didCommit(turn, this.replies);
     if (this.liveReads.isActive) publishServices(turn);
-    this.#noteEnd();
+    this.#noteEnd(turn);
     const result = { kind: "committed", outputs: turn.outputs, lastId: turn.lastId } as const;
     const callFailure = turn.hasWork ? turn.work.failure : undefined;
     return callFailure === undefined ? result : { ...result, callFailure };
@@ -603,13 +596,7 @@ export class TurnExecutor {
    * The key that the turn has made is not kept. Undoes all that its constructor and `born()` have started, and consumes the request in a turn
    * that only gives the handler's answer.
    */
-  #withoutBirth(
-    tried: ActiveTurn,
-    input: TurnInput,
-    writer: Writer,
-    clock: TurnClock,
-    options: ParkOptions,
-  ): TurnResult {
+  #withoutBirth(tried: ActiveTurn, input: TurnInput, writer: Writer, clock: TurnClock, options: ParkOptions): DoneTurn {
     this.#undo();
     this.#end();
     const turn = this.#begin(this.state, tried.sender, clock);
@@ -630,7 +617,7 @@ export class TurnExecutor {
     writer: Writer,
     clock: TurnClock,
     options: ParkOptions,
-  ): TurnResult {
+  ): DoneTurn {
     this.#undo();
     this.#end();
     const letter = refusedLetter(turn, input, failure);

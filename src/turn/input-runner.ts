@@ -17,7 +17,6 @@ import { ownCopy } from "../heap/own-copy.ts";
 import { isUpkeep } from "./running/upkeep-messages.ts";
 import { classOfService, type Handler, findMethod } from "../service/service-class.ts";
 import type { ActiveTurn } from "./running/active-turn.ts";
-import { PutOff } from "./running/async-turn.ts";
 import { callHandler, type HandlerResult, refuseThenable } from "./running/call-handler.ts";
 import { consume } from "./running/consume.ts";
 import { requireReadable, dispatch, formatRequest, guarded, isUnknown, type Dispatch } from "./running/dispatch.ts";
@@ -25,8 +24,9 @@ import { lockGroup } from "./running/exclusive.ts";
 import { hasFailed, keepFailedEffect } from "./failures/failed-effects.ts";
 import type { KeyedServices } from "./keys/keyed-services.ts";
 import { eraseInput } from "./keys/erasing.ts";
+import { serviceOfPromise } from "./work/key-of-work.ts";
 import { subscribeToService } from "./live-topics.ts";
-import { mustWait } from "./running/postponing.ts";
+import { mustWait } from "./running/needs.ts";
 import { runUpkeep } from "./keys/upkeep.ts";
 import {
   claim,
@@ -187,7 +187,7 @@ export class InputRunner {
     } catch (error) {
       // The `born()` or `restarted()` of a key may meet a full outbox, which is no reason to refuse the message.
       // Nor is a file that cannot be read: the message is tried again, and parked.
-      if (!(error instanceof MaceKenError) || mustWait(error) || error.code.startsWith("MK_LOG_")) throw error;
+      if (!(error instanceof MaceKenError) || mustWait(turn, error) || error.code.startsWith("MK_LOG_")) throw error;
       if (isUnknown(error)) this.#ports.watch?.unknown?.();
       return error;
     }
@@ -200,11 +200,11 @@ export class InputRunner {
       return new MaceKenError("MK_HTTP_METHOD", `${formatRequest(request)} is not declared readOnly`);
     const run = (): HandlerResult => callHandler(turn, handler, service, args);
     const result = isReadOnly ? whileReading(what, run) : run();
-    if (isReadOnly && keyed?.hasChangedNewborn === true)
+    if (isReadOnly && turn.entered.newborn?.isChanged() === true)
       throw new MaceKenError("MK_READ_ONLY", `${formatRequest(request)} is declared readOnly, and changed its service`);
     if ("rejection" in result) return result.rejection;
     if (result.value instanceof DurablePromise) {
-      if (this.#ports.drains === true && !isOwn(request)) return this.#putOff(request);
+      if (this.#ports.drains === true && !isOwn(request)) return this.#putOff(turn, request);
       const call = this.#suspend(turn, result.value, request.origin, what, request.args);
       if (!(call instanceof SuspendedCall)) return call;
       lockGroup(turn, classOfService(service), request.service, request.method, call);
@@ -230,7 +230,7 @@ export class InputRunner {
   }
 
   #defer(turn: ActiveTurn, request: RequestMessage, deferredId: number | undefined): MaceKenError | undefined {
-    const isNewKey = this.#keyed?.newService() !== undefined;
+    const isNewKey = turn.entered.newborn !== undefined;
     assert(
       deferredId === undefined || isNewKey,
       "a deferred message is tried when its guard holds, or its key has ended",
@@ -253,17 +253,18 @@ export class InputRunner {
       return undefined;
     } catch (error) {
       // A full outbox makes the message wait.
-      if (error instanceof MaceKenError && error.code !== "MK_OUTBOX_FULL") return error;
+      if (error instanceof MaceKenError && !mustWait(turn, error)) return error;
       throw error;
     }
   }
 
   /** Whether the handler has done nothing except make the call whose reply it returns. */
   #onlyPassesOn(turn: ActiveTurn, reply: ReplyState, dirtyCountBefore: number): boolean {
-    if (this.#heap.dirtyCount !== dirtyCountBefore || turn.keys?.hasRemovals === true) return false;
+    if (this.#heap.dirtyCount !== dirtyCountBefore || turn.entered.hasRemovals) return false;
     // A function that the handler has started may still run in this turn.
     if (hasReadyJobs()) return false;
-    return turn.onlyAsks(reply) && this.#keyed?.newService()?.isChanged !== true;
+    const { newborn } = turn.entered;
+    return turn.onlyAsks(reply) && (newborn === undefined || newborn.isChanged() === false);
   }
 
   /**
@@ -272,7 +273,7 @@ export class InputRunner {
    */
   #dispatch(turn: ActiveTurn, request: RequestMessage, target: object | undefined): Dispatch {
     const { service: name, method, args, sender, origin } = request;
-    this.#keyed?.enterOwner(turn, target);
+    this.#keyed?.resume(turn, target);
     const service = target ?? turn.state.services.get(name) ?? this.#keyed?.getOrCreate(turn, request);
     if (service !== undefined && sender.kind === "self" && origin.kind === "local" && sender.name) {
       const { messages = {} } = classOfService(service);
@@ -284,13 +285,13 @@ export class InputRunner {
 
   /**
    * The node is draining: no new call may wait, except for messages of the node to itself, which calls that wait
-   * already may need. A peer's message is kept for the next version; any other caller gets MK_HELD_BACK and has to try
+   * already may need. A peer's message is deferred by the next try of its turn; any other caller gets MK_HELD_BACK and has to try
    * again.
    */
-  #putOff({ service, method, origin }: RequestMessage): MaceKenError {
+  #putOff(turn: ActiveTurn, { service, method, origin }: RequestMessage): MaceKenError {
     if (origin.kind === "node") {
       this.#late.add(`${service}.${method}`);
-      throw new PutOff();
+      turn.runsAgain = true;
     }
     return new MaceKenError("MK_HELD_BACK", "the node is finishing its suspended calls and starts no new ones");
   }
@@ -367,7 +368,7 @@ export class InputRunner {
       return undefined;
     }
     if (reply.promise !== undefined) {
-      this.#keyed?.enterWaiting(turn, reply.promise);
+      this.#keyed?.resume(turn, serviceOfPromise(turn.state, reply.promise));
       // The reply of a call that was held is a new one, so only the promise still leads to the reader.
       const reader = (reply.promise.source as Partial<ReplyState> | null)?.reader;
       turn.work.resume(reply.promise, reader?.receive(outcome) ?? outcome, holds);
@@ -390,7 +391,7 @@ export class InputRunner {
   #fire(turn: ActiveTurn, timer: TimerState): Rejection | MaceKenError | undefined {
     const { service } = timer;
     if (service instanceof TimedPromise) {
-      this.#keyed?.enterWaiting(turn, service);
+      this.#keyed?.resume(turn, serviceOfPromise(turn.state, service));
       turn.work.resume(service);
       return undefined;
     }

@@ -15,7 +15,8 @@ export function publishServices(turn: ActiveTurn): void {
   const { liveReads, isHousekeeping } = turn;
   // A start, and an operator's command that lets suspended calls go on, may run code of any service.
   if (turn.sender.kind === "birth" || (isHousekeeping && turn.hasWork)) return liveReads.publish(topics.all);
-  const name = turn.keys?.ownerName;
-  if (name !== undefined) liveReads.publish(topics.key(name));
-  else if (!isHousekeeping) liveReads.publish(topics.named);
+  const { all, currentKey } = turn.entered;
+  for (const { name, mayHaveChanged } of all)
+    if (mayHaveChanged && name !== undefined) liveReads.publish(topics.key(name));
+  if (currentKey === undefined && !isHousekeeping) liveReads.publish(topics.named);
 }

@@ -345,8 +345,8 @@ const turns: readonly Mutant[] = [
     name: "held-call-ends",
     file: "turn/executor.js",
     invariant: "K1",
-    find: "(mustWait(error) || this.holdsFailure(input));",
-    replace: "mustWait(error);",
+    find: "!== undefined && this.holdsFailure(input);",
+    replace: "!== undefined && false;",
     why: "a call that is to be held runs its `finally` blocks at the first failure",
   },
   {

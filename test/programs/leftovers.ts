@@ -31,7 +31,7 @@ const skippedFields = new Set([
     "app",
     "kinds",
     "edited",
-    "watched",
+    "named",
     "channels",
     "channelLanes",
     "peers",

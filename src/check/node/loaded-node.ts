@@ -36,7 +36,7 @@ import { runTrapped } from "../../sim/time/turn-traps.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { methodOf } from "../../service/service-class.ts";
 import { setRunningTurn } from "../../service/turn-context.ts";
-import { TurnExecutor, type TurnResult } from "../../turn/executor.ts";
+import { TurnExecutor } from "../../turn/executor.ts";
 import { callOfInput, type TurnInput } from "../../turn/running/turn-input.ts";
 import { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import { nameOfService } from "../../turn/state/service-table.ts";
@@ -51,7 +51,7 @@ import type { Refinements } from "../tables/refinements.ts";
 import { timerChanges, type TimerOrder, type TimerOrders } from "./timer-order.ts";
 import { stepAside } from "../../turn/set-aside.ts";
 import { findDrift } from "../../sim/judges/list-rules.ts";
-import { isPostponed } from "../../turn/running/postponing.ts";
+import type { TurnResult } from "../../turn/running/turn-result.ts";
 import { isBehindSetAside } from "./postponed-inputs.ts";
 import { formatTarget } from "../../sim/world/format-values.ts";
 
@@ -398,7 +398,7 @@ export class LoadedNode {
     let result: TurnResult = this.#runTrapped(handler, clock.now, () =>
       this.#executor.run(input, writer, clock, { mustRecord: false }),
     );
-    if (result.kind === "failed" && isPostponed(result.error)) {
+    if (result.kind === "waiting") {
       if (peer !== undefined) return this.#setAside(input, handler);
       return {
         outputs: result.outputs,
@@ -414,7 +414,6 @@ export class LoadedNode {
       const { outcome, options } = parkingOf(rule, error, this.#executor.holdsFailure(input), true);
       writer.reset();
       result = this.#executor.park(input, outcome, writer, clock, options);
-      assert(result.kind !== "failed", "parking runs no user code");
     }
     return this.#resultOf(result.outputs, error, fired, settled);
   }

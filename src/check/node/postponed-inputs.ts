@@ -1,5 +1,5 @@
 /**
- * Inputs that wait for a large erasure or for the rebuild of a list (turn/running/postponing.ts). In a search, such an input has no turn,
+ * Inputs that wait for a large erasure or for the rebuild of a list (turn/running/needs.ts). In a search, such an input has no turn,
  * so its event is not enabled. As in the kernel (kernel/waiting/retry-lanes.ts), a waiting message holds up only the later messages of its
  * sender to the same service, and a peer's message first leaves its channel.
  */

@@ -8,7 +8,7 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { Queue } from "../../base/queue.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { type Need, Unready } from "../../turn/running/postponing.ts";
+import type { SortedRead } from "../../base/sorted-files.ts";
 import { decodeAnswer, isOpenKey, type KnownKey } from "../../turn/state/kept-answers.ts";
 import { type NodeState, withTrace } from "../../turn/state/node-state.ts";
 import {
@@ -24,7 +24,7 @@ import type { RequestAnswer } from "../../turn/running/turn-outputs.ts";
 import type { AnswerStorage } from "./answer-storage.ts";
 import type { ExternalRequest } from "../contract/kernel-input.ts";
 import type { KeyMemory } from "./key-memory.ts";
-import { KeysOnDisk, type KeysOnDiskPorts } from "./keys-on-disk.ts";
+import { KeysOnDisk, type KeysOnDiskPorts, MissedRead } from "./keys-on-disk.ts";
 import { PageKeys } from "./page-keys.ts";
 import type { UnsentAnswers } from "./unsent-answers.ts";
 import { keyTooLong } from "../../base/service-key.ts";
@@ -53,7 +53,7 @@ export type Admission =
    */
   | { readonly kind: "join" }
   /** The request stays at the head of its lane, until a read is done, or keys or answers have left the heap. */
-  | { readonly kind: "wait"; readonly need: Need };
+  | { readonly kind: "wait"; readonly read?: SortedRead };
 
 /** How many requests a client may be ahead of the last answer that it has acknowledged. */
 const sessionWindow = 100_000;
@@ -142,7 +142,7 @@ export class ClientRequests {
 
   /** `answer`: the bytes of a kept answer, or its position in a file. */
   #repeatAnswer(request: number, answer: Uint8Array | number): Admission {
-    if (this.#unsent.isFull) return { kind: "wait", need: { kind: "room" } };
+    if (this.#unsent.isFull) return { kind: "wait" };
     if (typeof answer === "number") {
       this.#answers.read(request, answer);
       return { kind: "join" };
@@ -153,7 +153,7 @@ export class ClientRequests {
 
   #admitNew(request: ExternalRequest, input: TurnInput, state: NodeState): Admission {
     if (request.request === this.#lastAdmitted) return { kind: "run", input };
-    if (this.#memory.requestRoom()) return { kind: "wait", need: { kind: "room" } };
+    if (this.#memory.requestRoom()) return { kind: "wait" };
     const why = this.#memory.refusal() ?? this.#answers.refusal(state);
     if (why !== undefined) return refuse("MK_KEYS_FULL", why);
     this.#lastAdmitted = request.request;
@@ -162,7 +162,7 @@ export class ClientRequests {
 
   /** A key that cannot be read is never taken for a new one. */
   #afterFailedRead(error: unknown): Admission {
-    if (error instanceof Unready) return { kind: "wait", need: error.need };
+    if (error instanceof MissedRead) return { kind: "wait", read: error.read };
     if (!(error instanceof MaceKenError)) throw error;
     return { kind: "answer", outcome: { ok: false, error: this.#onDisk.reportFailure(error) } };
   }

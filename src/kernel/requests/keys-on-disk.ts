@@ -27,7 +27,16 @@ export interface KeysOnDiskPorts {
   note(note: Note): void;
 }
 
-/** `find` and `holderOf` throw `Unready` if the request should wait for the disk, and the errors of a sorted file. */
+/** The entry is not cached. */
+export class MissedRead {
+  readonly read: string;
+
+  constructor(read: string) {
+    this.read = read;
+  }
+}
+
+/** `find` and `holderOf` throw `MissedRead` if the request should wait for the disk, and the errors of a sorted file. */
 export class KeysOnDisk {
   readonly #ports: KeysOnDiskPorts;
   #noNoteBefore = 0;
@@ -62,7 +71,8 @@ export class KeysOnDisk {
 
   #read(entryKey: string): IdempotencyEntry | undefined {
     const { executor, state } = this.#ports;
-    const value = executor.sorted.getInTurn({ postponed: undefined }, entryKey);
+    const value = executor.sorted.getIfCached(entryKey);
+    if (value === "not cached") throw new MissedRead(entryKey);
     if (value === undefined || isExpiredEntry(entryKey, value, state.idempotency?.expiredUpTo)) return undefined;
     return decodeEntry(value);
   }

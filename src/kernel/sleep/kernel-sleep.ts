@@ -5,7 +5,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { formatName } from "../../base/service-key.ts";
-import { damagedFileOf, type SortedRead } from "../../base/sorted-files.ts";
+import { damagedFileOf, isDiskError, type SortedRead } from "../../base/sorted-files.ts";
 import { activeTurn } from "../../turn/running/active-turn.ts";
 import type { SystemInput } from "../../turn/running/turn-input.ts";
 import { wakeLater } from "../../turn/running/upkeep-messages.ts";
@@ -18,7 +18,6 @@ import { type OnListed, SortedFileList } from "./sorted-file-list.ts";
 import { pathOfShared } from "./stuck-notes.ts";
 import type { StuckKeys } from "../../turn/keys/falling-asleep.ts";
 import { HeapSweeper } from "./sweeper.ts";
-import { isDiskError, type Need, waitsForDisk } from "../../turn/running/postponing.ts";
 import type { Operation } from "../contract/kernel-input.ts";
 
 /** For how long the timers of sleepers are left alone after a file of an unknown format was found, and after an error of the disk. */
@@ -85,9 +84,9 @@ export class KernelSleep {
   // ---- turns that were not ready
 
   /** Lets the lane of an input wait for room, or for a read. */
-  wait(lane: Lane, need: Need): void {
-    this.#ports.queue.pauseUnready(lane, need.kind === "read");
-    if (need.kind === "read") this.#prefetch(need.read, lane);
+  wait(lane: Lane, read: SortedRead | undefined): void {
+    this.#ports.queue.pauseUnready(lane, read !== undefined);
+    if (read !== undefined) this.#prefetch(read, lane);
   }
 
   /** Asks the driver to do this read in the background, and the reads that the next inputs of the lane will need. */
@@ -176,7 +175,7 @@ export class KernelSleep {
     try {
       waking.run();
     } catch (error) {
-      if (waitsForDisk(error)) {
+      if (activeTurn("a timer").need?.kind === "disk") {
         this.#triedEntry = undefined;
         this.#noTimersBefore = this.#ports.clock.now + diskBackoffMs;
       }

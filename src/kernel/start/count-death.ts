@@ -9,7 +9,7 @@ interface DeathPorts {
   readonly options: KernelOptions;
   readonly limits: KernelLimits;
   note(note: Note): void;
-  noteRun(event: RunEvent): void;
+  readonly turns: { noteRun(event: RunEvent): void };
 }
 
 /** Returns whether an input or effect has crashed the previous process. If so, the ledger shows it as the last attempt. */
@@ -18,6 +18,6 @@ export function countDeath(kernel: DeathPorts): boolean {
   const found = ledger.ended ? undefined : options.crashNote?.found;
   if (found === undefined) return false;
   kernel.note(deathNote(found, ledger.deaths.get(found.input) ?? 0, limits.deathsBeforeParked));
-  if (ledger.attempt?.input !== found.input) kernel.noteRun({ kind: "attempt", attempt: found });
+  if (ledger.attempt?.input !== found.input) kernel.turns.noteRun({ kind: "attempt", attempt: found });
   return true;
 }

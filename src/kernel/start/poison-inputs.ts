@@ -47,10 +47,12 @@ export interface PoisonInputPorts {
   readonly durable: number;
   readonly lastId: number;
   readonly limits: { readonly deathsBeforeParked: number; readonly watchedInputs: number };
-  /** Writes a record that contains only this event. */
-  noteRun(event: RunEvent): void;
-  /** Consumes the input without running it, and keeps it as a dead letter. */
-  parkDeadly(next: NextTurn, attempt: Attempt, deaths: number): void;
+  readonly turns: {
+    /** Writes a record that contains only this event. */
+    noteRun(event: RunEvent): void;
+    /** Consumes the input without running it, and keeps it as a dead letter. */
+    parkDeadly(next: NextTurn, attempt: Attempt, deaths: number): void;
+  };
   /** The active filter. It removes itself once no input has to be written down any more. */
   filter: InputFilter | undefined;
 }
@@ -120,13 +122,13 @@ export class PoisonInputs implements InputFilter {
       const attempt = { input: suspect, handler: handlerOf(next.input, state) };
       const deaths = ledger.deaths.get(suspect);
       if (deaths !== undefined && deaths >= limits.deathsBeforeParked) {
-        this.#ports.parkDeadly(next, attempt, deaths);
+        this.#ports.turns.parkDeadly(next, attempt, deaths);
         queue.done(next);
         continue;
       }
       if (deaths !== undefined) {
         // If the input's turn writes a record, that record follows this one and clears the input's count of crashes.
-        this.#ports.noteRun({ kind: "attempt", attempt });
+        this.#ports.turns.noteRun({ kind: "attempt", attempt });
         this.#executedBefore = this.#ports.executed;
       }
       if (isOfUpkeep) {
@@ -170,7 +172,7 @@ export class PoisonInputs implements InputFilter {
     const { ledger, executed } = this.#ports;
     this.#upkeep = undefined;
     if (this.#executedBefore === 0) return;
-    if (executed === this.#executedBefore) this.#ports.noteRun({ kind: "over" });
+    if (executed === this.#executedBefore) this.#ports.turns.noteRun({ kind: "over" });
     else ledger.note(undefined, 0, 0);
     this.#executedBefore = 0;
   }

@@ -14,22 +14,12 @@ import type { KernelLimits } from "../contract/kernel-options.ts";
 import type { Attempt, Ending } from "../contract/crash-note.ts";
 import type { Lane } from "./lanes.ts";
 import type { NextTurn } from "./turn-queue.ts";
-import { isPostponed, waitsBriefly } from "../../turn/running/postponing.ts";
 
 /** The backoff for an input that can neither run nor become a dead letter. */
 const whileFullMs = 10_000;
-/** The backoff for an input whose messages do not fit into a peer's outbox. */
-const whileOutboxFullMs = 1_000;
-/** The backoff for an input that would make a collection outgrow the heap. */
-const whileNoMemoryMs = 5_000;
-
-/** For an input whose key is being erased, or that reads a list which is being rebuilt. The end of that work cuts the delay short. */
-export const postponedRetry: Retry = { delayMs: 250, counts: false };
 
 interface Retry {
   readonly delayMs: number;
-  /** Whether the try counts towards the input's limit. It does not if the cause lies outside of the handler. */
-  readonly counts: boolean;
   readonly note?: Note;
 }
 
@@ -44,16 +34,13 @@ export function retryOf(
   error: unknown,
 ): Retry | undefined {
   if (!lane.retries) return undefined;
-  if (isPostponed(error)) return waitsBriefly(error) ? postponedRetry : { delayMs: whileNoMemoryMs, counts: false };
-  if (isFullOutbox(error)) return { delayMs: whileOutboxFullMs, counts: false };
   const { retryAttempts, retryDelaysMs } = limits;
   const lacksOnlyRoom = error instanceof MaceKenError && error.code === "MK_DEAD_LETTERS_FULL";
   if (lane.attempts < retryAttempts && !lacksOnlyRoom)
-    return { delayMs: retryDelaysMs[Math.min(lane.attempts, retryDelaysMs.length - 1)]!, counts: true };
+    return { delayMs: retryDelaysMs[Math.min(lane.attempts, retryDelaysMs.length - 1)]! };
   if (hasRoomForLetter(state, limits)) return undefined;
   return {
     delayMs: whileFullMs,
-    counts: true,
     note: {
       level: "error",
       code: "MK_DEAD_LETTERS_FULL",
@@ -89,11 +76,6 @@ export function letterNote({ input }: NextTurn, state: NodeState, holds: boolean
     message: `${handlerOf(input, state)} is a dead letter now${holds ? ", and its caller waits for the answer" : ""}`,
     fields: { remedy: "Repair what the error names, then `maceken dead ls DIR` and `maceken dead retry DIR ID`." },
   };
-}
-
-/** Whether the handler failed because it sent to a peer whose outbox is full. The full outbox was already reported. */
-export function isFullOutbox(error: unknown): boolean {
-  return error instanceof MaceKenError && error.code === "MK_OUTBOX_FULL";
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
  * Requests from outside that cannot run yet, because their key is being erased or a list that they read is being rebuilt
- * (turn/running/postponing.ts). Each service's requests wait in a lane of their own, in order, so that they hold up no others. They are
+ * (needs.ts). Each service's requests wait in a lane of their own, in order, so that they hold up no others. They are
  * not durable: like every request that has had no turn, they are lost with the process.
  */
 import { Queue } from "../../base/queue.ts";

@@ -29,7 +29,7 @@ import type { Outcome } from "../../base/rejection.ts";
 import type { TurnWatch } from "../../turn/running/turn-ports.ts";
 import { PostponedRequests } from "./postponed-requests.ts";
 import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
-import type { Need } from "../../turn/running/postponing.ts";
+import type { SortedRead } from "../../base/sorted-files.ts";
 import { upcomingServices } from "./upcoming-services.ts";
 
 /** After this many misses, the turn of an input waits for the disk. */
@@ -73,7 +73,7 @@ export interface SleepingTimerSource {
   readonly firstTimer: SleepingTimer | undefined;
   readonly sweeper: { readonly isBehind: boolean };
   wakingFor(timer: SleepingTimer): SystemInput;
-  wait(lane: Lane, need: Need): void;
+  wait(lane: Lane, read: SortedRead | undefined): void;
 }
 
 export class TurnQueue {
@@ -498,7 +498,7 @@ export class TurnQueue {
       }
       const admission = requests.admit(request, this.#ports.state());
       if (admission.kind === "run") return admission.input;
-      if (admission.kind === "wait") return this.#waitForAdmission(admission.need);
+      if (admission.kind === "wait") return this.#waitForAdmission(admission.read);
       queue.shift();
       this.#current.misses = 0;
       if (admission.kind === "answer") this.#ports.answer(request.request, admission.outcome);
@@ -507,8 +507,8 @@ export class TurnQueue {
   }
 
   /** A kernel may get its sleep only at the end of the step in which the first request waits for room. */
-  #waitForAdmission(need: Need): undefined {
-    if (need.kind === "read") this.#ports.sleep()!.wait(this.#current, need);
+  #waitForAdmission(read: SortedRead | undefined): undefined {
+    if (read !== undefined) this.#ports.sleep()!.wait(this.#current, read);
     else this.pauseUnready(this.#current, false);
   }
 

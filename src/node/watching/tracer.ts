@@ -10,8 +10,8 @@ import { MaceKenError, messageOf } from "../../base/error.ts";
 import { keyOfName } from "../../base/service-key.ts";
 import { joinTrace, maxTraceStateLength, splitTrace } from "../../protocol/message-traces.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { mustWait, Unready } from "../../turn/running/postponing.ts";
-import type { TracedResult, TurnTracer } from "../../turn/running/turn-ports.ts";
+import { isDiskNeed, type TurnResult } from "../../turn/running/turn-result.ts";
+import type { TurnTracer } from "../../turn/running/turn-ports.ts";
 import { labelOf } from "./service-labels.ts";
 
 /** Every copy of the package keeps here what the program has registered. */
@@ -88,7 +88,7 @@ export class Tracer implements TurnTracer {
     }
   }
 
-  run<T extends TracedResult>(handler: string, cause: string | undefined, turn: () => T): T {
+  run(handler: string, cause: string | undefined, turn: () => TurnResult): TurnResult {
     const span = this.#beginTurn(handler, cause);
     this.#turn = span;
     try {
@@ -101,14 +101,12 @@ export class Tracer implements TurnTracer {
     }
   }
 
-  #describeResult(span: Otel.Span, { kind, error, threw, callFailure }: TracedResult): void {
-    if (kind !== "failed") {
-      const failure = threw ?? callFailure;
-      if (failure !== undefined) this.#fail(span, failure);
-    } else if (mustWait(error)) {
-      // Nothing has failed, and the input gets another span when it runs again.
-      span.updateName(error instanceof Unready ? "loading from disk" : "waiting");
-    } else this.#fail(span, error);
+  #describeResult(span: Otel.Span, result: TurnResult): void {
+    // An input that waits has not failed, and gets another span when it runs again.
+    if (result.kind === "waiting") span.updateName(isDiskNeed(result.need) ? "loading from disk" : "waiting");
+    if (result.kind === "failed") this.#fail(span, result.error);
+    const failure = result.kind === "committed" ? (result.threw ?? result.callFailure) : undefined;
+    if (failure !== undefined) this.#fail(span, failure);
   }
 
   get current(): string | undefined {

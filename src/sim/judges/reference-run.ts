@@ -17,7 +17,7 @@ import { acknowledgeSession, expireKeys, fingerprintOf, sessionKey } from "../..
 import { defaultLimits } from "../../kernel/contract/kernel-options.ts";
 import { declareTables, labelsOfRoot, NodeState, ReplyState } from "../../turn/state/node-state.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { TurnExecutor, type TurnResult } from "../../turn/executor.ts";
+import { TurnExecutor } from "../../turn/executor.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 import { messageInput, type TurnInput } from "../../turn/running/turn-input.ts";
 import { graphDifference } from "./graph-difference.ts";
@@ -28,7 +28,7 @@ import type { RecordedTurn } from "./turn-history.ts";
 import { runTrapped } from "../time/turn-traps.ts";
 import type { EncodedCall } from "./simulated-client.ts";
 import { stepAside } from "../../turn/set-aside.ts";
-import { isPostponed } from "../../turn/running/postponing.ts";
+import type { TurnResult } from "../../turn/running/turn-result.ts";
 import { askedName, tablesByKeyName } from "../world/keys-of-kinds.ts";
 import { everySuspendedCall, wholeTables } from "../world/whole-state.ts";
 import { renewVolatiles } from "../../heap/loading/make-volatiles.ts";
@@ -64,7 +64,7 @@ export function referenceDifference(
     const where = `turn ${clock.turnNumber} of ${node}`;
     if (turn.isPostponed === true) {
       const tried = nodes.get(node)!.run(turn);
-      if (tried.kind === "failed" && isPostponed(tried.error)) continue;
+      if (tried.kind === "waiting") continue;
       return `an input had to wait before ${where}, and did not when it was run again`;
     }
     if (consumed.kind === "message") {
@@ -76,6 +76,7 @@ export function referenceDifference(
         return `${where} consumed another message ${waiting.next} of ${consumed.from} than was sent`;
     }
     const result = nodes.get(node)!.run(turn);
+    if (result.kind === "waiting") return `${where} had to wait when it was run again`;
     if (result.kind !== "committed")
       return `${where} failed when it was run again: ${result.kind === "failed" ? messageOf(result.error) : "it only read"}`;
     const again = result.outputs;

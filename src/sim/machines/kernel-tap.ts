@@ -4,19 +4,18 @@
  * the traps (turn-traps.ts) when a turn runs.
  */
 import { assert } from "../../base/assert.ts";
-import { messageOf } from "../../base/error.ts";
 import type { ExternalRequest, KernelInput, TimeOfStep } from "../../kernel/contract/kernel-input.ts";
 import type { KernelEffect } from "../../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import { coreOf, type KernelCore } from "../../kernel/kernel-core.ts";
-import type { TurnResult, ParkOptions } from "../../turn/executor.ts";
+import type { ParkOptions } from "../../turn/executor.ts";
 import type { TurnInput } from "../../turn/running/turn-input.ts";
 import { copyOfOutcome } from "../world/message-copies.ts";
 import { type TrappedTurn, runTrapped } from "../time/turn-traps.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import type { TurnClock } from "../../turn/running/turn-ports.ts";
-import { isPostponed, waitsForDisk } from "../../turn/running/postponing.ts";
+import type { DoneTurn, Need, TurnResult } from "../../turn/running/turn-result.ts";
 import { SleeperMirror } from "../world/sleeper-mirror.ts";
 
 type NextTurn = NonNullable<ReturnType<KernelCore["queue"]["next"]>>;
@@ -211,9 +210,7 @@ export class KernelTap {
       const consumed = this.#consumed(input);
       this.#listener.begins(input, consumed, clock);
       const result = this.#turn(() => run(input, writer, clock, options));
-      if (result.kind === "failed" && waitsForDisk(result.error)) this.#listener.unready?.(consumed);
-      else if (result.kind === "failed" && isPostponed(result.error))
-        this.#listener.postponed(this.#tapped(consumed, clock, result, undefined), messageOf(result.error));
+      if (result.kind === "waiting") this.#waits(input, this.#tapped(consumed, clock, result, undefined), result.need);
       else if (result.kind === "failed") this.#listener.failed(input, result.error);
       else {
         if (result.kind === "committed" && result.threw !== undefined) this.#listener.failed(input, result.threw);
@@ -243,7 +240,14 @@ export class KernelTap {
     };
   }
 
-  #firstTurn(consumed: Consumed, clock: TurnClock, run: () => TurnResult): TurnResult {
+  /** The reference run has neither a disk nor limits, so it can repeat only a wait for a list or an erasure. */
+  #waits(input: TurnInput, turn: TappedTurn, need: Need): void {
+    if (need.kind === "list" || need.kind === "erasure") this.#listener.postponed(turn, need.error.message);
+    else if (need.kind === "outbox" || need.kind === "letters") this.#listener.failed(input, need.error);
+    else this.#listener.unready?.(turn.consumed);
+  }
+
+  #firstTurn(consumed: Consumed, clock: TurnClock, run: () => DoneTurn): DoneTurn {
     const result = this.#turn(run);
     this.#tapSleepers();
     this.#listener.started(this.#kernel);
@@ -264,7 +268,7 @@ export class KernelTap {
     };
   }
 
-  #turn(run: () => TurnResult): TurnResult {
+  #turn<T extends TurnResult>(run: () => T): T {
     if (this.#loaded.length > 0) this.#loaded = [];
     this.#turnWallMs = this.#wallMs();
     if (this.#randoms.length > 0) this.#randoms = [];

@@ -153,7 +153,7 @@ export function dropHeld(turn: ActiveTurn, letter: DeadLetter, input: HeldReques
     const undone = new MaceKenError("MK_PARKED", message, { certainlyDidNotRun: true });
     return turn.answer(input.origin, { ok: false, error: undone }, what);
   }
-  if (turn.keys?.enterCall(turn, input.promise) === false) return;
+  if (turn.keys?.resumeCall(turn, input.promise) === false) return;
   const error = new MaceKenError("MK_PARKED", message);
   const hasCode = outdatedFramesOf(letter).length === 0;
   // Where nobody waits for the answer, the call ends without another letter.

@@ -53,7 +53,7 @@ export function settleEnded(turn: ActiveTurn, indexes: KeyIndexes, name: string,
     if (promise !== undefined) dropSuspended(turn, callsAbove(promise), endedError(name));
   // What is left wakes no code, such as the timer that has lost a race, but would keep the service's data.
   for (const [id, timer] of work.timers.of(name)) if (serviceOfWork(state, timer) === service) state.timers.delete(id);
-  for (const [call, reply] of work.calls.of(name)) if (serviceOfWork(state, reply) === service) indexes.dropReply(call);
+  for (const [call, reply] of work.calls.of(name)) if (serviceOfWork(state, reply) === service) turn.dropReply(call);
   markEffectsOfEnded(work, name);
   state.ended?.delete(service);
 }

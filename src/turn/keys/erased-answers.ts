@@ -6,7 +6,7 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import type { KeyRange } from "../../base/sorted-files.ts";
-import { waitUntilReady } from "../running/postponing.ts";
+import { waitForDisk } from "../running/needs.ts";
 import { uncountKey } from "../sorted/idempotency-counts.ts";
 import { decodeEntry, isExpiredEntry, parseErasureEntryKey, requestEntryKey } from "../sorted/idempotency-format.ts";
 import type { OnDamage, SortedStore } from "../sorted/sorted-store.ts";
@@ -64,7 +64,7 @@ export function eraseAnswersOnDisk(
   const counts = state.idempotency;
   if (counts === undefined || (counts.periods.length === 0 && counts.expiredBytes === 0)) return 0;
   const found = store.readInTurn(turn, range, max, damaged);
-  if (found.length > 0 && turn.ports.isCrowded?.() === true) throw waitUntilReady(turn, { kind: "room" });
+  if (found.length > 0 && turn.ports.isCrowded?.() === true) throw waitForDisk(turn, { kind: "room" });
   for (const [entryKey, value] of found) {
     const { key } = parseErasureEntryKey(entryKey);
     store.delete(entryKey);

@@ -180,7 +180,7 @@ class KeyErasure {
     for (const service of live === undefined ? ended : [live, ...ended]) this.#refuseOpenAnswers(service, suspended);
     if (suspended.length > 0) dropSuspended(this.#turn, suspended, this.#failure());
     for (const [id] of this.#counted(work.timers.of(name))) state.timers.delete(id);
-    for (const [call] of this.#counted(work.calls.of(name))) this.#indexes.dropReply(call);
+    for (const [call] of this.#counted(work.calls.of(name))) this.#turn.dropReply(call);
     this.#abortEffects();
     this.#refuseMessages();
     this.#entries += eraseAnswers(this.#turn, work, name);
@@ -246,7 +246,7 @@ class KeyErasure {
 
   /** Drops a reply that will never come. If a handler has returned it, that handler's caller waits for it. */
   #drop(call: number, reply: ReplyState | undefined): void {
-    this.#indexes.dropReply(call);
+    this.#turn.dropReply(call);
     if (reply !== undefined && reply.forward !== null) this.#refuse(reply.forward, reply.what);
   }
 
@@ -280,7 +280,7 @@ class KeyErasure {
 
   #refuse(origin: Origin, what: string): void {
     // The reply of a message that this turn has sent may be stored, and would then wait for ever.
-    if (origin.kind === "local" && !this.#turn.isAnswered(origin)) this.#indexes.dropReply(origin.call);
+    if (origin.kind === "local" && !this.#turn.isAnswered(origin)) this.#turn.dropReply(origin.call);
     else this.#turn.answer(origin, { ok: false, error: this.#failure() }, what);
   }
 

@@ -16,6 +16,7 @@ import {
   rowsOfKey,
   stillHasRows,
 } from "../lists/sleeper-rows.ts";
+import { activeTurn } from "../running/active-turn.ts";
 import type { WaitingReplies } from "../running/waiting-replies.ts";
 import { codeTagsOf } from "../sorted/code-tags.ts";
 import {
@@ -285,6 +286,7 @@ export class FallingAsleep {
   #leave(packed: readonly PackedKey[]): PackedKey[] {
     const state = this.#state;
     const { sleepers } = this.#indexes;
+    const turn = activeTurn("falling asleep");
     this.#sharing.walk(Infinity);
     const left = packed.filter((key) => this.#isUnchanged(key));
     const leaving = new Set(left);
@@ -303,7 +305,7 @@ export class FallingAsleep {
         if (root instanceof TimerState) state.timers.delete(root.id);
         else if (root instanceof SuspendedCall) state.suspended!.delete(root);
       }
-      for (const object of objects) if (object instanceof ReplyState) this.#indexes.dropReply(object.call);
+      for (const object of objects) if (object instanceof ReplyState) turn.dropReply(object.call);
     }
     if (state.sleep !== undefined) touch(state.sleep).timersFrom = timersFrom;
     return left;

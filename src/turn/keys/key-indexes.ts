@@ -11,7 +11,6 @@ import { AllKeyNames } from "../sorted/all-key-names.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import { RecentKeys } from "./recent-keys.ts";
 import { UpgradePassRunner } from "./upgrade-pass.ts";
-import type { WaitingReplies } from "../running/waiting-replies.ts";
 
 export class KeyIndexes {
   readonly kinds: Kinds;
@@ -27,8 +26,6 @@ export class KeyIndexes {
   /** False on a standby, whose state changes without turns. Its indexes stay empty. */
   readonly isLive: boolean;
   readonly #heap: Heap;
-  /** The calls whose replies the open turn has dropped. */
-  readonly #dropped: number[] = [];
   /** Follows the table of keys that are awake. */
   readonly #awakeKeys: TableIndex<string, object> = {
     add: (name) => this.names.add(name),
@@ -62,21 +59,13 @@ export class KeyIndexes {
     this.lists.stored.indexAll(state);
   }
 
-  /** Removes a reply from the table, if it is there. An answer that comes later is ignored. */
-  dropReply(call: number): void {
-    (this.#heap.root as NodeState).calls.delete(call);
-    this.#dropped.push(call);
-  }
-
-  didCommit(replies: WaitingReplies): void {
+  didCommit(): void {
     this.watcher.didCommit();
-    for (const call of this.#dropped) replies.settled(call);
     if (this.isLive) this.watch();
   }
 
   /** Call it when a turn is over, however it has ended. */
   forgetTurn(): void {
-    if (this.#dropped.length > 0) this.#dropped.length = 0;
     this.work.forgetUncommitted();
     this.lists.rangeWarnings.forgetTurn();
   }

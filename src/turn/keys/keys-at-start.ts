@@ -1,12 +1,14 @@
 /** What the first turn of a process does for keys, before and after the hooks of the program (birth-and-restart.ts). */
 import { hasAsyncWork } from "../../async/ready-jobs.ts";
 import { touch } from "../../heap/changes/barrier.ts";
+import type { Heap } from "../../heap/heap.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import { methodOf } from "../../service/service-class.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import type { StoredKind } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { adoptEndedOfOldReleases, settleEnded } from "./ending.ts";
+import { finishEntered } from "./finishing.ts";
 import type { KeyedServices } from "./keyed-services.ts";
 import { adoptLastEffects } from "./last-effects.ts";
 import { scheduleErasure, scheduleRebuild, scheduleUpgrade } from "./upkeep.ts";
@@ -24,7 +26,7 @@ export function beginKeys(turn: ActiveTurn, keys: KeyedServices, isBirth: boolea
   if (state.sorted?.stalledErasures !== undefined) delete touch(state.sorted).stalledErasures;
   adoptEndedOfOldReleases(state);
   adoptLastEffects(state, keys.indexes);
-  keys.owner = undefined;
+  turn.entered.runsUnknownCode = true;
 }
 
 function storeKinds(state: NodeState, { all }: Kinds): void {
@@ -47,20 +49,27 @@ export function rebuildAfterChanges(turn: ActiveTurn, keys: KeyedServices, why: 
 }
 
 /** Runs a hook of one key, with the functions that it makes ready, so that the work which they start belongs to that key. */
-export function runAsKey(turn: ActiveTurn, keys: KeyedServices, service: object, hook: () => void): void {
+export function runAsKey(turn: ActiveTurn, service: object, hook: () => void): void {
   if (hasAsyncWork()) turn.work.run();
-  keys.owner = service;
-  hook();
-  if (hasAsyncWork()) turn.work.run();
-  keys.owner = undefined;
+  turn.entered.withKey(service, () => {
+    hook();
+    if (hasAsyncWork()) turn.work.run();
+  });
+}
+
+/** Whether the key lies below one that this turn or an earlier one has erased. */
+export function isBelowErased({ state, entered: { erasedNames } }: ActiveTurn, kinds: Kinds, name: string): boolean {
+  if (erasedNames === undefined && state.erasing === undefined) return false;
+  const owner = kinds.ownerOf(name);
+  return owner !== undefined && (erasedNames?.has(owner) === true || state.erasing?.has(owner) === true);
 }
 
 /** After the turn's messages were put into the tables. Errors: MK_LIST_FAILED. */
-export function finishKeys(turn: ActiveTurn, keys: KeyedServices): void {
+export function finishKeys(turn: ActiveTurn, keys: KeyedServices, heap: Heap): void {
   const { state } = turn;
   const { indexes } = keys;
   adoptPromises(state);
-  keys.finish(turn);
+  finishEntered(turn, indexes, heap);
   // An earlier release may have run in between, and have finished the calls of ended keys.
   if (state.ended !== undefined) indexes.work.addUncommitted();
   for (const [service, { name }] of [...(state.ended ?? [])]) settleEnded(turn, indexes, name, service);

@@ -6,6 +6,7 @@ import { UnstoredImage } from "../../heap/images/unstored-image.ts";
 import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { entryOf, requireEntry } from "../running/dispatch.ts";
+import type { NewKey } from "../running/entered-keys.ts";
 import type { RequestMessage } from "../state/node-state.ts";
 
 const creatingMessages = new WeakMap<ServiceClass, readonly string[]>();
@@ -30,11 +31,10 @@ export function requireCreating(type: ServiceClass, request: RequestMessage): vo
 }
 
 /** A keyed service that the running turn has made. */
-export class Newborn {
-  readonly service: object;
-  readonly name: string;
+export class Newborn implements NewKey {
+  readonly #turn: ActiveTurn;
   /** The service as `born()` has left it. Undefined if the key is kept in any case. */
-  readonly content: UnstoredImage | undefined;
+  readonly #content: UnstoredImage | undefined;
   readonly #isReadOnly: boolean;
   readonly #heap: Heap;
   readonly #dirtyCount: number;
@@ -44,35 +44,32 @@ export class Newborn {
    * Make it after `born()`, and before the handler runs. `entry`: that of the first message. `firstDirty`: how many objects were dirty
    * before the constructor ran.
    */
-  constructor(
-    turn: ActiveTurn,
-    heap: Heap,
-    service: object,
-    name: string,
-    entry: MessageEntry | undefined,
-    firstDirty: number,
-  ) {
-    this.service = service;
-    this.name = name;
+  constructor(turn: ActiveTurn, heap: Heap, service: object, entry: MessageEntry | undefined, firstDirty: number) {
+    this.#turn = turn;
     this.#isReadOnly = entry?.readOnly === true;
-    this.content =
+    this.#content =
       entry?.creates === true && !this.#isReadOnly ? undefined : new UnstoredImage(heap, service, firstDirty);
     this.#heap = heap;
     this.#dirtyCount = heap.dirtyCount;
     this.#timerCount = turn.outputs.timers.length;
   }
 
+  get objects(): readonly object[] {
+    return [...(this.#content?.objects ?? [])];
+  }
+
   /** Whether the service, or something else that its constructor or `born()` has written, differs from how they left it. Undefined if that is not known. */
   isChanged(): boolean | undefined {
-    return this.content?.isChanged();
+    return this.#content?.isChanged();
   }
 
   /** A message with `creates` always keeps its key, one with `readOnly` never, and any other if it does something. */
-  isKept({ sends, effects, outputs, keys }: ActiveTurn): boolean {
+  isKept(): boolean {
+    const { sends, effects, outputs, entered } = this.#turn;
     // A deferred message needs the service whose guard it waits for, even if it will only read.
     if (outputs.deferredIds.length > 0) return true;
     if (this.#isReadOnly) return false;
-    if (keys!.hasRemovals || sends.length + effects.length > 0) return true;
+    if (entered.hasRemovals || sends.length + effects.length > 0) return true;
     if (outputs.timers.length > this.#timerCount || this.#heap.dirtyCount > this.#dirtyCount) return true;
     return this.isChanged() !== false;
   }

@@ -3,7 +3,11 @@
  * of it. The latest copies are kept, because a page asks the same question again and again.
  */
 import { whileReading } from "../../heap/changes/barrier.ts";
+import type { Heap } from "../../heap/heap.ts";
 import { type StoredGroup, watchGroup } from "../../heap/loading/group-reader.ts";
+import { idOf } from "../../heap/objects/mark.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import { waitForDisk } from "../running/needs.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import type { NodeState } from "../state/node-state.ts";
@@ -42,6 +46,24 @@ function completeCopy({ name }: Sleeper, group: StoredGroup): object {
   completeKey(name, group);
   watchGroup(group);
   return service;
+}
+
+/** Has the turn run again with its keys awake, if it runs on copies. */
+export function requireNoCopy(turn: ActiveTurn): void {
+  const names = turn.entered.all.flatMap(({ origin, name }) => (origin.kind === "copy" ? [name!] : []));
+  if (names.length > 0) throw waitForDisk(turn, { kind: "keys", names });
+}
+
+/** At the end of a turn on a copy. Its `restarted()` may have done something, or its request may have to wait. */
+export function requireOnlyRead(turn: ActiveTurn, heap: Heap): void {
+  const startedCount = turn.sends.length + turn.effects.length + turn.outputs.timers.length;
+  const hasWritten = turn.entered.hasRemovals || startedCount > 0 || hasTouchedCopy(heap);
+  if (hasWritten || turn.givenOutcome === undefined) requireNoCopy(turn);
+}
+
+function hasTouchedCopy({ dirty }: Heap): boolean {
+  for (let i = 0; i < dirty.count; i++) if (idOf(dirty.objects[i]!) === 0) return true;
+  return false;
 }
 
 export class ReadCopies {

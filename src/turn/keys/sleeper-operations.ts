@@ -74,7 +74,7 @@ function awaitedNumberOf({ promise }: WaitingCall): number {
 export function cancelWaiting(turn: ActiveTurn, found: WaitingCall | undefined): void {
   if (found === undefined) return;
   const { promise, call } = found;
-  if (turn.keys?.enterCall(turn, promise) === false) return;
+  if (turn.keys?.resumeCall(turn, promise) === false) return;
   if (call !== undefined) turn.cleanCalls.continues(call);
   turn.work.cancel(promise, new MaceKenError("MK_CANCELLED", `${call?.what ?? "a call"} was cancelled by an operator`));
 }

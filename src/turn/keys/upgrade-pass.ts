@@ -9,8 +9,7 @@ import { upkeepService } from "../../base/service-key.ts";
 import type { KeyRange } from "../../base/sorted-files.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { isFull } from "../state/dead-letters.ts";
-import { waitsForDisk, waitUntilReady } from "../running/postponing.ts";
+import { waitForDisk } from "../running/needs.ts";
 import { awaitsUpgrade, countDueKeys, parseCodeTag } from "../sorted/code-tags.ts";
 import { sleeperKey, sleeperRange, sleeperTag } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
@@ -74,7 +73,7 @@ export class UpgradePassRunner {
     if (this.hasFailed(name)) return;
     const sleeper = this.#sleepers.find(name);
     if (sleeper === undefined || !awaitsUpgrade(state, sleeper)) return;
-    if (ports.isCrowded?.() === true) throw waitUntilReady(turn, { kind: "room" });
+    if (ports.isCrowded?.() === true) throw waitForDisk(turn, { kind: "room" });
     const letters = state.dead.size;
     turn.keys!.wake(turn, name);
     // Dead letters stay in memory, and failing messages need room for theirs.
@@ -86,9 +85,9 @@ export class UpgradePassRunner {
     turn.outputs.note({ level: "info", message, fields: undefined });
   }
 
-  /** Call it when the turn of `upgradeKey` has failed. Returns false if that turn only has to wait. */
+  /** Call it when the turn of `upgradeKey` has failed. Returns false for a bug of ours. */
   takeFailure(name: string, error: unknown): boolean {
-    if (waitsForDisk(error) || error instanceof AssertionFailure || isFull(error)) return false;
+    if (error instanceof AssertionFailure) return false;
     this.#failure = { name, error };
     this.#failedNames.add(name);
     if (this.#failedNames.size > maxFailedNames) this.#failedNames.delete(this.#failedNames.values().next().value!);

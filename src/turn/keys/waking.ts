@@ -2,6 +2,7 @@
  * Brings a sleeping key back into the heap, as if only this key had been restarted. The turn's patch has all its objects as new ones, so a
  * recovery or a standby never reads a sorted file.
  */
+import { assert } from "../../base/assert.ts";
 import { appended } from "../../base/short-list.ts";
 import { DurablePromise } from "../../async/durable-promise.ts";
 import type { Heap } from "../../heap/heap.ts";
@@ -12,38 +13,28 @@ import type { ActiveTurn } from "../running/active-turn.ts";
 import { keyInRequestEntry } from "../sorted/idempotency-format.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
-import { type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
+import { type NodeState, TimerState } from "../state/node-state.ts";
 import { noteKeyed } from "../state/service-table.ts";
 import { getOrCreateSuspended } from "../state/suspended-call.ts";
 import { workTablesOf } from "./sleeper-work.ts";
 import { upgradeWoken } from "./woken-upgrade.ts";
 
-/** Sees the objects of a key while it wakes. */
-export interface WakingWatch {
-  /** They are as they were stored. */
-  loaded(group: StoredGroup): void;
-  /** They have their new fields, and `upgraded` has not run yet. */
-  initialised?(): void;
-}
-
 export interface WakingPorts {
   readonly heap: Heap;
   readonly sleepers: Sleepers;
   readonly app: Pick<AppDefinition, "missingMethods">;
-  /** Given while a key wakes in a turn that will be undone. */
-  trial?: WakingWatch | undefined;
-  /** Called before code of the program runs for the key. */
-  enter(service: object): void;
+  /** Called before code of the program runs for the key, whose timers have come with this turn. */
+  indexWork(): void;
 }
 
-/** Returns the key's replies, which wait again once the turn has committed. */
-export function wakeKey(turn: ActiveTurn, ports: WakingPorts, sleeper: Sleeper): ReplyState[] {
+/** The key's handlers must not run in this turn, because the barrier ignores new objects. */
+export function wakeKey(turn: ActiveTurn, ports: WakingPorts, sleeper: Sleeper): void {
+  assert(!turn.state.keyed!.has(sleeper.name), "a key is either asleep or awake");
   const group = restoreKey(turn, ports.sleepers, sleeper, { decodes: true });
   const { outputs } = turn;
   for (const root of group.roots) if (root instanceof TimerState) outputs.timers = appended(outputs.timers, root);
-  ports.trial?.loaded(group);
+  turn.entered.trial?.loaded(group);
   upgradeWoken(turn, ports, sleeper, group);
-  return group.objects.filter((object) => object instanceof ReplyState);
 }
 
 /** Reads the other entries that `restoreKey` needs, and changes nothing. Errors: MK_LOG_DAMAGED. */

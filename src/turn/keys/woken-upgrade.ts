@@ -20,11 +20,11 @@ import { applyFates, fateOf, type FrameFate, resumeElsewhere } from "../failures
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { causeOf } from "../running/async-turn.ts";
 import { callHook } from "../running/call-handler.ts";
-import { mustWait } from "../running/postponing.ts";
+import { mustWait } from "../running/needs.ts";
 import { awaitsUpgrade, eraOf, isOfFrame } from "../sorted/code-tags.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { Era } from "../state/key-tables.ts";
-import type { NodeState } from "../state/node-state.ts";
+import { type NodeState, ReplyState } from "../state/node-state.ts";
 import type { WakingPorts } from "./waking.ts";
 import { reachableFrom } from "../work/key-of-work.ts";
 
@@ -47,10 +47,13 @@ function isOfMissingClass(shape: Shape): boolean {
 /** Call it when the key is in the node's tables again. It also completes the key's objects. Errors name the key. */
 export function upgradeWoken(turn: ActiveTurn, ports: WakingPorts, sleeper: Sleeper, group: StoredGroup): void {
   const outdated = ports.sleepers.findOutdated(sleeper, group);
-  if (needsCode(turn.state, sleeper, group, outdated)) return new KeyUpgrade(turn, ports, sleeper, group).run(outdated);
+  const runsCode = needsCode(turn.state, sleeper, group, outdated);
+  const replies = group.objects.filter((object) => object instanceof ReplyState);
+  turn.entered.getOrAdd(group.roots[0]!).origin = { kind: "woken", replies, runsCode };
+  if (runsCode) return new KeyUpgrade(turn, ports, sleeper, group).run(outdated);
   outdated?.bringUpToDate();
   completeKey(sleeper.name, group);
-  ports.trial?.initialised?.();
+  turn.entered.trial?.initialised?.();
 }
 
 /**
@@ -94,7 +97,7 @@ class KeyUpgrade {
       this.#upgrade(outdated);
     } catch (thrown) {
       const error = causeOf(thrown);
-      if (error instanceof AssertionFailure || mustWait(error)) throw error;
+      if (error instanceof AssertionFailure || mustWait(this.#turn, error)) throw error;
       throw describeFailure(this.#name, error, this.#step);
     }
   }
@@ -117,11 +120,12 @@ class KeyUpgrade {
         ? new MaceKenError("MK_FRAMES_OUTDATED", `a call waits in code that has changed: ${lostFrames[0]!.what}`)
         : new MaceKenError("MK_METHOD_MISSING", `stored work needs a method that no longer exists: ${lost[0]!.what}`);
 
-    this.#ports.enter(service);
+    turn.entered.enter(service);
+    this.#ports.indexWork();
     applyFates(fates);
     outdated?.bringUpToDate();
     completeKey(this.#name, this.#group);
-    this.#ports.trial?.initialised?.();
+    turn.entered.trial?.initialised?.();
     for (const { park } of lost) park(turn);
     const from = this.#era?.missed.get(shapes[objects.indexOf(service)]!.number)?.upgradeFrom;
     if (from !== undefined) {

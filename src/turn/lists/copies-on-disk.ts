@@ -5,7 +5,7 @@
  * key takes its rows back.
  */
 import type { Kinds } from "../../service/kinds.ts";
-import type { PostponedTurn } from "../running/postponing.ts";
+import type { MayWait } from "../running/needs.ts";
 import { decodeTexts, encodeTexts } from "../sorted/sleeper-format.ts";
 import { maxBatch, type SortedBatch, type SortedStore } from "../sorted/sorted-store.ts";
 import type { ListCopy, StoredRows } from "../state/key-tables.ts";
@@ -21,7 +21,7 @@ const keysPerSlice = 1_000;
 type PackedRows = readonly [copy: ListCopy, name: string, rows: StoredRows];
 
 /** Call it before the key's rows are replaced. Errors: MK_LOG_DAMAGED. */
-export function takeCopiedRows(turn: PostponedTurn, store: SortedStore, copy: ListCopy, name: string): void {
+export function takeCopiedRows(turn: MayWait, store: SortedStore, copy: ListCopy, name: string): void {
   if (!hasRowsOnDisk(copy) || copy.rows.has(name)) return;
   const key = copiedRowsKey(copy.table, name);
   const bytes = store.getInTurn(turn, key);

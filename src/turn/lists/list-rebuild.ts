@@ -10,7 +10,7 @@ import { touch } from "../../heap/changes/barrier.ts";
 import type { DeclaredList } from "../../service/kinds.ts";
 import type { ListDefinition } from "../../service/list.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { waitUntilReady } from "../running/postponing.ts";
+import { waitForDisk } from "../running/needs.ts";
 import type { Rebuild, StoredList } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { afterAll } from "../state/sorted-texts.ts";
@@ -129,7 +129,7 @@ export class ListRebuild {
   /** Does one turn's share of the work. */
   step(turn: ActiveTurn): void {
     const { state } = turn;
-    if (turn.ports.isCrowded?.() === true) throw waitUntilReady(turn, { kind: "room" });
+    if (turn.ports.isCrowded?.() === true) throw waitForDisk(turn, { kind: "room" });
     for (const [id, stored] of state.lists ?? []) if (stored.partsToAsk !== undefined) sendRequests(turn, id, stored);
     for (const [list, prefixes] of this.#wanted) {
       const { rebuild } = storedList(state, list.id);

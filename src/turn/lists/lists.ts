@@ -4,11 +4,11 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { formatName } from "../../base/service-key.ts";
-import { isPersistent } from "../../heap/objects/mark.ts";
 import { type DeclaredList, type KindKey, type Kinds, prefixBelow } from "../../service/kinds.ts";
 import type { ListDefinition } from "../../service/list.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { postponeTurn } from "../running/postponing.ts";
+import { waitFor } from "../running/needs.ts";
+import type { EnteredKey } from "../running/entered-keys.ts";
 import { listOfNoKind, type RowSource, type TurnLists } from "../running/turn-keys.ts";
 import type { AllKeyNames } from "../sorted/all-key-names.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
@@ -40,8 +40,8 @@ export class Lists implements TurnLists<ActiveTurn> {
   readonly #isIndexed: boolean;
   /** The rows that a turn which cannot wait has computed for its readers, by list and owner. */
   readonly #computed = new WeakMap<ActiveTurn, Map<string, RowSource>>();
-  /** The lists in which the rebuild would have moved rows of the turn's key, had it come before the turn. */
-  readonly #movedAtEntry = new WeakMap<ActiveTurn, readonly DeclaredList[]>();
+  /** The lists in which the rebuild would have moved rows of an entered key, had it come before the turn. */
+  readonly #movedAtEntry = new WeakMap<EnteredKey, readonly DeclaredList[]>();
 
   constructor(kinds: Kinds, names: AllKeyNames, watcher: TableWatcher, sleepers: Sleepers, isIndexed: boolean) {
     this.#kinds = kinds;
@@ -56,7 +56,8 @@ export class Lists implements TurnLists<ActiveTurn> {
    * Call it before code of an awake key runs. A turn that comes before the rebuild does that rebuild's work for its key. At the turn's end
    * nobody could tell any more whether the handler has moved a row, or the deployment.
    */
-  enter(turn: ActiveTurn, service: object): void {
+  enter(turn: ActiveTurn, entered: EnteredKey): void {
+    const { service } = entered;
     if (!this.#isIndexed || !this.rebuild.hasWork(turn.state)) return;
     const name = nameOfService(turn.state, service);
     const kind = name === undefined ? undefined : this.#kinds.keyOf(name)?.kind;
@@ -68,7 +69,7 @@ export class Lists implements TurnLists<ActiveTurn> {
       const rows = tryComputeRows(turn, list, key);
       return !(rows instanceof MaceKenError) && isMove(stored.rows.get(key.name), rows);
     };
-    if (!this.#movedAtEntry.has(turn)) this.#movedAtEntry.set(turn, kind.lists.filter(isMoved));
+    this.#movedAtEntry.set(entered, kind.lists.filter(isMoved));
   }
 
   #noteMoveAhead(turn: ActiveTurn, list: DeclaredList, key: ListedKey): void {
@@ -83,7 +84,8 @@ export class Lists implements TurnLists<ActiveTurn> {
 
   /** At the end of the key's turn. Errors: MK_LIST_FAILED. */
   update(turn: ActiveTurn, list: DeclaredList, key: ListedKey): void {
-    if (this.#movedAtEntry.get(turn)?.includes(list) === true) this.#noteMoveAhead(turn, list, key);
+    const entered = turn.entered.find(key.service)!;
+    if (this.#movedAtEntry.get(entered)?.includes(list) === true) this.#noteMoveAhead(turn, list, key);
     this.stored.write(turn, list, key.name, computeRows(turn, list, key));
   }
 
@@ -156,9 +158,9 @@ export class Lists implements TurnLists<ActiveTurn> {
   }
 
   #readerOf(turn: ActiveTurn): Reader {
-    const keys = turn.keys!;
-    const name = keys.owner === null || keys.owner === undefined ? turn.constructing : turn.knownName(keys.owner);
-    if (name === undefined || !keys.isKeyed(name)) return "named";
+    const { currentKey } = turn.entered;
+    const name = currentKey === undefined ? turn.constructing : turn.knownName(currentKey);
+    if (name === undefined || !turn.keys!.isKeyed(name)) return "named";
     return this.#kinds.keyOf(name) ?? "unnamed";
   }
 
@@ -205,7 +207,7 @@ export class Lists implements TurnLists<ActiveTurn> {
     // A suspended call may still hold a group of an earlier version of the app.
     if (list === undefined || list.isGlobal !== (owner === undefined))
       throw refused(`the list ${id} no longer exists as it was when its group was chosen`, "Call the handler again.");
-    if (!this.#isIndexed) throw postponeTurn(turn, `a standby cannot read the list ${id}`);
+    if (!this.#isIndexed) throw waitFor(turn, "list", `a standby cannot read the list ${id}`);
     const stored = storedList(turn.state, id);
     const copies = [...(stored.copies?.values() ?? [])];
     const prefix = owner === undefined ? "" : prefixBelow(list.kind, owner);
@@ -218,9 +220,9 @@ export class Lists implements TurnLists<ActiveTurn> {
     // The upgrade of a waking key cannot wait either, because the rebuild may be waiting for it.
     const waking = wakingKeyOf(turn);
     if (waking !== undefined) return this.#sourcesWhileWaking(turn, list, prefix, waking, isDone);
-    if (!isDone) throw postponeTurn(turn, `the list ${id} is being rebuilt, because ${stored.rebuild!.reason}`);
+    if (!isDone) throw waitFor(turn, "list", `the list ${id} is being rebuilt, because ${stored.rebuild!.reason}`);
     const [part] = incompleteParts(turn.state, stored);
-    if (part !== undefined) throw postponeTurn(turn, `the list ${id} waits for the rows of part ${part}`);
+    if (part !== undefined) throw waitFor(turn, "list", `the list ${id} waits for the rows of part ${part}`);
     return this.stored.sourcesOf(turn, [stored, ...copies]);
   }
 
@@ -281,12 +283,10 @@ export class Lists implements TurnLists<ActiveTurn> {
   }
 }
 
-/** The name of the key whose code runs, if this turn has woken it. Any other new key enters the table after its handler. */
-function wakingKeyOf({ keys, state }: ActiveTurn): string | undefined {
-  const { owner } = keys!;
-  if (!owner || isPersistent(owner)) return undefined;
-  const name = keys!.ownerName;
-  return name !== undefined && state.keyed!.get(name) === owner ? name : undefined;
+/** The name of the key whose code runs, if this turn has woken it. */
+function wakingKeyOf({ entered }: ActiveTurn): string | undefined {
+  const key = entered.currentKey && entered.find(entered.currentKey);
+  return key?.origin.kind === "woken" ? key.name : undefined;
 }
 
 /** Who reads a list: the key of a kind, a key of `keyed(make)`, or a named service. */

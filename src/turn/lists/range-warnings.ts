@@ -3,7 +3,7 @@
  * The sequence of types is documented, so the range still returns those rows. Each list is reported once in a process.
  */
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { Unready } from "../running/postponing.ts";
+import { isDiskNeed } from "../running/turn-result.ts";
 
 export class RangeWarnings {
   readonly #reported = new Set<string>();
@@ -24,7 +24,9 @@ export class RangeWarnings {
   /** The notes of a turn that has to wait for the disk are dropped, so its next try must warn again. */
   forgetTurn(): void {
     if (this.#ofTurn.length === 0) return;
-    for (const { turn, list } of this.#ofTurn) if (turn.postponed instanceof Unready) this.#reported.delete(list);
+    for (const { turn, list } of this.#ofTurn) {
+      if (turn.need !== undefined && isDiskNeed(turn.need)) this.#reported.delete(list);
+    }
     this.#ofTurn = [];
   }
 }

@@ -112,7 +112,8 @@ export class RebuildBatch {
       if (rows !== undefined) replicateRows(this.#turn, this.#list.id, this.#stored, name, rows);
       return rows;
     }
-    this.#turn.keys!.wakeInBatch(this.#turn, name);
+    const turn = this.#turn;
+    turn.entered.withKey(undefined, () => turn.keys!.wake(turn, name));
     // The initialiser of a new field may have given the key another value than its copy.
     return this.#rebuildAwake(name);
   }

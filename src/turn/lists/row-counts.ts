@@ -7,7 +7,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
-import type { PostponedTurn } from "../running/postponing.ts";
+import type { MayWait } from "../running/needs.ts";
 import type { SortedStore } from "../sorted/sorted-store.ts";
 import type { NodeState } from "../state/node-state.ts";
 import type { TableIndex } from "../state/table-watcher.ts";
@@ -70,7 +70,7 @@ export class RowCounts {
   }
 
   /** The number of a group's rows on disk. Errors: MK_LOG_DAMAGED. */
-  count(key: string, turn?: PostponedTurn): number {
+  count(key: string, turn?: MayWait): number {
     const bytes = turn === undefined ? this.#store.get(key) : this.#store.getInTurn(turn, key);
     const stored = bytes === undefined ? 0 : decodeCount(bytes);
     if (stored !== undefined) return stored - this.deleted.count(key);

@@ -3,7 +3,7 @@
  * for that. All reads may throw MK_LOG_DAMAGED.
  */
 import type { KeyRange } from "../../base/sorted-files.ts";
-import type { PostponedTurn } from "../running/postponing.ts";
+import type { MayWait } from "../running/needs.ts";
 import type { RowSource } from "../running/turn-keys.ts";
 import type { SortedStore } from "../sorted/sorted-store.ts";
 import type { NumberedRows } from "../state/key-tables.ts";
@@ -12,12 +12,12 @@ import { countKey, isRowKey, rowInEntry, rowPrefix } from "./row-entries.ts";
 
 /** Reads rows of one group for a turn. If a read would have to wait for the disk, the turn is undone and runs again. */
 export class RowsOnDisk implements RowSource {
-  readonly #turn: PostponedTurn;
+  readonly #turn: MayWait;
   readonly #store: SortedStore;
   readonly #counts: RowCounts;
   readonly #table: number;
 
-  constructor(turn: PostponedTurn, store: SortedStore, counts: RowCounts, table: number) {
+  constructor(turn: MayWait, store: SortedStore, counts: RowCounts, table: number) {
     this.#turn = turn;
     this.#store = store;
     this.#counts = counts;

@@ -5,7 +5,7 @@ import { formatName } from "../../base/service-key.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { type DeclaredList, type Kinds, prefixBelow } from "../../service/kinds.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { mustWait } from "../running/postponing.ts";
+import { mustWait } from "../running/needs.ts";
 import type { RowSource } from "../running/turn-keys.ts";
 import type { AllKeyNames } from "../sorted/all-key-names.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
@@ -89,7 +89,7 @@ export class StoredLists {
     try {
       return this.listedKey(sleeper.name, turn.keys!.copyOf(sleeper));
     } catch (error) {
-      if (error instanceof AssertionFailure || mustWait(error)) throw error;
+      if (error instanceof AssertionFailure || mustWait(turn, error)) throw error;
       const message = `the sleeping key ${formatName(sleeper.name)} cannot be read: ${messageOf(error)}`;
       return new MaceKenError("MK_LIST_FAILED", message, { cause: error });
     }
@@ -138,7 +138,7 @@ export function tryComputeRows(
   try {
     return computeRows(turn, list, key);
   } catch (error) {
-    if (!(error instanceof MaceKenError) || mustWait(error)) throw error;
+    if (!(error instanceof MaceKenError) || mustWait(turn, error)) throw error;
     return error;
   }
 }

@@ -68,7 +68,8 @@ import type { TurnClock, TurnPorts } from "./turn-ports.ts";
 import { listsOf, type TurnKeys } from "./turn-keys.ts";
 import type { ListDefinition } from "../../service/list.ts";
 import { Kinds } from "../../service/kinds.ts";
-import type { Unready } from "./postponing.ts";
+import { EnteredKeys, type Owned } from "./entered-keys.ts";
+import type { Need } from "./turn-result.ts";
 
 /** A message sent in this turn. Complete, except that it is not yet known whether somebody waits for its outcome. */
 interface PendingSend extends OutgoingMessage {
@@ -96,6 +97,8 @@ interface PendingSend extends OutgoingMessage {
  * moment of the send, so what the handler does to them afterwards does not matter.
  */
 const sentBytes = new Writer(4096);
+/** In an app without keys, no turn changes this. */
+const noKeys = new EnteredKeys();
 const unfinished = new Uint8Array(0);
 /** A timer that is due later than any Date can say is due at the last one, in the year 275760. */
 const latestDate = 8.64e15;
@@ -132,6 +135,7 @@ export interface TurnHost {
 export class ActiveTurn implements RunningTurn, StateTurn {
   readonly state: NodeState;
   readonly outputs = new TurnOutputs();
+  readonly entered: EnteredKeys;
   readonly now: number;
   readonly sender: Sender;
   readonly ports: TurnPorts;
@@ -149,8 +153,10 @@ export class ActiveTurn implements RunningTurn, StateTurn {
    * name.
    */
   constructing: string | undefined;
-  /** Why the input cannot run yet (postponing.ts). */
-  postponed: MaceKenError | Unready | undefined;
+  /** Why the input cannot run yet (needs.ts). */
+  need: Need | undefined;
+  /** The turn is undone and tried again at once, because it has learnt that its message must be deferred. */
+  runsAgain = false;
   /** Names the guard, selector or list function that runs now. Such code may depend on nothing but its service. */
   pureCode: string | undefined;
   /** The outcome that the running request has got in this turn. */
@@ -188,6 +194,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   ) {
     this.#host = host;
     this.ports = host.ports;
+    this.entered = host.keys === undefined ? noKeys : new EnteredKeys();
     this.state = state;
     this.sender = sender;
     this.now = now;
@@ -265,7 +272,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     const isBeingMade = this.constructing !== undefined && lastNameOf(service) === undefined;
     if (isBeingMade && !isNamed(this.state, service)) return this.constructing;
     const name = nameOfService(this.state, service) ?? this.state.ended?.get(service)?.name;
-    return name ?? this.keys?.nameOfCopy(service) ?? this.constructing;
+    return name ?? this.entered.nameOfCopy(service) ?? this.constructing;
   }
 
   /** `sender`: the original sender of a request that is forwarded. */
@@ -417,7 +424,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
       this.#namedTimers ??= new Map();
       this.#namedTimers.set(service, [...(this.#namedTimers.get(service) ?? []), timer]);
     }
-    if (service instanceof DurablePromise) this.keys?.assignOwner(service);
+    if (service instanceof DurablePromise) this.#assignOwner(service);
     this.state.timers.set(timer.id, timer);
     this.outputs.timers = appended(this.outputs.timers, timer);
     return timer;
@@ -432,6 +439,17 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     return this.#namedTimers?.get(service)?.find(isMeant);
   }
 
+  /** The data of an app without keys store no owners. */
+  #assignOwner(work: Owned): void {
+    if (this.keys !== undefined) this.entered.assignOwner(work);
+  }
+
+  /** Removes a reply from the table, if it is there. An answer that comes later is ignored. */
+  dropReply(call: number): void {
+    this.state.calls.delete(call);
+    this.outputs.droppedCalls = appended(this.outputs.droppedCalls, call);
+  }
+
   // ---- answers
 
   deferReply(): DeferredState {
@@ -443,7 +461,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     }
     this.originTaken = true;
     const deferred = new DeferredState(this.origin);
-    this.keys?.assignOwner(deferred);
+    this.#assignOwner(deferred);
     return deferred;
   }
 
@@ -454,7 +472,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   awaitReply(reply: ReplyState): DurablePromise {
     const promise = new DurablePromise(reply);
     claim(reply, { promise });
-    this.keys?.assignOwner(promise);
+    this.#assignOwner(promise);
     if (reply.outcome !== null)
       settle(promise, reply.outcome.ok, reply.outcome.ok ? reply.outcome.value : reply.outcome.error);
     // A reply of an earlier turn waits in the user's objects; now it is in the table as well. An event is not, because it
@@ -477,7 +495,8 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     touch(event).outcome = copy;
     if (!event.claimed) return;
     // A promise of an earlier release stores no owner. The key that resolves the event is the key that holds it.
-    if (event.promise !== undefined && event.promise.owner === undefined) this.keys?.assignOwner(touch(event.promise));
+    if (event.promise !== undefined && event.promise.owner === undefined && this.keys !== undefined)
+      this.entered.assignOwner(touch(event.promise));
     // The waiting function resumes in a turn of its own, so that its failures are not those of this turn.
     this.state.calls.set(event.call, event);
     this.addLocal({ call: event.call, outcome: copy });
@@ -590,7 +609,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   }
 
   /** Stores an input that cannot run as a dead letter, for an operator. */
-  addLetter(input: DeadInput, error: string, attempts: number, key = this.keys?.ownerName): void {
+  addLetter(input: DeadInput, error: string, attempts: number, key = this.entered.currentName): void {
     putLetter(this.state, this.nextId(), new DeadLetter(this.now, input, error, attempts, key));
   }
 
@@ -605,7 +624,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
 
   /** Before the patch is written: puts into the heap what the messages and effects of this turn need there. */
   settleSends(): void {
-    this.#cleanCalls?.settle(this.keys?.newService());
+    this.#cleanCalls?.settle(this.entered.newborn);
     const { sends } = this;
     for (let i = 0; i < sends.length; i++) this.#keepIfClaimed(sends[i]!.reply);
     if (this.effects.length > 0) this.#keepEffects();

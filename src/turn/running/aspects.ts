@@ -3,61 +3,48 @@
  * changes any more. The number of rounds is limited: an endless chain of reactions is an error of the program.
  */
 import { MaceKenError } from "../../base/error.ts";
+import { none } from "../../base/short-list.ts";
 import type { Heap } from "../../heap/heap.ts";
-import type { Watch } from "../../service/aspect.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { withoutWrites } from "./dispatch.ts";
+import type { WatchedValue } from "./entered-keys.ts";
 
 const maxRounds = 100;
 
-interface Watched {
-  readonly service: object;
-  readonly watch: Watch<object>;
-  value: unknown;
-  /** The value before this turn, put back when the turn is undone. */
-  before: unknown;
+/** The present values that the aspects of a service watch. */
+export function watchedBy(service: object): readonly WatchedValue[] {
+  const { aspects } = classOfService(service);
+  if (aspects === undefined) return none;
+  return aspects.map((watch) => {
+    const value = watch.select(service);
+    return { service, watch, value, before: value };
+  });
 }
 
+/** Keeps the watched values of the named services between turns. Those of a key last for one turn, and belong to it. */
 export class AspectWatcher {
   readonly #heap: Heap;
-  #watched: Watched[] = [];
+  #named: readonly WatchedValue[] = none;
   #changed = false;
-  /** How many entries of `#watched` belong to named services. The rest belong to a key, and last for one turn. */
-  #namedCount = 0;
-  /** A service that this turn has made: the heap does not notice its changes. */
-  #newborn: object | undefined;
 
   constructor(heap: Heap) {
     this.#heap = heap;
   }
 
   reset(services: Iterable<object>): void {
-    this.#watched = [];
-    for (const service of services) this.#watch(service);
-    this.#namedCount = this.#watched.length;
+    this.#named = [...services].flatMap(watchedBy);
   }
 
-  #watch(service: object): void {
-    for (const watch of classOfService(service).aspects ?? []) {
-      const value = watch.select(service);
-      this.#watched.push({ service, watch, value, before: value });
-    }
-  }
-
-  /** In a turn of a keyed service, before its code runs: only this service can change. */
-  enter(service: object, isNew = false): void {
-    if (this.#watched.some((each) => each.service === service)) return;
-    if (isNew) this.#newborn = service;
-    this.#watch(service);
-  }
-
-  run(): void {
-    if (this.#watched.length === 0 || (this.#heap.dirtyCount === 0 && this.#newborn === undefined)) return;
-    for (const each of this.#watched) each.before = each.value;
+  /** `keys`: those that the turn has entered. The heap does not notice the changes of one that the turn has made. */
+  run(keys: { readonly watched: readonly WatchedValue[]; readonly newborn: object | undefined }): void {
+    if (this.#named.length + keys.watched.length === 0) return;
+    if (this.#heap.dirtyCount === 0 && keys.newborn === undefined) return;
+    const all = keys.watched.length === 0 ? this.#named : [...this.#named, ...keys.watched];
+    for (const each of all) each.before = each.value;
     this.#changed = true;
     for (let round = 0; round < maxRounds; round++) {
       let quiet = true;
-      for (const each of this.#watched) {
+      for (const each of all) {
         const value = withoutWrites(this.#heap, () => each.watch.select(each.service), "an aspect's selector");
         if (isSame(value, each.value)) continue;
         const old = each.value;
@@ -74,19 +61,12 @@ export class AspectWatcher {
 
   committed(): void {
     this.#changed = false;
-    this.#forget();
-  }
-
-  #forget(): void {
-    if (this.#watched.length > this.#namedCount) this.#watched.length = this.#namedCount;
-    this.#newborn = undefined;
   }
 
   undone(): void {
-    this.#forget();
     if (!this.#changed) return;
     this.#changed = false;
-    for (const each of this.#watched) each.value = each.before;
+    for (const each of this.#named) each.value = each.before;
   }
 }
 

@@ -34,7 +34,6 @@ import { callsAbove, type SuspendedCall } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { whoWaitsFor } from "./who-waits.ts";
 import { withTrueCause } from "./call-handler.ts";
-import { mustWait } from "./postponing.ts";
 
 /** Calls that end in this turn with an error. */
 export interface LostCalls {
@@ -64,9 +63,6 @@ class Uncaught extends Error {
     this.calls = calls;
   }
 }
-
-/** Thrown inside `turn/` to undo a turn whose message must be deferred. The next try knows this, and defers it. */
-export class PutOff extends Error {}
 
 /** The async work of one turn. */
 export class TurnWork {
@@ -130,7 +126,7 @@ export class TurnWork {
     const { errors, undone, cleanUpFailure } = this.#lost;
     for (const [promise, error] of errors) {
       // The input may not find the call's key any more, once the call has stopped waiting.
-      if (undone !== undefined || cleanUpFailure !== undefined) this.#turn.keys?.enterCall(this.#turn, promise);
+      if (undone !== undefined || cleanUpFailure !== undefined) this.#turn.keys?.resumeCall(this.#turn, promise);
       watchCallsAbove(this.#turn, promise);
       const innermost = [...framesBelow(promise)].at(-1);
       if (innermost !== undefined) this.#waited.set(promise, describeFrame(innermost));
@@ -235,8 +231,6 @@ export class TurnWork {
    */
   lostBy(error: unknown): LostCalls | undefined {
     const before: LostCalls = this.#lost ?? { errors: new Map(), undone: { caught: new Map(), ended: new Set() } };
-    if (error instanceof PutOff) return before;
-    if (mustWait(error)) return undefined;
     const errors = new Map(before.errors);
     const ended = new Set(before.undone?.ended);
     for (const [promise, reason] of error instanceof Uncaught ? error.calls : []) {

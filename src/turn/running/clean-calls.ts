@@ -18,7 +18,7 @@ import { withCertainty } from "../state/outcome-bytes.ts";
 import { callsAbove, type SuspendedCall } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import type { ActiveTurn } from "./active-turn.ts";
-import type { NewService } from "./turn-keys.ts";
+import type { NewKey } from "./entered-keys.ts";
 
 /** How many objects in a call's variables are tracked. A change of any further one counts as a change of the service. */
 const maxLocals = 1_000;
@@ -73,16 +73,16 @@ export class CleanCalls {
   }
 
   /** At the end of the turn: answers the calls that have failed, and notes in the others whether they are still clean. */
-  settle(newService: NewService | undefined): void {
+  settle(newborn: NewKey | undefined): void {
     const turn = this.#turn;
-    const isTurnClean = newService?.isChanged !== true && this.#isTurnClean();
+    const isTurnClean = (newborn === undefined || newborn.isChanged() === false) && this.#isTurnClean();
     for (const [call, watched] of this.#watched) {
       const isClean = isTurnClean && runsNothingElse(call, watched);
       if (watched.failure !== undefined) {
         const { origin, error } = watched.failure;
         turn.answer(origin, { ok: false, error: withCertainty(error, isClean) }, call.what);
       } else if (call.promise.state !== pending) continue;
-      else if (isClean) noteClean(call, watched, newService?.content ?? []);
+      else if (isClean) noteClean(call, watched, newborn?.objects ?? []);
       else if (call.clean !== undefined) touch(call).clean = undefined;
     }
   }
@@ -91,7 +91,7 @@ export class CleanCalls {
   #isTurnClean(): boolean {
     const turn = this.#turn;
     const { state, outputs } = turn;
-    if (turn.hasOutgoing || turn.keys?.hasRemovals === true || outputs.localIds.length > 0) return false;
+    if (turn.hasOutgoing || turn.entered.hasRemovals || outputs.localIds.length > 0) return false;
     const tables = [state.calls, state.local, state.deferred, state.suspended, state.holds, state.keyed, state.dead];
     const own = new Set<unknown>([state, ...tables]);
     for (const [call, { objects }] of this.#watched) {

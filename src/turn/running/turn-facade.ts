@@ -33,7 +33,7 @@ import { asText, formatGiven } from "../../base/visible-text.ts";
 import { requireWritingTurn } from "../../heap/changes/barrier.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import { isNamed } from "../state/service-table.ts";
-import { listFunction, type TurnKeys } from "./turn-keys.ts";
+import { listFunction } from "./turn-keys.ts";
 
 const isCall = (waiter: Waiter): waiter is SuspendedCall => "sender" in waiter;
 
@@ -196,16 +196,17 @@ export class TurnFacade {
 
   end(): void {
     const service = serviceOf(this);
-    keysOf(service, "end").end(service);
+    requireKey(service, "end");
+    requireTurn().entered.end(service);
   }
 
   erase(): void {
     const service = serviceOf(this);
-    const keys = keysOf(service, "erase");
+    requireKey(service, "erase");
     requireWritingTurn("erased its key");
     const turn = requireTurn();
     if (turn.pureCode !== undefined) throw new MaceKenError("MK_GUARD_WROTE", `${turn.pureCode} erased its key`);
-    keys.erase(turn.serviceName(service));
+    turn.entered.erase(service, turn.serviceName(service));
   }
 
   deferReply(): Deferred<unknown> {
@@ -243,10 +244,10 @@ registerClass(TurnFacade, "maceken#Turn");
 describeAs(TurnFacade, "this.turn");
 
 /** Errors: MK_SERVICE_INVALID for a service that has no key. */
-function keysOf(service: object, member: "end" | "erase"): TurnKeys<ActiveTurn> {
+function requireKey(service: object, member: "end" | "erase"): void {
   const turn = requireTurnOutsideList(`${member}()`);
   const { keys, state } = turn;
-  if (keys !== undefined && !isNamed(state, service) && keys.isKeyed(turn.knownName(service) ?? "")) return keys;
+  if (keys !== undefined && !isNamed(state, service) && keys.isKeyed(turn.knownName(service) ?? "")) return;
   throw new MaceKenError("MK_SERVICE_INVALID", `this.turn.${member}() was called by a service that has no key`, {
     remedy: "Only services of `app(…).keyed` can end. Remove others with `removed` in a new version of the app.",
   });

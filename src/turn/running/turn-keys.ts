@@ -6,55 +6,25 @@ import type { Sleeper } from "../state/key-tables.ts";
 import type { TimerState } from "../state/node-state.ts";
 import { MaceKenError } from "../../base/error.ts";
 
-/** The keyed service that the turn has made. The heap does not notice changes of new objects. */
-export interface NewService {
-  readonly isChanged: boolean;
-  /** The service, and the new objects that can be reached from it. */
-  readonly content: readonly object[];
-}
-
-export interface Owned {
-  owner?: object | null;
-}
-
 /** `Turn` is the class of the running turn. */
 export interface TurnKeys<Turn> {
   readonly kinds: Kinds;
-  /**
-   * The keyed service to which new work belongs. Null while a named service runs. Undefined where the first turn of a process runs code
-   * of any service, such as the initialisers of new fields.
-   */
-  readonly owner: object | null | undefined;
-  /** The name that `owner` has, or had before it ended. */
-  readonly ownerName: string | undefined;
-  /** Whether the turn ends or erases a key. */
-  readonly hasRemovals: boolean;
   readonly lists: TurnLists<Turn>;
   isKeyed(name: string): boolean;
-  /** Stores in a new promise or deferred reply which key it belongs to. */
-  assignOwner(work: Owned): void;
   /** The committed timers of a key, or those with a name of a named service. Undefined on a standby, which has no index of them. */
   timersOf(turn: Turn, name: string): readonly TimerState[] | undefined;
-  /** The name of the sleeping key, if the turn reads a copy of one and this is its service. */
-  nameOfCopy(service: object): string | undefined;
   /** Has the turn undone and run again with this key awake, if the key sleeps. */
   requireAwake(turn: Turn, name: string): void;
   /** Wakes a key in this turn, if it sleeps. The rest of the turn must run no code of the key. */
   wake(turn: Turn, name: string): void;
-  /** Like `wake`, in a turn that goes on with other keys. The caller writes the key's rows. */
-  wakeInBatch(turn: Turn, name: string): void;
   /** Has a sleeper woken and upgraded in a turn of its own. Returns false if that was tried before, and has failed. */
   upgradeLater(turn: Turn, name: string): boolean;
   /** A new copy of a sleeper's service, which may only be read. It has the new fields of its classes, but `upgraded` has not run. */
   copyOf(sleeper: Sleeper): object;
-  /** The keyed service that the turn has made, if any. */
-  newService(): NewService | undefined;
   /** What a message of the node to itself must say about the key that sends it. `isOwn`: it was sent with `this.turn.send`. */
   describeSender(turn: Turn, receiver: string, isOwn: boolean): { sentBy?: string; target?: object } | undefined;
-  end(service: object): void;
-  erase(name: string): void;
   /** Call it before an operator's turn lets this call run. Returns false if its key is being erased. */
-  enterCall(turn: Turn, call: DurablePromise): boolean;
+  resumeCall(turn: Turn, call: DurablePromise): boolean;
 }
 
 export interface TurnLists<Turn> {

@@ -45,10 +45,10 @@ export class TurnOutputs {
   abandonedKeys: readonly string[] = none;
   /** The one among them whose outcome this turn has consumed. */
   consumedEffect: string | undefined;
-  /** The calls of the effects that the program no longer waits for. */
+  /** The calls whose replies have left the table without an outcome. */
   droppedCalls: readonly number[] = none;
   notes: readonly TurnNote[] = none;
-  /** An erasure or the rebuild of some rows is over, so postponed inputs may run now (postponing.ts). */
+  /** An erasure or the rebuild of some rows is over, so postponed inputs may run now (needs.ts). */
   endsPostponement = false;
 
   note(note: TurnNote): void {

@@ -2,6 +2,7 @@
 import type { NodePart } from "../../base/part.ts";
 import type { LetterLimits } from "../state/dead-letters.ts";
 import type { SortedReader } from "../../base/sorted-files.ts";
+import type { TurnResult } from "./turn-result.ts";
 
 /**
  * Tells a driver which handler runs, and when its turn is over. The turn itself knows no time: the driver decides how
@@ -26,21 +27,13 @@ export interface TurnWatch {
   readonly isStepLong?: boolean;
 }
 
-/** What a tracer reads of a turn's result (executor.ts). */
-export interface TracedResult {
-  readonly kind: "committed" | "read" | "failed";
-  readonly error?: unknown;
-  readonly threw?: unknown;
-  readonly callFailure?: unknown;
-}
-
 /**
  * Follows what causes what, over turns, nodes and crashes. A trace is a short text that names the turn which caused
  * something. It is stored with what the turn begins, and travels with its messages.
  */
 export interface TurnTracer {
   /** Calls `turn`. `cause`: the trace of what the handler runs for. */
-  run<T extends TracedResult>(handler: string, cause: string | undefined, turn: () => T): T;
+  run(handler: string, cause: string | undefined, turn: () => TurnResult): TurnResult;
   /** The trace of the turn that runs; undefined if it has none. */
   readonly current: string | undefined;
 }

@@ -10,7 +10,7 @@ import type { Heap } from "../../heap/heap.ts";
 import { GroupReader, type StoredGroup } from "../../heap/loading/group-reader.ts";
 import type { OutdatedObjects, PastCode } from "../../heap/loading/outdated-objects.ts";
 import type { Shape } from "../../heap/objects/shapes.ts";
-import type { PostponedTurn } from "../running/postponing.ts";
+import type { MayWait } from "../running/needs.ts";
 import type { SleepState } from "../state/key-tables.ts";
 import { type NodeState, type ReplyState, TimerState } from "../state/node-state.ts";
 import { eraOf } from "./code-tags.ts";
@@ -62,7 +62,7 @@ export class Sleepers {
   }
 
   /** With `turn`, that turn may be undone while the entry is read (sorted-store.ts). */
-  find(name: string, turn?: PostponedTurn): Sleeper | undefined {
+  find(name: string, turn?: MayWait): Sleeper | undefined {
     if (this.#state === undefined || this.count(sleeperTag.space(spaceOf(name))) === 0) return undefined;
     const bytes = this.#get(sleeperKey(name), turn);
     return bytes && decodeSleeper(name, bytes);
@@ -73,7 +73,7 @@ export class Sleepers {
     return mayExist(() => this.find(name));
   }
 
-  #get(key: string, turn: PostponedTurn | undefined): Uint8Array | undefined {
+  #get(key: string, turn: MayWait | undefined): Uint8Array | undefined {
     return turn === undefined ? this.store.get(key) : this.store.getInTurn(turn, key);
   }
 
@@ -89,7 +89,7 @@ export class Sleepers {
   }
 
   /** The name of the sleeping key that waits for the outcome of this call. */
-  waiterOf(call: number, turn?: PostponedTurn): string | undefined {
+  waiterOf(call: number, turn?: MayWait): string | undefined {
     const bytes = this.count(sleeperTag.calls) === 0 ? undefined : this.#get(callEntryKey(call), turn);
     return bytes && decodeTexts(bytes)[0];
   }

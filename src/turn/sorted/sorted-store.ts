@@ -9,6 +9,7 @@ import type { MaceKenError } from "../../base/error.ts";
 import {
   damagedFileOf,
   isDamage,
+  isDiskError,
   type KeyRange,
   lastDamagedKeys,
   NotCached,
@@ -19,7 +20,7 @@ import {
 import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { stateOf } from "../../heap/objects/mark.ts";
-import { isDiskError, type PostponedTurn, postponeTurn, waitUntilReady } from "../running/postponing.ts";
+import { type MayWait, waitFor, waitForDisk } from "../running/needs.ts";
 import type { TurnPorts } from "../running/turn-ports.ts";
 import type { SortedState } from "../state/key-tables.ts";
 import { type NodeState, raiseFormat } from "../state/node-state.ts";
@@ -87,8 +88,18 @@ export class SortedStore {
   }
 
   /** Like `get`, but if the disk is slow, the turn is undone, and runs again when the entry is cached. */
-  getInTurn(turn: PostponedTurn, key: string): Uint8Array | undefined {
+  getInTurn(turn: MayWait, key: string): Uint8Array | undefined {
     return this.#orWait(turn, key, (mayDefer) => this.#get(key, mayDefer));
+  }
+
+  /** Like `getInTurn`, for an input that has no turn yet. */
+  getIfCached(key: string): Uint8Array | undefined | "not cached" {
+    try {
+      return this.#get(key, this.#ports.mayDeferReads?.() === true);
+    } catch (error) {
+      if (error instanceof NotCached) return "not cached";
+      throw error;
+    }
   }
 
   #get(key: string, mayDefer: boolean): Uint8Array | undefined {
@@ -112,7 +123,7 @@ export class SortedStore {
   }
 
   /** The first entries of a range. The turn may be undone, as with `getInTurn`. `damaged`: see `scan`. */
-  readInTurn(turn: PostponedTurn, range: KeyRange, limit: number, damaged?: OnDamage): Entry[] {
+  readInTurn(turn: MayWait, range: KeyRange, limit: number, damaged?: OnDamage): Entry[] {
     return this.#orWait(turn, { ...range, limit }, (mayDefer) => {
       const all = damaged === undefined ? this.#scan(range, mayDefer) : this.#scanPastDamage(range, mayDefer, damaged);
       const entries: Entry[] = [];
@@ -189,14 +200,14 @@ export class SortedStore {
     const message = `inputs wait, because a sorted file cannot be read: ${error.message}`;
     if (earlier?.message !== error.message)
       turn.outputs.note({ level: "error", message, fields: { remedy: error.remedy } });
-    return postponeTurn(turn, message, error);
+    return waitFor(turn, "disk", message, error);
   }
 
-  #orWait<T>(turn: PostponedTurn, read: SortedRead, attempt: (mayDefer: boolean) => T): T {
+  #orWait<T>(turn: MayWait, read: SortedRead, attempt: (mayDefer: boolean) => T): T {
     try {
       return attempt(this.#ports.mayDeferReads?.() === true);
     } catch (error) {
-      throw error instanceof NotCached ? waitUntilReady(turn, { kind: "read", read }) : error;
+      throw error instanceof NotCached ? waitForDisk(turn, { kind: "read", read }) : error;
     }
   }
 

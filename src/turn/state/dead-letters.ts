@@ -47,11 +47,6 @@ export function requireRoomForLetter(state: LetterTable, limits: LetterLimits, e
     throw new MaceKenError("MK_DEAD_LETTERS_FULL", `there is no room for one more dead letter: ${messageOf(error)}`);
 }
 
-/** Nothing is wrong with the input, but there is no room for what comes of it: for its messages, or for its dead letter. */
-export function isFull(error: unknown): boolean {
-  return error instanceof MaceKenError && (error.code === "MK_OUTBOX_FULL" || error.code === "MK_DEAD_LETTERS_FULL");
-}
-
 /** In a turn: stores the letter and counts its size. */
 export function putLetter<L extends Letter>(state: LetterTable<L>, id: number, letter: L): void {
   letter.bytes = letter.error.length + bytesOf(letter);

@@ -1,0 +1,192 @@
+/**
+ * Runs the input that the scheduler has chosen, and acts on how its turn ends: writes the record, lets the input wait, schedules a
+ * retry, or parks it. kernel-core.ts releases the outputs when the record is durable.
+ */
+import { assert } from "../base/assert.ts";
+import type { Channel } from "../protocol/channel.ts";
+import { type Parking, parkingOf } from "../turn/parked-inputs.ts";
+import type { TurnInput } from "../turn/running/turn-input.ts";
+import type { OutgoingMessage, TurnOutputs } from "../turn/running/turn-outputs.ts";
+import type { DoneTurn, TurnResult, UndoneTurn } from "../turn/running/turn-result.ts";
+import { hasRoomForLetter } from "../turn/state/dead-letters.ts";
+import { type Attempt, runOf } from "./contract/crash-note.ts";
+import type { KernelCore } from "./kernel-core.ts";
+import type { RunEvent } from "./records/run-ledger.ts";
+import { waitingFor } from "./waiting/needs.ts";
+import { failureNote, letterNote, parkingOfPoison, poisonNote, retryOf } from "./waiting/parking.ts";
+import type { NextTurn } from "./waiting/turn-queue.ts";
+
+/** An input that still finds sleeping keys after this many wakings in a row goes back to its lane, so that other inputs get their turn. */
+const maxWakings = 16;
+
+export class TurnRunner {
+  readonly #kernel: KernelCore;
+
+  constructor(kernel: KernelCore) {
+    this.#kernel = kernel;
+  }
+
+  run(next: NextTurn, wakings = 0): void {
+    const { input, channel } = next;
+    // A record must say that an input was consumed, even if nothing changed, except for a request without a key.
+    const mustRecord =
+      input.kind !== "request" ||
+      channel !== undefined ||
+      (input.request.origin.kind === "external" && input.request.origin.key !== null);
+    const parked = input.kind === "effect" && input.isDeadly === true ? this.#parkedEventOf(input.key) : undefined;
+    const result = this.#try(input, mustRecord);
+    if (result.kind === "failed" || result.kind === "waiting") return this.#afterUndo(next, result, parked, wakings);
+    this.#consume(next, result, parked);
+    if (input.kind === "system") input.committed?.();
+  }
+
+  #try(input: TurnInput, mustRecord: boolean): TurnResult {
+    const kernel = this.#kernel;
+    kernel.recorder.begin(input);
+    kernel.executed++;
+    kernel.counters.turns++;
+    return kernel.executor.run(input, kernel.recorder.writer, kernel.turnClock(), { mustRecord });
+  }
+
+  #consume(next: NextTurn, result: DoneTurn, event: RunEvent | undefined): void {
+    const kernel = this.#kernel;
+    kernel.queue.consumed(next, result.kind === "committed");
+    this.record(result, next.channel, event);
+    if (next.operation !== undefined)
+      kernel.emitWhenDurable({ kind: "answer", request: next.operation, outcome: { ok: true, value: null } });
+  }
+
+  /** Discards the record of the current turn, so that the next turn gets its number. */
+  #abandonTurn(): void {
+    this.#kernel.recorder.abandon();
+    this.#kernel.executed--;
+  }
+
+  // ---- inputs whose turn was undone
+
+  #afterUndo(next: NextTurn, result: UndoneTurn, event: RunEvent | undefined, wakings: number): void {
+    if (result.kind === "failed") return this.#fail(next, result.error, result.outputs, event);
+    const { counters, queue, clock, sleep } = this.#kernel;
+    const waiting = waitingFor(result.need);
+    switch (waiting.how) {
+      case "wake":
+        this.#abandonTurn();
+        counters.turns--;
+        return this.#wakeAndRun(next, waiting.names, event, wakings);
+      case "stay":
+        this.#abandonTurn();
+        counters.turns--;
+        return sleep!.wait(next.lane, waiting.read);
+      case "aside":
+        throwIfVital(next.input, waiting.error);
+        this.#kernel.noteOutputs(result.outputs);
+        if (!next.lane.retries && !(waiting.isBrief && queue.mayPostponeRequest(next)))
+          return this.#park(next, parkingOf(next.lane, waiting.error, false, true), event);
+        this.#abandonTurn();
+        return queue.retry(next, clock.now + waiting.retryMs, false);
+      case "park":
+        return this.#fail(next, waiting.error, result.outputs, event);
+    }
+  }
+
+  /** If a key cannot wake, that counts as the result of the input's own turn. */
+  #wakeAndRun(next: NextTurn, names: readonly string[], event: RunEvent | undefined, wakings: number): void {
+    const { sleep, recorder, queue } = this.#kernel;
+    for (const name of names) {
+      const waking = sleep!.wakingOf(name);
+      const woken = this.#try(waking, true);
+      if (woken.kind === "failed" || woken.kind === "waiting") {
+        recorder.abandon();
+        recorder.begin(next.input);
+        return this.#afterUndo(next, woken, event, wakings + 1);
+      }
+      this.record(woken, undefined);
+      waking.committed!();
+    }
+    const again = wakings < maxWakings ? queue.peekAgain(next) : undefined;
+    if (again !== undefined) this.run(again, wakings + 1);
+  }
+
+  /** Schedules a retry of an input whose handler has thrown, or parks it. */
+  #fail(next: NextTurn, error: unknown, outputs: TurnOutputs, event: RunEvent | undefined): void {
+    throwIfVital(next.input, error);
+    const kernel = this.#kernel;
+    const { state, limits, counters } = kernel;
+    const retry = retryOf(next.lane, limits, state, error);
+    counters.failures++;
+    kernel.note(retry?.note ?? failureNote(next, state, error));
+    kernel.noteOutputs(outputs);
+    if (retry !== undefined) {
+      this.#abandonTurn();
+      return kernel.queue.retry(next, kernel.clock.now + retry.delayMs, true);
+    }
+    const holds = kernel.executor.holdsFailure(next.input);
+    const parking = parkingOf(next.lane, error, holds, hasRoomForLetter(state, limits));
+    const { letter } = parking.options;
+    if (letter !== undefined) {
+      counters.parked++;
+      kernel.note(letterNote(next, state, letter.holds === true));
+    }
+    this.#park(next, parking, event);
+  }
+
+  /** Consumes an input without running it, so that an input that always fails never blocks a channel. */
+  #park(next: NextTurn, { outcome, options }: Parking, event: RunEvent | undefined): void {
+    const kernel = this.#kernel;
+    const result = kernel.executor.park(next.input, outcome, kernel.recorder.writer, kernel.turnClock(), options);
+    this.#consume(next, result, event);
+  }
+
+  #parkedEventOf(effectKey: string): RunEvent {
+    return { kind: "parked", attempt: runOf(this.#kernel.state.effects.get(effectKey)!) };
+  }
+
+  /** Consumes an input that has ended the process too often. */
+  parkDeadly(next: NextTurn, attempt: Attempt, deaths: number): void {
+    const kernel = this.#kernel;
+    kernel.recorder.begin(next.input);
+    kernel.executed++;
+    kernel.counters.parked++;
+    kernel.note(poisonNote(attempt, deaths));
+    this.#park(next, parkingOfPoison(attempt, deaths), { kind: "parked", attempt });
+  }
+
+  // ---- records
+
+  /** Writes a record that contains only this event. */
+  noteRun(event: RunEvent): void {
+    const kernel = this.#kernel;
+    kernel.recorder.begin();
+    kernel.executed++;
+    kernel.counters.records++;
+    this.#finishRecord([], undefined, event);
+  }
+
+  /** Completes the turn. A committed turn gets its record; after one that only read, its number is used again. */
+  record(result: DoneTurn, consumed: Channel | undefined, event?: RunEvent): void {
+    const kernel = this.#kernel;
+    const { outputs } = result;
+    if (result.kind === "committed") {
+      assert(result.lastId >= kernel.lastId, "the numbers of calls and timers never go back");
+      kernel.lastId = result.lastId;
+      this.#finishRecord(outputs.messages, consumed, event);
+      kernel.counters.records++;
+      kernel.counters.sent += outputs.messages.length;
+      if (outputs.messages.length > 0) for (const { node } of outputs.messages) kernel.peers.warnUnknown(node);
+      if (outputs.hasOthers) kernel.queue.addOutputs(outputs);
+    } else this.#abandonTurn();
+    if (outputs.answers.length > 0 || outputs.hasOthers) kernel.emitOutputs(outputs);
+  }
+
+  #finishRecord(messages: readonly OutgoingMessage[], consumed: Channel | undefined, event?: RunEvent): void {
+    const { recorder, executed, lastId, ledger, clock } = this.#kernel;
+    const before = recorder.recorded.now;
+    recorder.commit(executed, lastId, messages, consumed, event);
+    if (event !== undefined) ledger.note(event, clock.now, before);
+  }
+}
+
+/** A system turn on which the kernel depends may neither fail nor wait for long. That is a bug, and ends the node. */
+function throwIfVital(input: TurnInput, error: unknown): void {
+  if (input.kind === "system" && input.cannotFail === true) throw error;
+}

@@ -1,0 +1,38 @@
+/** Decides what waiting means: for each need of an input that cannot run yet (turn/running/turn-result.ts), how the kernel meets it. */
+import type { MaceKenError } from "../../base/error.ts";
+import type { SortedRead } from "../../base/sorted-files.ts";
+import type { Need } from "../../turn/running/turn-result.ts";
+
+export type Waiting =
+  /** Each key wakes in a turn of its own, and the input runs again at once. */
+  | { readonly how: "wake"; readonly names: readonly string[] }
+  /** The input stays at the head of its lane for a moment, until the read is done or a sweep has made room. */
+  | { readonly how: "stay"; readonly read: SortedRead | undefined }
+  /**
+   * The input steps aside, and is tried again after `retryMs`. A request from outside gets `error` instead, unless the node itself is
+   * working to end the wait (`isBrief`).
+   */
+  | { readonly how: "aside"; readonly retryMs: number; readonly isBrief: boolean; readonly error: MaceKenError }
+  /** The handler has failed, and there is no room for its dead letter. parking.ts decides. */
+  | { readonly how: "park"; readonly error: MaceKenError };
+
+export function waitingFor(need: Need): Waiting {
+  switch (need.kind) {
+    case "keys":
+      return { how: "wake", names: need.names };
+    case "read":
+      return { how: "stay", read: need.read };
+    case "room":
+      return { how: "stay", read: undefined };
+    case "list":
+    case "erasure":
+    case "disk":
+      return { how: "aside", retryMs: 250, isBrief: true, error: need.error };
+    case "outbox":
+      return { how: "aside", retryMs: 1_000, isBrief: false, error: need.error };
+    case "memory":
+      return { how: "aside", retryMs: 5_000, isBrief: false, error: need.error };
+    case "letters":
+      return { how: "park", error: need.error };
+  }
+}

@@ -1,0 +1,177 @@
+/**
+ * What one turn knows about keyed services: the keys that it has entered, and the one whose code runs now. It ends with the turn, so
+ * an undone turn leaves nothing behind. keys/keyed-services.ts enters keys, and keys/finishing.ts acts on them at the end of the turn.
+ */
+import { appended, none } from "../../base/short-list.ts";
+import type { StoredGroup } from "../../heap/loading/group-reader.ts";
+import type { Watch } from "../../service/aspect.ts";
+import type { ReplyState } from "../state/node-state.ts";
+import { lastNameOf } from "../state/service-table.ts";
+
+/** Where the turn has got a key's service from. */
+export type KeyOrigin =
+  | { readonly kind: "awake" }
+  | { readonly kind: "new"; readonly newborn: NewKey }
+  /** A copy of a sleeper, which may only be read. */
+  | { readonly kind: "copy"; readonly imageBytes: number }
+  /** The turn wakes the key. `runsCode`: an upgrade runs code of the program for it. */
+  | { readonly kind: "woken"; readonly replies: readonly ReplyState[]; readonly runsCode: boolean };
+
+/** A keyed service that the turn has made. The heap does not notice changes of new objects (keys/newborn.ts). */
+export interface NewKey {
+  /** Undefined if that is not known. */
+  isChanged(): boolean | undefined;
+  /** Whether the key stays, if the turn ends now. */
+  isKept(): boolean;
+  /** The service and the new objects that it reaches. Empty if the key is kept in any case. */
+  readonly objects: readonly object[];
+}
+
+/** Sees the objects of a key while it wakes in a turn that will be undone. */
+export interface WakingWatch {
+  /** They are as they were stored. */
+  loaded(group: StoredGroup): void;
+  /** They have their new fields, and `upgraded` has not run yet. */
+  initialised?(): void;
+}
+
+/** What one aspect of a service watches (aspects.ts). */
+export interface WatchedValue {
+  readonly service: object;
+  readonly watch: Watch<object>;
+  value: unknown;
+  /** The value before this turn, put back when the turn is undone. */
+  before: unknown;
+}
+
+/** A promise or deferred reply. Its stored field `owner` is the keyed service to which it belongs, or null for a named one. */
+export interface Owned {
+  owner?: object | null;
+}
+
+const awake: KeyOrigin = { kind: "awake" };
+
+export class EnteredKey {
+  readonly service: object;
+  origin: KeyOrigin = awake;
+  fate: "kept" | "ended" | "erased" = "kept";
+  /** The method of the request, if the key existed before the turn. */
+  method: string | undefined;
+  /** Whether its aspects are watched, and its `restarted()` has been considered. */
+  isPrepared = false;
+  /** The key needs no `restarted()` after this turn. */
+  hasStarted = false;
+
+  constructor(service: object) {
+    this.service = service;
+  }
+
+  /** The name that the key has, or had before it ended. Undefined for a service that has never had one. */
+  get name(): string | undefined {
+    return lastNameOf(this.service);
+  }
+
+  get mayHaveChanged(): boolean {
+    const { origin } = this;
+    return origin.kind === "woken" ? origin.runsCode : origin.kind !== "copy";
+  }
+}
+
+export class EnteredKeys {
+  /** In the order of entering. */
+  all: readonly EnteredKey[] = none;
+  /** The keyed service whose code runs, and to which new work belongs. Undefined while a named service runs. */
+  currentKey: object | undefined;
+  /** The values that the aspects of these keys watch. */
+  watched: readonly WatchedValue[] = none;
+  /** Whether the turn ends or erases a key. */
+  hasRemovals = false;
+  /** The names of the keys that the turn erases. Undefined if there are none. */
+  erasedNames: Set<string> | undefined;
+  /** True in the first turn after a recovery, which also runs code of unknown services, such as the initialisers of new fields. */
+  runsUnknownCode = false;
+  /** Given if the turn only tries a waking. */
+  trial: WakingWatch | undefined;
+  /** Made for the second key. Most turns have one, and the first turn of a process may end thousands. */
+  #byService: Map<object, EnteredKey> | undefined;
+  /** While a constructor runs: the work that it has started, before there is a service to which that could belong. */
+  #unowned: Owned[] | undefined;
+
+  get currentName(): string | undefined {
+    return this.currentKey && lastNameOf(this.currentKey);
+  }
+
+  find(service: object): EnteredKey | undefined {
+    if (this.#byService !== undefined) return this.#byService.get(service);
+    return this.all[0]?.service === service ? this.all[0] : undefined;
+  }
+
+  /** Adds the key, but does not make it the current one. */
+  getOrAdd(service: object): EnteredKey {
+    const known = this.find(service);
+    if (known !== undefined) return known;
+    const key = new EnteredKey(service);
+    if (this.all.length === 1) this.#byService = new Map([[this.all[0]!.service, this.all[0]!]]);
+    this.#byService?.set(service, key);
+    this.all = appended(this.all, key);
+    return key;
+  }
+
+  /** Makes the key the current one for the rest of the turn. Runs no code of the program. */
+  enter(service: object): EnteredKey {
+    this.currentKey = service;
+    return this.getOrAdd(service);
+  }
+
+  /** Runs `run` with this current key, and then returns to the one before. */
+  withKey(service: object | undefined, run: () => void): void {
+    const before = this.currentKey;
+    this.currentKey = service;
+    try {
+      run();
+    } finally {
+      this.currentKey = before;
+    }
+  }
+
+  /** Enters the service that `make` constructs, and gives it the work that the constructor has started. */
+  construct(make: () => object): EnteredKey {
+    const unowned: Owned[] = [];
+    this.#unowned = unowned;
+    const service = make();
+    this.#unowned = undefined;
+    for (const work of unowned) work.owner = service;
+    return this.enter(service);
+  }
+
+  /** Stores in a new promise or deferred reply which key it belongs to. Where that is unknown, keys/promise-owners.ts finds it later. */
+  assignOwner(work: Owned): void {
+    if (this.#unowned !== undefined) this.#unowned.push(work);
+    else if (this.currentKey !== undefined || !this.runsUnknownCode) work.owner = this.currentKey ?? null;
+  }
+
+  /** The key that the turn has made, if any. A turn makes at most one. */
+  get newborn(): NewKey | undefined {
+    for (const { origin } of this.all) if (origin.kind === "new") return origin.newborn;
+    return undefined;
+  }
+
+  /** The name of the sleeping key, if this service is a copy of it. */
+  nameOfCopy(service: object): string | undefined {
+    const key = this.find(service);
+    return key?.origin.kind === "copy" ? key.name : undefined;
+  }
+
+  end(service: object): void {
+    const key = this.getOrAdd(service);
+    if (key.fate === "kept") key.fate = "ended";
+    this.hasRemovals = true;
+  }
+
+  erase(service: object, name: string): void {
+    this.getOrAdd(service).fate = "erased";
+    this.erasedNames ??= new Set();
+    this.erasedNames.add(name);
+    this.hasRemovals = true;
+  }
+}

@@ -1,0 +1,63 @@
+/** How a turn ends: it commits, only reads, fails, or cannot run yet. */
+import type { MaceKenError } from "../../base/error.ts";
+import type { SortedRead } from "../../base/sorted-files.ts";
+import type { TurnOutputs } from "./turn-outputs.ts";
+
+/** What an input needs because its data are on disk. In a node whose keys never sleep, it would have run. */
+export type DiskNeed =
+  /** These sleeping keys must wake. */
+  | { readonly kind: "keys"; readonly names: readonly string[] }
+  /** These entries of the sorted files must be cached. */
+  | { readonly kind: "read"; readonly read: SortedRead }
+  /** A sweep must make room in the heap for one more key. */
+  | { readonly kind: "room" };
+
+/** What an input needs that may take long. `error` is the answer for a caller that cannot wait. */
+export interface LongNeed {
+  readonly kind: /** The rebuild of a list must end, or the rows of another part must arrive. */
+    | "list"
+    /** The erasure of the key's owner must end. */
+    | "erasure"
+    /** A disk that has failed must be readable again. */
+    | "disk"
+    /** The heap must have room for a large collection to grow. */
+    | "memory"
+    /** A peer must acknowledge messages, so that its outbox has room. */
+    | "outbox"
+    /** An operator must retry or drop dead letters, so that there is room for another. */
+    | "letters";
+  readonly error: MaceKenError;
+}
+
+/** Why an input cannot run yet. kernel/waiting/needs.ts decides how each need is met. */
+export type Need = DiskNeed | LongNeed;
+
+export function isDiskNeed(need: Need): need is DiskNeed {
+  return need.kind === "keys" || need.kind === "read" || need.kind === "room";
+}
+
+/** The turn is over, and has consumed its input. */
+export type DoneTurn =
+  /**
+   * The turn is committed: its patch is in the record. `threw`: an error, other than a Rejection, that a resumed
+   * function threw in this turn and nobody caught. `callFailure`: such an error with which a call has ended, also one
+   * that came from an await or from an earlier turn.
+   */
+  | {
+      readonly kind: "committed";
+      readonly outputs: TurnOutputs;
+      readonly lastId: number;
+      readonly threw?: unknown;
+      readonly callFailure?: unknown;
+    }
+  /** Nothing changed and nothing was sent, so no record is needed. */
+  | { readonly kind: "read"; readonly outputs: TurnOutputs };
+
+/** Everything is undone, and the input is not consumed. */
+export type UndoneTurn =
+  /** The handler threw. */
+  | { readonly kind: "failed"; readonly error: unknown; readonly outputs: TurnOutputs }
+  /** Nothing is wrong with the input, and it can run when its need is met. */
+  | { readonly kind: "waiting"; readonly need: Need; readonly outputs: TurnOutputs };
+
+export type TurnResult = DoneTurn | UndoneTurn;
