@@ -7,7 +7,7 @@
 import { createRequire } from "node:module";
 import type * as Otel from "@opentelemetry/api";
 import { MaceKenError, messageOf } from "../../base/error.ts";
-import { keyOfName } from "../../base/service-key.ts";
+import { keyOfName, splitHandler } from "../../base/service-key.ts";
 import { joinTrace, maxTraceStateLength, splitTrace } from "../../protocol/message-traces.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { isDiskNeed, type TurnResult } from "../../turn/running/turn-result.ts";
@@ -144,12 +144,10 @@ export class Tracer implements TurnTracer {
   /** `handler`: `service.method`, or words for a turn that has none. Viewers list all names of spans, so keys are not in them. */
   #beginTurn(handler: string, cause: string | undefined): Otel.Span {
     const attributes: Otel.Attributes = { "maceken.node": this.#node };
-    const dot = handler.lastIndexOf(".");
-    if (dot < 0) return this.#begin(handler, { kind: consumer, attributes }, cause);
-    const name = handler.slice(0, dot);
+    const { service: name, method } = splitHandler(handler);
+    if (name === "") return this.#begin(handler, { kind: consumer, attributes }, cause);
     const isKeyed = this.#app.isKeyed(name);
     const service = labelOf(this.#app, name);
-    const method = handler.slice(dot + 1);
     attributes["maceken.service"] = service;
     attributes["maceken.method"] = method;
     const params = this.#app.kinds.keyOf(name)?.params;
