@@ -4,7 +4,8 @@
 #   docker build -t bank .
 #   docker run -d --name bank --init --restart always -v bank:/data \
 #     -p 127.0.0.1:8080:8080 \
-#     bank run bank.ts --name bank --data /data/bank --http 0.0.0.0:8080
+#     bank run bank.ts --name bank --data /data/bank --http 0.0.0.0:8080 \
+#     --awake-memory 256MB
 #   docker exec bank node_modules/.bin/maceken status /data/bank
 #   docker stop bank && docker rm bank    # before you run a new image
 #

@@ -34,7 +34,7 @@ spec:
           image: registry.example/bank:7
           args: [run, bank.ts, --name, bank, --log,
             "postgres://maceken@db1,db2,db3/app", --http, "0.0.0.0:8080",
-            --take-over]
+            --awake-memory, 256MB, --take-over]
           env:
             - { name: NODE_OPTIONS, value: --max-old-space-size=1536 }
             - name: PGPASSWORD

@@ -18,7 +18,7 @@ module.exports = {
       args: [
         "-c",
         "node_modules/.bin/maceken run bank.ts --name bank --data ../data" +
-          " --http 8080 --take-over && exit 100",
+          " --http 8080 --awake-memory 256MB --take-over && exit 100",
       ],
       interpreter: "none",
       stop_exit_codes: [2, 4, 6, 100],

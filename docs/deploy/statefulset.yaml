@@ -45,7 +45,7 @@ spec:
           image: registry.example/bank:1
           args: [run, bank.ts, --name, bank, --data, /data/bank, --listen,
             "0.0.0.0:7101", --peer, "auction=auction:7101", --http,
-            "0.0.0.0:8080"]
+            "0.0.0.0:8080", --awake-memory, 256MB]
           env: [{ name: NODE_OPTIONS, value: --max-old-space-size=1536 }]
           resources: { limits: { memory: 2Gi } }
           # The node has ten minutes to read its data.

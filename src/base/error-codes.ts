@@ -107,6 +107,9 @@ export const errorCodes = {
     "Fix the code and start again, or start the previous version: the data are unchanged. `maceken upgrade --dry-run` tries an upgrade without starting the node.",
   ),
   MK_START_FAILED: code("Fix the code and start again: the data are unchanged."),
+  MK_HEAP_TOO_SMALL: code(
+    "Start the node with the --max-old-space-size that the message names: the data are unchanged. To lower the heap, run the node once in the larger heap with --awake-memory.",
+  ),
   MK_FILES_CHANGED: code(
     "Put the files of the running version back, or deploy the new files: with --take-over, or by restarting the whole node. To avoid this error, install each version in its own folder.",
   ),

@@ -32,6 +32,8 @@ const remedy = "start the node with a larger --max-old-space-size";
 export interface MemoryGuardPorts {
   readonly engine: EngineHeap;
   readonly limits: HeapLimits;
+  /** The memory for awake keys, if the operator has set it. */
+  readonly budgetBytes?: number | undefined;
   readonly scheduler: Scheduler;
   readonly driver: Pick<Driver, "step" | "snapshot">;
   /** False for a node without a log, whose start loads nothing. */
@@ -59,7 +61,6 @@ export class MemoryGuard implements MemoryGauge {
   #nextCollectionMs = 0;
   /** How many keys had fallen asleep at the last poll. */
   #sleptCount = 0;
-  #collectYoungAtBytes: number;
   #nextWaitNoteMs = 0;
   /** After a full collection has not made room for an allocation, no other is forced for one until this time. */
   #nextRoomCollectionMs = 0;
@@ -73,7 +74,6 @@ export class MemoryGuard implements MemoryGauge {
     const { engine, limits } = ports;
     this.#ports = ports;
     this.checkEveryBytes = limits.heapBytes / 64;
-    this.#collectYoungAtBytes = limits.heapBytes / 2;
     this.#pressure = new HeapPressure(engine, limits);
     this.#work = new WorkHistory(2 * this.checkEveryBytes);
     const use = {
@@ -84,7 +84,7 @@ export class MemoryGuard implements MemoryGauge {
         return ports.kernel().memory.addedBytes;
       },
     };
-    this.#start = new StartSize(use, limits, engine.programBytes());
+    this.#start = new StartSize(use, limits, engine.programBytes(), ports.budgetBytes);
   }
 
   /** Whether effects have to wait. */
@@ -92,21 +92,16 @@ export class MemoryGuard implements MemoryGauge {
     return this.#verdict.isPaused;
   }
 
-  /**
-   * A full collection moves whole pages of the young generation to the old one, with their garbage. On Node 24 these are
-   * up to 64 MiB, which can overflow a heap that has room for the state. So a large load keeps the young generation small.
-   */
-  loading(): void {
-    const { engine, limits } = this.#ports;
-    if (this.#pressure.watchUsedBytes() < this.#collectYoungAtBytes) return;
-    engine.collectYoung();
-    this.#collectYoungAtBytes = Math.max(engine.usedBytes() + limits.heapBytes / 16, limits.heapBytes / 2);
+  /** Whether this start has loaded more than the budget, and the next one still would. */
+  get isOverBudget(): boolean {
+    return this.#start.isOverBudget;
   }
 
   loaded(): void {
-    const { engine, limits } = this.#ports;
+    const { engine, limits, budgetBytes } = this.#ports;
     if (this.#pressure.watchUsedBytes() > limits.fullBytes) engine.collectAll();
-    this.#start.loadedBytes = engine.usedBytes();
+    else if (budgetBytes !== undefined) engine.collectYoung();
+    this.#start.loaded(engine.usedBytes());
   }
 
   /** Call it before the driver begins, so that the first turn knows the verdict. */
@@ -148,6 +143,7 @@ export class MemoryGuard implements MemoryGauge {
     if (kernel.memory.snapshot !== this.#lastSnapshot) this.#sawSnapshot(kernel.memory.snapshot);
     this.#work.update(kernel);
     this.#pressure.check(this.#work);
+    if (this.#start.isOverBudget) this.#shrinkStart(kernel.sleep?.sweeper.hasMeasuredKeys !== false);
     const waitsForSnapshot = this.#ports.isDurable && this.#start.mustWait(this.#work.turnBytes);
     if (this.#ports.isDurable) this.#considerSnapshot(waitsForSnapshot);
     this.#decide(waitsForSnapshot);
@@ -167,6 +163,16 @@ export class MemoryGuard implements MemoryGauge {
     const endedMs = scheduler.nowMs();
     this.#nextRoomCollectionMs = endedMs + Math.max(repeatMs, (endedMs - beganMs) * repeatFactor);
     return false;
+  }
+
+  /** The note tells an operator who wants to lower the heap that the next start is small. */
+  #shrinkStart(isSwept: boolean): void {
+    const start = this.#start;
+    if (isSwept) start.swept();
+    if (start.isOverBudget) return;
+    const size = `${Math.ceil(start.baseBytes / mebibyte)} MiB`;
+    const message = `the idle keys beyond --awake-memory are on disk, and a start now needs about ${size} of memory`;
+    this.#ports.scheduler.nextRound(() => this.#ports.onNote({ level: "info", message }));
   }
 
   #sawSnapshot(snapshot: object | undefined): void {

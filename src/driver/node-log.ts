@@ -20,6 +20,8 @@ export interface FoundLog {
   readonly empty: boolean;
   readonly directory: DataDirectory;
   readonly lastTurn: number;
+  /** About how much `load` reads. */
+  readonly bytes: number;
   /** Checks that these sorted files exist. Errors: MK_LOG_DAMAGED when one is missing. */
   requireSorted(files: readonly SortedFileId[] | undefined): void;
   load(loader: KernelLoader): void;
@@ -40,7 +42,7 @@ export function findLog(
 ): FoundLog {
   const directory = openDataDirectory(disk, where);
   const { salt, born } = directory.manifest;
-  const { snapshot, records, empty, lastTurn, begin } = examineTurnLog(disk, {
+  const { snapshot, records, bytes, empty, lastTurn, begin } = examineTurnLog(disk, {
     ...options,
     ...(disk.isInOrder && { syncPolicy: alwaysAsynchronous }),
     directory: where.path,
@@ -50,13 +52,14 @@ export function findLog(
   return {
     empty,
     lastTurn,
+    bytes,
     directory,
     requireSorted: (files) => requireSortedFiles(disk, where.path, files ?? []),
     begin,
     demandAnswers: (numbers) => requireAnswerFiles(disk, where.path, numbers),
     load(loader) {
       for (const chunk of snapshot?.chunks() ?? []) loader.snapshotChunk(chunk);
-      for (const { bytes } of records) loader.records(bytes);
+      for (const entry of records) loader.records(entry.bytes);
     },
   };
 }

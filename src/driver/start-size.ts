@@ -3,6 +3,8 @@
  * for everything that turns have made since, even if they have dropped it again (heap/images/load-size.ts). A new snapshot
  * takes the last of these away. memory-guard.ts acts on the result.
  *
+ * With a *budget* (`--awake-memory`), snapshots also keep a start near that size, however large the heap is.
+ *
  * Limits are given as shares of the *margin*: the memory between the size at which requests are refused and the end of the heap.
  */
 import type { KernelView } from "../kernel/kernel-view.ts";
@@ -15,16 +17,38 @@ export class StartSize {
   /** The memory that the process needs without the node's state. */
   programBytes: number;
   /** The memory that the process used after loading the log. It is undefined for a new node. */
-  loadedBytes: number | undefined;
+  #loadedBytes: number | undefined;
+  /** Whether this start has loaded more than the budget, and no snapshot has followed the first sweep yet. */
+  isOverBudget = false;
+  /** The kernel's `addedBytes` at the end of that sweep. */
+  #sweptAtBytes: number | undefined;
+  readonly #budgetBytes: number;
   readonly #use: Pick<KernelView["memory"], "snapshot" | "addedBytes">;
   readonly #limits: HeapLimits;
   readonly #maxBytes: number;
 
-  constructor(use: Pick<KernelView["memory"], "snapshot" | "addedBytes">, limits: HeapLimits, programBytes: number) {
+  constructor(
+    use: Pick<KernelView["memory"], "snapshot" | "addedBytes">,
+    limits: HeapLimits,
+    programBytes: number,
+    budgetBytes = Infinity,
+  ) {
+    this.#budgetBytes = budgetBytes;
     this.#use = use;
     this.#limits = limits;
     this.programBytes = programBytes;
     this.#maxBytes = inMargin(limits, criticalShare + distanceShare);
+  }
+
+  loaded(usedBytes: number): void {
+    this.#loadedBytes = usedBytes;
+    this.isOverBudget = usedBytes - this.programBytes > this.#budgetBytes;
+  }
+
+  /** Call it while `isOverBudget`, from the end of the first sweep on. Only a later snapshot leaves out the keys that it moved. */
+  swept(): void {
+    this.#sweptAtBytes ??= this.#use.addedBytes;
+    this.isOverBudget = (this.#use.snapshot?.addedBytes ?? -1) < this.#sweptAtBytes;
   }
 
   /**
@@ -33,7 +57,7 @@ export class StartSize {
    */
   get baseBytes(): number {
     const { snapshot } = this.#use;
-    return snapshot === undefined ? (this.loadedBytes ?? this.programBytes) : this.programBytes + snapshot.loadBytes;
+    return snapshot === undefined ? (this.#loadedBytes ?? this.programBytes) : this.programBytes + snapshot.loadBytes;
   }
 
   /** The memory that a start needs for the records after the last snapshot. */
@@ -49,10 +73,15 @@ export class StartSize {
     return baseBytes >= inMargin(this.#limits, fullShare) ? "full" : "none";
   }
 
-  /** A snapshot begins when half of the room is used, so that turns can go on while it is written. */
+  /**
+   * A snapshot begins when half of the room is used, so that turns can go on while it is written. A state that exceeds the
+   * budget waits for a log of its own size, which keeps the cost of snapshots in proportion.
+   */
   get isSnapshotDue(): boolean {
-    const { laterBytes } = this;
-    return laterBytes > 0 && 2 * laterBytes >= this.#maxBytes - this.baseBytes;
+    const { laterBytes, baseBytes } = this;
+    if (this.isOverBudget && this.#sweptAtBytes !== undefined) return true;
+    if (laterBytes >= Math.max(this.#budgetBytes, baseBytes - this.programBytes)) return true;
+    return laterBytes > 0 && 2 * laterBytes >= this.#maxBytes - baseBytes;
   }
 
   /** Whether a turn that adds `turnBytes` has to wait for a snapshot. It never does if a snapshot would change nothing. */

@@ -15,6 +15,7 @@ import { isTracked, track } from "./changes/tracked-collections.ts";
 import type { Content } from "./classes/encoded-values.ts";
 import { noteUnusual } from "./classes/unusual-objects.ts";
 import type { Heap } from "./heap.ts";
+import type { BeforeGrowth } from "./loading/change-reader.ts";
 import type { StoredClasses } from "./loading/class-resolver.ts";
 import { type DecodedValues, decodeLoaded, undecodable } from "./loading/decode-loaded.ts";
 import { copyMoved } from "./loading/field-moves.ts";
@@ -77,9 +78,10 @@ export class HeapLoader {
   /** Whether the state may have values that cannot be decoded. */
   #hasUndecoded = false;
 
-  constructor(heap: Heap) {
+  constructor(heap: Heap, beforeGrowth?: BeforeGrowth) {
     this.#heap = heap;
     this.#images = new ImageReader(heap.shapes);
+    this.#images.beforeGrowth = beforeGrowth;
     this.#growths = new LoadedGrowths(heap.shapes);
   }
 

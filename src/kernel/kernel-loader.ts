@@ -23,6 +23,7 @@ import type { Kernel } from "./kernel.ts";
 import { coreOf, type KernelCore } from "./kernel-core.ts";
 import type { KernelEffect, Note } from "./contract/kernel-effect.ts";
 import type { TimeOfStep } from "./contract/kernel-input.ts";
+import type { LoadGauge } from "./contract/kernel-options.ts";
 import { SleeperPlan } from "./start/sleeper-plan.ts";
 import { SleeperTrials } from "./start/sleeper-trials.ts";
 import { SleepingCode } from "./start/sleeping-code.ts";
@@ -94,7 +95,7 @@ export function* headsIn(records: Uint8Array): Generator<RecordHead, void> {
   while (!reader.done) yield readRecord(reader, names).head;
 }
 
-const reportEveryBytes = 256 * 1024;
+const reportEveryBytes = 32 * 1024;
 
 export class KernelLoader {
   /** What the new code changes in the data. `finish` sets it, also when it throws. */
@@ -121,15 +122,17 @@ export class KernelLoader {
   /** For each channel in the snapshot: records up to this turn are in it. */
   readonly #channelTurns = new Map<Channel, number>();
   readonly #skipsHeap: boolean;
-  /** How much was read since the memory gauge was last notified. */
-  #unreportedBytes = 0;
+  readonly #gauge: LoadGauge | undefined;
+  #readBytes = 0;
+  #nextReportBytes = reportEveryBytes;
 
   /** `skipsHeap`: loads only the channels, and cannot be finished. */
   constructor(given: Kernel, { skipsHeap = false } = {}) {
     const kernel = coreOf(given);
     this.#kernel = kernel;
     this.#skipsHeap = skipsHeap;
-    this.#heap = new HeapLoader(kernel.heap);
+    this.#gauge = kernel.options.watchLoad?.();
+    this.#heap = new HeapLoader(kernel.heap, this.#gauge?.beforeGrowth.bind(this.#gauge));
   }
 
   /** Observes all turns from now on. Returns the root of what is already loaded; undefined before the birth. */
@@ -164,7 +167,7 @@ export class KernelLoader {
 
   /** Loads the next chunk of a snapshot. Chunks must come in order. */
   snapshotChunk(bytes: Uint8Array): void {
-    this.#countRead(bytes);
+    this.#countRead(bytes.length);
     const reader = new Reader(bytes);
     if (this.#next === "beginning") this.#readBeginning(reader);
     else if (this.#next === "channels") this.#readChannels(reader);
@@ -173,11 +176,11 @@ export class KernelLoader {
     reader.expectEnd();
   }
 
-  #countRead({ length }: Uint8Array): void {
-    this.#unreportedBytes += length;
-    if (this.#unreportedBytes < reportEveryBytes) return;
-    this.#unreportedBytes = 0;
-    this.#kernel.options.memory?.loading();
+  #countRead(bytes: number): void {
+    this.#readBytes += bytes;
+    if (this.#readBytes < this.#nextReportBytes) return;
+    this.#nextReportBytes = this.#readBytes + reportEveryBytes;
+    this.#gauge?.loading(this.#readBytes);
   }
 
   #readBeginning(reader: Reader): void {
@@ -226,10 +229,11 @@ export class KernelLoader {
   records(bytes: Uint8Array, upTo = Infinity): void {
     const kernel = this.#kernel;
     this.#grown = (this.#heap.root as NodeState | undefined)?.grown;
-    this.#countRead(bytes);
     const reader = new Reader(bytes);
     while (!reader.done) {
+      const start = reader.at;
       const { head, patch } = readRecord(reader, this.#names);
+      this.#countRead(reader.at - start);
       if (head.turn <= this.#snapshotTurn) continue;
       if (head.turn > upTo) return;
       assert(head.turn === kernel.executed + 1, "recovered turns have no gap (K1)");
@@ -311,7 +315,7 @@ export class KernelLoader {
       grows: true,
       liveRoots: () => liveRoots(this.state, app.hasKeys ? app.kinds : undefined),
       skipsDroppedVolatiles: app.hasKeys,
-      onProgress: () => kernel.options.memory?.loading(),
+      onProgress: () => this.#gauge?.loading(this.#readBytes),
       onComplete: () => kernel.options.memory?.loaded(),
       lastCode: () => last,
     });

@@ -86,7 +86,7 @@ export interface SleepersView
 
 export interface SleepView {
   readonly wokenCount: number;
-  readonly sweeper: Readonly<Pick<HeapSweeper, "sleptCount" | "stuck">>;
+  readonly sweeper: Readonly<Pick<HeapSweeper, "sleptCount" | "stuck" | "hasMeasuredKeys">>;
   pathOfShared(stuck: StuckKeys): string;
 }
 

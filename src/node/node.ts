@@ -8,6 +8,7 @@ import { MaceKenError } from "../base/error.ts";
 import { indexOfPart } from "../base/part.ts";
 import { setTimeout } from "../base/timers-node.ts";
 import { Driver } from "../driver/driver.ts";
+import { LoadWatch } from "../driver/load-watch.ts";
 import { MachineClock } from "../driver/machine-clock.ts";
 import { MemoryGuard } from "../driver/memory-guard.ts";
 import { recover, type FoundLog } from "../driver/node-log.ts";
@@ -31,7 +32,7 @@ import type { CallOptions } from "./clients/local-client.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
 import { engineHeap } from "./process/engine-heap.ts";
 import { youngGenerationWarning } from "./process/heap-size.ts";
-import { memoryLimits } from "./process/memory-limits.ts";
+import { loadLimits, memoryLimits } from "./process/memory-limits.ts";
 import type { HttpAddresses, HttpPort } from "./server/node-http.ts";
 import { machineTime, nodeScheduler } from "./process/node-time.ts";
 import type { CleanupStack } from "./running/cleanup-stack.ts";
@@ -133,6 +134,7 @@ export async function start<S>(
   const { cacheBytes } = memoryLimits();
   const sorted = durable ? new SortedFiles(storage.disk, directory, { cacheBytes }) : undefined;
   opened.closeWith(() => sorted?.close());
+  const limits = loadLimits();
   const kernelOptions: KernelOptions = {
     ...options.kernel,
     peering: { ...options.peering, key: options.isPlain ? "" : key, publishedKey: (peer) => discovery?.of(peer)?.key },
@@ -143,12 +145,14 @@ export async function start<S>(
     tracer,
     crashNote: effectWatch,
     sorted,
+    watchLoad: limits && (() => new LoadWatch({ engine: engineHeap, limits, logBytes: found?.bytes ?? 0, onNote })),
   };
   const heapWarning = youngGenerationWarning();
   if (heapWarning !== undefined) onNote({ level: "warn", message: heapWarning });
   const memory: MemoryGuard = new MemoryGuard({
     engine: engineHeap,
     limits: memoryLimits(),
+    budgetBytes: options.awakeBudgetBytes,
     scheduler: nodeScheduler,
     driver,
     isDurable: durable,
@@ -185,6 +189,7 @@ export async function start<S>(
     kernel,
     driver,
     lockedLog,
+    memory,
     transport,
     effects,
     watch,

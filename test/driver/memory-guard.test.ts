@@ -21,9 +21,9 @@ class Guarded {
   /** The part of what turns have added that is gaps. */
   gaps = 0;
   collections = 0;
-  youngCollections = 0;
   resumes = 0;
   sweepFailure: MaceKenError | undefined;
+  readonly sweeper = { sleptCount: 0, hasMeasuredKeys: false };
   readonly notes: string[] = [];
   readonly guard: MemoryGuard;
   readonly #memory: any = { verdict: enoughMemory, addedBytes: 0, snapshot: undefined };
@@ -31,7 +31,7 @@ class Guarded {
   #nowMs = 0;
   #actions: { atMs: number; action: () => void }[] = [];
 
-  constructor({ isDurable = true, loaded = 0 } = {}) {
+  constructor({ isDurable = true, loaded = 0, budget = undefined as number | undefined } = {}) {
     const after = (ms: number, action: () => void): object => ({
       at: this.#actions.push({ atMs: this.#nowMs + ms, action }),
     });
@@ -41,13 +41,14 @@ class Guarded {
         programBytes: () => this.live * mebibyte,
         freeInPagesBytes: () => this.freeInPages * mebibyte,
         allowNearlyFull: () => {},
-        collectYoung: () => void this.youngCollections++,
+        collectYoung: () => {},
         collectAll: () => {
           this.garbage = 0;
           this.collections++;
         },
       },
       limits: memoryLimits(128 * mebibyte),
+      budgetBytes: budget && budget * mebibyte,
       scheduler: {
         nowMs: () => this.#nowMs,
         after,
@@ -61,7 +62,7 @@ class Guarded {
       },
       isDurable,
       kernel: () => ({
-        sleep: this.sweepFailure && ({ sweeper: { sleptCount: 0 } } as any),
+        sleep: this.sweepFailure || budget ? ({ sweeper: this.sweeper } as any) : undefined,
         executor: { sleepers: { store: { failures: { last: new Map([["sweep", this.sweepFailure]]) } } } } as any,
         memory: this.#memory,
         heap: { growthBytes: this.growth * mebibyte, patchGapBytes: this.gaps * mebibyte } as any,
@@ -246,12 +247,27 @@ test("a start that has filled the heap runs no turn: with garbage until a snapsh
   assert.equal(node.state, "runs");
 });
 
-test("a load that passes half of the heap collects young garbage after each sixteenth, and a smaller load never does", () => {
-  const node = new Guarded();
-  const loadUpTo = (mebibytes: number): number => {
-    for (; node.live < mebibytes; node.live++) node.guard.loading();
-    return node.youngCollections;
-  };
-  assert.equal(loadUpTo(63), 0);
-  assert.equal(loadUpTo(100), 5);
+test("with a budget, a snapshot follows each log of its size, or of the size of a larger state", () => {
+  const node = new Guarded({ budget: 4 });
+  assert.equal(
+    node.turns(1, 0, () => !node.isSnapshotting),
+    4,
+  );
+  node.endSnapshot(10);
+  assert.equal(
+    node.turns(1, 0, () => !node.isSnapshotting),
+    10,
+  );
+  assert.equal(node.state, "runs");
+});
+
+test("a start that has loaded more than its budget takes a snapshot after the first sweep, and says so", () => {
+  const node = new Guarded({ budget: 4, loaded: 60 });
+  node.pass(1_000);
+  assert.deepEqual([node.guard.isOverBudget, node.isSnapshotting], [true, false]);
+  node.sweeper.hasMeasuredKeys = true;
+  node.pass(1_000);
+  node.endSnapshot(2);
+  assert.equal(node.guard.isOverBudget, false);
+  assert.match(node.notes.join(), /a start now needs about 18 MiB/);
 });

@@ -25,7 +25,7 @@ async function startWith(root: string, options: object): Promise<void> {
 
 const nodeOptions =
   `app name part parts listen http httpKeepAliveMs admin adminToken keepAnswers peers accept insecurePlaintext durable audit
-outboxQuotaBytes answersQuotaBytes historyQuotaBytes maxMessageBytes slowTurnMs waitForDirectoryMs takeOver takeBack standbyReads
+awakeMemoryBytes outboxQuotaBytes answersQuotaBytes historyQuotaBytes maxMessageBytes slowTurnMs waitForDirectoryMs takeOver takeBack standbyReads
 onTakenOver signal followEdits drainFrames onNote onFatal keepArchive`.replaceAll("\n", " ");
 
 export const startUses: Uses<string> = {

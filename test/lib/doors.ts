@@ -281,6 +281,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "forwarded-frames",
     "heap-pressure",
     "kernel-follower",
+    "load-watch",
     "machine-clock",
     "memory-guard",
     "node-log",

@@ -53,6 +53,7 @@ const byCode: Partial<Record<ErrorCode, number>> = {
   MK_UPGRADE_FAILED: exitCode.appFailed,
   MK_FIELD_HIDES_MEMBER: exitCode.appFailed,
   MK_START_FAILED: exitCode.appFailed,
+  MK_HEAP_TOO_SMALL: exitCode.appFailed,
   MK_SERVICE_REMOVED: exitCode.appFailed,
   MK_METHOD_MISSING: exitCode.appFailed,
   MK_CLASS_MISSING: exitCode.appFailed,

@@ -106,6 +106,14 @@ export const command: CommandSpec = {
       choices: ["full", "rolling", "off"],
       help: "how often to look for writes that MaceKen cannot see; default rolling",
     },
+    "awake-memory": {
+      type: "number",
+      min: 1,
+      max: maxMegabytes,
+      unit: "MB",
+      value: "SIZE",
+      help: "memory for awake keys, shared by all parts; idle keys beyond it sleep; default heap / 4",
+    },
     "outbox-quota": {
       type: "number",
       max: maxMegabytes,
@@ -312,6 +320,7 @@ function optionsOf(input: CommandInput): RunOptions {
     peers: peersOf(input.lists["peer"]!, name),
     accept: values["accept"] === "any" ? "any" : "listed",
     audit: values["audit"] as RunOptions["audit"],
+    awakeMemoryBytes: scaled("awake-memory", megabyte),
     outboxQuotaBytes: scaled("outbox-quota", megabyte),
     answersQuotaBytes: scaled("answers-quota", megabyte),
     historyQuotaBytes: scaled("history-quota", megabyte),

@@ -12,6 +12,7 @@ type NumericOption =
   | "maxTurnMs"
   | "waitForDirectoryMs"
   | "outboxQuotaBytes"
+  | "awakeMemoryBytes"
   | "answersQuotaBytes"
   | "historyQuotaBytes"
   | "maxMessageBytes";

@@ -4,8 +4,9 @@
  */
 import type { Reader } from "../../codec/reader.ts";
 import { tag } from "../../codec/tags.ts";
-import { noteClear, noteDelete } from "../changes/hash-tables.ts";
+import { minLargeSize, noteClear, noteDelete, tableOf } from "../changes/hash-tables.ts";
 import { operation } from "../changes/keyed-changes.ts";
+import { entriesBytes } from "../images/load-size.ts";
 import { arrayForm } from "../images/patch-changes.ts";
 import { addToKeyCount } from "../objects/key-counts.ts";
 import { setOwn } from "../objects/own-properties.ts";
@@ -21,16 +22,33 @@ export interface KeyedTarget {
   clear(): void;
 }
 
-const { get: mapGet, set: mapSet, delete: mapDelete, clear: mapClear } = Map.prototype;
-const { add: setAdd, delete: setDelete, clear: setClear } = Set.prototype;
+/** Called before a large Map or Set allocates this many bytes for its next table. It may throw. */
+export type BeforeGrowth = (bytes: number) => void;
+
+const { get: mapGet, has: mapHas, set: mapSet, delete: mapDelete, clear: mapClear } = Map.prototype;
+const { add: setAdd, has: setHas, delete: setDelete, clear: setClear } = Set.prototype;
+const mapSize = Object.getOwnPropertyDescriptor(Map.prototype, "size")!.get!;
+const setSize = Object.getOwnPropertyDescriptor(Set.prototype, "size")!.get!;
+
+function announceGrowth(collection: Map<unknown, unknown> | Set<unknown>, key: unknown, announce: BeforeGrowth): void {
+  const isMap = collection instanceof Map;
+  const size: number = (isMap ? mapSize : setSize).call(collection);
+  if (size <= minLargeSize) return;
+  const table = tableOf(collection);
+  if (table.freeSlots(size) > 0 || (isMap ? mapHas : setHas).call(collection, key)) return;
+  announce(entriesBytes(isMap ? "map" : "set", table.nextCapacity));
+}
 
 /** Changes a collection with the engine's own methods, because a subclass may override them. */
-export function keyedTarget(object: object): KeyedTarget {
+export function keyedTarget(object: object, beforeGrowth?: BeforeGrowth): KeyedTarget {
   if (object instanceof Map) {
     return {
       hasValues: true,
       get: (key) => mapGet.call(object, key),
-      set: (key, value) => void mapSet.call(object, key, value),
+      set(key, value) {
+        if (beforeGrowth !== undefined) announceGrowth(object, key, beforeGrowth);
+        mapSet.call(object, key, value);
+      },
       delete(key) {
         noteDelete(object);
         mapDelete.call(object, key);
@@ -45,7 +63,10 @@ export function keyedTarget(object: object): KeyedTarget {
     return {
       hasValues: false,
       get: () => undefined,
-      set: (key) => void setAdd.call(object, key),
+      set(key) {
+        if (beforeGrowth !== undefined) announceGrowth(object, key, beforeGrowth);
+        setAdd.call(object, key);
+      },
       delete(key) {
         noteDelete(object);
         setDelete.call(object, key);
@@ -169,9 +190,15 @@ function readBytes(reader: Reader, buffer: ArrayBuffer | undefined): void {
 }
 
 /** Reads a part of a large object's image (large-image.ts). */
-export function readCollection(reader: Reader, readSlot: ReadSlot, object: object, kind: Kind): void {
+export function readCollection(
+  reader: Reader,
+  readSlot: ReadSlot,
+  object: object,
+  kind: Kind,
+  beforeGrowth?: BeforeGrowth,
+): void {
   if (kind === "map" || kind === "set") {
-    const target = keyedTarget(object);
+    const target = keyedTarget(object, beforeGrowth);
     const count = reader.u32();
     for (let i = 0; i < count; i++) {
       const key = readSlot();

@@ -22,6 +22,7 @@ import { readShapeDefinition, maxShapeNumbers } from "../objects/shape-format.ts
 import { isFixed, type Kind, type Shape, type ShapeTable } from "../objects/shapes.ts";
 import {
   isAppended,
+  type BeforeGrowth,
   keyedTarget,
   type KeyedTarget,
   readAppended,
@@ -47,6 +48,7 @@ const maxKeptStringsLength = 4 * 1024 * 1024;
 
 export class ImageReader {
   watch: LoaderWatch | undefined;
+  beforeGrowth: BeforeGrowth | undefined;
   loaded = new LoadedObjects();
   /** The program's classes for the class names in the log. */
   readonly classes = new StoredClasses();
@@ -316,7 +318,7 @@ export class ImageReader {
   #readCollection(reader: Reader, index: number, shape: Shape): void {
     const object = this.loaded.objects.at(index);
     this.loaded.shapes.set(index, shape);
-    readCollection(reader, this.#slot(reader), object, shape.kind);
+    readCollection(reader, this.#slot(reader), object, shape.kind, this.beforeGrowth);
     if (reader.u8() === 1 && !isFixed(shape)) this.#readOwn(reader, object, shape, true);
   }
 
@@ -338,7 +340,7 @@ export class ImageReader {
   }
 
   #target(object: object): KeyedTarget {
-    const target = keyedTarget(object);
+    const target = keyedTarget(object, this.beforeGrowth);
     return this.watch === undefined ? target : watched(target, object, this.watch);
   }
 

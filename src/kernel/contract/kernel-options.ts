@@ -54,6 +54,8 @@ export interface KernelOptions {
   readonly crashNote?: CrashNote | undefined;
   /** Without a gauge, the kernel assumes that there is enough memory. */
   readonly memory?: MemoryGauge | undefined;
+  /** Makes the gauge for one loading of the log. */
+  readonly watchLoad?: (() => LoadGauge) | undefined;
   /** Reads the node's sorted files. Without it no key falls asleep, and no sleeping key can be read. */
   readonly sorted?: SortedReader | undefined;
   /**
@@ -83,10 +85,18 @@ export interface MemoryGauge {
   check(): MemoryVerdict;
   /** Called in a turn: whether a large collection can allocate this much at once. May collect garbage. */
   hasRoomFor(bytes: number): boolean;
-  /** Called from time to time while the log is loaded. */
-  loading(): void;
   /** Called at a start, at the moment at which the loader needs the most memory. */
   loaded(): void;
+  /** Whether the start has loaded more than the operator's budget for awake keys. A sweep then begins at once. */
+  readonly isOverBudget?: boolean;
+}
+
+/** The port through which a loader learns that the log does not fit into memory. Errors: MK_HEAP_TOO_SMALL. */
+export interface LoadGauge {
+  /** Called from time to time, with the number of bytes that were read so far. */
+  loading(readBytes: number): void;
+  /** Called before a large Map or Set allocates this much at once. */
+  beforeGrowth(bytes: number): void;
 }
 
 /** A set of names that need not all be in memory: in a system of ten thousand nodes, each may know all the others. */
@@ -146,6 +156,8 @@ export interface KernelLimits {
   readonly answersQuotaBytes: number;
   /** Memory for the keys that may sleep. When they need more, the least recently used ones move into sorted files. */
   readonly awakeBytes: number;
+  /** Memory for waiting work, and for the keys that it keeps awake. */
+  readonly pinnedBytes: number;
   /** Limit for deferred messages of the node. When it is reached, a guard's "defer" becomes a rejection. */
   readonly maxDeferred: number;
   /** Limit for suspended handlers. When it is reached, a handler that would have to wait is refused. */
@@ -207,6 +219,7 @@ export const defaultLimits: KernelLimits = {
   answerMemoryBytes: 8 * 1024 * 1024,
   answersQuotaBytes: 4 * 1024 * 1024 * 1024,
   awakeBytes: 512 * 1024 * 1024,
+  pinnedBytes: Infinity,
   maxDeferred: 100_000,
   maxSuspended: 1_000_000,
   maxDeadLetters: 100_000,

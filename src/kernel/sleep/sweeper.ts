@@ -33,6 +33,7 @@ type SweepStep = { readonly batch: SortedBatch; readonly tombstones: readonly st
 
 interface Sweep {
   readonly steps: Generator<SweepStep, void>;
+  readonly purpose: Purpose;
   readonly keys: FallingAsleep | undefined;
   readonly waiting: readonly OnListed[];
   isWriting: boolean;
@@ -41,6 +42,8 @@ interface Sweep {
 export class HeapSweeper {
   /** How many keys have fallen asleep in this process. */
   sleptCount = 0;
+  /** Whether a sweep of this process has compared the awake keys with their limit, and moved the excess to disk. */
+  hasMeasuredKeys = false;
   /** The idle keys that the last sweep could not put to sleep. */
   stuck: ReadonlyMap<AwakeReason, Readonly<StuckKeys>> = new Map();
   readonly #ports: SleepPorts;
@@ -67,10 +70,11 @@ export class HeapSweeper {
     this.#files = files;
     this.#firstTimerEntry = firstTimerEntry;
     this.#notes = new StuckNotes(ports);
-    const { executor, limits, memory } = ports;
+    const { executor, limits, memory, options } = ports;
     this.#maxBytes = limits.awakeBytes / memoryPerLoadByte;
     const assumedBytes = (executor.keyIndexes?.recent.size ?? 0) * assumedKeyBytes;
     this.#dueAtBytes = memory.addedBytes + this.#maxBytes / 2 - assumedBytes;
+    if (options.memory?.isOverBudget === true) this.#dueAtBytes = 0;
   }
 
   get isSweeping(): boolean {
@@ -124,6 +128,7 @@ export class HeapSweeper {
     const keys = purpose === "flush" ? undefined : this.#fallingAsleep(purpose);
     this.#sweep = {
       steps: this.#withRowCounts(this.#steps(keys, purpose)),
+      purpose,
       keys,
       waiting: this.#waiting,
       isWriting: false,
@@ -214,7 +219,7 @@ export class HeapSweeper {
     });
   }
 
-  #end({ steps, keys, waiting }: Sweep, failure: MaceKenError | null | undefined): void {
+  #end({ steps, purpose, keys, waiting }: Sweep, failure: MaceKenError | null | undefined): void {
     const { queue, clock } = this.#ports;
     steps.return();
     this.#sweep = undefined;
@@ -228,6 +233,7 @@ export class HeapSweeper {
       const message = `a sorted file could not be written, so its data stay in memory: ${failure.message}`;
       this.#ports.note({ level: "error", code: failure.code, message, fields: { remedy: failure.remedy } });
     }
+    if (purpose !== "flush" && failure === undefined) this.hasMeasuredKeys = true;
     if (keys === undefined) return;
     this.sleptCount += keys.sleptCount;
     // The queue still has the timers of the keys that have left.

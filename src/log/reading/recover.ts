@@ -45,6 +45,8 @@ export interface ExaminedLog {
   readonly snapshot: SnapshotReader | null;
   /** The appends after the snapshot, in order. Read them before you append anything. */
   readonly records: Iterable<LogEntry>;
+  /** About how many bytes the snapshot and the records have. */
+  readonly bytes: number;
   /** The last turn. All turns up to it are durable once `begin` returns. */
   readonly lastTurn: number;
   /** Nothing was ever made durable here: this is a new node. */
@@ -107,7 +109,9 @@ function examine(disk: Disk, options: OpenLogOptions): ExaminedLog {
   const records: Iterable<LogEntry> = {
     [Symbol.iterator]: () => replay(disk, directory, salt, segments, anchor, last, snapshot?.position.skip ?? 0),
   };
-  return { snapshot, records, lastTurn, empty, begin: (late) => withLogErrors(() => begin(late)) };
+  const chained = segments.filter(({ chainedGroups }) => chainedGroups > 0);
+  const bytes = chained.reduce((sum, { usedBytes }) => sum + usedBytes, snapshot?.end.totalBytes ?? 0);
+  return { snapshot, records, bytes, lastTurn, empty, begin: (late) => withLogErrors(() => begin(late)) };
 }
 
 export function anchorOf(snapshot: SnapshotReader | null): ChainAnchor {

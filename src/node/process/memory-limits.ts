@@ -17,6 +17,8 @@ export interface MemoryLimits {
   readonly keyBytes: number;
   /** Limit for the keys that are awake and could sleep. */
   readonly awakeBytes: number;
+  /** The largest limit for these keys that an operator can choose. */
+  readonly maxAwakeBytes: number;
   /** The cache for blocks of sorted files. It lies outside the heap. */
   readonly cacheBytes: number;
   /** Limit for dead letters. */
@@ -46,10 +48,25 @@ export function memoryLimits(givenBytes?: number): MemoryLimits {
     fullBytes,
     keyBytes: Math.min(heapBytes / 4, 512 * mebibyte),
     awakeBytes: Math.min(heapBytes / 4, awakeRoomBytes),
+    maxAwakeBytes: awakeRoomBytes,
     cacheBytes: Math.min(heapBytes / 8, 128 * mebibyte),
     letterBytes: Math.min(heapBytes / 8, 256 * mebibyte),
     unsentAnswerBytes: heapBytes / 64,
     parsedBytes: heapBytes / 4,
     bodiesBytes: Math.min(heapBytes / 2, 256 * mebibyte),
   };
+}
+
+/** The limits beyond which the engine certainly aborts a start. Bun's engine has no such limit. */
+export function loadLimits(): MemoryLimits | undefined {
+  return process.versions["bun"] === undefined ? memoryLimits() : undefined;
+}
+
+/** With a smaller share, a part would write a sorted file and a snapshot for every few turns. */
+const minShareBytes = 4 * mebibyte;
+
+/** The share of one process in the node's `--awake-memory`, as far as its heap allows. */
+export function awakeBudget(nodeBytes: number, partCount: number, limits: MemoryLimits = memoryLimits()): number {
+  const shareBytes = Math.max(nodeBytes / partCount, Math.min(nodeBytes, minShareBytes));
+  return Math.floor(Math.min(shareBytes, limits.maxAwakeBytes));
 }

@@ -21,13 +21,14 @@ import type { HostPort } from "../../transport/transport.ts";
 import { accessOn, type AdminAccess, type DevAccess } from "../http/admin-access.ts";
 import { isLoopback, parseHostPort, parsePeerAddress } from "../../transport/addresses.ts";
 import type { HttpLimits } from "../http/http-limits.ts";
-import { memoryLimits } from "../process/memory-limits.ts";
+import { awakeBudget, memoryLimits } from "../process/memory-limits.ts";
 import type { HttpAddresses } from "../server/node-http.ts";
 import type { GivenNodeOptions } from "./node-options.ts";
 import type { StartAgain } from "../handover/new-process.ts";
 import type { StorageOptions } from "./storage.ts";
 
 const maxDurationMs = 2 ** 31 - 1;
+const minAwakeBytes = 1024 * 1024;
 
 export interface CheckedOptions {
   readonly kernel: Omit<KernelOptions, "peering" | "random" | "newIncarnation">;
@@ -43,6 +44,8 @@ export interface CheckedOptions {
   readonly httpLimits: Partial<HttpLimits>;
   /** Who may use the dashboard; undefined if it has no port. */
   readonly access: AdminAccess | undefined;
+  /** The share of this process in `awakeMemoryBytes`; undefined if that is not given. */
+  readonly awakeBudgetBytes: number | undefined;
   /** 0 means no limit. */
   readonly maxTurnMs: number;
   readonly slowTurnMs: number;
@@ -86,6 +89,8 @@ export function checkedOptions(
     throw new MaceKenError("MK_USAGE", `without encryption a node listens on loopback only, not on ${listen.host}`);
   if ((options.log ?? options.archive) !== undefined && !durable)
     throw new MaceKenError("MK_USAGE", "a node without durability keeps no log: not in a database, nor in an archive");
+  const awakeBytes = sizeOf(options.awakeMemoryBytes, "awakeMemoryBytes", minAwakeBytes);
+  const awakeBudgetBytes = awakeBytes && awakeBudget(awakeBytes, part?.count ?? 1);
   const print = warningsToStderr();
   const isDevelopment = options.dev !== undefined || process.env["NODE_ENV"] === "development";
   return {
@@ -93,7 +98,7 @@ export function checkedOptions(
       name,
       part,
       app,
-      limits: limitsOf(options),
+      limits: limitsOf(options, awakeBudgetBytes),
       audit: options.audit ?? (isUnderTest() ? "amortised" : "rolling"),
       givesHints: isDevelopment,
       sleepsNow: isDevelopment ? (isIdle) => isIdle : undefined,
@@ -124,6 +129,7 @@ export function checkedOptions(
     http,
     httpLimits: keepAliveMs === undefined ? {} : { keepAliveMs },
     access,
+    awakeBudgetBytes,
     maxTurnMs,
     slowTurnMs: durationOf(options.slowTurnMs, "slowTurnMs") ?? 100,
     onNote: (note) => (options.onNote ? enterEmptyContext(() => options.onNote!(note)) : print(note)),
@@ -228,12 +234,10 @@ function sizeOf(given: Size | undefined, what: string, minBytes: number): number
   });
 }
 
-function limitsOf({
-  outboxQuotaBytes,
-  answersQuotaBytes,
-  maxMessageBytes,
-  keepAnswers,
-}: GivenNodeOptions<unknown>): Partial<KernelLimits> {
+function limitsOf(
+  { outboxQuotaBytes, answersQuotaBytes, maxMessageBytes, keepAnswers }: GivenNodeOptions<unknown>,
+  budgetBytes: number | undefined,
+): Partial<KernelLimits> {
   const given = Object.entries({
     outboxQuotaBytes: sizeOf(outboxQuotaBytes, "outboxQuotaBytes", 1),
     answersQuotaBytes: sizeOf(answersQuotaBytes, "answersQuotaBytes", 1),
@@ -248,6 +252,7 @@ function limitsOf({
   return {
     keyMemoryBytes: keyBytes,
     awakeBytes,
+    ...(budgetBytes === undefined ? {} : { awakeBytes: budgetBytes, pinnedBytes: budgetBytes / 2 }),
     unsentAnswerBytes,
     maxDeadLetterBytes: letterBytes,
     ...(idempotencyKeepMs === undefined ? {} : { idempotencyKeepMs }),

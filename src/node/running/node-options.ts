@@ -87,6 +87,12 @@ export interface NodeOptions<S, Time extends DurationLike = number, Bytes extend
    * MK_OUTBOX_FULL (503); when it is full, every call to the peer throws it. Default 1 GiB.
    */
   readonly outboxQuotaBytes?: Bytes | undefined;
+  /**
+   * Memory for the keys that are awake. Beyond it, the least recently used keys sleep on disk, and waiting work may take half of it. Parts get equal
+   * shares. By default it is a quarter of the heap, and it never exceeds about a third. At least 1 MiB.
+   * @example await startNode({ app, name: "shop", data: "./data", awakeMemoryBytes: "256MB" });
+   */
+  readonly awakeMemoryBytes?: Bytes | undefined;
   /** Space for kept answers, most of it on disk. When it is full, requests with a new key get MK_KEYS_FULL (503) until older ones expire. Default 4 GiB. */
   readonly answersQuotaBytes?: Bytes | undefined;
   /**

@@ -11,6 +11,7 @@ import type { Outcome } from "../../base/rejection.ts";
 import { delay } from "../../base/timers-node.ts";
 import { BackupNames } from "../../driver/backup-names.ts";
 import type { Driver } from "../../driver/driver.ts";
+import type { MemoryGuard } from "../../driver/memory-guard.ts";
 import { quotedKeys } from "../../turn/state/request-keys.ts";
 import { backpressureOutcome, type Operation } from "../../kernel/contract/kernel-input.ts";
 import type { ControlTarget } from "../operators/control-commands.ts";
@@ -36,6 +37,7 @@ import { hasParent } from "../server/parent-ports.ts";
 import { KeepAlive } from "../process/keep-alive.ts";
 import { waitUntil } from "../process/node-time.ts";
 
+const maxShrinkMs = 60_000;
 const hasMoved = "another process has taken over the node";
 
 type Commands = (request: unknown) => Promise<unknown>;
@@ -46,6 +48,7 @@ export interface NodeComponents {
   readonly kernel: Kernel;
   readonly driver: Driver;
   readonly lockedLog: LockedLog;
+  readonly memory: Pick<MemoryGuard, "isOverBudget">;
   readonly transport: TcpTransport;
   readonly effects: OutsideEffects;
   readonly watch: TurnStopwatch;
@@ -327,6 +330,7 @@ export class RunningNode {
     const { kernel, driver } = this;
     // The other process still answers clients that are connected here.
     if (this.#phase === "moved") await waitUntil(() => driver.unanswered === 0, 8_000, 2);
+    if (this.#isShrinking) await this.#finishShrinking();
     this.#phase = "stopping";
     driver.leave();
     kernel.stop();
@@ -346,6 +350,18 @@ export class RunningNode {
     // The next start knows nothing of requests that have had no turn.
     driver.stop(keepsCallers && kernel.view.waitingRequests === 0);
     await this.#components.opened.close();
+  }
+
+  /** Whether the node still moves the keys to disk that its start has loaded beyond `--awake-memory`. */
+  get #isShrinking(): boolean {
+    return this.isReady && this.#components.memory.isOverBudget && this.driver.failure === undefined;
+  }
+
+  /** The next start may have a smaller heap. The node answers requests during the wait, and a kill loses nothing. */
+  #finishShrinking(): Promise<unknown> {
+    const message = `the node stops when its idle keys are on disk, in ${maxShrinkMs / 1_000} s at the latest`;
+    this.options.onNote({ level: "info", message });
+    return waitUntil(() => !this.#isShrinking, maxShrinkMs, 20);
   }
 
   /** Another process takes over, but cannot serve the clients of this one, for this reason: this one stops at once. */
