@@ -132,7 +132,6 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "held-calls",
     "idempotency-counts",
     "idempotency-entries",
-    "idempotency-format",
     "kept-answers",
     "key-indexes",
     "key-of-work",

@@ -9,6 +9,8 @@ import type { Outcome } from "../../base/rejection.ts";
 import { Queue } from "../../base/queue.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { SortedRead } from "../../base/sorted-files.ts";
+import { IdempotencyLookup, MissedRead } from "../../turn/sorted/idempotency-entries.ts";
+import type { SortedStore } from "../../turn/sorted/sorted-store.ts";
 import { decodeAnswer, isOpenKey, type KnownKey } from "../../turn/state/kept-answers.ts";
 import { type NodeState, withTrace } from "../../turn/state/node-state.ts";
 import {
@@ -24,8 +26,8 @@ import type { RequestAnswer } from "../../turn/running/turn-outputs.ts";
 import type { AnswerStorage } from "./answer-storage.ts";
 import type { ExternalRequest } from "../contract/kernel-input.ts";
 import type { KeyMemory } from "./key-memory.ts";
-import { KeysOnDisk, type KeysOnDiskPorts, MissedRead } from "./keys-on-disk.ts";
 import { PageKeys } from "./page-keys.ts";
+import { UnreadableKeys, type UnreadableKeysPorts } from "./unreadable-keys.ts";
 import type { UnsentAnswers } from "./unsent-answers.ts";
 import { keyTooLong } from "../../base/service-key.ts";
 
@@ -34,7 +36,9 @@ export interface RequestLimits {
   readonly idempotencyKeepMs: number;
 }
 
-export interface RequestPorts extends KeysOnDiskPorts {
+export interface RequestPorts extends UnreadableKeysPorts {
+  readonly state: NodeState;
+  readonly executor: { readonly state: NodeState; readonly sorted: SortedStore };
   readonly limits: RequestLimits;
   readonly options: { readonly app: Pick<AppDefinition, "nameOf" | "usualSpelling"> };
   readonly keyMemory: KeyMemory;
@@ -68,7 +72,8 @@ export class ClientRequests {
   readonly #app: Pick<AppDefinition, "nameOf" | "usualSpelling">;
   readonly #memory: KeyMemory;
   readonly #unsent: UnsentAnswers;
-  readonly #onDisk: KeysOnDisk;
+  readonly #onDisk: IdempotencyLookup;
+  readonly #unreadable: UnreadableKeys;
   /**
    * The request that has last found room for a new key. It is admitted again after its service has woken, and keeps that
    * room: the open keys that wake with the service could otherwise cause a sweep that puts it to sleep again, for ever.
@@ -81,7 +86,8 @@ export class ClientRequests {
     this.#app = ports.options.app;
     this.#memory = ports.keyMemory;
     this.#unsent = ports.unsentAnswers;
-    this.#onDisk = new KeysOnDisk(ports);
+    this.#onDisk = new IdempotencyLookup(ports.executor);
+    this.#unreadable = new UnreadableKeys(ports);
   }
 
   /**
@@ -164,7 +170,7 @@ export class ClientRequests {
   #afterFailedRead(error: unknown): Admission {
     if (error instanceof MissedRead) return { kind: "wait", read: error.read };
     if (!(error instanceof MaceKenError)) throw error;
-    return { kind: "answer", outcome: { ok: false, error: this.#onDisk.reportFailure(error) } };
+    return { kind: "answer", outcome: { ok: false, error: this.#unreadable.reportFailure(error) } };
   }
 
   /** The entries of sorted files that the admission of the next `max` requests will read. */

@@ -3,7 +3,7 @@
  * call (K10). Keys belong to users, and a browser sends a repetition with whichever login it has by then, so the call
  * would run once for each user. This index is not stored: the keys stay in their users' name spaces, where every
  * version of the node finds them. It covers the keys in the heap. A key in the sorted files has an entry for this
- * purpose (keys-on-disk.ts).
+ * purpose (turn/sorted/idempotency-entries.ts).
  */
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { isPageKey } from "../../turn/state/request-keys.ts";

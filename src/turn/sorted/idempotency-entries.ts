@@ -1,26 +1,35 @@
 /**
- * Moves idempotency keys between `state.keys` and the sorted files (K10). A key is in one of the two, and the heap is asked first.
+ * Moves idempotency keys between `state.keys` and the sorted files, and finds them there (K10). A key is in one of the two, and the heap is asked first.
  *
  * A key with a final answer moves in a batch, and comes back only as the tombstone of an erasure (keys/erased-answers.ts). A key without
  * an answer moves with the sleeper in which its request waits, and comes back with it. So a turn that answers finds the key in the heap.
  */
 import { assert } from "../../base/assert.ts";
 import { maxParts, partOfName } from "../../base/part.ts";
-import { encodeStoredOutcome, holdsNoData, isOpenKey, longAnswerBytes, releaseAnswer } from "../state/kept-answers.ts";
+import {
+  encodeStoredOutcome,
+  holdsNoData,
+  isOpenKey,
+  type KnownKey,
+  longAnswerBytes,
+  releaseAnswer,
+} from "../state/kept-answers.ts";
 import { KeyState, type NodeState, type Origin } from "../state/node-state.ts";
 import {
   erasedFingerprint,
+  isSessionKey,
   mustStayInMemory,
   pageKeyIn,
   partInTombstone,
   serviceInFingerprint,
 } from "../state/request-keys.ts";
-import { countEntry, getOrCreateCounts } from "./idempotency-counts.ts";
+import { countEntry, getOrCreateCounts, hasKeysOnDisk } from "./idempotency-counts.ts";
 import {
   decodeEntry,
   encodeEntry,
   erasureEntryKey,
   type IdempotencyEntry,
+  isExpiredEntry,
   keyInRequestEntry,
   pageEntryKey,
   requestEntryKey,
@@ -144,5 +153,58 @@ export function restoreUnfinished(state: NodeState, store: SortedStore, entryKey
     assert(value !== undefined, "a sleeper has the entries that its header lists");
     const { text, at } = decodeEntry(value);
     state.keys.set(key, new KeyState(text, at));
+  }
+}
+
+/** The entry is not cached. */
+export class MissedRead {
+  readonly read: string;
+
+  constructor(read: string) {
+    this.read = read;
+  }
+}
+
+/**
+ * Looks for idempotency keys in the sorted files, when a request is admitted. A Bloom filter answers for nearly every new key.
+ * `find` and `holderOf` throw `MissedRead` if the request should wait for the disk, and the errors of a sorted file.
+ */
+export class IdempotencyLookup {
+  readonly #source: { readonly state: NodeState; readonly sorted: SortedStore };
+
+  constructor(source: { readonly state: NodeState; readonly sorted: SortedStore }) {
+    this.#source = source;
+  }
+
+  find(key: string): KnownKey | undefined {
+    const entry = this.#mayHave(key) ? this.#read(requestEntryKey(key)) : undefined;
+    return entry && { fingerprint: entry.text, outcome: null, answer: entry.position ?? entry.answer };
+  }
+
+  /**
+   * For a random key `given` that a browser has made (kernel/requests/page-keys.ts): its stored form, which names the user who sent it
+   * first.
+   */
+  holderOf(given: string): string | undefined {
+    return hasKeysOnDisk(this.#source.state) ? this.#read(pageEntryKey(given))?.text : undefined;
+  }
+
+  /** The entries that the admission of a request with this key will read. */
+  readsFor(key: string): string[] {
+    if (!this.#mayHave(key) || this.#source.state.keys.has(key)) return [];
+    const given = pageKeyIn(key);
+    return given === undefined ? [requestEntryKey(key)] : [requestEntryKey(key), pageEntryKey(given)];
+  }
+
+  #mayHave(key: string): boolean {
+    return hasKeysOnDisk(this.#source.state) && !isSessionKey(key);
+  }
+
+  #read(entryKey: string): IdempotencyEntry | undefined {
+    const { sorted, state } = this.#source;
+    const value = sorted.getIfCached(entryKey);
+    if (value === "not cached") throw new MissedRead(entryKey);
+    if (value === undefined || isExpiredEntry(entryKey, value, state.idempotency?.expiredUpTo)) return undefined;
+    return decodeEntry(value);
   }
 }
