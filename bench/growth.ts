@@ -1,5 +1,5 @@
 /**
- * `npm run bench:growth`: what one step costs beside each thing that can grow, at one size and at a hundred times that. It
+ * `npm run bench -- growth`: what one step costs beside each thing that can grow, at one size and at a hundred times that. It
  * fails where a step takes more than three times the processor time or the log, unless the thing names the reason.
  */
 import { mkdtempSync, rmSync } from "node:fs";
@@ -13,11 +13,11 @@ const maxRatio = 3;
 const rounds = 3;
 
 const { words, size } = campaignOptions({
-  command: "npm run bench:growth",
+  command: "npm run bench -- growth",
   about: `Measures a step beside each thing that can grow, at one size and at ${factor} times that, in a node with a synced log.\n\n${things.map(({ name }) => `  ${name}`).join("\n")}`,
   words: "only the things whose names contain one of the words",
   options: { size: { default: 500, help: "the smaller size" } },
-  again: "To repeat a failure, name it: npm run bench:growth -- timers.",
+  again: "To repeat a failure, name it: npm run bench -- growth timers.",
 });
 
 interface Cost {

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:lists`: what a list adds to a write, what a page takes, and how long erasing an organisation takes, in a node with a
+ * `npm run bench -- lists`: what a list adds to a write, what a page takes, and how long erasing an organisation takes, in a node with a
  * synced log. The same page and the same write run on PostgreSQL with an index.
  */
 import assert from "node:assert/strict";
@@ -14,7 +14,7 @@ import { summarise } from "./lib/statistics.ts";
 import { deskApp, pageRows } from "./programs/listed.ts";
 
 const { keys, tickets, awake } = campaignOptions({
-  command: "npm run bench:lists",
+  command: "npm run bench -- lists",
   about:
     "Measures writes, pages and erasing in a node with a list, beside the same node without it, and beside PostgreSQL with an index.",
   options: {

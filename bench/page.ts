@@ -1,5 +1,5 @@
 /**
- * `npm run bench:page`: docs/benchmarks/results.md, the plots of other systems, and the figures in other pages (passages.ts), from the
+ * `npm run bench -- page`: docs/benchmarks/results.md, the plots of other systems, and the figures in other pages (passages.ts), from the
  * JSON files that are committed in docs/benchmarks. Measures nothing.
  */
 import { readFileSync, writeFileSync } from "node:fs";
@@ -13,12 +13,12 @@ import { passagesOf, withPassage } from "./passages.ts";
 import { medianOf } from "./peers/results.ts";
 
 campaignOptions({
-  command: "npm run bench:page",
+  command: "npm run bench -- page",
   about:
     "Writes docs/benchmarks/results.md, its plots, and the figures in README.md and other pages, from the committed results. Measures nothing.",
   options: {},
   again:
-    "New results come from `npm run bench -- --save FILE`, `npm run bench:plots`, `npm run bench:parts` and `npm run bench:peers -- --save FILE`.",
+    "New results come from `npm run bench -- --save FILE`, `npm run bench -- plots`, `npm run bench -- parts` and `npm run bench -- peers --save FILE`.",
 });
 
 const committed = readCommitted();

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:parts`: turns a second and processor time a turn of `maceken run --parts` with 1, 2 and 4 parts, under four loads. Writes
+ * `npm run bench -- parts`: turns a second and processor time a turn of `maceken run --parts` with 1, 2 and 4 parts, under four loads. Writes
  * the figures as JSON; judges nothing. Linux only: /proc says what the parent has used, and which part has a connection.
  */
 import { type ChildProcess, spawn } from "node:child_process";
@@ -27,9 +27,9 @@ const pathOf = (relative: string): string => fileURLToPath(new URL(relative, imp
 const tickMs = 10;
 
 const options = campaignOptions({
-  command: "npm run bench:parts",
+  command: "npm run bench -- parts",
   about:
-    "Measures a keyed node in 1, 2 and 4 parts, in about five minutes. `npm run bench:page` then writes the page of results.",
+    "Measures a keyed node in 1, 2 and 4 parts, in about five minutes. `npm run bench -- page` then writes the page of results.",
   options: {
     runs: { default: 3, help: "how often each node is started and measured", value: "N" },
     ms: {

@@ -1,13 +1,13 @@
 /**
  * The passages with measured figures in pages that are otherwise written by hand. A page has one passage, between two comments, and
- * `npm run bench:page` writes it from the committed results. So a new measurement cannot leave an old figure behind.
+ * `npm run bench -- page` writes it from the committed results. So a new measurement cannot leave an old figure behind.
  */
 import type { Figure } from "./lib/figure.ts";
 import { roughly, round } from "./lib/report.ts";
 import { markdown, workflowsRun, type Committed } from "./lib/results-page.ts";
 import { medianOf, workflowsOf } from "./peers/results.ts";
 
-const opening = "<!-- `npm run bench:page` writes the figures from here on. -->";
+const opening = "<!-- `npm run bench -- page` writes the figures from here on. -->";
 const closing = "<!-- End of the figures. -->";
 
 /** By the page's path in the repository. */

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:sleep`: a node with far more orders than its heap holds. Requests over HTTP make the orders, each with an idempotency key.
+ * `npm run bench -- sleep`: a node with far more orders than its heap holds. Requests over HTTP make the orders, each with an idempotency key.
  * Then it measures writes and reads of sleeping orders, pages of a list, and the time from `kill -9` to the first answer.
  * With `--new-machine`, it also measures a start that has to download the orders from a log in PostgreSQL.
  */
@@ -29,7 +29,7 @@ const {
   "fill-without-idempotency": fillsWithoutIdempotency,
   "new-machine": measuresNewMachine,
 } = campaignOptions({
-  command: "npm run bench:sleep",
+  command: "npm run bench -- sleep",
   about:
     "Measures a node whose orders sleep on disk. Each million orders takes twelve to eighteen minutes and 2 GB of disk.",
   options: {

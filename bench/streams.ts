@@ -1,5 +1,5 @@
 /**
- * `npm run bench:streams`: how quickly a change reaches its page beside many idle pages, what many conversations cost whose tokens
+ * `npm run bench -- streams`: how quickly a change reaches its page beside many idle pages, what many conversations cost whose tokens
  * stream to their pages, and the bytes of a token on the wire and in the log. Nodes and pages are processes of their own.
  */
 import { mkdtempSync, rmSync } from "node:fs";
@@ -13,7 +13,7 @@ import type { ChatUsage } from "./nodes/chat.ts";
 import { tokenMs } from "./programs/tokens.ts";
 
 const { idle, conversations, seconds, profile } = campaignOptions({
-  command: "npm run bench:streams",
+  command: "npm run bench -- streams",
   about:
     "Measures live pages beside idle ones, and answers that an effect yields token by token. Takes about five minutes.",
   options: {

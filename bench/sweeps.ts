@@ -1,5 +1,5 @@
 /**
- * `npm run bench:plots`: throughput and latency of two processes that bounce durable messages, against how many are in flight, how long they
+ * `npm run bench -- plots`: throughput and latency of two processes that bounce durable messages, against how many are in flight, how long they
  * are, how large the heap is and how many nodes take part.
  * Writes the figures as JSON and two plots of each; judges nothing.
  */
@@ -142,7 +142,7 @@ function plotsOf({ axis }: Sweep, points: readonly Point[]): readonly (readonly 
   ];
 }
 
-const command = "npm run bench:plots";
+const command = "npm run bench -- plots";
 const names = sweeps.map(({ name }) => name).join(", ");
 const options = campaignOptions({
   command,
@@ -154,7 +154,7 @@ const options = campaignOptions({
     data: { default: ".maceken-bench", help: "a directory on the disk to measure", value: "DIR" },
     out: { default: "docs/benchmarks", help: "where the plots and their data go", value: "DIR" },
   },
-  again: "`npm run bench:page` then writes the page that shows them.",
+  again: "`npm run bench -- page` then writes the page that shows them.",
 });
 const wanted = sweeps.filter(({ name }) => options.only.length === 0 || options.only.includes(name));
 const measureMs = options.ms;

@@ -1,4 +1,4 @@
-// `npm run coverage`: which branches of src/log, src/protocol and src/kernel the tests take. Runs them with the engine's own counters on,
+// `npm run campaign -- coverage`: which branches of src/log, src/protocol and src/kernel the tests take. Runs them with the engine's own counters on,
 // child processes included, and holds the counts against every branch of the built files: both ways of an `if` (also one without
 // `else`) and of `?:`, each operand of `&&`, `||`, `??`, each `case`, each default of a parameter. Lines are told of src/.
 // An assertion is a call, not a branch: that it never fails costs nothing here. An error of an unknown kind that is handed on
@@ -16,7 +16,7 @@ import { campaignOptions } from "../test/lib/campaign-command.ts";
 const root = fileURLToPath(new URL("..", import.meta.url));
 const rooms = ["log", "protocol", "kernel"];
 const values = campaignOptions({
-  command: "npm run coverage",
+  command: "npm run campaign -- coverage",
   about: `Runs tests and prints which branches of src/log, src/protocol and src/kernel they take. Fails if one of the three has less than --least.
 Assertions do not count as branches. Errors of unknown kinds that are passed on do, and stay missed.`,
   words: "parts of the paths of test files (default: all that test the three)",

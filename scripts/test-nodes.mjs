@@ -1,55 +1,36 @@
-// Runs the tests on several major versions of Node, one after the other. A version that is not on this machine is installed from
-// conda-forge with micromamba, into node_modules/.cache.
+// `npm test -- --node VERSIONS`: runs the tests on several major versions of Node, one after the other. A version that is not on this
+// machine is installed from conda-forge with micromamba, into node_modules/.cache.
 import { spawnSync } from "node:child_process";
 import { existsSync, rmSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-const supported = ["20", "22", "24", "26"];
-const help = `npm run test:nodes -- [--node VERSIONS] [WORD…] [OPTIONS]
-
-Runs \`npm test\` with the words and options on each version of Node.
-
-  --node VERSIONS  major versions, separated by commas. Default: ${supported.join(",")}
-  --help           this text
-
-Node 24, for example, is $MACEKEN_NODE_24 if that is set, or the Node that runs this command if it has that version.
-Otherwise micromamba installs it from conda-forge into node_modules/.cache.`;
-
+export const supportedNodes = ["20", "22", "24", "26"];
 const root = fileURLToPath(new URL("..", import.meta.url));
-const testArgs = process.argv.slice(2);
-if (testArgs.includes("--help")) {
-  console.log(help);
-  process.exit(0);
-}
-const versions = takeVersions(testArgs);
-// All versions are found first, so that a missing one is reported at once.
-const programs = new Map(versions.map((version) => [version, findNode(version)]));
-const failed = [];
-for (const [version, program] of programs) {
-  console.log(`\n== Node ${version}: ${program}`);
-  // Tests also start `node` and `npm` by name.
-  const env = { ...process.env, PATH: dirname(program) + delimiter + process.env.PATH };
-  const { status, signal } = spawnSync(program, ["scripts/test.mjs", ...testArgs], {
-    cwd: root,
-    env,
-    stdio: "inherit",
-  });
-  if (signal === "SIGINT") process.exit(130);
-  if (status !== 0) failed.push(version);
-}
-console.log("");
-for (const version of programs.keys())
-  console.log(`Node ${version}: ${failed.includes(version) ? "FAILED" : "passed"}`);
-process.exit(failed.length === 0 ? 0 : 1);
 
-/** Removes `--node VERSIONS` from the arguments, and returns the versions. */
-function takeVersions(args) {
-  const at = args.indexOf("--node");
-  if (at < 0) return supported;
-  const [, list = ""] = args.splice(at, 2);
-  if (!/^\d+(,\d+)*$/.test(list)) fail("--node takes major versions of Node, such as 24 or 22,26");
-  return list.split(",");
+/** Runs test.mjs with these arguments on each version in `list`, and returns the exit code. */
+export function runOnNodes(list, testArgs) {
+  if (!/^(?:all|\d+(,\d+)*)$/.test(list)) fail("--node takes major versions of Node, such as 24 or 22,26, or all");
+  const versions = list === "all" ? supportedNodes : list.split(",");
+  // All versions are found first, so that a missing one is reported at once.
+  const programs = new Map(versions.map((version) => [version, findNode(version)]));
+  const failed = [];
+  for (const [version, program] of programs) {
+    console.log(`\n== Node ${version}: ${program}`);
+    // Tests also start `node` and `npm` by name.
+    const env = { ...process.env, PATH: dirname(program) + delimiter + process.env.PATH };
+    const { status, signal } = spawnSync(program, ["scripts/test.mjs", ...testArgs], {
+      cwd: root,
+      env,
+      stdio: "inherit",
+    });
+    if (signal === "SIGINT") process.exit(130);
+    if (status !== 0) failed.push(version);
+  }
+  console.log("");
+  for (const version of programs.keys())
+    console.log(`Node ${version}: ${failed.includes(version) ? "FAILED" : "passed"}`);
+  return failed.length === 0 ? 0 : 1;
 }
 
 /** Returns the path of a Node with this major version. */

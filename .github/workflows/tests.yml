@@ -43,4 +43,4 @@ jobs:
         shell: bash
         run: |
           unset CI
-          npm test
+          npm test -- --short

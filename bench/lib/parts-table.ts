@@ -1,4 +1,4 @@
-/** The results of `npm run bench:parts`, and their table. Measures nothing. */
+/** The results of `npm run bench -- parts`, and their table. Measures nothing. */
 import type { Machine } from "./machine.ts";
 import { round } from "./report.ts";
 import { summarise } from "./statistics.ts";

@@ -52,7 +52,7 @@ export function resultsPage({ suite, peers, orders, workflows, sweeps, parts }: 
   );
   return `${[
     "# Benchmark results",
-    "`npm run bench:page` writes this page from the JSON files in this folder. [What the figures mean](README.md) and [how each is measured](../../bench/README.md#how-it-is-measured) are on pages of their own.",
+    "`npm run bench -- page` writes this page from the JSON files in this folder. [What the figures mean](README.md) and [how each is measured](../../bench/README.md#how-it-is-measured) are on pages of their own.",
     "## Compared with other systems",
     "[What is compared, and what is not equal](../../bench/peers/README.md).",
     "### Workflows of three steps",
@@ -110,7 +110,7 @@ function partsSection(parts: PartsResults, machine: string): string[] {
     "## A node in parts",
     `\`maceken run --parts\` with 1,024 keys: 1,024 messages under way, or 512 connections to the one port. The processor time is that of all the node's processes, the parent included; the HTTP client shares the cores with them. Ratios are to one part, and the limit for that of the processor time is ${mostCost}.`,
     markdown(partsTable(parts)),
-    `Measured on ${parts.at.slice(0, 10)} with \`npm run bench:parts\`: median of ${parts.rows[0]!.runs.length} runs of ${parts.measureMs / 1_000} s. Machine: ${machine}. Data: [parts.json](parts.json)`,
+    `Measured on ${parts.at.slice(0, 10)} with \`npm run bench -- parts\`: median of ${parts.rows[0]!.runs.length} runs of ${parts.measureMs / 1_000} s. Machine: ${machine}. Data: [parts.json](parts.json)`,
   ];
 }
 

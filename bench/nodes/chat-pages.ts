@@ -1,4 +1,4 @@
-/** The pages of `npm run bench:streams`, as a process. Each is a client of `maceken/browser` with one live query. */
+/** The pages of `npm run bench -- streams`, as a process. Each is a client of `maceken/browser` with one live query. */
 import { subscribe } from "node:diagnostics_channel";
 import type { Socket } from "node:net";
 import { type BrowserClient, browserClient } from "#maceken/browser/browser.js";

@@ -1,4 +1,4 @@
-/** The node of `npm run bench:streams`, as a process. Its argument is the data directory. It needs `--expose-gc`. */
+/** The node of `npm run bench -- streams`, as a process. Its argument is the data directory. It needs `--expose-gc`. */
 import { setTimeout as delay } from "node:timers/promises";
 import { app, effect, type EffectContext, type Messages, Service, startNode } from "maceken";
 import { obey } from "../lib/obey.ts";

@@ -1,5 +1,5 @@
 /**
- * The idle pages of `npm run bench:streams`, as a process. Each makes the requests of `maceken/browser` with `node:http`, because
+ * The idle pages of `npm run bench -- streams`, as a process. Each makes the requests of `maceken/browser` with `node:http`, because
  * `fetch` is too slow with thousands of connections.
  */
 import { Agent, type IncomingMessage, request } from "node:http";

@@ -1,4 +1,4 @@
-/** The node of `npm run bench:sleep`, as a process. Its arguments are the data directory or the URL of a database, and the HTTP port. */
+/** The node of `npm run bench -- sleep`, as a process. Its arguments are the data directory or the URL of a database, and the HTTP port. */
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { startNode } from "maceken";
 import { obey } from "../lib/obey.ts";

@@ -1,4 +1,4 @@
-/** The app of `npm run bench:parts`. Each of its processes counts its turns and its syncs. */
+/** The app of `npm run bench -- parts`. Each of its processes counts its turns and its syncs. */
 import { app, type Messages, ref, type Ref, Service } from "maceken";
 import { syncs } from "../lib/count-syncs.ts";
 

@@ -1,5 +1,5 @@
 /**
- * `npm run paper`: the experiments of "Composable Reliability for Asynchronous Systems" (USENIX ATC 2012), repeated. Full results
+ * `npm run bench -- paper`: the experiments of "Composable Reliability for Asynchronous Systems" (USENIX ATC 2012), repeated. Full results
  * go to docs/paper/, others to bench/results/paper/. Exit code 1 when one shows something else than it must.
  */
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -29,7 +29,7 @@ const experiments: readonly Experiment[] = [
   marketplaceExperiment,
   requestsExperiment,
 ];
-const command = "npm run paper";
+const command = "npm run bench -- paper";
 const names = experiments.map(({ name }) => name).join(", ");
 const { quick, sample, only, draw, ...given } = campaignOptions({
   command,
@@ -127,7 +127,7 @@ function tableOf({ columns, summary }: Experiment, measuredRows: readonly Row[],
 
 function page(): string {
   const intro =
-    "`npm run paper` writes this page. [The experiments](README.md) are explained on a page of their own. *With Ken* means that state and messages are durable, as always in MaceKen. *Without Ken*, or *plain*, durability is switched off: a process that restarts has lost its state.";
+    "`npm run bench -- paper` writes this page. [The experiments](README.md) are explained on a page of their own. *With Ken* means that state and messages are durable, as always in MaceKen. *Without Ken*, or *plain*, durability is switched off: a process that restarts has lost its state.";
   const parts = experiments
     .filter(({ name }) => existsSync(fileOf(name)))
     .map((experiment) => {

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:peers`: what TypeScript developers use instead of MaceKen, beside it, in one run on one machine: the same workloads, the
+ * `npm run bench -- peers`: what TypeScript developers use instead of MaceKen, beside it, in one run on one machine: the same workloads, the
  * same client, every system with real syncs. README.md says what is compared.
  */
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -34,7 +34,7 @@ import {
   type Measured,
 } from "./workloads.ts";
 
-const command = "npm run bench:peers";
+const command = "npm run bench -- peers";
 const namesOf = (all: readonly { readonly name: string }[]): string => all.map(({ name }) => name).join(", ");
 const { only, workload, keys, workflows, seconds, runs, save } = campaignOptions({
   command,

@@ -220,7 +220,7 @@ export const systems: readonly System[] = [
   },
 ];
 
-/** The same as in `npm run bench:sleep`. */
+/** The same as in `npm run bench -- sleep`. */
 const heapMebibytes = 128;
 
 function plainBodyOf(args: readonly unknown[]): string {

@@ -1,4 +1,4 @@
-/** The things that `npm run bench:growth` lets grow, each with a step that should not notice the size. */
+/** The things that `npm run bench -- growth` lets grow, each with a step that should not notice the size. */
 import { setTimeout } from "node:timers/promises";
 import { app, type Exclusive, type MaceNode, type Messages, ref, Service } from "#maceken/index.js";
 

@@ -1,4 +1,4 @@
-/** The app of `npm run bench:lists`: organisations with tickets, whose class has one list or none. */
+/** The app of `npm run bench -- lists`: organisations with tickets, whose class has one list or none. */
 import { app, list, type Messages, ref, Service } from "#maceken/index.js";
 
 export type Status = "open" | "closed";

@@ -1,4 +1,4 @@
-/** The app of `npm run bench:sleep`: orders of about 1 KB with two lists. One in ten waits for its payment in an `await`. */
+/** The app of `npm run bench -- sleep`: orders of about 1 KB with two lists. One in ten waits for its payment in an `await`. */
 import { app, type Deferred, list, type Messages, Service } from "maceken";
 
 export const pageRows = 25;

@@ -1,4 +1,4 @@
-/** What the processes of `npm run bench:streams` agree on. */
+/** What the processes of `npm run bench -- streams` agree on. */
 export const token = "tea ";
 /** The time between two tokens of one answer. */
 export const tokenMs = 20;

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:next`: what MaceKen adds to the first request of a Next.js application when nothing is cached. The application is the shop of
+ * `npm run bench -- next`: what MaceKen adds to the first request of a Next.js application when nothing is cached. The application is the shop of
  * examples/frameworks/next, also with six libraries on its server. The floor is the same pages with the orders in a plain array. The two take turns.
  */
 import { cpSync } from "node:fs";
@@ -11,7 +11,7 @@ import { removeDirectory, repository, writeFiles } from "../../test/lib/consumer
 import { summarise } from "../lib/statistics.ts";
 
 const options = campaignOptions({
-  command: "npm run bench:next",
+  command: "npm run bench -- next",
   about: "Measures the time from the start of Next.js to its first page, with MaceKen and without.",
   options: {
     runs: { default: 5, help: "starts of each kind" },

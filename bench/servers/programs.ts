@@ -1,4 +1,4 @@
-/** The programs that `npm run bench:servers` starts: each loads maceken and a server's libraries, says what that took, and ends. */
+/** The programs that `npm run bench -- servers` starts: each loads maceken and a server's libraries, says what that took, and ends. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 

@@ -1,5 +1,5 @@
 /**
- * `npm run kv`: a key-value store on eight processes, of which one after the other is killed while clients write and read. Then every key is
+ * `npm run example -- kv`: a key-value store on eight processes, of which one after the other is killed while clients write and read. Then every key is
  * read, and a plain Map says whether it is right. See README.md beside this file.
  */
 import { mkdtempSync, rmSync } from "node:fs";

@@ -1,4 +1,4 @@
-/** `npm run await:fuzz -- --programs N --seed S`: random async programs, native and durable, until one differs; it is shown as small as it gets. */
+/** `npm run campaign -- await:fuzz --programs N --seed S`: random async programs, native and durable, until one differs; it is shown as small as it gets. */
 import { compare, shrink } from "./compare-program.ts";
 import { edits } from "./await-harness.ts";
 import { campaignOptions, ProgressLine, randomSeed } from "../lib/campaign-command.ts";
@@ -6,7 +6,7 @@ import { comparePackageProgram } from "./package-program.ts";
 import { randomProgram } from "./random-program.ts";
 
 const { programs, seed, first, most } = campaignOptions({
-  command: "npm run await:fuzz",
+  command: "npm run campaign -- await:fuzz",
   about: `Runs random async programs twice: natively, and as durable handlers whose state is written and read back after each turn. Both must do the
 same, also when the text changes while functions wait, or after a turn that failed. The first program of each kind of difference is reduced and printed.
 After every fourth program comes a handler with awaits in the arguments of the package's functions, in a node that is restarted in each wait.`,
@@ -16,7 +16,7 @@ After every fourth program comes a handler with awaits in the arguments of the p
     first: { default: 0, help: "number of the first program" },
     most: { default: 5, help: "kinds of differences to print" },
   },
-  again: "To repeat a failure: npm run await:fuzz -- --seed SEED --first PROGRAM --programs 1.",
+  again: "To repeat a failure: npm run campaign -- await:fuzz --seed SEED --first PROGRAM --programs 1.",
 });
 console.log(`await:fuzz: ${programs} programs, seed ${seed}`);
 process.on("unhandledRejection", () => {});

@@ -13,7 +13,7 @@ import { bounceCase } from "../../bench/cases/bounce.ts";
 import { buildCommit } from "../../bench/lib/build-commit.ts";
 import { judge, versus, type Round } from "../../bench/lib/versus.ts";
 import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
-import { ofTheDay } from "../lib/of-the-day.ts";
+import { sample } from "../lib/sample.ts";
 import { importsOf } from "../lib/source-rules.ts";
 
 const folder = temporaryDirectory("against");
@@ -38,9 +38,9 @@ test("slower is what is 5 % worse in the middle and worse in nearly every round"
   assert.equal(turns!.ratio, 1.5, "fewer turns a second are worse");
 });
 
-test("two builds are measured in turns, by messages between nodes or by calls, which changes daily", async () => {
+test("two builds are measured in turns, by messages between nodes or by calls", async () => {
   const tree = new URL("../../", import.meta.url);
-  for (const each of ofTheDay([bounceCase(100), counterClientCase], 2)) {
+  for (const each of sample([bounceCase(100), counterClientCase], 2)) {
     const said: string[] = [];
     const figures = await versus(each, {
       trees: { old: tree, new: tree },

@@ -12,12 +12,12 @@ import { readDocument } from "../lib/markdown.ts";
 
 const committed = readCommitted();
 
-test("the page of results is what `npm run bench:page` writes", () => {
+test("the page of results is what `npm run bench -- page` writes", () => {
   assert.equal(readDocument("docs/benchmarks/results.md"), resultsPage(committed));
 });
 
 for (const [path, passage] of Object.entries(passagesOf(committed)))
-  test(`the figures in ${path} are what \`npm run bench:page\` writes`, () => {
+  test(`the figures in ${path} are what \`npm run bench -- page\` writes`, () => {
     const page = readDocument(path);
     assert.equal(page, withPassage(page, passage));
     assert.ok(!withPassage(page, "other figures").includes(passage));

@@ -1,22 +1,22 @@
 /**
  * Goal: no flipped bit anywhere in a data directory changes what a node recovers in silence (fault 6). Method: a node with its kernel on a
- * directory of which one bit at a time is turned over (`npm run bits` tries every one), its state compared to the last mark.
+ * directory of which one bit at a time is turned over (`npm run campaign -- bits` tries every one), its state compared to the last mark.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { verifyLog } from "#maceken/log/reading/verify.js";
 import { generator } from "../lib/random.ts";
+import { seed } from "../lib/seed.ts";
 import { largeDirectory, smallDirectory } from "./directories.ts";
 import { BitFlipper } from "./flips.ts";
 import { directory, recoverNode } from "./memory-node.ts";
 import { flipOtherFiles } from "./other-files.ts";
 
-const seed = Number(process.env["MACEKEN_TEST_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const effort = Number(process.env["MACEKEN_EFFORT"] ?? 1);
 const random = generator(seed);
 
 test("F06: one flipped bit of manifest, log or snapshot is refused by file and place, or leaves the same state", (context) => {
-  context.diagnostic(`seed ${seed} (MACEKEN_TEST_SEED repeats it)`);
+  context.diagnostic(`seed ${seed}`);
   for (const [what, flipper] of [
     ["small", new BitFlipper(smallDirectory("marked"))],
     ["large", new BitFlipper(largeDirectory())],

@@ -1,4 +1,4 @@
-/** `npm run bits -- --trials 100000`: every bit of a small data directory, and some of a large one, turned over one at a time. */
+/** `npm run campaign -- bits --trials 100000`: every bit of a small data directory, and some of a large one, turned over one at a time. */
 import { campaignOptions, grouped, ProgressLine, randomSeed } from "../lib/campaign-command.ts";
 import { generator } from "../lib/random.ts";
 import { largeDirectory, smallDirectory } from "./directories.ts";
@@ -11,7 +11,7 @@ const {
   seed,
   "one-in": oneIn,
 } = campaignOptions({
-  command: "npm run bits",
+  command: "npm run campaign -- bits",
   about: `Flips the bits of data directories, one at a time: manifest, log, snapshot, key and certificate. A damaged directory must be refused with
 the file and the place of the damage, or recover to exactly the same state. Tries every bit of a small directory and some of a large one.`,
   options: {
@@ -20,7 +20,7 @@ the file and the place of the damage, or recover to exactly the same state. Trie
     "one-in": { default: 1, help: "of the small directory, try only one bit in so many" },
   },
   again:
-    "To repeat a failure, pass the seed that the last line names, with the same other options: npm run bits -- --seed SEED.",
+    "To repeat a failure, pass the seed that the last line names, with the same other options: npm run campaign -- bits --seed SEED.",
 });
 const startedAt = performance.now();
 const random = generator(seed);

@@ -4,11 +4,11 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { browserClient } from "#maceken/browser/browser.js";
 import { questionOf } from "#maceken/browser/question.js";
 import { app, type Messages, Service } from "#maceken/index.js";
 import { deltaOf } from "#maceken/node/live/text-delta.js";
+import fc from "../lib/fast-check.ts";
 import { until } from "../lib/until.ts";
 import { events, hears, listened, run, serve, shows } from "./live-harness.ts";
 

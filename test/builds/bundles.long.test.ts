@@ -1,14 +1,13 @@
 /**
  * Goal: a program keeps its state from release to release, whatever it was bundled with. Classes and private fields must not
  * change places because a minifier gives their names to others. Method: two releases of one service are built in each way, run
- * and killed, on data that the sources have begun. `npm run matrix` has the other ways.
+ * and killed, on data that the sources have begun. `npm run campaign -- matrix` has the other ways.
  */
 import assert from "node:assert/strict";
 import { cpSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { removeDirectory, writeFiles } from "../lib/consumer-project.ts";
-import { ofTheDay } from "../lib/of-the-day.ts";
 import { buildProject, run, writeRelease } from "./build-project.ts";
 import { built, esbuild, register, rolldown } from "./bundlers.ts";
 import { expectState, runThroughReleases } from "./releases.ts";
@@ -30,7 +29,7 @@ const sample = [
 ];
 
 describe("state goes on from the sources through two releases built with", () => {
-  for (const build of ofTheDay(sample, 2)) test(build.name, () => runThroughReleases(project, build));
+  for (const build of sample) test(build.name, () => runThroughReleases(project, build));
 });
 
 test("a source map that is deployed later counts, although the bundle was compiled without it", async () => {

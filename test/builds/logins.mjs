@@ -1,5 +1,5 @@
 /**
- * A program that `npm run matrix` runs beside the real frameworks. Each finds its user in its usual way, mounts the node and its dashboard, and has
+ * A program that `npm run campaign -- matrix` runs beside the real frameworks. Each finds its user in its usual way, mounts the node and its dashboard, and has
  * routes that call a client and catch nothing. All are asked the same questions.
  */
 import "reflect-metadata";

@@ -1,5 +1,5 @@
 /**
- * Installs the tools that `npm run matrix` tries beside maceken. They are too many and too large for this repository's own
+ * Installs the tools that `npm run campaign -- matrix` tries beside maceken. They are too many and too large for this repository's own
  * `node_modules`, so they go into a folder that is kept between runs: `$MACEKEN_MATRIX`, or one in the system's temporary
  * directory.
  */

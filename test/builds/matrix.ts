@@ -1,5 +1,5 @@
 /**
- * `npm run matrix [WORD …]`: the same service with everything that people build, test and run with. Words select by name. The first
+ * `npm run campaign -- matrix [WORD …]`: the same service with everything that people build, test and run with. Words select by name. The first
  * run installs the tools, which takes minutes and needs a registry (matrix-packages.ts). A sample is in bundles.long.test.ts.
  */
 import { test } from "node:test";
@@ -13,7 +13,7 @@ import { jest, jestSettings, runtime, vitest } from "./runners.ts";
 import { countThroughKills, logins, servers } from "./servers.ts";
 
 const { words: given, install: only } = campaignOptions({
-  command: "npm run matrix",
+  command: "npm run campaign -- matrix",
   about: "Runs the same service with everything that people build, test and run with, over two releases and kill -9.",
   options: { install: { default: "", value: "GROUP", help: "only install this group of tools, such as next" } },
   words: "only what has one of these words in its name",

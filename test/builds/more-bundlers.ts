@@ -1,4 +1,4 @@
-/** Further ways to bundle a program, with tools that `npm run matrix` installs. */
+/** Further ways to bundle a program, with tools that `npm run campaign -- matrix` installs. */
 import { execFile } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";

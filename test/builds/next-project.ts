@@ -24,7 +24,7 @@ import { install, isInstalled, matrixFolder } from "./matrix-packages.ts";
 export const lacksNext: string | false =
   !isInstalled("next") &&
   process.env["CI"] === undefined &&
-  "Next.js is not installed: `npm run matrix -- --install next` does it";
+  "Next.js is not installed: `npm run campaign -- matrix --install next` does it";
 
 const { NODE_TEST_CONTEXT: _, NODE_OPTIONS: __, NODE_ENV: ___, ...inherited } = process.env;
 const env = { ...inherited, NEXT_TELEMETRY_DISABLED: "1", HOSTNAME: "127.0.0.1" };

@@ -1,4 +1,4 @@
-/** Test runners and other runtimes, with the versions that `npm run matrix` installs. */
+/** Test runners and other runtimes, with the versions that `npm run campaign -- matrix` installs. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { rmSync } from "node:fs";

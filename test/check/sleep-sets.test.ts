@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { app, ref } from "#maceken/index.js";
 import { call, check, eventuallyAlways, world } from "#maceken/check/check.js";
 import { seededChance } from "#maceken/sim/time/choices.js";
+import { seed } from "../lib/seed.ts";
 import { script, Scripted } from "../lib/services.ts";
 
 /** What a message makes its node do: each part is a send to a node, a timer, a message to itself, or a step of a counter. */
@@ -35,8 +36,6 @@ function randomPlan(chance: (options: number) => number, depth: number): Plan {
     next: depth === 0 ? [] : randomPlan(chance, depth - 1),
   }));
 }
-
-const seed = Number(process.env["MACEKEN_SEED"] ?? 20261126);
 
 test(`random worlds have as many states with sleep sets as without, seed ${seed}`, async (t) => {
   const sums = { states: 0, all: 0, awake: 0 };

@@ -8,7 +8,6 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { repository } from "../lib/consumer-project.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
-import { ofTheDay } from "../lib/of-the-day.ts";
 import { bankWorld } from "./bank-world.ts";
 import { Folder } from "./harness.ts";
 
@@ -117,7 +116,7 @@ test("what is no world is refused", async () => {
   }
 });
 
-for (const first of ofTheDay([1, 6, 11], 3)) {
+for (const first of [1, 6, 11]) {
   test(`the marketplace keeps its money, bids and parcels whatever happens, from seed ${first} on`, async (t) => {
     const folder = new Folder();
     const { code, stdout, stderr } = await folder.run(

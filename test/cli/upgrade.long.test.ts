@@ -8,7 +8,6 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { ofTheDay } from "../lib/of-the-day.ts";
 import { firstScript } from "../lib/services.ts";
 import { call, Folder, type Started, servicesModule } from "./harness.ts";
 
@@ -196,7 +195,7 @@ test("a version that does not fit is refused with the reason, and the directory 
       /MK_METHOD_MISSING: .*: timer bank\.onRing/,
     ],
   ];
-  for (const [what, text, code] of ofTheDay(bad, 2)) {
+  for (const [what, text, code] of bad) {
     folder.write("bank.ts", text);
     const tried = await folder.run("upgrade", "--dry-run", "data", "bank.ts");
     const node = folder.start(run);

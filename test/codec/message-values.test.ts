@@ -7,12 +7,12 @@ import { describe, it } from "node:test";
 import { inspect } from "node:util";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import fc from "fast-check";
 import { MaceKenError, ref, Rejection, type Service } from "#maceken/index.js";
 import { readArguments, readMessageValue } from "#maceken/codec/message-reader.js";
 import { writeArguments, writeMessageValue } from "#maceken/codec/message-writer.js";
 import { DecodeError, Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";
+import fc from "../lib/fast-check.ts";
 
 function encode(value: unknown): Uint8Array {
   const writer = new Writer(4);

@@ -1,9 +1,9 @@
 /** Goal: text of any length and any characters is read as it was written, and has one encoding. Method: random text around the lengths at which it is coded otherwise, against the format's definition. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";
+import fc from "../lib/fast-check.ts";
 
 /** As the header of writer.ts defines it. */
 function defined(text: string): Uint8Array {

@@ -16,6 +16,7 @@ import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts"
 import { freePorts } from "../lib/free-ports.ts";
 import { type Release, releases } from "../fixtures/releases.ts";
 import { generator } from "../lib/random.ts";
+import { seed } from "../lib/seed.ts";
 import { eventually, Installation, type RunningNode } from "./installation.ts";
 
 const [first] = releases();
@@ -31,7 +32,6 @@ const sides = ["left", "right"] as const;
 type Side = (typeof sides)[number];
 
 test("numbers sent both ways arrive once and in order, while either end is killed and replaced by another version", async (t) => {
-  const seed = Math.floor(Math.random() * 1e9);
   t.diagnostic(`seed ${seed}`);
   const below = generator(seed);
   const ports = await freePorts(2);

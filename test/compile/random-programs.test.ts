@@ -1,16 +1,15 @@
 /**
  * Goal: forms of writing that nobody thought of together behave as written, and none goes unannounced. Method: random programs
  * made of targets, chains, patterns, awaits, calls and layouts, nested in each other, run as written and compiled over objects
- * that notice mutations (barrier-harness.ts). MACEKEN_RANDOM_PROGRAMS sets their number, MACEKEN_RANDOM_SEED repeats a run.
+ * that notice mutations (barrier-harness.ts). MACEKEN_RANDOM_PROGRAMS sets their number.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { parseSync } from "oxc-parser";
+import fc from "../lib/fast-check.ts";
 import { observe, observeStrict } from "./barrier-harness.ts";
 
 const numRuns = Number(process.env["MACEKEN_RANDOM_PROGRAMS"] ?? 400);
-const seed = process.env["MACEKEN_RANDOM_SEED"];
 
 const names = fc.constantFrom("x", "y", "list", "p", "q", "none", "n", "me");
 
@@ -164,6 +163,6 @@ test("random programs behave as written, and announce what they change", async (
       assert.equal(compiled.state, written.state);
       assert.deepEqual(compiled.unannounced, []);
     }),
-    { numRuns, ...(seed === undefined ? {} : { seed: Number(seed) }) },
+    { numRuns },
   );
 });

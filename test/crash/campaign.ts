@@ -1,12 +1,12 @@
 /**
- * `npm run crash -- --kills 200 --seed 7`: the crash campaign at full length, or, with --scenario, a whole fleet under load. Exit code 0
+ * `npm run campaign -- crash --kills 200 --seed 7`: the crash campaign at full length, or, with --scenario, a whole fleet under load. Exit code 0
  * when nothing was lost, repeated or reordered.
  */
 import { campaignOptions, grouped, ProgressLine, randomSeed, wrong } from "../lib/campaign-command.ts";
 import { runCampaign } from "./campaign-run.ts";
 import { runFleet, scenarios, type Scenario } from "./fleet-run.ts";
 
-const command = "npm run crash";
+const command = "npm run campaign -- crash";
 const options = campaignOptions({
   command,
   about: `Kills real nodes with SIGKILL at random instants while clients work with them, and checks that nothing was lost, repeated or reordered.
@@ -24,7 +24,7 @@ With --scenario, a ring of nodes under load instead:
     nodes: { default: 8, help: "in a scenario" },
     rounds: { default: 3, help: "in a scenario: how often each node is restarted or killed" },
   },
-  again: `To repeat a failure, pass the seed that the last line names: ${command} -- --seed SEED. It chooses the same kills, but real processes never
+  again: `To repeat a failure, pass the seed that the last line names: ${command} --seed SEED. It chooses the same kills, but real processes never
 run at quite the same speed, so several runs may be needed. The data directories of the failed run are named in the report.`,
 });
 const { seed, clients } = options;

@@ -4,12 +4,11 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { seed } from "../lib/seed.ts";
 import { runCampaign } from "./campaign-run.ts";
 
-const seed = Number(process.env["MACEKEN_TEST_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
-
 test("F01, F37: SIGKILL at random instants: what was acknowledged is there exactly once", async (context) => {
-  context.diagnostic(`seed ${seed} (MACEKEN_TEST_SEED repeats the kills)`);
+  context.diagnostic(`seed ${seed}`);
   const result = await runCampaign({ kills: 12, seed, clients: 4 });
   const { byPhase, together } = result.kills;
   context.diagnostic(

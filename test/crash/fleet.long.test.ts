@@ -1,6 +1,6 @@
 /**
  * Goal: four nodes that are restarted one after the other under load, and then killed all at once, lose, double and reorder nothing, park
- * nothing, and are late at most (fault 37). Method: real processes in a ring (`npm run crash -- --scenario rolling,all-at-once` at length).
+ * nothing, and are late at most (fault 37). Method: real processes in a ring (`npm run campaign -- crash --scenario rolling,all-at-once` at length).
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

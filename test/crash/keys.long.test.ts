@@ -10,12 +10,12 @@ import { test } from "node:test";
 import { freePorts } from "../lib/free-ports.ts";
 import { postUntilAnswered } from "../lib/keyed-requests.ts";
 import { Random } from "../lib/random.ts";
+import { seed } from "../lib/seed.ts";
 import { until } from "../lib/until.ts";
 import { erasedOrg, type KeysState, titleOf } from "./keys-services.ts";
 import { killAtRandom, startWithinMs } from "./killer.ts";
 import { CampaignNode } from "./node-process.ts";
 
-const seed = Number(process.env["MACEKEN_TEST_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const rounds = Number(process.env["MACEKEN_EFFORT"] ?? 1);
 const sizes = { erased: 5_000, kept: 3_000 };
 const killsPerRound = 10;
@@ -23,7 +23,7 @@ const killsPerRound = 10;
 const maxRunMs = 80;
 
 test("SIGKILL at random instants of an erasure and a rebuild only delays them", async (context) => {
-  context.diagnostic(`seed ${seed} (MACEKEN_TEST_SEED repeats the kills)`);
+  context.diagnostic(`seed ${seed}`);
   const random = new Random(seed);
   const directory = mkdtempSync(join(tmpdir(), "maceken-crash-keys-"));
   const [listen, http] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string];

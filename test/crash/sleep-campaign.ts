@@ -1,9 +1,9 @@
-/** `npm run crash:sleep`: load with kills and an upgrade on a node that has far more state than heap (sleep-run.ts). */
+/** `npm run campaign -- crash:sleep`: load with kills and an upgrade on a node that has far more state than heap (sleep-run.ts). */
 import { campaignOptions, randomSeed } from "../lib/campaign-command.ts";
 import { runWithSleepers } from "./sleep-run.ts";
 
 const { seed, accounts, heap, minutes, rate } = campaignOptions({
-  command: "npm run crash:sleep",
+  command: "npm run campaign -- crash:sleep",
   about: "Kills and upgrades a node whose keys sleep, under load, and then checks every key.",
   options: {
     seed: { default: randomSeed(), help: "chooses the requests and the kills" },

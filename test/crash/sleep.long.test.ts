@@ -2,14 +2,13 @@
 import assert from "node:assert/strict";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
+import { seed } from "../lib/seed.ts";
 import { runWithSleepers } from "./sleep-run.ts";
-
-const seed = Number(process.env["MACEKEN_TEST_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 
 test("a node with more keys than its heap holds loses nothing in kills and an upgrade", async (context) => {
   const options = { seed, accounts: 40_000, heapMiB: 80, loadMs: 40_000, killEveryMs: 5_000, parent: tmpdir() };
   const { violations, ...figures } = await runWithSleepers(options);
-  context.diagnostic(`seed ${seed} (MACEKEN_TEST_SEED repeats it): ${JSON.stringify(figures)}`);
+  context.diagnostic(`seed ${seed}: ${JSON.stringify(figures)}`);
   assert.deepEqual(violations, []);
   assert.equal(figures.overloads, 0);
   assert.ok(figures.kills > 0);

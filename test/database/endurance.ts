@@ -1,5 +1,5 @@
 /**
- * `npm run endurance`: nodes with their logs in PostgreSQL under what is rare and takes long: a database that is away for minutes, a crash with
+ * `npm run campaign -- endurance`: nodes with their logs in PostgreSQL under what is rare and takes long: a database that is away for minutes, a crash with
  * 100,000 messages that wait, a snapshot of a large state while requests come, and two nodes that exchange messages and are both lost at once.
  */
 import { spawn } from "node:child_process";
@@ -16,7 +16,7 @@ import { freePorts } from "../lib/free-ports.ts";
 import { createPair } from "../lib/postgres.ts";
 
 const { only, minutes, messages, megabytes } = campaignOptions({
-  command: "npm run endurance",
+  command: "npm run campaign -- endurance",
   about: "Nodes with their logs in PostgreSQL under what is rare and takes long.",
   options: {
     only: { default: [] as readonly string[], help: "one trial: outage, backlog, snapshot or both; may be repeated" },

@@ -1,5 +1,5 @@
 /**
- * `npm run failovers`: the marketplace trades with its logs in PostgreSQL while its nodes are killed, and in the middle the database's primary is
+ * `npm run campaign -- failovers`: the marketplace trades with its logs in PostgreSQL while its nodes are killed, and in the middle the database's primary is
  * killed too. Its replica is promoted and gets a replica of its own. The marketplace's own audit decides. Each run has a database of its own.
  */
 import { spawn } from "node:child_process";
@@ -13,7 +13,7 @@ import { createPair, replicate } from "../lib/postgres.ts";
 const marketplace = fileURLToPath(new URL("../../examples/marketplace/main.ts", import.meta.url));
 
 const { runs, seconds, seed } = campaignOptions({
-  command: "npm run failovers",
+  command: "npm run campaign -- failovers",
   about:
     "Runs the marketplace with its logs in PostgreSQL, while its nodes and the primary of the database are killed, and audits it.",
   options: {

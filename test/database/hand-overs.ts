@@ -8,7 +8,6 @@ import { setTimeout as delay } from "node:timers/promises";
 import { app, startNode, type MaceNode, type NodeOptions } from "#maceken/index.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { freePorts } from "../lib/free-ports.ts";
-import { ofTheDay } from "../lib/of-the-day.ts";
 import type { PostgresPair } from "../lib/postgres.ts";
 import { type Death, dieAt } from "../node/deaths.ts";
 import { UpgradedCounter, upgrade } from "../node/upgraded-counter.ts";
@@ -98,7 +97,7 @@ export function testHandOvers(servers: () => PostgresPair): void {
       ["old", "says read", "new"],
       ["old", "says ended", "new"],
     ];
-    await dieAt(ofTheDay(deaths, 3), servers().url, await freePorts(3));
+    await dieAt(deaths, servers().url, await freePorts(3));
   });
 
   test("an owner ignores what is no question for it, and stops for a process that it cannot reach if that asks again", async () => {

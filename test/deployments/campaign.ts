@@ -1,11 +1,11 @@
-/** `npm run deployments`: many versions of the marketplace's apps in a row, some of them bad, while customers trade. */
+/** `npm run campaign -- deployments`: many versions of the marketplace's apps in a row, some of them bad, while customers trade. */
 import { campaignOptions, grouped, randomSeed } from "../lib/campaign-command.ts";
 import { type Fault, faults } from "./faults.ts";
 import { type Deployment, deployMany } from "./run.ts";
 
 const bad = Object.keys(faults) as Fault[];
 const { versions, seed, objects, machines } = campaignOptions({
-  command: "npm run deployments",
+  command: "npm run campaign -- deployments",
   about: `Deploys versions of the marketplace's apps in a row while its customers trade: each takes its node over from the one before. Five of them are bad:
 ${bad.map((fault) => `  ${fault}: ${faults[fault]}`).join("\n")}`,
   options: {

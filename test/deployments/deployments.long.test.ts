@@ -1,6 +1,6 @@
 /**
  * Goal: versions that are deployed while an app is used fail no request, also bad ones, and the books are right afterwards. Method: a sample of
- * `npm run deployments`.
+ * `npm run campaign -- deployments`.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -11,10 +11,10 @@ import { call, Folder, type Started } from "../cli/harness.ts";
 import { freePort } from "../lib/free-ports.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { Random } from "../lib/random.ts";
+import { seed } from "../lib/seed.ts";
 import { until } from "../lib/until.ts";
 import type { Counted } from "./counting-app.ts";
 
-const seed = Number(process.env["MACEKEN_TEST_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const rounds = 6 * Number(process.env["MACEKEN_EFFORT"] ?? 1);
 const loops = Array.from({ length: 12 }, (_, at) => at);
 const program = readFileSync(new URL("counting-app.ts", import.meta.url), "utf8");
@@ -72,7 +72,7 @@ async function survives(context: TestContext, options: readonly string[]): Promi
   }
   await node.process.kill("SIGTERM");
   const values = node.counts.reduce((sum, count) => sum + count);
-  context.diagnostic(`${values} values in ${rounds} rounds, seed ${seed} (MACEKEN_TEST_SEED repeats the pauses)`);
+  context.diagnostic(`${values} values in ${rounds} rounds, seed ${seed}`);
 }
 
 test("loops survive kills and take-overs", (context) => survives(context, ["--data", "data"]));

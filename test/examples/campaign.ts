@@ -1,11 +1,11 @@
 /**
- * `npm run check:examples`: explores the worlds of the examples, one line each, and compares them with checked-worlds.ts.
+ * `npm run campaign -- check:examples`: explores the worlds of the examples, one line each, and compares them with checked-worlds.ts.
  */
 import { campaignOptions, ProgressLine, wrong } from "../lib/campaign-command.ts";
 import { checkedWorlds, type CheckedWorld } from "./checked-worlds.ts";
 import { explore } from "./explore.ts";
 
-const command = "npm run check:examples";
+const command = "npm run campaign -- check:examples";
 const { words, full, quick } = campaignOptions({
   command,
   about: `Explores every state of the worlds that the examples declare, and compares the number of states and the violations found with what is

@@ -1,8 +1,7 @@
 /**
- * The examples' worlds are explored and are what checked-worlds.ts says: those that are quick, the others by `npm run check:examples`. A model
+ * The examples' worlds are explored and are what checked-worlds.ts says: those that are quick, the others by `npm run campaign -- check:examples`. A model
  * written by hand counts the same states; and a count that differs, a counterexample that is not found and a mistake in an app are noticed.
  */
-import { ofTheDay } from "../lib/of-the-day.ts";
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -21,10 +20,7 @@ const examples = join(repository, "examples");
 const folders = ["two-phase-commit", "marketplace", "overlay", "raft", "chord"];
 
 describe("worlds that are quick", () => {
-  for (const world of ofTheDay(
-    checkedWorlds.filter(({ takes }) => takes === "quick"),
-    2,
-  )) {
+  for (const world of checkedWorlds.filter(({ takes }) => takes === "quick")) {
     test(world.name, async (t) => {
       const { wrong, found, states, seconds } = await explore(world);
       assert.equal(wrong, undefined);

@@ -1,6 +1,6 @@
 /**
  * The examples' worlds and what a search of each must come to: how many states there are, or which property is violated and in how many
- * turns at the least. `npm run check:examples` explores them all, `npm run test:long` those that are quick. Explores nothing itself.
+ * turns at the least. `npm run campaign -- check:examples` explores them all, and a long test those that are quick. Explores nothing itself.
  */
 import type { CheckOptions, WorldDefinition } from "#maceken/check/check.js";
 import type { Model } from "#maceken/check/tables/model.js";

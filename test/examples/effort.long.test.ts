@@ -1,6 +1,6 @@
 /**
  * Goal: the programs of examples/effort are all right when their processes are killed, and the lines that are marked as there because of
- * failures are those. Method: one of the two tasks each day; real processes and SIGKILL, and the books against what clients were told; the plain
+ * failures are those. Method: both tasks; real processes and SIGKILL, and the books against what clients were told; the plain
  * programs once more without their marked lines, in peace.
  */
 import assert from "node:assert/strict";
@@ -13,7 +13,6 @@ import { founders, ownerOf } from "../../examples/effort/table/ring.ts";
 import { macekenTable, plainTable, trial as tableTrial } from "../../examples/effort/table/trial.ts";
 import { macekenPair, plainPair, trial, type Pair } from "../../examples/effort/bank/trial.ts";
 import { removeDirectory, repository, temporaryDirectory } from "../lib/consumer-project.ts";
-import { ofTheDay } from "../lib/of-the-day.ts";
 
 const folder = temporaryDirectory("effort");
 after(() => removeDirectory(folder));
@@ -87,7 +86,8 @@ function testTables(): void {
   });
 }
 
-for (const testPrograms of ofTheDay([testBanks, testTables], 2)) testPrograms();
+testBanks();
+testTables();
 
 test("every member of the table keeps some keys, the one that joins too", () => {
   const owners = Array.from({ length: 36 }, (_, at) =>

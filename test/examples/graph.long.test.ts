@@ -11,6 +11,7 @@ import { isBefore } from "../../examples/graph/independent-set.ts";
 import { plainResult } from "../../examples/graph/plain.ts";
 import { graphWorld } from "../../examples/graph/world.ts";
 import { repository } from "../lib/consumer-project.ts";
+import { seed } from "../lib/seed.ts";
 
 const name = "power-2000-7";
 const parts = 3;
@@ -69,7 +70,6 @@ test("PageRank is that of one loop over all links", () => {
 
 for (const what of ["page rank", "independent set"] as const) {
   test(`a world in which everything fails comes to the same ${what}`, async (t) => {
-    const seed = Number(process.env["MACEKEN_SEED"] ?? 0) || Math.floor(Math.random() * 1e6) + 1;
     t.diagnostic(`MACEKEN_SEED=${seed}`);
     const { violation, figures } = await simulate(
       graphWorld({ graph: "power-40-7", what, rounds: 5, pauseMs: 200 }, parts),
@@ -95,6 +95,8 @@ test("processes of which each is killed come to it too", async () => {
       "4",
       "--pause-ms",
       "80",
+      "--seed",
+      String(seed),
     ],
     { cwd: repository, stdio: ["ignore", "pipe", "inherit"] },
   );

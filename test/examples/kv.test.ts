@@ -3,13 +3,24 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { test } from "node:test";
 import { repository } from "../lib/consumer-project.ts";
+import { seed } from "../lib/seed.ts";
 
 const isLong = Number(process.env["MACEKEN_EFFORT"] ?? 1) > 1;
 
 test("every answer is right while processes are killed", { skip: !isLong && "only with MACEKEN_EFFORT" }, async () => {
   const child = spawn(
     process.execPath,
-    ["--import", "maceken/register", "examples/kv/main.ts", "--seconds", "5", "--gap-ms", "500"],
+    [
+      "--import",
+      "maceken/register",
+      "examples/kv/main.ts",
+      "--seconds",
+      "5",
+      "--gap-ms",
+      "500",
+      "--seed",
+      String(seed),
+    ],
     { cwd: repository, stdio: ["ignore", "pipe", "inherit"] },
   );
   let output = "";

@@ -19,6 +19,7 @@ import "../fixtures/everything-app.ts";
 import { releases, unpackData } from "../fixtures/releases.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { generator } from "../lib/random.ts";
+import { seed } from "../lib/seed.ts";
 
 const example = fileURLToPath(new URL("../../examples/python/", import.meta.url));
 const needed = `import sys, ssl, sqlite3, subprocess
@@ -33,7 +34,6 @@ const skip =
 test("a node in Python and one of MaceKen exchange numbers once and in order, whoever is killed", {
   skip,
 }, async (t) => {
-  const seed = Math.floor(Math.random() * 1e9);
   t.diagnostic(`seed ${seed}`);
   const below = generator(seed);
   const folder = new Folder();

@@ -10,6 +10,7 @@ import type { DiskCopy } from "../lib/kernel-world/simulated-node.ts";
 import { frameType, type Hello } from "#maceken/protocol/frame.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { generator } from "../lib/random.ts";
+import { seed } from "../lib/seed.ts";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { helloFrame, written } from "../lib/written.ts";
 
@@ -652,7 +653,6 @@ it("F12, F14: nothing is said to a peer before it is durable that they have met,
 });
 
 it("F12: random histories: what was meant begins anew and is never suspected, what was not is refused until somebody decides", () => {
-  const seed = Math.floor(Math.random() * 2 ** 31);
   console.log(`seed ${seed}`);
   const below = generator(seed);
   const effort = Number(process.env["MACEKEN_EFFORT"] ?? 1);

@@ -12,7 +12,6 @@ import type { AppDefinition } from "#maceken/service/app.js";
 import { simulate } from "#maceken/sim/sim.js";
 import type { InternalOptions } from "#maceken/sim/simulate.js";
 import { TestWorld } from "../lib/test-world.ts";
-import { ofTheDay } from "../lib/of-the-day.ts";
 import { Supervised } from "../lib/supervised.ts";
 import { shops } from "../sim/worlds.ts";
 import { appOf, EffectUser } from "../lib/services.ts";
@@ -58,7 +57,7 @@ export class Shop extends Service<typeof effects> {
 export default app({ version: 1 }).service("shop", () => new Shop()).outside(effects);
 `;
 
-for (const [how, slip] of ofTheDay(Object.entries(slips), 3)) {
+for (const [how, slip] of Object.entries(slips)) {
   test(`F17: an effect that ends the process becomes a dead letter, and all others are done: ${how}`, {
     skip: process.platform === "win32",
   }, async () => {

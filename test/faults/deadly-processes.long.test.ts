@@ -2,7 +2,6 @@
  * Goal: a message that ends its process, however it does so, is parked after five deaths and the rest goes on (fault 17). Method: the
  * published command under a loop that starts it again whenever it ends; real SIGKILL, real endless loops, real lack of memory.
  */
-import { ofTheDay } from "../lib/of-the-day.ts";
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
@@ -18,7 +17,7 @@ const manners = [
   { how: "memory", code: null, env: { NODE_OPTIONS: "--max-old-space-size=64" }, more: [] },
 ] as const;
 
-for (const { how, code, env, more } of ofTheDay(manners, 3)) {
+for (const { how, code, env, more } of manners) {
   test(`F17: a timer whose handler ends the process is parked, and what was due behind it runs: ${how}`, {
     skip: process.platform === "win32",
   }, async () => {

@@ -1,6 +1,6 @@
 /**
  * Goal: a real node whose disk fails at any operation, once or for ever, goes on or stops as documented, and has lost and doubled nothing
- * when the disk is well again (faults 7, 8, 9, 14). Method: real processes, node:fs wrapped before they begin (`npm run faults` tries
+ * when the disk is well again (faults 7, 8, 9, 14). Method: real processes, node:fs wrapped before they begin (`npm run campaign -- faults` tries
  * all of it); where strace may, the system calls themselves fail.
  */
 import assert from "node:assert/strict";
@@ -11,18 +11,17 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { generator } from "../lib/random.ts";
+import { seed } from "../lib/seed.ts";
 import { runPlans } from "./host-operations/campaign-run.ts";
 import { mayStop, unknownRows } from "./host-operations/outcomes.ts";
 import { allPlans, drawnPlans, inWords, samplePlans } from "./host-operations/plans.ts";
 import { enter, runTrial, start } from "./host-operations/trial.ts";
 
-const seed = Number(process.env["MACEKEN_TEST_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
-
 /** Of the kinds of operations, drawn by lot each time. */
 const tried = 6;
 
 test("F07, F08, F09: operations of a real node fail, once or for ever: it stops or goes on as documented, nothing is lost", async (context) => {
-  context.diagnostic(`seed ${seed} (MACEKEN_TEST_SEED repeats it)`);
+  context.diagnostic(`seed ${seed}`);
   const rehearsal = await runTrial(undefined);
   assert.deepEqual(rehearsal.violations, []);
   assert.deepEqual(rehearsal.exits, [0, 0]);

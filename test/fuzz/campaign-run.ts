@@ -49,7 +49,7 @@ export async function runFuzz({
       const found = (what: string): void => {
         isOver = true;
         violations.push(
-          `${what}\n    again: npm run fuzz -- --seed ${work.seed} --workers 1 --frames ${work.frames} --only ${targets.join(",")}`,
+          `${what}\n    again: npm run campaign -- fuzz --seed ${work.seed} --workers 1 --frames ${work.frames} --only ${targets.join(",")}`,
         );
       };
       let watch: NodeJS.Timeout | undefined;

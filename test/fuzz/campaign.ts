@@ -1,10 +1,10 @@
-/** `npm run fuzz -- --frames 10000000 --seed 7`: everything that reads bytes from outside, fed with corrupted bytes. */
+/** `npm run campaign -- fuzz --frames 10000000 --seed 7`: everything that reads bytes from outside, fed with corrupted bytes. */
 import { availableParallelism } from "node:os";
 import { campaignOptions, ProgressLine, randomSeed, wrong } from "../lib/campaign-command.ts";
 import { runFuzz } from "./campaign-run.ts";
 import { plantedFaults, targets } from "./targets.ts";
 
-const command = "npm run fuzz";
+const command = "npm run campaign -- fuzz";
 const list = Object.entries(targets)
   .map(([name, { what, share }]) => `  ${name.padEnd(10)} ${(share / 10).toFixed(1).padStart(4)} %  ${what}`)
   .join("\n");

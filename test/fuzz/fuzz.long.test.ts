@@ -1,17 +1,16 @@
 /**
- * A sample of the fuzzing campaign (`npm run fuzz` runs it at length): everything that reads bytes from outside refuses what is bent, or
+ * A sample of the fuzzing campaign (`npm run campaign -- fuzz` runs it at length): everything that reads bytes from outside refuses what is bent, or
  * takes it as valid. And the test of the test: a planted crash, a hang and a leak are found.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { seed } from "../lib/seed.ts";
 import { runFuzz } from "./campaign-run.ts";
 import { targets } from "./targets.ts";
 
-const seed = Number(process.env["MACEKEN_TEST_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
-
 test("F25, F30: bent frames, payloads, requests and files: each is refused and changes nothing, or is taken as valid", async (context) => {
   const frames = 150_000 * Number(process.env["MACEKEN_EFFORT"] ?? 1);
-  context.diagnostic(`seed ${seed} (MACEKEN_TEST_SEED repeats it)`);
+  context.diagnostic(`seed ${seed}`);
   const { violations, tallies, fed } = await runFuzz({ seed, frames, workers: 1, targets: Object.keys(targets) });
   context.diagnostic(JSON.stringify(tallies));
   assert.deepEqual(violations, []);

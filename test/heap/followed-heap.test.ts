@@ -10,6 +10,7 @@ import { collectGarbage } from "#maceken/node/process/engine-heap.js";
 import { exactText } from "../lib/exact.ts";
 import { generator, type Draw } from "../lib/random.ts";
 import { HeapHarness } from "../lib/heap-harness.ts";
+import { seed } from "../lib/seed.ts";
 
 class Amount {
   readonly cents: number;
@@ -78,10 +79,9 @@ function change(state: World, random: Draw): void {
 }
 
 const effort = Number(process.env["MACEKEN_EFFORT"] ?? 1);
-const seed = Number(process.env["SEED"] ?? Date.now() % 1_000_000);
 
 test("a heap that is followed has each value in its place, and can take over at any time", async (t) => {
-  t.diagnostic(`again: SEED=${seed}`);
+  t.diagnostic(`seed ${seed}`);
   for (let round = 0; round < 5 * effort; round++) {
     const random = generator(seed + round);
     let harness = HeapHarness.planted(world());

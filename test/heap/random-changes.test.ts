@@ -8,9 +8,9 @@ import { test } from "node:test";
 import { exactText } from "../lib/exact.ts";
 import { generator } from "../lib/random.ts";
 import { HeapHarness } from "../lib/heap-harness.ts";
+import { seed } from "../lib/seed.ts";
 
 const effort = Number(process.env["MACEKEN_EFFORT"] ?? 1);
-const seed = Number(process.env["SEED"] ?? Date.now() % 1_000_000);
 
 class Bag extends Map<unknown, unknown> {
   #changes = 0;

@@ -11,9 +11,9 @@ import { minLargeSize } from "#maceken/heap/images/large-image.js";
 import { exactText } from "../lib/exact.ts";
 import { generator, type Draw } from "../lib/random.ts";
 import { HeapHarness, type Root } from "../lib/heap-harness.ts";
+import { seed } from "../lib/seed.ts";
 
 const effort = Number(process.env["MACEKEN_EFFORT"] ?? 1);
-const seed = Number(process.env["SEED"] ?? Date.now() % 1_000_000);
 
 class Bag extends Map<unknown, unknown> {
   #changes = 0;

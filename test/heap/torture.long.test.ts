@@ -1,14 +1,15 @@
 /**
  * Goal: a program under the barrier does what it does without one, undo leaves no trace, and recovery brings back what was
  * committed. Method: random programs, compiled on the heap and as they are on plain objects; always the same sample of
- * `npm run heap:torture`, which draws its own seed.
+ * `npm run campaign -- heap:torture`, which draws its own seed.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { givenSeed } from "../lib/seed.ts";
 import { runCampaign } from "./torture/campaign.ts";
 import { findMutant, mutants } from "./torture/mutants.ts";
 
-const seed = 20_261_124;
+const seed = givenSeed ?? 20_261_124;
 
 async function runAll(programs: number, features: string): Promise<void> {
   const { done, failures, broken } = await runCampaign({ seed, first: 0, programs, workers: 2, features });

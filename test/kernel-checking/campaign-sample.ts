@@ -1,5 +1,6 @@
-/** Half of the sample of `npm run crashpoints` that is among the tests. */
+/** Half of the sample of `npm run campaign -- crashpoints` that is among the tests. */
 import assert from "node:assert/strict";
+import { seed } from "../lib/seed.ts";
 import { campaign, type PartCount } from "./campaign-run.ts";
 import { noCounts } from "./run.ts";
 
@@ -7,7 +8,6 @@ import { noCounts } from "./run.ts";
 const points = 5_000;
 
 export function sampleHalf(index: 0 | 1): void {
-  const seed = Number(process.env["MACEKEN_SEED"] ?? 0) || (Date.now() % 1_000_000) + 1;
   console.log(`# crash points: MACEKEN_SEED=${seed}`);
   const counts = noCounts();
   const parts = new Map<string, PartCount>();

@@ -1,4 +1,4 @@
-/** One process of `npm run crashpoints`: does its share, and says over IPC how far it is and what it found. Told everything by one JSON argument. */
+/** One process of `npm run campaign -- crashpoints`: does its share, and says over IPC how far it is and what it found. Told everything by one JSON argument. */
 import { all, campaign, Found, type Going, type PartCount } from "./campaign-run.ts";
 import { noCounts } from "./run.ts";
 

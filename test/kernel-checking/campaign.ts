@@ -1,4 +1,4 @@
-/** `npm run crashpoints -- --points 1000000 --seed 7`: crashes of whole kernels in a simulated world, each followed to its end. */
+/** `npm run campaign -- crashpoints --points 1000000 --seed 7`: crashes of whole kernels in a simulated world, each followed to its end. */
 import { availableParallelism } from "node:os";
 import { campaignOptions, ProgressLine, randomSeed } from "../lib/campaign-command.ts";
 import { again, Found } from "./campaign-run.ts";
@@ -6,7 +6,7 @@ import { runWorkers } from "./campaign-workers.ts";
 import { noCounts } from "./run.ts";
 
 const { points, seed, workers, replay } = campaignOptions({
-  command: "npm run crashpoints",
+  command: "npm run campaign -- crashpoints",
   about: `Crashes simulated kernels between any two effects and disk operations, with every possible content of the disk afterwards. After each crash
 the run continues to its end, and the invariants K1 to K10 of ARCHITECTURE.md must hold all the time.`,
   options: {
@@ -62,7 +62,7 @@ async function explore(): Promise<void> {
   console.log(`on the way ${list(seen)}`);
   if (violated !== undefined)
     console.log(
-      `  ! ${violated.what}${violated.trying === undefined ? "" : `\n    again: npm run crashpoints -- --replay '${violated.trying}'`}`,
+      `  ! ${violated.what}${violated.trying === undefined ? "" : `\n    again: npm run campaign -- crashpoints --replay '${violated.trying}'`}`,
     );
   const runs = [...parts.values()].reduce((sum, part) => sum + part.runs, 0);
   console.log(

@@ -1,17 +1,16 @@
 /**
  * Goal: K1 to K10 hold wherever a process dies, whatever its disk then keeps, also when it dies again on the way back. Method: a part of `npm run
- * crashpoints`, one half each day: all single crashes of the small scenarios on the plain disk, samples of everything else, and storms. What must
+ * campaign -- crashpoints`: all single crashes of the small scenarios on the plain disk, samples of everything else, and storms. What must
  * have been met on the way is counted, so that a campaign which no longer gets there fails.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ofTheDay } from "../lib/of-the-day.ts";
 import { again } from "./campaign-run.ts";
 import { sampleHalf } from "./campaign-sample.ts";
 import { noCounts } from "./run.ts";
 import { trialName, trialNamed } from "./trial.ts";
 
-for (const half of ofTheDay([0, 1] as const, 2))
+for (const half of [0, 1] as const)
   test(`crash points: every boundary, every outcome, crashes in recoveries, storms; half ${half + 1}`, () =>
     sampleHalf(half));
 

@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { seed } from "../lib/seed.ts";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { type Modules, programVersion } from "../lib/program-version.ts";
 import { Random } from "../lib/random.ts";
@@ -84,7 +85,6 @@ describe("new fields of many objects", () => {
   });
 
   it("are the same after crashes and snapshots, whatever the program does with them", () => {
-    const seed = Math.floor(Math.random() * 2 ** 31);
     const random = new Random(seed);
     const marked = program(
       `${all} #mark = "none"; mark(mark) { this.#mark = mark; } get marked() { return this.#mark; }`,

@@ -13,6 +13,7 @@ import type { AppDefinition } from "#maceken/service/app.js";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import type { SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
 import { generator } from "../lib/random.ts";
+import { firstSeedOf } from "../lib/seed.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { appOf, Talker, upTo } from "../lib/services.ts";
 
@@ -99,7 +100,7 @@ function randomWorld(seed: number): { written: number; read: number } {
 describe("messages that wait outside memory", () => {
   it("F28: arrive once and in order, over crashes, snapshots and want of room", () => {
     const seeds = Number(process.env["MACEKEN_EFFORT"] ?? 1) * 150;
-    const first = Math.floor(Math.random() * 1e9);
+    const first = firstSeedOf(seeds);
     console.log(`# seeds ${first} to ${first + seeds - 1}`);
     let written = 0;
     let read = 0;

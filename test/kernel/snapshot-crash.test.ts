@@ -8,6 +8,7 @@ import { test } from "node:test";
 import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
 import { minLargeSize } from "#maceken/heap/images/large-image.js";
 import { exactText } from "../lib/exact.ts";
+import { seed } from "../lib/seed.ts";
 import { directory, LoggedHeap } from "./logged-heap.ts";
 
 const segmentBytes = 8 * 1024;
@@ -74,7 +75,7 @@ test("F01, F10: a crash before any operation of the disk, around snapshots in pa
   rehearsal.makeDirectory(directory);
   work(rehearsal, [], () => {});
   let runs = 0;
-  for (let at = Math.floor(Math.random() * every); at < rehearsal.operations; at += every) {
+  for (let at = seed % every; at < rehearsal.operations; at += every) {
     const disk = new MemoryDisk();
     disk.makeDirectory(directory);
     disk.fault = (_, __, index) => (index === at ? "crash" : null);

@@ -1,12 +1,12 @@
 /** Goal: the keys of kinds are declared, named and reached in one way from everywhere. Method: declarations, and simulated nodes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { isAddress } from "#maceken/base/address.js";
 import { partOfName } from "#maceken/base/part.js";
 import { formatName, keyOfName, nameOfPath, pathOfName } from "#maceken/base/service-key.js";
 import { app, type Messages, partOf, peerKeys, ref, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
+import fc from "../lib/fast-check.ts";
 import { deskApp, Org, outcomeOf, Reports, startDesk, Ticket } from "./desk.ts";
 
 test("each path has one name, which no key without a kind has, in the part of its first parameter", () => {

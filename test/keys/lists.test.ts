@@ -1,10 +1,10 @@
 /** Goal: a list has the rows that its function returns, for the readers that may see them. Method: simulated nodes, in one piece and in parts. */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import fc from "fast-check";
 import { app, list, type Messages, ref, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { encodeSortable } from "#maceken/turn/lists/sortable.js";
+import fc from "../lib/fast-check.ts";
 import { outcomeOf, startDesk } from "./desk.ts";
 
 const ids = (page: { rows: readonly { id: string }[] }) => page.rows.map(({ id }) => id).join();

@@ -4,9 +4,10 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { app, type Bounds, type List, list, type Messages, ref, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
+import fc from "../lib/fast-check.ts";
+import { seed as firstSeed } from "../lib/seed.ts";
 import { outcomeOf } from "./desk.ts";
 
 type Order = null | boolean | number | string;
@@ -128,7 +129,7 @@ const step = fc.record({
 const effort = Number(process.env["MACEKEN_EFFORT"] ?? 1);
 
 for (const parts of [1, 2])
-  for (let seed = parts; seed < parts + effort; seed++)
+  for (const seed of Array.from({ length: effort }, (_, at) => firstSeed + parts - 1 + at))
     test(`lists equal the model in ${parts} part(s), with seed ${seed}`, async () => {
       let number = 1;
       await using system = await startSystem({ shop: version(number) }, { parts: { shop: parts }, seed });

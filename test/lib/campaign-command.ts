@@ -3,6 +3,7 @@
  * progress that changes on a terminal. Exit codes: 0 as it should be, 1 not so, 2 called wrongly.
  */
 import { parseArgs } from "node:util";
+import { givenSeed } from "./seed.ts";
 
 export interface CampaignOption {
   /** Tells the type too. An option whose default is a list may be repeated. */
@@ -13,7 +14,7 @@ export interface CampaignOption {
 }
 
 export interface Campaign<O extends Record<string, CampaignOption>> {
-  /** As it is typed: `npm run fuzz`. */
+  /** As it is typed: `npm run campaign -- fuzz`. */
   readonly command: string;
   readonly about: string;
   readonly options: O;
@@ -35,7 +36,8 @@ type Values<O extends Record<string, CampaignOption>> = {
 
 const lineMax = 100;
 
-export const randomSeed = (): number => Math.floor(Math.random() * 2 ** 31);
+/** The default of a campaign's --seed. Tests must not call it. */
+export const randomSeed = (): number => givenSeed ?? Math.floor(Math.random() * 2 ** 31);
 
 /** The options as given, and the words beside them. Ends the process for --help, and for what is not understood. */
 export function campaignOptions<const O extends Record<string, CampaignOption>>(
@@ -84,12 +86,15 @@ function helpOf({ command, about, options, again, words }: Campaign<Record<strin
   rows.push(["--help", "this text"]);
   const width = Math.max(...rows.map(([left]) => left!.length)) + 2;
   return [
-    `${command} -- ${words === undefined ? "" : "[WORD…] "}[OPTIONS]`,
+    `${beforeOptions(command)} ${words === undefined ? "" : "[WORD…] "}[OPTIONS]`,
     filled(about),
     rows.map(([left, right]) => filled(`  ${left!.padEnd(width)}${right}`, width + 2)).join("\n"),
     filled(again),
   ].join("\n\n");
 }
+
+/** npm passes on only what follows `--`, which a command with a name already has. */
+const beforeOptions = (command: string): string => (command.includes(" -- ") ? command : `${command} --`);
 
 /** Lines that fit into a terminal. One that begins with a space stands alone. */
 function filled(text: string, indent = 0): string {
@@ -109,7 +114,7 @@ function filled(text: string, indent = 0): string {
 
 /** For values that only the program itself can judge. */
 export function wrong(command: string, message: string): never {
-  console.error(`${message}\nSee ${command} -- --help`);
+  console.error(`${message}\nSee ${beforeOptions(command)} --help`);
   return process.exit(2);
 }
 

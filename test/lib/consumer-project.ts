@@ -4,7 +4,16 @@
  * tree (quick, no network) or installed by npm.
  */
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -21,18 +30,42 @@ export interface Tarball {
 let own: { readonly tarball: Tarball; readonly bytes: Buffer } | undefined;
 
 /**
- * Packs what was built last, once for all tests of a process. `npm test` builds before; building here would pull files from under tests that
- * run beside.
+ * Packs what was built last, once for all tests of a run, because npm takes many seconds for it. `npm test` builds before; building here
+ * would pull files from under tests that run beside.
  */
 export function packInto(directory: string): Tarball {
   if (own === undefined) {
-    const tarball = pack(directory, repository);
+    const tarball = packForRun() ?? pack(directory, repository);
     own = { tarball, bytes: readFileSync(tarball.file) };
-    return tarball;
   }
   const file = join(directory, basename(own.tarball.file));
   writeFileSync(file, own.bytes);
   return { ...own.tarball, file };
+}
+
+/** The first process of a run packs, and the others wait for it. Returns undefined outside of a run, or if the wait is in vain. */
+function packForRun(): Tarball | undefined {
+  const run = process.env["MACEKEN_RUN_FOLDER"];
+  if (run === undefined) return undefined;
+  const folder = join(run, "packed");
+  const description = join(folder, "tarball.json");
+  try {
+    mkdirSync(folder);
+  } catch {
+    const deadline = performance.now() + 5 * 60_000;
+    while (existsSync(folder) && !existsSync(description) && performance.now() < deadline)
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
+    return existsSync(description) ? (JSON.parse(readFileSync(description, "utf8")) as Tarball) : undefined;
+  }
+  try {
+    const tarball = pack(folder, repository);
+    writeFileSync(`${description}.partial`, JSON.stringify(tarball));
+    renameSync(`${description}.partial`, description);
+    return tarball;
+  } catch (error) {
+    removeDirectory(folder);
+    throw error;
+  }
 }
 
 export function pack(directory: string, from: string): Tarball {

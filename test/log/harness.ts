@@ -8,6 +8,7 @@ import type { Disk } from "#maceken/log/disk/disk.js";
 import { openTurnLog, type OpenedLog } from "../lib/open-log.ts";
 import type { TurnLog } from "#maceken/log/writing/turn-log.js";
 import type { TurnLogOptions } from "#maceken/log/writing/turn-log-options.js";
+import { seed } from "../lib/seed.ts";
 
 export const directory = "/node";
 export const smallSegments = { segmentBytes: 1024, firstSegmentBytes: 512, sliceBytes: 256, salt: 77 };
@@ -152,9 +153,8 @@ export function codeOf(action: () => unknown): string {
   return "none";
 }
 
-/** The seed of a randomised test: given by MACEKEN_SEED to repeat a run, printed either way. */
+/** Prints the seed of a randomised test, and returns it. */
 export function testSeed(name: string): number {
-  const seed = Number(process.env["MACEKEN_SEED"] ?? 0) || (Date.now() % 1_000_000_007) + 1;
   console.log(`# ${name}: MACEKEN_SEED=${seed}`);
   return seed;
 }

@@ -1,4 +1,4 @@
-/** `npm run memory`: all loads of growth.ts and own-work.ts, or those that are named. */
+/** `npm run campaign -- memory`: all loads of growth.ts and own-work.ts, or those that are named. */
 import { campaignOptions, ProgressLine, wrong } from "../lib/campaign-command.ts";
 import { grow, growths } from "./growth.ts";
 import { ownWorks, work } from "./own-work.ts";
@@ -8,14 +8,14 @@ const loads = [
   ...ownWorks.map((own) => ({ name: own.name, run: () => work(own) })),
 ];
 
-const command = "npm run memory";
+const command = "npm run campaign -- memory";
 const { words } = campaignOptions({
   command,
   about: `Starts a node with a heap of 128 MB, and lets clients or its own work fill it with one kind of data at a time. The node must refuse
 or wait in time, take operators' commands, and start again in the same heap after SIGKILL.\n\n${loads.map(({ name }) => `  ${name}`).join("\n")}`,
   words: "only the kinds whose names contain one of the words",
   options: {},
-  again: "To repeat a failure, name it: npm run memory -- timers.",
+  again: "To repeat a failure, name it: npm run campaign -- memory timers.",
 });
 const wanted = loads.filter(({ name }) => words.length === 0 || words.some((word) => name.includes(word)));
 if (wanted.length === 0) wrong(command, `nothing is called like ${words.join(" or ")}`);

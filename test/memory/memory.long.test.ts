@@ -1,15 +1,14 @@
 /**
- * Goal: what clients or its own work make grow does not end a node with a small heap, nor its next start. Method: samples of growth.ts and own-work.ts, of which `npm run memory`
+ * Goal: what clients or its own work make grow does not end a node with a small heap, nor its next start. Method: samples of growth.ts and own-work.ts, of which `npm run campaign -- memory`
  * does all; and what JSON weighs, beside what it takes.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isTooHeavy } from "#maceken/node/http/json-arguments.js";
-import { ofTheDay } from "../lib/of-the-day.ts";
 import { grow, growths } from "./growth.ts";
 import { ownWorks, work } from "./own-work.ts";
 
-for (const name of ofTheDay(["answers of a megabyte that are kept for keys", "the state, in small objects"], 2)) {
+for (const name of ["answers of a megabyte that are kept for keys", "the state, in small objects"]) {
   test(`a heap of 128 MB outlives ${name}`, async () => {
     const growth = growths.find((each) => each.name === name)!;
     console.log(`# ${await grow({ ...growth, most: Math.min(growth.most, 500) })}`);
@@ -21,9 +20,7 @@ for (const growth of growths.filter(({ burst }) => burst === true))
     await grow(growth);
   });
 
-const always = ["timers replace small objects", "messages add one shared string", "effects add 500 KB"];
-const others = ownWorks.filter(({ name }) => !always.includes(name));
-for (const own of [...ownWorks.filter(({ name }) => always.includes(name)), ...ofTheDay(others, 6)])
+for (const own of ownWorks)
   test(`a heap of 128 MB outlives its own work, and the node starts in it again: ${own.name}`, async () => {
     console.log(`# ${await work(own)}`);
   });

@@ -1,11 +1,11 @@
-/** `npm run mutants`: every seeded fault must be found, by the exhaustive crashes of small scenarios, by storms, or by both. Prints the table. */
+/** `npm run campaign -- mutants`: every seeded fault must be found, by the exhaustive crashes of small scenarios, by storms, or by both. Prints the table. */
 import { availableParallelism } from "node:os";
 import { campaignOptions, ProgressLine, randomSeed, wrong } from "../lib/campaign-command.ts";
 import { counts, detectors, hunt } from "./hunting.ts";
 import { mutants } from "./mutants.ts";
 import { row, tableHead } from "./table.ts";
 
-const command = "npm run mutants";
+const command = "npm run campaign -- mutants";
 const { seconds, only, seed, workers } = campaignOptions({
   command,
   about: `Plants faults into copies of the built code, one at a time, and looks for each with crash points and with simulated nodes. Prints a table of
@@ -16,7 +16,7 @@ what found which fault, and fails if one was not found.`,
     seed: { default: randomSeed() % 1_000_000, help: "of the random part of the search" },
     workers: { default: availableParallelism(), help: "faults at the same time" },
   },
-  again: "To look for one fault again: npm run mutants -- --only NAME --seed SEED.",
+  again: "To look for one fault again: npm run campaign -- mutants --only NAME --seed SEED.",
 });
 const wanted = mutants.filter(({ name }) => only.split(",").some((part) => name.includes(part)));
 if (wanted.length === 0) wrong(command, `no fault is called like ${only}`);

@@ -1,4 +1,4 @@
-/** The simulator of whole nodes (`npm run simulate`) as a way to look for a mutant: its own worlds, seed after seed. */
+/** The simulator of whole nodes (`npm run campaign -- simulate`) as a way to look for a mutant: its own worlds, seed after seed. */
 import { simulate } from "#maceken/sim/sim.js";
 import type { InternalOptions } from "#maceken/sim/simulate.js";
 import type { Counts } from "../kernel-checking/run.ts";

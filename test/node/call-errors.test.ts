@@ -1,6 +1,6 @@
 /**
  * Goal: an error of a client that a route does not catch becomes its status. Method: the errors of real calls are read as the default handlers of
- * frameworks read them. `npm run matrix` asks the frameworks themselves (test/builds/logins.mjs).
+ * frameworks read them. `npm run campaign -- matrix` asks the frameworks themselves (test/builds/logins.mjs).
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -1,13 +1,12 @@
 /**
  * Goal: whichever process dies at whatever step of a hand-over, all answered requests are there afterwards, each once, and whoever is left goes on.
- * Method: deaths.ts. Some of the steps each day; all with MACEKEN_EFFORT=2.
+ * Method: deaths.ts.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { freePorts } from "../lib/free-ports.ts";
-import { ofTheDay } from "../lib/of-the-day.ts";
 import { type Death, dieAt } from "./deaths.ts";
 
 /** The new process has the node when its first record is durable: the old one does not go on then. */
@@ -32,7 +31,7 @@ test(
   {
     skip: process.platform === "win32",
   },
-  async () => dieAt(ofTheDay(deaths, 5), data, await freePorts(1)),
+  async () => dieAt(deaths, data, await freePorts(1)),
 );
 
 test(

@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { findChangedNumber } from "#maceken/node/http/json-arguments.js";
+import fc from "../lib/fast-check.ts";
 import { json, post, startEdge } from "./http-harness.ts";
 
 const isTaken = (number: string): boolean => findChangedNumber(`[${number}]`) === undefined;

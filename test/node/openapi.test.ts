@@ -1,6 +1,6 @@
 /**
  * Goal: the OpenAPI document says what the node does, is served only to those who may read it, and takes no route from anybody. Method: apps with
- * schemas of three libraries, on real nodes. `npm run matrix -- openapi` generates a client from such a document and calls a node with it.
+ * schemas of three libraries, on real nodes. `npm run campaign -- matrix openapi` generates a client from such a document and calls a node with it.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -16,7 +16,7 @@ import { StoppedNode } from "#maceken/node/stopped-node.js";
 import { kernelWithoutApp } from "#maceken/observe/log/read-directory.js";
 import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
 import { releases, unpackData } from "../fixtures/releases.ts";
-import { ofTheDay } from "../lib/of-the-day.ts";
+import { sample } from "../lib/sample.ts";
 
 installRuntime();
 const folder = mkdtempSync(join(tmpdir(), "maceken-stopped-"));
@@ -105,7 +105,7 @@ test("all operations are done or none, wherever the process or the machine ends"
 
   const seen = new Set<unknown>();
   const each = Array.from({ length: whole.operations - first }, (_, index) => first + index);
-  for (const at of ofTheDay(each, 8)) {
+  for (const at of sample(each, 8)) {
     const disk = diskWithLog();
     const ending = open(disk);
     await operate(ending);

@@ -1,7 +1,6 @@
 /** Goal: keys are printed as their callers wrote them, and what is printed can be typed again. Method: tables, and random keys. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { formatName, nameOfKey, nameOfPath } from "#maceken/base/service-key.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { formatErrorText, formatNames, formatPaths } from "#maceken/observe/format/format-names.js";
@@ -9,6 +8,7 @@ import { notePrinter } from "#maceken/observe/format/notes.js";
 import { serviceTextsIn, storedNamesOf } from "#maceken/observe/format/typed-keys.js";
 import { matchingWord } from "#maceken/observe/format/word-match.js";
 import { decodeSequence, encodeSortable } from "#maceken/turn/lists/sortable.js";
+import fc from "../lib/fast-check.ts";
 
 const ticket = nameOfPath(["orgs", "acme", "tickets", "17"]);
 const url = nameOfKey("https://example.org/a.html")!;

@@ -1,6 +1,6 @@
 /**
  * Goal: modules that `maceken/jest` transforms keep their state, as CommonJS and as ES modules, and can be checked. Method: the transformer runs behind
- * a small one, as Jest runs it, and what it makes runs in Node. `npm run matrix` does the same with Jest itself, which is too
+ * a small one, as Jest runs it, and what it makes runs in Node. `npm run campaign -- matrix` does the same with Jest itself, which is too
  * large to install for each test run.
  */
 import assert from "node:assert/strict";

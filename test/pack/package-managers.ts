@@ -1,6 +1,6 @@
 /**
  * The package managers that users have, from their makers' npm packages. They are installed outside of this tree, beside the tools
- * of `npm run matrix`. Each uses the registry that npm is set to, and sends no telemetry.
+ * of `npm run campaign -- matrix`. Each uses the registry that npm is set to, and sends no telemetry.
  */
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
@@ -31,7 +31,7 @@ export const managers = {
     title: "npm 12",
     source: "npm@12",
     command: "npm",
-    skip: !runsNpm12 && "npm 12 needs a later Node: npm run test:nodes -- --node 24 pack/managers",
+    skip: !runsNpm12 && "npm 12 needs a later Node: npm test -- --node 24 pack/managers",
   },
   pnpm: {
     title: "pnpm 12",

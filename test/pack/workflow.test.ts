@@ -24,7 +24,7 @@ const portable = /^(?:node|npm)(?: [\w./:-]+| "[^"$`%\\]*")*$/;
 test("the workflow runs the short tests on three systems, with scripts that need no POSIX shell", () => {
   assert.deepEqual(job.strategy.matrix.os, ["ubuntu-latest", "macos-latest", "windows-latest"]);
   const commands = job.steps.flatMap(({ run }) => run?.match(/^npm .*/gm) ?? []);
-  assert.deepEqual(commands, ["npm ci", "npm test"]);
+  assert.deepEqual(commands, ["npm ci", "npm test -- --short"]);
   const used = Object.keys(scripts).filter((name) => /^(?:pre|post)?(?:install|prepare|test|build)$/.test(name));
   assert.ok(used.includes("postprepare") && used.includes("test"));
   for (const name of used) assert.match(scripts[name]!, portable, name);

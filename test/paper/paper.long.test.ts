@@ -6,15 +6,14 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { requestsExperiment } from "../../bench/paper/requests.ts";
 import { removeDirectory, repository, temporaryDirectory } from "../lib/consumer-project.ts";
-import { ofTheDay } from "../lib/of-the-day.ts";
 
 const out = temporaryDirectory("paper");
 after(() => removeDirectory(out));
 
 const committed = join(repository, "docs/paper");
 
-test("experiments run, two of them each day, and their tables and plots are there", () => {
-  const tried = ofTheDay(["messages", "graph", "marketplace", "requests"], 2);
+test("the experiments run, and their tables and plots are there", () => {
+  const tried = ["messages", "graph", "marketplace", "requests"];
   // The page shows the others as they are committed.
   cpSync(committed, out, { recursive: true });
   const args = ["--import", "./scripts/register.mjs", "bench/paper/main.ts", "--sample", "--out", out];

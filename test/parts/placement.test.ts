@@ -4,9 +4,9 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { place } from "#maceken/cluster/rules/placement.js";
 import type { MachineState } from "#maceken/node/discovery/machines-table.js";
+import fc from "../lib/fast-check.ts";
 import { Random } from "../lib/random.ts";
 import { PlacementWorld } from "./placement-world.ts";
 

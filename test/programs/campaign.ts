@@ -1,4 +1,4 @@
-/** `npm run programs -- --minutes 60`: runs generated programs, seed after seed. The first program that breaks each rule is shrunk and printed. */
+/** `npm run campaign -- programs --minutes 60`: runs generated programs, seed after seed. The first program that breaks each rule is shrunk and printed. */
 import { campaignOptions, ProgressLine, randomSeed } from "../lib/campaign-command.ts";
 import { drawProgram } from "./draw.ts";
 import { formatEntry } from "./ledger.ts";
@@ -7,7 +7,7 @@ import { runProgram } from "./run.ts";
 import { shrink } from "./shrink.ts";
 
 const options = campaignOptions({
-  command: "npm run programs",
+  command: "npm run campaign -- programs",
   about: `Draws programs and what happens to their nodes, runs them on simulated machines, and checks the numbered guarantees by a ledger outside
 of the nodes. At the end of each program all keys are erased, and nothing may be left of them.`,
   options: {

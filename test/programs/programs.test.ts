@@ -1,9 +1,10 @@
 /**
  * Goal: no program breaks a guarantee, whatever it combines. Method: a fixed sample of generated programs, and the shrunk programs that
- * have found faults. `npm run programs` tries new seeds.
+ * have found faults. `npm run campaign -- programs` tries new seeds.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { firstSeedOf } from "../lib/seed.ts";
 import { drawProgram } from "./draw.ts";
 import { found } from "./found.ts";
 import { formatProgram } from "./program.ts";
@@ -11,18 +12,20 @@ import { runProgram } from "./run.ts";
 import { shrink } from "./shrink.ts";
 
 const seeds = 8 * Number(process.env["MACEKEN_EFFORT"] ?? 1);
+const first = firstSeedOf(seeds);
+const last = first + seeds - 1;
 
-test(`the programs of the seeds 1 to ${seeds} keep the guarantees`, async () => {
-  for (let seed = 1; seed <= seeds; seed++) {
+test(`the programs of the seeds ${first} to ${last} keep the guarantees`, async () => {
+  for (let seed = first; seed <= last; seed++) {
     const { violations } = await runProgram(drawProgram(seed));
-    assert.deepEqual(violations, [], `npm run programs -- --seed ${seed} --seeds 1`);
+    assert.deepEqual(violations, [], `npm run campaign -- programs --seed ${seed} --seeds 1`);
   }
 });
 
 for (const [title, program] of Object.entries(found))
   test(title, async () => {
     const { violations } = await runProgram(program);
-    assert.deepEqual(violations, [], `npm run programs -- --program '${formatProgram(program)}'`);
+    assert.deepEqual(violations, [], `npm run campaign -- programs --program '${formatProgram(program)}'`);
   });
 
 test("a program takes the same course each time", async () => {

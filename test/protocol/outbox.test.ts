@@ -8,6 +8,7 @@ import { LoadedBlock, encodeBlock } from "#maceken/protocol/outbox-block.js";
 import { Outbox } from "#maceken/protocol/outbox.js";
 import { OutboxWatch } from "#maceken/protocol/outbox-watch.js";
 import { generator } from "../lib/random.ts";
+import { firstSeedOf } from "../lib/seed.ts";
 
 const limits = { softBytes: 3_000, memoryBytes: 2_000, nodeMemoryBytes: Infinity, spareBytes: 500 };
 
@@ -141,7 +142,7 @@ function randomOperations(seed: number): void {
 }
 
 test("an outbox holds what it was given, wherever it is", () => {
-  const first = Math.floor(Math.random() * 1e9);
+  const first = firstSeedOf(300);
   console.log(`# seeds ${first} to ${first + 299}`);
   for (let seed = first; seed < first + 300; seed++) randomOperations(seed);
 });

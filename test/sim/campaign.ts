@@ -1,11 +1,11 @@
-/** `npm run simulate -- --seeds 10000`: many seeds of the simulator's own worlds. A seed that fails is made smaller and told event by event. */
+/** `npm run campaign -- simulate --seeds 10000`: many seeds of the simulator's own worlds. A seed that fails is made smaller and told event by event. */
 import { campaignOptions, ProgressLine, wrong } from "../lib/campaign-command.ts";
 import { simulate, type SimulateOptions, type SimulationFigures, type WorldDefinition } from "#maceken/sim/sim.js";
 import { replicated } from "./database/replicated-logs.ts";
 import { talkers } from "./parts-world.ts";
 import { shops, tellers } from "./worlds.ts";
 
-const command = "npm run simulate";
+const command = "npm run campaign -- simulate";
 const {
   seeds,
   seed,
@@ -62,7 +62,7 @@ for (const [name, [world, options]] of chosen) {
   for (const { atMs, node, what } of violation.trace)
     console.log(`${atMs.toFixed(3).padStart(14)}  ${node.padEnd(6)}  ${what}`);
   console.log(
-    `seed ${violation.seed}: ${violation.property}: ${violation.what}\n  needs ${violation.faults.join("; ") || "no fault"}\n  again: npm run simulate -- --only "${name}" --seed ${violation.seed} --seeds 1`,
+    `seed ${violation.seed}: ${violation.property}: ${violation.what}\n  needs ${violation.faults.join("; ") || "no fault"}\n  again: npm run campaign -- simulate --only "${name}" --seed ${violation.seed} --seeds 1`,
   );
 }
 console.log(failed ? "simulate: FAIL" : "simulate: PASS");

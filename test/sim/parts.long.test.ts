@@ -1,18 +1,17 @@
 /**
  * Goal: in a node in parts, each message runs once and in the order of its sender, whatever happens to single parts. Method: the world
- * of parts-world.ts with faults of every kind, and the runs of parts-runs.ts; other seeds each day.
+ * of parts-world.ts with faults of every kind, and the runs of parts-runs.ts.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { maskedFaults, simulate, unmaskedFaults, world } from "maceken/sim";
 import type { InternalOptions } from "#maceken/sim/simulate.js";
-import { today } from "../lib/of-the-day.ts";
+import { firstSeedOf } from "../lib/seed.ts";
 import { replicated } from "./database/replicated-logs.ts";
 import { deployedRun } from "./parts-runs.ts";
 import { talkers } from "./parts-world.ts";
 
-const seed = today * 1_000;
-console.log(`# again: MACEKEN_DAY=${today}`);
+const seed = firstSeedOf(1_000);
 
 for (const parts of [2, 4])
   test(`${parts} parts are like one node without faults`, async () => {

@@ -2,7 +2,6 @@
  * Goal: the simulator finds what it is for. Method: mistakes planted into the kernel (mutants.ts) and into an app; each is found within a
  * bounded number of seeds, and the run that shows it is made smaller. How many runs each took is printed.
  */
-import { ofTheDay } from "../lib/of-the-day.ts";
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { KernelCore } from "#maceken/kernel/kernel-core.js";
@@ -14,7 +13,7 @@ import { mutants } from "./mutants.ts";
 const seeds = 150;
 
 describe("a mistake in the kernel is found", () => {
-  for (const [name, tampering] of ofTheDay(Object.entries(mutants), 2)) {
+  for (const [name, tampering] of Object.entries(mutants)) {
     test(name, async (t) => {
       const options: InternalOptions = { seeds, tampering, faultyMs: 2_000, settleMs: 60_000, shrink: false };
       const { violation, figures } = await simulate(shops(), options);

@@ -1,12 +1,12 @@
 /**
  * Goal: a node whose log is in a database keeps every promise, whoever owns the log, and a former owner answers nothing. Method: whole nodes and
- * the code of production on two simulated servers, with other seeds each day. That these worlds find what they are for is shown by
- * `npm run mutants -- --only fence,believed,lease,claim,answers-before`.
+ * the code of production on two simulated servers. That these worlds find what they are for is shown by
+ * `npm run campaign -- mutants --only fence,believed,lease,claim,answers-before`.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { simulate } from "#maceken/sim/sim.js";
-import { today } from "../lib/of-the-day.ts";
+import { firstSeedOf } from "../lib/seed.ts";
 import { onlyStandbys, replicated } from "./database/replicated-logs.ts";
 import { tellers } from "./worlds.ts";
 
@@ -14,8 +14,7 @@ const seeds = 12;
 
 test("F41: a node continues elsewhere with every durable turn, whatever happens to owners and servers", async (t) => {
   const counts: Record<string, number> = {};
-  t.diagnostic(`again: MACEKEN_DAY=${today}`);
-  const options = { ...replicated(counts), seed: 1 + (today % 100_000) * seeds, seeds, shrink: false };
+  const options = { ...replicated(counts), seed: firstSeedOf(seeds), seeds, shrink: false };
   const { violation, figures } = await simulate(tellers(), options);
   assert.equal(violation && `seed ${violation.seed}: ${violation.property}: ${violation.what}`, undefined);
   t.diagnostic(JSON.stringify({ turns: figures.turns, crashes: figures.crashes, ...counts }));
@@ -24,7 +23,12 @@ test("F41: a node continues elsewhere with every durable turn, whatever happens 
 });
 
 test("a standby takes over in less than two seconds when the owner is lost", async () => {
-  const { violation } = await simulate(tellers(), { ...onlyStandbys({}), seed: today, seeds: 3, shrink: false });
+  const { violation } = await simulate(tellers(), {
+    ...onlyStandbys({}),
+    seed: firstSeedOf(3),
+    seeds: 3,
+    shrink: false,
+  });
   assert.equal(violation && `seed ${violation.seed}: ${violation.property}: ${violation.what}`, undefined);
 });
 

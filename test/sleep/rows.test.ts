@@ -4,11 +4,12 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { app, type Bounds, type List, list, type Messages, Service } from "#maceken/index.js";
 import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { ScannedRows } from "#maceken/turn/lists/computed-rows.js";
+import fc from "../lib/fast-check.ts";
+import { firstSeedOf } from "../lib/seed.ts";
 import {
   byPlace,
   byRank,
@@ -75,7 +76,8 @@ function assertPages(node: Depot, owner: string | undefined, name: string, tag: 
 
 const effort = Number(process.env["MACEKEN_EFFORT"] ?? 1);
 
-for (let seed = 1; seed <= 2 * effort; seed++)
+const firstSeed = firstSeedOf(2 * effort);
+for (let seed = firstSeed; seed < firstSeed + 2 * effort; seed++)
   test(`lists equal the model while keys sleep at random, with seed ${seed}`, () => {
     let sleepsNow = false;
     let version = 1;

@@ -1,5 +1,5 @@
 /**
- * `npm run await:replay`: one workflow (reserve, charge, ship) as an async handler of MaceKen and on an engine that runs the function again
+ * `npm run bench -- await:replay`: one workflow (reserve, charge, ship) as an async handler of MaceKen and on an engine that runs the function again
  * from its beginning. While `charge` waits the process is killed and started again; told is what then happened. Nothing is measured.
  */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -126,7 +126,7 @@ function errorIn(output: string): string {
 }
 
 campaignOptions({
-  command: "npm run await:replay",
+  command: "npm run bench -- await:replay",
   about: `Runs one order as an async handler of MaceKen, and on an engine that replays functions. Each process is killed and restarted in the middle,
 also with changed code, random numbers and the time. Prints a table of what happened; measures nothing. Installs the engine first, into bench/peers.`,
   options: {},

@@ -45,7 +45,7 @@ export interface HttpLimits {
 
 /** A node takes this many connections in any heap, and half as many listeners. More need a larger heap. */
 const baseConnections = 10_000;
-/** A listener with one query takes about a quarter of this (`npm run bench:streams`). */
+/** A listener with one query takes about a quarter of this (`npm run bench -- streams`). */
 const heapBytesPerListener = 48 * 1024;
 /** So many connections are always left for calls, if the process may open them. */
 const connectionsForCalls = 2_500;

@@ -43,7 +43,7 @@ export function oldGenerationBytes(start: EngineStart = thisStart()): number {
 /**
  * Returns a warning if the young generation is too large for this heap. The engine reserves room in the heap for all young
  * objects, and without that room nearly every garbage collection is a full one. With Node 24 and a heap of 128 MiB, that made
- * `npm run bench:sleep` 2.5 times slower. A running process cannot change the size.
+ * `npm run bench -- sleep` 2.5 times slower. A running process cannot change the size.
  */
 export function youngGenerationWarning(start: EngineStart = thisStart()): string | undefined {
   const oldBytes = oldGenerationBytes(start);

@@ -1,4 +1,4 @@
-/** `npm run faults -- --trials 500 --seed 7`: every operation of a node's disk fails, once or for ever, in one way or another. */
+/** `npm run campaign -- faults --trials 500 --seed 7`: every operation of a node's disk fails, once or for ever, in one way or another. */
 import { availableParallelism } from "node:os";
 import { campaignOptions, grouped, ProgressLine, randomSeed, wrong } from "../../lib/campaign-command.ts";
 import { generator } from "../../lib/random.ts";
@@ -6,7 +6,7 @@ import { runPlans } from "./campaign-run.ts";
 import { allPlans, drawnPlans, errors } from "./plans.ts";
 import { runTrial } from "./trial.ts";
 
-const command = "npm run faults";
+const command = "npm run campaign -- faults";
 const { trials, seed, only, workers } = campaignOptions({
   command,
   about: `A real node writes, takes a snapshot and restarts while one operation on its data directory fails, once or every time, with
@@ -18,7 +18,7 @@ have everything that it answered.`,
     only: { default: "", help: 'operations whose names contain this, such as "sync" or "rename manifest"' },
     workers: { default: availableParallelism() + 1, help: "trials at the same time" },
   },
-  again: `To repeat a failure, select its operation, which the report names: npm run faults -- --trials 0 --only "rename manifest".
+  again: `To repeat a failure, select its operation, which the report names: npm run campaign -- faults --trials 0 --only "rename manifest".
 The data directory of a failed trial is kept, and named in the report.`,
 });
 const startedAt = performance.now();

@@ -1,4 +1,4 @@
-/** `npm run heap:torture -- --programs 100000 --seed 7`: random programs on every core, and real libraries, on the heap and on plain objects. */
+/** `npm run campaign -- heap:torture --programs 100000 --seed 7`: random programs on every core, and real libraries, on the heap and on plain objects. */
 import { availableParallelism } from "node:os";
 import { isDeepStrictEqual } from "node:util";
 import { campaignOptions, ProgressLine, randomSeed, wrong } from "../../lib/campaign-command.ts";
@@ -8,7 +8,7 @@ import { runCampaign } from "./campaign.ts";
 import { features as allFeatures, readFeatures } from "./features.ts";
 import { findMutant, mutants } from "./mutants.ts";
 
-const command = "npm run heap:torture";
+const command = "npm run campaign -- heap:torture";
 const { programs, seed, first, workers, features, trials, ...only } = campaignOptions({
   command,
   about: `Runs random programs twice, compiled on a persistent heap and as they are on plain objects, with errors, crashes and snapshots between
@@ -27,7 +27,7 @@ turns, and compares everything that they can see. Then does the same with real l
     libraries: { default: false, help: "only the libraries" },
     trials: { default: 0, help: "at most so many for each library; 0: its full number" },
   },
-  again: `To repeat a failure: ${command} -- --seed SEED --first PROGRAM --programs 1.`,
+  again: `To repeat a failure: ${command} --seed SEED --first PROGRAM --programs 1.`,
 });
 try {
   readFeatures(features);

@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { Silence } from "maceken/services";
+import fc from "../../lib/fast-check.ts";
 
 const intervalMs = 10;
 

@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { clockwise, distance, isBetween, isKey, isUpTo, keyAfter, keyOf, sharedDigits } from "maceken/services";
+import fc from "../../lib/fast-check.ts";
 
 const ring = 1n << 128n;
 const keys = fc.bigInt({ min: 0n, max: ring - 1n }).map((value) => value.toString(16).padStart(32, "0"));

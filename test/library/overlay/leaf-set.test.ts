@@ -4,10 +4,10 @@
  */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import fc from "fast-check";
 import { app, ref, startNode } from "maceken";
 import { clockwise, keyOf, LeafSet, nearestOf, type Place } from "maceken/services";
 import { removeDirectory, temporaryDirectory } from "../../lib/consumer-project.ts";
+import fc from "../../lib/fast-check.ts";
 import { script, Scripted } from "../../lib/services.ts";
 
 const place = (name: string): Place => ({ key: keyOf(name), ref: ref<object>(`${name}/overlay`) });

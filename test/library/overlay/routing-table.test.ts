@@ -1,9 +1,9 @@
 /** Goal: a routing table knows a way to every beginning of a key that any node it was told of has. Method: random nodes, against comparing all. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { ref } from "maceken";
 import { keyOf, RoutingTable, sharedDigits, type Place } from "maceken/services";
+import fc from "../../lib/fast-check.ts";
 
 const place = (name: string): Place => ({ key: keyOf(name), ref: ref<object>(`${name}/overlay`) });
 

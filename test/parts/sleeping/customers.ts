@@ -5,8 +5,12 @@ import { Agent, request } from "node:http";
 import { after } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { Folder, type Started } from "../../cli/harness.ts";
+import { Random } from "../../lib/random.ts";
+import { seed } from "../../lib/seed.ts";
 import { patienceMs, until } from "../../lib/until.ts";
 import { openingBalance, type Summary } from "./bank.ts";
+
+const draws = new Random(seed);
 
 export const effort = Number(process.env["MACEKEN_EFFORT"] ?? 1);
 const lanes = 32;
@@ -56,7 +60,7 @@ export class Customers {
 
   /** Random accounts pay each other and set timers, until `check`. */
   beginPayments(): void {
-    const random = (): number => Math.floor(Math.random() * this.#balances.length);
+    const random = (): number => draws.below(this.#balances.length);
     const lane = async (): Promise<void> => {
       while (this.#isPaying) await this.#pay(random(), random());
     };

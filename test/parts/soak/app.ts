@@ -1,5 +1,5 @@
 /**
- * The apps of `npm run parts`. Every service keeps books of what it has received from whom. versions.ts makes later versions from this text: each has
+ * The apps of `npm run campaign -- parts`. Every service keeps books of what it has received from whom. versions.ts makes later versions from this text: each has
  * one more method, and sends with it.
  */
 import { existsSync, readFileSync } from "node:fs";

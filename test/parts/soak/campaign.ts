@@ -1,9 +1,9 @@
-/** `npm run parts`: a keyed node in parts, under load and with faults of every kind. */
+/** `npm run campaign -- parts`: a keyed node in parts, under load and with faults of every kind. */
 import { campaignOptions, grouped, randomSeed, wrong } from "../../lib/campaign-command.ts";
 import { moments, strikes } from "./interruption.ts";
 import { faults, soak, type SoakResult } from "./run.ts";
 
-const command = "npm run parts";
+const command = "npm run campaign -- parts";
 const storages = ["log", "directory"] as const;
 const all: readonly string[] = [];
 const options = campaignOptions({

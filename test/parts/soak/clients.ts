@@ -6,10 +6,14 @@ import { request } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
 import { partOf } from "maceken";
 import { Random } from "../../lib/random.ts";
+import { seed as testSeed } from "../../lib/seed.ts";
 import type { Statement } from "./app.ts";
 import type { NodeName } from "./command.ts";
 import { Judge, totals } from "./judge.ts";
 import type { Machine, Site } from "./machine.ts";
+
+/** Chooses machines and the delays of retries. It is apart from the payers' generators, whose draws must not depend on failures. */
+const jitter = new Random(testSeed);
 
 const outsiders = ["outside/north", "outside/south"];
 const minKeys = 24;
@@ -171,7 +175,7 @@ export class Clients {
     const sinceMs = performance.now() - avoidMs;
     const penaltyOf = (machine: Machine): number => Math.max(this.#failedAtMs[node].get(machine) ?? sinceMs, sinceMs);
     const machines = this.#machines.filter(({ address }) => address !== undefined);
-    if (Math.random() < 0.5) machines.reverse();
+    if (jitter.chance(50)) machines.reverse();
     return machines.sort((a, b) => penaltyOf(a) - penaltyOf(b));
   }
 
@@ -189,7 +193,7 @@ export class Clients {
         if (node === "carts") this.repeated++;
       }
       // Hundreds of clients that repeat at once would take the processors from the processes that are starting.
-      await delay(Math.min(50 * 2 ** round, 1_000) * (0.5 + Math.random() / 2));
+      await delay(Math.min(50 * 2 ** round, 1_000) * (0.5 + jitter.fraction() / 2));
     }
     throw new Error(`${method} of ${address} was not confirmed in ${stuckMs / 1_000} s; the last try at ${why}`);
   }

@@ -1,4 +1,4 @@
-/** Goal: the judge of `npm run parts` can fail. Method: statements with a planted fault each. */
+/** Goal: the judge of `npm run campaign -- parts` can fail. Method: statements with a planted fault each. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Judge } from "./judge.ts";

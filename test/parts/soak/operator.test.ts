@@ -1,4 +1,4 @@
-/** Goal: `npm run parts` reads notes and the app's reports as they are meant. Method: lines as the processes print them. */
+/** Goal: `npm run campaign -- parts` reads notes and the app's reports as they are meant. Method: lines as the processes print them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Progress } from "./interruption.ts";

@@ -1,6 +1,6 @@
 /**
  * Goal: each key of a node in parts gets each message once and in order, and all parts end in one version, whatever happens to processes, machines,
- * deployments and the database. Method: a sample of `npm run parts`, with each of its faults.
+ * deployments and the database. Method: a sample of `npm run campaign -- parts`, with each of its faults.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

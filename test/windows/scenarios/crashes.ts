@@ -3,13 +3,16 @@
  * with its idempotency key until it is confirmed. At the end, the books must have exactly the confirmed entries, in order.
  */
 import assert from "node:assert/strict";
-import { randomInt } from "node:crypto";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
+import { Random } from "../../lib/random.ts";
+import { seed } from "../../lib/seed.ts";
 import { until } from "../../lib/until.ts";
 import { enterProject, maceken, node, ownerOf, post, runBooks, startBooks } from "./machine.ts";
+
+const random = new Random(seed);
 
 enterProject();
 const bookCount = 8;
@@ -28,7 +31,7 @@ class Load {
 
   /** Waits until each client has got some more confirmations. */
   async progresses(): Promise<void> {
-    const goals = this.#confirmed.map(({ length }) => length + randomInt(3, 9));
+    const goals = this.#confirmed.map(({ length }) => length + 3 + random.below(6));
     const isReached = (): boolean => this.#confirmed.every(({ length }, book) => length >= goals[book]!);
     await until("more confirmations", isReached, () => `${this.#lastError}`);
   }
@@ -88,7 +91,7 @@ test("a node that is killed 10 times under load, and 3 times while it starts", a
     await books.kill();
     if (round % 3 === 2) {
       const starting = node(runBooks("whole"));
-      await delay(startMs * (0.5 + Math.random() / 2));
+      await delay(startMs * (0.5 + random.fraction() / 2));
       await starting.kill();
     }
     const begunMs = performance.now();

@@ -1,0 +1,86 @@
+// The programs behind `npm run campaign`, `npm run bench` and `npm run example`. A row has a name, a file, and a line for --help.
+// `withoutName` is the program that runs if no name is given. A name may also be written with its `prefix`.
+export const commands = {
+  campaign: {
+    about: "Long searches for faults. Those that are random draw a new seed, unless --seed or MACEKEN_SEED gives one.",
+    programs: [
+      ["crash", "test/crash/campaign.ts", "real nodes that are killed at random"],
+      [
+        "crash:sleep",
+        "test/crash/sleep-campaign.ts",
+        "a real node with far more keys than heap, which is killed at random and upgraded once",
+      ],
+      ["faults", "test/faults/host-operations/campaign.ts", "a real node whose disk operations fail"],
+      [
+        "deployments",
+        "test/deployments/campaign.ts",
+        "versions of the marketplace's apps that are deployed in a row, some of them bad",
+      ],
+      [
+        "failovers",
+        "test/database/failovers.ts",
+        "the marketplace with its logs in PostgreSQL, whose primary is killed too",
+      ],
+      [
+        "parts",
+        "test/parts/soak/campaign.ts",
+        "a node in parts under kills, moves, failovers and interrupted deployments",
+      ],
+      [
+        "endurance",
+        "test/database/endurance.ts",
+        "logs in PostgreSQL under a long outage, a large backlog and a large snapshot",
+      ],
+      ["bits", "test/bits/campaign.ts", "data directories with a flipped bit"],
+      ["fuzz", "test/fuzz/campaign.ts", "corrupted frames, files and requests"],
+      ["memory", "test/memory/campaign.ts", "a node with a small heap that clients, or its own work, try to fill"],
+      ["simulate", "test/sim/campaign.ts", "simulated nodes with faults of every kind"],
+      ["crashpoints", "test/kernel-checking/campaign.ts", "simulated kernels that crash at every possible point"],
+      [
+        "programs",
+        "test/programs/campaign.ts",
+        "generated programs that combine all features, against the numbered guarantees",
+      ],
+      [
+        "mutants",
+        "test/mutants/campaign.ts",
+        "whether simulate and crashpoints find bugs that were planted on purpose",
+      ],
+      ["heap:torture", "test/heap/torture/main.ts", "random programs and real libraries on the heap"],
+      ["await:fuzz", "test/async/await-fuzz.ts", "random async handlers"],
+      ["check:examples", "test/examples/campaign.ts", "every state of the worlds in examples/"],
+      ["matrix", "test/builds/matrix.ts", "every usual compiler, bundler, test runner, runtime and web framework"],
+      ["coverage", "scripts/coverage.mjs", "which branches of log, protocol and kernel the tests take"],
+    ],
+  },
+  bench: {
+    about: "Benchmarks. Without a name, the suite runs.",
+    withoutName: "bench/main.ts",
+    prefix: "bench:",
+    programs: [
+      ["sleep", "bench/sleep.ts", "memory, writes, pages and restarts of a node whose keys sleep"],
+      ["plots", "bench/sweeps.ts", "throughput and latency under growing load"],
+      ["peers", "bench/peers/main.ts", "other systems with the same work"],
+      ["growth", "bench/growth.ts", "whether a step gets slower with more keys, timers, waiting calls or data"],
+      ["lists", "bench/lists.ts", "what a list adds to a write, and how long pages and erasures take"],
+      ["streams", "bench/streams.ts", "changes beside 10,000 idle web pages, and tokens that stream to pages"],
+      ["parts", "bench/parts.ts", "how throughput changes with the number of parts"],
+      ["servers", "bench/servers/main.ts", "what the loader adds to the start of Express, Fastify, Hono and others"],
+      ["next", "bench/servers/next.ts", "what MaceKen adds to the first page of a Next.js application"],
+      [
+        "page",
+        "bench/page.ts",
+        "measures nothing, but writes the page of results and the figures that other pages quote",
+      ],
+      ["paper", "bench/paper/main.ts", "the experiments of the paper on which MaceKen is based"],
+      ["await:replay", "bench/peers/replay/main.ts", "async handlers beside an engine that replays functions"],
+    ],
+  },
+  example: {
+    about: "Examples that run in several processes. `npm start` runs the marketplace.",
+    programs: [
+      ["kv", "examples/kv/main.ts", "a key-value store on eight processes that are killed"],
+      ["graph", "examples/graph/main.ts", "a computation on a graph whose processes are killed"],
+    ],
+  },
+};

@@ -1,0 +1,5 @@
+/** Runs test/log/crash.test.ts with the cases that it leaves out as a short test. */
+import { takeAllSamples } from "../lib/sample.ts";
+
+takeAllSamples();
+await import("../log/crash.test.ts");
