@@ -61,16 +61,22 @@ test("metrics and error codes exist", () => {
   assert.deepEqual(unknown("`maceken_turn` `maceken_timers` `MK_NO` `MK_PARKED`"), ["maceken_turn", "MK_NO"]);
 });
 
-test("CONTRIBUTING.md gives a reason for each dependency, and for no other package", () => {
+test("dependencies.md gives a reason for each dependency, and for no other package", () => {
   const { dependencies, peerDependencies, devDependencies } = JSON.parse(readDocument("package.json"));
-  const section = contributing.split("\n## Dependencies\n")[1]!.split("\n## ")[0]!;
+  const section = readDocument("docs/internals/dependencies.md");
   const named = [...section.matchAll(/^\| ([^|]+) \|/gm)].flatMap(([, cell]) => spans(cell!, /./));
   assert.deepEqual(named.sort(), Object.keys({ ...dependencies, ...peerDependencies, ...devDependencies }).sort());
 });
 
 test("each page ends with its reasons", () => {
-  const pages = internals.map(readDocument);
-  for (const [at, page] of pages.entries()) assert.equal(page.match(/^## .*/gm)!.at(-1), "## Why", internals[at]);
+  for (const name of internals.filter((each) => each !== "docs/internals/README.md"))
+    assert.equal(
+      readDocument(name)
+        .match(/^## .*/gm)!
+        .at(-1),
+      "## Why",
+      name,
+    );
 });
 
 test("the compiler emits the forms in the table of compiler.md", () => {

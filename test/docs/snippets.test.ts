@@ -90,7 +90,10 @@ const elsewhere = [
 ];
 
 test("it runs", async () => {
-  const all = written.flatMap(({ name, blocks }) => [...blocks].map(([file, { text }]) => ({ name, file, text })));
+  // test/runner/first-change.test.ts runs the block of CONTRIBUTING.md.
+  const all = written
+    .filter(({ name }) => name !== "CONTRIBUTING.md")
+    .flatMap(({ name, blocks }) => [...blocks].map(([file, { text }]) => ({ name, file, text })));
   const here = all.filter(({ text }) => !elsewhere.some((needed) => needed.test(text)));
   assert.ok(all.length - here.length <= 14, "more and more code does not run here");
   const failures: string[] = [];

@@ -25,7 +25,7 @@ test("the changes begin with this version, and each release is there and in the 
   assert.deepEqual(sections, [...new Set([...released, version])].reverse());
   for (const release of releases())
     assert.ok(
-      readDocument("CONTRIBUTING.md").includes(`\n| ${release.version} | ${release.commit} |`),
+      readDocument("docs/internals/releases.md").includes(`\n| ${release.version} | ${release.commit} |`),
       release.version,
     );
 });
