@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { oldGenerationBytes, youngGenerationWarning } from "#maceken/node/process/heap-size.js";
+import { maxOldGenerationBytes, oldGenerationBytes, youngGenerationWarning } from "#maceken/node/process/heap-size.js";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 
 const mebibyte = 1024 * 1024;
@@ -36,6 +36,16 @@ test("the young generation never counts as room for the state", () => {
     const bytes = oldGenerationBytes(startOf(nodeMajor, limit, flags, worker));
     assert.equal(bytes / mebibyte, expected, `Node ${nodeMajor} ${flags}`);
   }
+});
+
+test("the size at which a start gives up is never below the heap that the engine has chosen by itself", () => {
+  for (const [nodeMajor, limit, flags, expected] of [
+    [20, 259, "", 256],
+    [20, 4144, "", 4096],
+    [24, 4288, "", 4096],
+    [20, 176, "--max-old-space-size=128", 128],
+  ] as const)
+    assert.equal(maxOldGenerationBytes(startOf(nodeMajor, limit, flags)) / mebibyte, expected);
 });
 
 test("a young generation that is too large for the heap gives a warning, which its remedy ends", () => {

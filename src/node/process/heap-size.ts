@@ -22,22 +22,37 @@ export interface EngineStart {
 }
 
 export function oldGenerationBytes(start: EngineStart = thisStart()): number {
-  const { limitBytes, flags, nodeMajor } = start;
+  // Where the engine divides the memory itself, the young generation gets less than an eighth.
+  return givenOldBytes(start) ?? start.limitBytes - Math.min(usualYoungBytes(start), start.limitBytes / 8);
+}
+
+/** Like `oldGenerationBytes`, but where the size has to be guessed, the guess is never too small. */
+export function maxOldGenerationBytes(start: EngineStart = thisStart()): number {
+  const { limitBytes } = start;
+  // The young generation has its usual size beside an old one of 2 GiB, and 3/256 of the old one at least.
+  const isLarge = limitBytes >= 2048 * mebibyte + usualYoungBytes(start);
+  return givenOldBytes(start) ?? limitBytes - (isLarge ? usualYoungBytes(start) : (limitBytes * 3) / 259);
+}
+
+function usualYoungBytes({ nodeMajor }: EngineStart): number {
+  return (nodeMajor < 23 ? 48 : 192) * mebibyte;
+}
+
+/** Undefined if no flag decides the size. */
+function givenOldBytes(start: EngineStart): number | undefined {
+  const { limitBytes, flags } = start;
   const semiSpace = flagValue(flags, "max-semi-space-size");
-  const usualYoungBytes = (nodeMajor < 23 ? 48 : 192) * mebibyte;
   const givenYoungBytes = semiSpace && youngSpaces * 2 ** Math.ceil(Math.log2(semiSpace)) * mebibyte;
   // A program may change NODE_OPTIONS after its start, so a value counts only if it explains the engine's limit.
   const explainsLimit = (bytes: number): boolean =>
-    bytes < limitBytes && limitBytes - bytes <= (givenYoungBytes ?? usualYoungBytes) + mebibyte;
+    bytes < limitBytes && limitBytes - bytes <= (givenYoungBytes ?? usualYoungBytes(start)) + mebibyte;
 
   const percentage = flagValue(flags, "max-old-space-size-percentage");
   const ofMachine = percentage && (start.machineBytes() * percentage) / 100;
   if (ofMachine !== undefined && explainsLimit(ofMachine)) return ofMachine;
   const given = flagValue(flags, "max-old-space-size") ?? start.workerMebibytes();
   if (given !== undefined && explainsLimit(given * mebibyte)) return given * mebibyte;
-  if (givenYoungBytes !== undefined && givenYoungBytes < limitBytes) return limitBytes - givenYoungBytes;
-  // Where the engine divides the memory itself, the young generation gets less than an eighth.
-  return limitBytes - Math.min(usualYoungBytes, limitBytes / 8);
+  return givenYoungBytes !== undefined && givenYoungBytes < limitBytes ? limitBytes - givenYoungBytes : undefined;
 }
 
 /**

@@ -2,7 +2,7 @@
  * Limits that depend on how much memory the process may use: limits that suit gigabytes would be many times too large
  * for a small heap. Sets nothing.
  */
-import { oldGenerationBytes } from "./heap-size.ts";
+import { maxOldGenerationBytes, oldGenerationBytes } from "./heap-size.ts";
 
 const mebibyte = 1024 * 1024;
 /** About what a small program needs without any state. */
@@ -59,7 +59,7 @@ export function memoryLimits(givenBytes?: number): MemoryLimits {
 
 /** The limits beyond which the engine certainly aborts a start. Bun's engine has no such limit. */
 export function loadLimits(): MemoryLimits | undefined {
-  return process.versions["bun"] === undefined ? memoryLimits() : undefined;
+  return process.versions["bun"] === undefined ? memoryLimits(maxOldGenerationBytes()) : undefined;
 }
 
 /** With a smaller share, a part would write a sorted file and a snapshot for every few turns. */
