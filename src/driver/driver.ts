@@ -417,6 +417,9 @@ export class Driver {
       case "outside":
         runIn(effect.context, () => this.#node.effects.run(effect));
         break;
+      case "askValues":
+        this.#node.effects.ask?.(effect.key, effect.position);
+        break;
       case "abandon":
         this.#node.effects.abandon?.(effect.key, effect.isConsumed);
         break;

@@ -40,8 +40,6 @@ export interface MemoryGuardPorts {
   readonly isDurable: boolean;
   /** Returns the kernel. The guard is created before the kernel, and calls this only later. */
   kernel(): Pick<KernelView, "memory" | "heap" | "sleep" | "executor">;
-  /** Called when paused work resumes, so that effects can start again. */
-  onResume(): void;
   onNote(note: Note): void;
 }
 
@@ -85,11 +83,6 @@ export class MemoryGuard implements MemoryGauge {
       },
     };
     this.#start = new StartSize(use, limits, engine.programBytes(), ports.budgetBytes);
-  }
-
-  /** Whether effects have to wait. */
-  get isPaused(): boolean {
-    return this.#verdict.isPaused;
   }
 
   /** Whether this start has loaded more than the budget, and the next one still would. */
@@ -218,11 +211,10 @@ export class MemoryGuard implements MemoryGauge {
     const shortage = this.#shortage(isCritical, waitsForSnapshot);
     if (shortage === before.shortage && isPaused === before.isPaused) return;
     this.#verdict = { shortage, isPaused };
-    const { scheduler, onNote, onResume } = this.#ports;
+    const { scheduler, onNote } = this.#ports;
     const note = this.#noteOf(before, becameCritical);
-    // The kernel may be in a step, and these callbacks may do anything.
+    // The kernel may be in a step, and the callback may do anything.
     if (note !== undefined) scheduler.nextRound(() => onNote(note));
-    if (before.isPaused && !isPaused) scheduler.nextRound(onResume);
   }
 
   #shortage(isCritical: boolean, waitsForSnapshot: boolean): string | undefined {

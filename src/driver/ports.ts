@@ -41,11 +41,10 @@ export interface StepWatch {
 }
 
 export interface EffectRunner {
-  /**
-   * Runs the effect at least once, with its key at each try; does nothing if it is already running. The outcome
-   * becomes an input. An effect that yields is asked in this way for each batch of its values.
-   */
+  /** Runs one try of the effect. How it ends becomes an input. */
   run(request: EffectRequest): void;
+  /** Asks an effect that yields for its next batch. Only a runner that sends batches with `goesOn` needs it. */
+  ask?(key: string, position: NonNullable<EffectRequest["position"]>): void;
   /** Called when the effect's outcome is durable or no longer wanted, so that a run in progress can be aborted. */
   abandon?(key: string, isConsumed: boolean): void;
 }

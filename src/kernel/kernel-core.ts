@@ -38,7 +38,7 @@ import { partRecordFormat, recordFormat } from "./records/record.ts";
 import { RunLedger } from "./records/run-ledger.ts";
 import { operationTurn } from "./operations.ts";
 import { OutboxStorage } from "./peers/outbox-storage.ts";
-import { abandonmentOf, EffectStarts } from "./waiting/effect-starts.ts";
+import { EffectQueues } from "./effects/effect-queues.ts";
 import { MemoryUse } from "./waiting/memory-use.ts";
 import { Peers } from "./peers/peers.ts";
 import { TurnQueue } from "./waiting/turn-queue.ts";
@@ -57,9 +57,7 @@ import type { TurnClock } from "../turn/running/turn-ports.ts";
 import { countDeath } from "./start/count-death.ts";
 
 /** An output of a turn to the outside, other than a message to a peer. */
-type Output =
-  | Extract<KernelEffect, { kind: "answer" | "keepSorted" | "abandon" }>
-  | { readonly kind: "outside"; readonly key: string };
+type Output = Extract<KernelEffect, { kind: "answer" | "keepSorted" }>;
 
 /** Returns the implementation behind a `Kernel` that another room has passed in. */
 export function coreOf(kernel: { readonly view: KernelView }): KernelCore {
@@ -94,7 +92,7 @@ export class KernelCore implements KernelView {
   readonly #unsynced: UnsyncedTurns<Output>;
   readonly unsentAnswers = new UnsentAnswers(this);
   readonly #clockKeeper = new ClockKeeper(this);
-  readonly #effectStarts = new EffectStarts(this, (effect) => this.emit(effect));
+  readonly effects: EffectQueues;
   readonly peers: Peers;
   readonly restarts: ChannelRestarts;
   #alarmAt: number | undefined;
@@ -128,11 +126,12 @@ export class KernelCore implements KernelView {
       addSystem: (input) => this.queue.addSystem(input),
       unsentAnswers: this.unsentAnswers,
     });
+    this.effects = new EffectQueues(this);
     this.#requests = new ClientRequests(this, this.#answers);
     this.#unsynced = new UnsyncedTurns(
       this.limits.unsyncedBytes,
       (channel) => this.peers.touch(channel),
-      (output) => this.#release(output),
+      (output) => this.#effects.push(output),
     );
     this.peers = new Peers(this, (effect) => this.emit(effect));
     this.restarts = new ChannelRestarts(this);
@@ -220,9 +219,7 @@ export class KernelCore implements KernelView {
     const wasStopped = this.ledger.ended;
     const began = { kind: "began", counts: countDeath(this) } as const;
     this.executed++;
-    // Like turns, effects wait for the record that says that this run has begun. Otherwise an effect that crashes the
-    // process at once would never be counted.
-    this.#effectStarts.restore(this.executed);
+    this.effects.restore(this.executed);
     this.recorder.begin();
     const adoptIncarnation = (): void => {
       keepTime();
@@ -243,6 +240,7 @@ export class KernelCore implements KernelView {
     if (this.options.durable) this.filter = new PoisonInputs(this, wasStopped ? undefined : this.options.crashNote);
     this.#strictAudit?.afterTurn();
     this.#answers.begin();
+    this.effects.began();
     this.sleep = KernelSleep.atStart(this);
     if (this.durable > 0) this.peers.dialAll();
     return this.#endStep();
@@ -264,6 +262,7 @@ export class KernelCore implements KernelView {
   continueAfterEnd(time: TimeOfStep): KernelEffect[] {
     this.clock.advance(time);
     this.turns.noteRun({ kind: "began", counts: false });
+    this.effects.began();
     this.filter = new PoisonInputs(this, undefined);
     return this.#endStep();
   }
@@ -344,10 +343,10 @@ export class KernelCore implements KernelView {
         this.hasMessagesToSpill = this.storage.spillMessages(this.channels.outboxes());
         break;
       case "effectDone":
-        if (!this.state.effects.has(input.key)) break;
-        if (this.memory.verdict.isPaused || this.#waitsForDisk())
-          this.queue.keepEffectOutcome(input.key, input.outcome);
-        else this.queue.addEffectOutcome(input.key, input.outcome);
+        this.effects.done(input, this.memory.verdict.isPaused || this.#waitsForDisk());
+        break;
+      case "effectEvent":
+        this.effects.report(input.key, input.event);
         break;
       case "tick":
         this.#alarmAt = undefined;
@@ -365,6 +364,7 @@ export class KernelCore implements KernelView {
   #setMemory(verdict: MemoryVerdict): void {
     if (verdict === this.memory.verdict) return;
     this.memory.verdict = verdict;
+    this.effects.limitReleases(verdict.isPaused ? "none" : "all");
     this.queue.wakeChannels();
   }
 
@@ -410,8 +410,8 @@ export class KernelCore implements KernelView {
   #endStep(): KernelEffect[] {
     this.#expiry.advance();
     this.queue.advance();
-    this.#effectStarts.advance();
     this.#runTurns();
+    this.effects.advance();
     const { writer } = this.recorder;
     if (writer.length > 0) {
       this.#unsynced.appended(this.executed, writer.length);
@@ -426,7 +426,7 @@ export class KernelCore implements KernelView {
     if (this.#answers.hasWork) tickAt = Math.min(tickAt, this.#answers.flush());
     if (this.sleep === undefined && this.keyMemory.isMoveDue) this.sleep = new KernelSleep(this);
     if (this.sleep !== undefined && this.filter !== nothingRuns) tickAt = Math.min(tickAt, this.sleep.afterTurns());
-    if (this.#effectStarts.hasReady || this.#hasSweepSlice || (this.queue.hasReady && !this.#waitsForDisk()))
+    if (this.effects.hasReady || this.#hasSweepSlice || (this.queue.hasReady && !this.#waitsForDisk()))
       this.#effects.push({ kind: "again" });
     this.#setAlarm(tickAt);
     const effects = this.#effects;
@@ -443,6 +443,10 @@ export class KernelCore implements KernelView {
   /** Whether turns have to wait until more turns are durable (backpressure from the disk). */
   #waitsForDisk(): boolean {
     return this.#unsynced.isFull || this.unsentAnswers.isFull || this.filter?.isWaiting === true;
+  }
+
+  get mayRunTurns(): boolean {
+    return !this.#unsynced.isFull && this.filter !== nothingRuns;
   }
 
   #runTurns(): void {
@@ -476,8 +480,7 @@ export class KernelCore implements KernelView {
         this.emitWhenDurable({ kind: "answer", request, outcome: answer.outcome });
     }
     if (!outputs.hasOthers) return;
-    for (const key of outputs.effectKeys) this.emitWhenDurable({ kind: "outside", key });
-    for (const key of outputs.abandonedKeys) this.emitWhenDurable(abandonmentOf(key, outputs));
+    this.effects.committed(outputs);
     this.noteOutputs(outputs);
   }
 
@@ -485,13 +488,8 @@ export class KernelCore implements KernelView {
 
   /** Releases the output as soon as the last executed turn is durable (K2). */
   emitWhenDurable(output: Output): void {
-    if (this.executed === this.durable) this.#release(output);
+    if (this.executed === this.durable) this.#effects.push(output);
     else this.#unsynced.addOutput(this.executed, output);
-  }
-
-  #release(output: Output): void {
-    if (output.kind === "outside") this.#effectStarts.add(output.key);
-    else this.#effects.push(output);
   }
 
   #becomeDurable(turn: number): void {
@@ -527,7 +525,12 @@ export class KernelCore implements KernelView {
   }
 
   #setAlarm(tickAt: number): void {
-    const at = Math.min(tickAt, this.#waitsForDisk() ? Infinity : this.queue.nextDueAt, this.#expiry.dueAt);
+    const at = Math.min(
+      tickAt,
+      this.#waitsForDisk() ? Infinity : this.queue.nextDueAt,
+      this.#expiry.dueAt,
+      this.effects.dueAt,
+    );
     if (at === Infinity) return;
     if (this.#alarmAt !== undefined && this.#alarmAt <= at) return;
     this.#alarmAt = at;

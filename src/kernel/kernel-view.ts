@@ -11,12 +11,13 @@ import type { SortedStore } from "../turn/sorted/sorted-store.ts";
 import type { RowTable } from "../turn/state/key-tables.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
 import type { KernelCounters, KernelLimits, KernelOptions } from "./contract/kernel-options.ts";
+import type { EffectBacklog, EffectProgress, EffectQueues } from "./effects/effect-queues.ts";
 import type { Reach } from "./peers/peers.ts";
 import type { RunLedger } from "./records/run-ledger.ts";
 import type { HeapSweeper } from "./sleep/sweeper.ts";
 import type { MemoryUse } from "./waiting/memory-use.ts";
 
-export type { Reach };
+export type { EffectBacklog, EffectProgress, Reach };
 
 export interface KernelView {
   readonly options: Readonly<KernelOptions>;
@@ -70,6 +71,8 @@ export interface KernelView {
   };
 
   readonly memory: Readonly<Pick<MemoryUse, "snapshot" | "addedBytes" | "verdict">>;
+  /** It knows no effects unless the kernel runs. */
+  readonly effects: Pick<EffectQueues, "progressOf" | "backlog">;
   readonly heap: HeapView;
   /** `keyIndexes` is undefined if the app has no keys. */
   readonly executor: { readonly keyIndexes: KeyIndexesView | undefined; readonly sleepers: SleepersView };

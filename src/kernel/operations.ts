@@ -2,9 +2,11 @@
 import { type OperatedState, operatorTurn } from "../turn/operator-turns.ts";
 import type { TurnInput } from "../turn/running/turn-input.ts";
 import type { ChannelRestarts } from "./peers/channel-restarts.ts";
+import type { EffectQueues } from "./effects/effect-queues.ts";
 import type { Operation } from "./contract/kernel-input.ts";
 
 export interface OperationPorts {
+  readonly effects: Pick<EffectQueues, "hurry" | "resumed">;
   readonly restarts: Pick<ChannelRestarts, "forgetPeer">;
   readonly executor: OperatedState;
 }
@@ -17,6 +19,15 @@ export function operationTurn(kernel: OperationPorts, operation: Operation): Ext
         what: `forget ${operation.peer}`,
         run: () => kernel.restarts.forgetPeer(operation.peer),
       };
+    case "hurryEffect":
+      return {
+        kind: "system",
+        what: "retry an effect",
+        run: () => {},
+        committed: () => kernel.effects.hurry(operation.key),
+      };
+    case "resumeEffect":
+      return { ...operatorTurn(kernel.executor, operation), committed: () => kernel.effects.resumed() };
     case "flushSorted":
     case "compact":
       // Only a kernel without sorted files makes a turn of these.

@@ -11,6 +11,7 @@ import type { Operation } from "./contract/kernel-input.ts";
 import type { Kernel } from "./kernel.ts";
 import { coreOf, type KernelCore } from "./kernel-core.ts";
 import type { RunEvent } from "./records/run-ledger.ts";
+import { keepStartMarks } from "./effects/start-marks.ts";
 import { operationTurn } from "./operations.ts";
 import type { KernelLoader } from "./kernel-loader.ts";
 import type { KernelSnapshot } from "./kernel-snapshot.ts";
@@ -59,7 +60,11 @@ export class StoppedKernel {
     const { recorder, executor, clock, ledger } = kernel;
     recorder.begin(input);
     kernel.executed++;
-    const result = executor.runStopped(() => input.run(), recorder.writer, {
+    const run = (): void => {
+      input.run();
+      if (this.#event !== undefined) keepStartMarks(kernel.state, ledger.beganAt, clock.now);
+    };
+    const result = executor.runStopped(run, recorder.writer, {
       now: clock.now,
       turnNumber: kernel.executed,
       lastId: kernel.lastId,

@@ -5,7 +5,7 @@
 import { assert } from "../base/assert.ts";
 import type { Channel } from "../protocol/channel.ts";
 import { type Parking, parkingOf } from "../turn/parked-inputs.ts";
-import type { TurnInput } from "../turn/running/turn-input.ts";
+import type { SystemInput, TurnInput } from "../turn/running/turn-input.ts";
 import type { OutgoingMessage, TurnOutputs } from "../turn/running/turn-outputs.ts";
 import type { DoneTurn, TurnResult, UndoneTurn } from "../turn/running/turn-result.ts";
 import { hasRoomForLetter } from "../turn/state/dead-letters.ts";
@@ -38,6 +38,19 @@ export class TurnRunner {
     if (result.kind === "failed" || result.kind === "waiting") return this.#afterUndo(next, result, parked, wakings);
     this.#consume(next, result, parked);
     if (input.kind === "system") input.committed?.();
+  }
+
+  /** Runs a system turn outside of the scheduler, so that it shares the sync of the step's other turns. Returns whether it has succeeded. */
+  runNow(input: SystemInput): boolean {
+    const result = this.#try(input, true);
+    if (result.kind === "failed") throwIfVital(input, result.error);
+    if (result.kind === "failed" || result.kind === "waiting") {
+      this.#abandonTurn();
+      return false;
+    }
+    this.record(result, undefined);
+    input.committed?.();
+    return true;
   }
 
   #try(input: TurnInput, mustRecord: boolean): TurnResult {

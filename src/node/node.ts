@@ -22,7 +22,7 @@ import { watchAbsentPeers, ConnectionNotes } from "./watching/peer-notes.ts";
 import { callsArriveAt } from "./effects/effect-context.ts";
 import type { CheckedOptions } from "./running/checked-options.ts";
 import { CrashNoteFile } from "./process/crash-note-file.ts";
-import { abandonmentNotes, circleNotes, effectNotes, longBackoffNotes } from "./effects/effect-notes.ts";
+import { abandonmentNotes, effectNotes, longBackoffNotes } from "./effects/effect-notes.ts";
 import { EffectWatch } from "./effects/effect-watch.ts";
 import { showHostPort } from "../transport/addresses.ts";
 import { loadedSoon } from "./running/loaded-soon.ts";
@@ -47,7 +47,6 @@ import { labelOf } from "./watching/service-labels.ts";
 import { Tracer } from "./watching/tracer.ts";
 import { TurnStopwatch } from "./watching/turn-stopwatch.ts";
 import { Watchdog } from "./watching/watchdog.ts";
-import { effectsAbove } from "../turn/running/who-waits.ts";
 
 const watchdogAfterReadyMs = 50;
 
@@ -157,7 +156,6 @@ export async function start<S>(
     driver,
     isDurable: durable,
     kernel: () => kernel.view,
-    onResume: () => Object.keys(app.effects).forEach((effect) => effects.resume(effect)),
     onNote,
   });
   opened.closeWith(() => memory.stop());
@@ -166,21 +164,13 @@ export async function start<S>(
   const notes = new ConnectionNotes(onNote);
   const transport = transportTo(driver, wire, notes);
   opened.closeWith(() => transport.stop());
-  const effects = new OutsideEffects(
-    app.effects,
-    (key, outcome) => driver.step({ kind: "effectDone", key, outcome }, true),
-    effectNotes(onNote),
-    {
-      tracer,
-      watch: effectWatch,
-      watchdog,
-      above: (key) => effectsAbove(kernel.view.state, key),
-      circle: circleNotes(onNote),
-      abandoned: abandonmentNotes(onNote),
-      longBackoff: longBackoffNotes(onNote),
-      isPaused: (name) => memory.isPaused || kernel.view.state.paused?.has(name) === true,
-    },
-  );
+  const effects = new OutsideEffects(app.effects, (input) => driver.step(input, true), effectNotes(onNote), {
+    tracer,
+    watch: effectWatch,
+    watchdog,
+    abandoned: abandonmentNotes(onNote),
+    longBackoff: longBackoffNotes(onNote),
+  });
   watchdog?.watchEffects({ running: () => effectWatch.running, all: () => effects.underWay });
   opened.closeWith(() => effects.stop());
   const node: RunningNode = new RunningNode({

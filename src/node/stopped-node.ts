@@ -82,8 +82,6 @@ export class StoppedNode {
     this.#executed = () => kernel.view.executed;
     this.answer = controlHandler({
       kernel: kernel.view,
-      // No effects run here. Waiting effects run when the node starts.
-      effects: { progressOf: () => undefined, hurry: () => false, resume: () => {} },
       async operate(operation) {
         stopped.operate(operation);
         return { ok: true, value: null };

@@ -1,7 +1,7 @@
 /**
  * Effects with ordinary parameters and a policy: how often each is tried, how long a try may take, how many run at
- * once. What `effect` returns has the same form as a plain effect; the policy is kept beside it. node/effects/outside-effects.ts
- * acts on it.
+ * once. What `effect` returns has the same form as a plain effect; the policy is kept beside it. kernel/effects/ and
+ * node/effects/ act on it.
  */
 import { type Duration, type DurationLike, durationRemedy, millisecondsOf } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
@@ -19,7 +19,11 @@ import type { EffectContext } from "./turn-context.ts";
  *   concurrency: 4,
  * };
  */
-export interface EffectOptions<Args extends readonly unknown[] = any[], Time extends DurationLike = Duration> {
+export interface EffectOptions<
+  Args extends readonly unknown[] = any[],
+  Time extends DurationLike = Duration,
+  KeyLimit extends object = { readonly concurrency: number },
+> {
   /** How often it is tried before its outcome is MK_OUTSIDE_FAILED. Default 5; Infinity for no limit. */
   readonly tries?: number | undefined;
   /** The pause after the first try. It doubles with each further one. Default: 100 ms, 500 ms, 2 s, then 10 s. */
@@ -29,9 +33,10 @@ export interface EffectOptions<Args extends readonly unknown[] = any[], Time ext
   /** The limit for one try: then `signal` is aborted, and the try has failed. In an async generator, it is the limit for each value. Default: none. */
   readonly timeoutMs?: Time | undefined;
   /**
-   * How many of this effect run at once. Default 16.
+   * How many of this effect run at once. Default 16. Calls that have to wait take turns by owner, which is the top of the caller's path.
    *
    * An effect may call the node that requested it, even if the answer needs the same effect again: while it waits, another one takes its place.
+   * So does an effect that waits at `yield` for a loop whose body needs the same effect.
    * A limit that you set yourself holds even then, and a note names effects that wait for each other.
    */
   readonly concurrency?: number | undefined;
@@ -41,15 +46,45 @@ export interface EffectOptions<Args extends readonly unknown[] = any[], Time ext
    */
   readonly spacingMs?: Time | undefined;
   /**
-   * A queue for each key, such as a customer: at most `concurrency` calls with the same key run at once, and the keys take turns within the
-   * effect's own `concurrency`. `key` gets the effect's arguments. Each process counts for itself. Default: one queue for all calls.
+   * At most `count` tries start within any period of length `per`. Each part of a node gets an equal share, and a restart begins to count
+   * again. Default: no limit.
+   * @example effect(async (_, card: string) => (await fetch(`https://pay.example/${card}`)).ok, { rate: { count: 100, per: "1 s" } });
+   */
+  readonly rate?: { readonly count: number; readonly per: Time } | undefined;
+  /**
+   * Writes a mark to disk before the first try, so that after a restart `mayHaveRun` is false for the calls that were still waiting. It is
+   * true for all pending calls after `maceken restore`, which a copy of the data directory must therefore go through. Default false.
+   * @example
+   * effect(
+   *   async ({ mayHaveRun }, to: string) => {
+   *     if (mayHaveRun) throw new Rejection("the fax may have been sent");
+   *     await fetch(`https://fax.example/${to}`, { method: "POST" });
+   *   },
+   *   { markStarts: true },
+   * );
+   */
+  readonly markStarts?: boolean | undefined;
+  /**
+   * A queue for each key, such as a customer: at most `concurrency` calls with the same key run at once, their tries start at most at `rate`,
+   * and the keys take turns within the effect's own limits. `key` gets the effect's arguments. Each process counts for itself. Default: a
+   * queue for each owner, without a limit.
    * @example
    * effect(async (_, org: string, file: string) => `${org} has ${file}`, {
    *   concurrency: 50,
    *   perKey: { key: (org) => org, concurrency: 2 },
    * });
    */
-  readonly perKey?: { readonly key: (...args: Args) => string; readonly concurrency: number } | undefined;
+  readonly perKey?:
+    | ({ readonly key: (...args: Args) => string; readonly rate?: EffectOptions<Args, Time>["rate"] } & KeyLimit)
+    | undefined;
+}
+
+type GivenOptions = EffectOptions<any[], DurationLike, { readonly concurrency?: number | undefined }>;
+
+/** At most `count` tries start within any `perMs`. */
+export interface Rate {
+  readonly count: number;
+  readonly perMs: number;
 }
 
 /** Copies of maceken in one process share policies, so the members keep their released names, and new ones are optional. */
@@ -63,7 +98,10 @@ export interface EffectPolicy extends EffectHooks {
   readonly spacingMs: number;
   /** Undefined unless the program has given this option. */
   readonly maxRetryDelayMs?: number | undefined;
-  readonly perKey?: EffectOptions["perKey"];
+  readonly perKey?: { readonly key: (...args: any[]) => string; readonly concurrency: number } | undefined;
+  readonly rate?: Rate | undefined;
+  readonly perKeyRate?: Rate | undefined;
+  readonly markStarts?: boolean | undefined;
   /** The effect is an async generator. */
   readonly yields?: boolean;
   /** The backoff after this many failed tries, in ms. */
@@ -154,7 +192,7 @@ type BehindContext<F> = F extends (context: EffectContext<any>, ...args: infer A
  *
  * Each try gets its own copy of the arguments, and the result is copied too, so an effect may change both. `signal` is also aborted when the
  * node stops. If the effect throws an error with the property `retryAfterMs`, its next try waits at least that long, even
- * beyond `maxRetryDelayMs`.
+ * beyond `maxRetryDelayMs`. If it throws `Throttled`, all its calls wait.
  *
  * An `async function*` yields values, which a handler takes with `for await`.
  * @example
@@ -168,25 +206,34 @@ type BehindContext<F> = F extends (context: EffectContext<any>, ...args: infer A
  */
 export function effect<F extends (context: EffectContext<any>, ...args: never[]) => unknown, Read = never>(
   run: F,
-  options: EffectOptions<BehindContext<F>, Widened<DurationLike, Read>> = {},
+  options: EffectOptions<
+    BehindContext<F>,
+    Widened<DurationLike, Read>,
+    { readonly concurrency?: Widened<number | undefined, Read> }
+  > = {},
 ): (args: BehindContext<F>, context: EffectContext) => ReturnType<F> {
   const made = (args: BehindContext<F>, context: EffectContext): ReturnType<F> =>
     run(context, ...args) as ReturnType<F>;
   policies.set(made, {
-    ...validatePolicy((options ?? {}) as EffectOptions<any[], DurationLike>),
+    ...validatePolicy((options ?? {}) as GivenOptions),
     yields: isAsyncGenerator(run),
     defined: new Error(),
   });
   return withFunction(made, run);
 }
 
-/** Gives `made`, which stands for `effect`, the same parameters, tries, pauses and limits, but none of its hooks. */
-export function withPolicyOf<F extends object>(effect: object | undefined, made: F): F {
+/** The policy with which every call starts at once. */
+export function withoutLimits(policy: EffectPolicy): EffectPolicy {
+  return { ...policy, concurrency: Infinity, spacingMs: 0, perKey: undefined, rate: undefined, perKeyRate: undefined };
+}
+
+/** Gives `made`, which stands for `effect`, the same parameters, tries and pauses, but none of its hooks. */
+export function withPolicyOf<F extends object>(effect: object | undefined, made: F, keepsLimits = true): F {
   const run = effect && wrappedFunctionOf(effect);
   if (run !== undefined) withFunction(made, run);
   if (!hasPolicy(effect)) return made;
   const { judge: _, forget: __, ...rest } = policyOf(effect);
-  policies.set(made, rest);
+  policies.set(made, keepsLimits ? rest : withoutLimits(rest));
   return made;
 }
 
@@ -196,7 +243,7 @@ export function hookEffect<F extends object>(made: F, hooks: EffectHooks): F {
   return made;
 }
 
-function validatePolicy(options: EffectOptions<any[], DurationLike>): EffectPolicy {
+function validatePolicy(options: GivenOptions): EffectPolicy {
   const { tries, concurrency, timeoutMs, spacingMs, retryDelayMs, maxRetryDelayMs } = options;
   const firstMs = validateDuration("retryDelayMs", retryDelayMs);
   const givenMaxMs = validateDuration("maxRetryDelayMs", maxRetryDelayMs);
@@ -209,18 +256,39 @@ function validatePolicy(options: EffectOptions<any[], DurationLike>): EffectPoli
     spacingMs: validateDuration("spacingMs", spacingMs) ?? defaultPolicy.spacingMs,
     maxRetryDelayMs: givenMaxMs,
     perKey: validatePerKey(options.perKey),
+    rate: validateRate("rate", options.rate),
+    perKeyRate: validateRate("perKey.rate", options.perKey?.rate),
+    markStarts: validateMarkStarts(options.markStarts),
     pauseAfter: (failed) =>
       Math.min(firstMs === undefined ? defaultPolicy.pauseAfter(failed) : firstMs * 2 ** (failed - 1), maxMs),
   };
 }
 
-function validatePerKey(given: EffectOptions["perKey"]): EffectOptions["perKey"] {
+function validatePerKey(given: GivenOptions["perKey"]): EffectPolicy["perKey"] {
   if (given === undefined) return undefined;
   const concurrency = validateCount("perKey.concurrency", given?.concurrency);
-  if (typeof given?.key === "function" && concurrency !== undefined) return { key: given.key, concurrency };
-  throw new MaceKenError("MK_USAGE", "`perKey` of an effect needs a function `key` and a number `concurrency`", {
+  if (typeof given?.key === "function" && (concurrency !== undefined || given.rate !== undefined))
+    return { key: given.key, concurrency: concurrency ?? Infinity };
+  const message = "`perKey` of an effect needs a function `key` and a number `concurrency`, or a `rate`";
+  throw new MaceKenError("MK_USAGE", message, {
     remedy: "Write perKey: { key: (customer) => customer, concurrency: 2 }.",
   });
+}
+
+/** Undefined also for a count of Infinity. */
+function validateRate(name: string, given: GivenOptions["rate"]): Rate | undefined {
+  if (given === undefined) return undefined;
+  const count = validateCount(`${name}.count`, given?.count);
+  const perMs = validateDuration(`${name}.per`, given?.per) ?? 0;
+  if (count !== undefined && perMs > 0 && perMs < Infinity) return count === Infinity ? undefined : { count, perMs };
+  throw new MaceKenError("MK_USAGE", `\`${name}\` of an effect needs a \`count\`, and a period \`per\` that is not 0`, {
+    remedy: 'Write rate: { count: 100, per: "1 s" }.',
+  });
+}
+
+function validateMarkStarts(given: boolean | undefined): boolean | undefined {
+  if (given === undefined || typeof given === "boolean") return given;
+  throw new MaceKenError("MK_USAGE", `\`markStarts\` of an effect must be true or false, not ${formatGiven(given)}`);
 }
 
 function validateCount(name: string, given: number | undefined): number | undefined {

@@ -79,12 +79,16 @@ export interface EffectContext<Value = unknown> {
   readonly effect?: string;
   /**
    * Whether an earlier try may have begun, in this process or in one before it. If it is false, none has. Use it for work that must not
-   * happen twice and has no idempotency key. Always there when a node runs the effect.
+   * happen twice and has no idempotency key. Without the option `markStarts`, it is true for every call that was pending when the node
+   * started. Always there when a node runs the effect.
    * @example
-   * effect(async ({ mayHaveRun }, to: string) => {
-   *   if (mayHaveRun) throw new Rejection("the fax may have been sent");
-   *   await fetch(`https://fax.example/${to}`, { method: "POST" });
-   * });
+   * effect(
+   *   async ({ mayHaveRun }, to: string) => {
+   *     if (mayHaveRun) throw new Rejection("the fax may have been sent");
+   *     await fetch(`https://fax.example/${to}`, { method: "POST" });
+   *   },
+   *   { markStarts: true },
+   * );
    */
   readonly mayHaveRun?: boolean;
   /**

@@ -5,11 +5,10 @@
  */
 import { MaceKenError } from "../base/error.ts";
 import { clearTimeout } from "../base/timers-node.ts";
-import type { Outcome } from "../base/rejection.ts";
 import type { EffectRequest } from "../kernel/contract/kernel-effect.ts";
+import type { EffectInput } from "../kernel/contract/kernel-input.ts";
 import { EffectMistake, type EffectTimers } from "../node/effects/effect-try.ts";
 import { OutsideEffects } from "../node/effects/outside-effects.ts";
-import type { EffectProgress } from "../observe/state/effects.ts";
 import { isYielding, withPolicyOf } from "../service/effect.ts";
 import type { AppDefinition } from "../service/app.ts";
 import type { Outside } from "../service/turn-context.ts";
@@ -27,7 +26,6 @@ type Fake = (...args: readonly unknown[]) => unknown;
 export interface FakePorts {
   readonly node: string;
   readonly timeline: Timeline;
-  nowMs(): number;
   /** Call it when something has happened outside of the timeline, such as a promise settling. */
   wake(): void;
   /** Lets settled promises run their callbacks before the next simulated event (progress.ts). */
@@ -63,11 +61,17 @@ export class FakedEffects {
   /** The app, with fakes instead of its effects. */
   appWithFakes(app: AppDefinition): AppDefinition {
     const names = new Set([...Object.keys(app.effects), ...Object.keys(this.#fakes)]);
-    const faked = [...names].map(
-      (name) => [name, withPolicyOf(app.effects[name], this.#fakeOf(name, isYielding(app.effects[name])))] as const,
-    );
+    const faked = [...names].map((name) => {
+      const effect = app.effects[name];
+      return [name, withPolicyOf(effect, this.#fakeOf(name, isYielding(effect)), !this.#isOfWorld(name))] as const;
+    });
     this.#effects = Object.fromEntries(faked);
     return app.outside(this.#effects);
+  }
+
+  /** Whether a world gives the outcomes of this effect, which then has neither tries nor limits. */
+  #isOfWorld(name: string): boolean {
+    return this.#ports.outcomesOf !== undefined && this.#fakes[name] === undefined;
   }
 
   #fakeOf(name: string, yields: boolean): Outside[string] {
@@ -123,10 +127,10 @@ export class FakedEffects {
   run(process: SimulatedProcess, request: EffectRequest): void {
     const { key, name, args, position } = request;
     const { outcomesOf, fail } = this.#ports;
-    if (outcomesOf !== undefined && this.#fakes[name] === undefined) {
+    if (this.#isOfWorld(name)) {
       try {
-        const outcome = this.#chosen.of(key, name, position, (context) => outcomesOf(name, args, context));
-        return this.#done(process, key, outcome);
+        const outcome = this.#chosen.of(key, name, position, (context) => outcomesOf!(name, args, context));
+        return this.#send(process, { kind: "effectDone", key, outcome });
       } catch (error) {
         return fail(error);
       }
@@ -140,14 +144,14 @@ export class FakedEffects {
     this.#ports.yield();
   }
 
-  #done(process: SimulatedProcess, key: string, outcome: Outcome<unknown>): void {
-    this.#ports.timeline.after(0, process, () => process.driver!.step({ kind: "effectDone", key, outcome }, true));
+  #send(process: SimulatedProcess, input: EffectInput): void {
+    this.#ports.timeline.after(0, process, () => process.driver!.step(input, true));
     this.#ports.wake();
   }
 
-  /** Undefined for an effect that is not under way. */
-  progressOf(process: SimulatedProcess, key: string): EffectProgress | undefined {
-    return this.#runners.get(process)?.progressOf(key);
+  ask(process: SimulatedProcess, key: string, position: NonNullable<EffectRequest["position"]>): void {
+    this.#runners.get(process)?.ask(key, position);
+    this.#ports.yield();
   }
 
   abandon(process: SimulatedProcess, key: string): void {
@@ -160,8 +164,8 @@ export class FakedEffects {
   }
 
   #runnerOf(process: SimulatedProcess): OutsideEffects {
-    const { timeline, nowMs, yield: yieldNow } = this.#ports;
-    const done = (key: string, outcome: Outcome<unknown>): void => this.#done(process, key, outcome);
+    const { timeline, yield: yieldNow } = this.#ports;
+    const send = (input: EffectInput): void => this.#send(process, input);
     const timers: EffectTimers = {
       after: (ms, action) =>
         timeline.after(ms, process, () => {
@@ -171,9 +175,8 @@ export class FakedEffects {
       cancel: (timer) => {
         if (timer !== undefined) (timer as { cancelled: boolean }).cancelled = true;
       },
-      now: nowMs,
     };
-    return new OutsideEffects(this.#effects, done, () => {}, { timers, runsFakes: true });
+    return new OutsideEffects(this.#effects, send, () => {}, { timers, runsFakes: true });
   }
 }
 

@@ -105,7 +105,6 @@ export class PartUnderTest {
     this.effects = new FakedEffects(fakes, {
       node,
       timeline,
-      nowMs: () => startedAt + progress.nowMs,
       wake: () => progress.wake(),
       yield: () => progress.yield(),
       fail: (error) => progress.fail(error),
@@ -178,6 +177,7 @@ export class PartUnderTest {
         settled: () => system.settled(),
       }),
       runEffect: (...request) => this.effects.run(...request),
+      askEffect: (...request) => this.effects.ask(...request),
       abandonEffect: (process, key) => this.effects.abandon(process, key),
       ended: (process) => {
         this.calls.lost(process);

@@ -46,7 +46,7 @@ export function whatIsNext(nodes: ReadonlyMap<string, PartUnderTest>, nowMs: num
       timer = { inMs, words: `next is a timer of ${node}, ${handler}, in ${span(inMs)}` };
     }
     for (const { key, name: effect } of state.effects.values()) {
-      const { nextTryAt, error } = effects.progressOf(machine.process, key) ?? {};
+      const { nextTryAt, error } = machine.kernel.view.effects.progressOf(key) ?? {};
       const inMs = nextTryAt === undefined ? undefined : nextTryAt - nowMs;
       const how = inMs === undefined ? "is under way" : `is tried again in ${span(inMs)}`;
       const why = error === undefined ? "" : `, after the error: ${error.split("\n", 1)[0]}`;

@@ -5,7 +5,7 @@
 import { touch } from "../heap/changes/barrier.ts";
 import type { TurnInput } from "./running/turn-input.ts";
 import type { NodeState } from "./state/node-state.ts";
-import { dropEffect, pauseEffect } from "./failures/failed-effects.ts";
+import { dropEffect, pauseEffect, pauseEffectOf } from "./failures/failed-effects.ts";
 import { dropLetter, retryLetter } from "./failures/letter-operations.ts";
 import type { KeyIndexes } from "./keys/key-indexes.ts";
 import { cancelCallOfKey, cancelWaiting } from "./keys/sleeper-operations.ts";
@@ -21,7 +21,8 @@ export type StateOperation =
   | { readonly kind: "dropDeadLetter"; readonly id: number }
   /** `key` is the key that the node has given to an effect that is under way. */
   | { readonly kind: "dropEffect"; readonly key: string }
-  | { readonly kind: "pauseEffect" | "resumeEffect"; readonly name: string }
+  /** With `owner`, it is only about the effects of that owner, and an empty `name` stands for all of them. */
+  | { readonly kind: "pauseEffect" | "resumeEffect"; readonly name: string; readonly owner?: string | undefined }
   | { readonly kind: "rebuildList"; readonly id: string }
   /** `id` identifies the suspended call, as `maceken calls ls` shows it. */
   | { readonly kind: "cancelCall"; readonly id: number }
@@ -57,10 +58,20 @@ export function operatorTurn(node: OperatedState, operation: StateOperation): Ex
       };
     case "pauseEffect":
     case "resumeEffect": {
-      const { kind, name } = operation;
+      const { kind, name, owner } = operation;
       const isPaused = kind === "pauseEffect";
-      const what = `${isPaused ? "pause" : "resume"} the effect ${name}`;
-      return { kind: "system", what, run: () => pauseEffect(node.state, name, isPaused) };
+      const verb = isPaused ? "pause" : "resume";
+      if (owner === undefined)
+        return {
+          kind: "system",
+          what: `${verb} the effect ${name}`,
+          run: () => pauseEffect(node.state, name, isPaused),
+        };
+      return {
+        kind: "system",
+        what: `${verb} effects of an owner`,
+        run: () => pauseEffectOf(node.state, owner, name, isPaused),
+      };
     }
     case "cancelCall":
       return {

@@ -285,7 +285,7 @@ test("messages that wait on the disk are found", async () => {
 test("hits are bounded, turns run during a search, and a search that ends early says so", async () => {
   await orders.client("orders").remind(20_000);
   const { kernel } = nodeInternals(orders);
-  const node = { kernel: kernel.view, effects: { progressOf: () => undefined } };
+  const node = { kernel: kernel.view };
   const { hits, more } = await findWaiting(node, matchingWord("reminder"), 60_000);
   assert.deepEqual([hits.length, more], [20, ["timer"]]);
   let hasPaused = false;

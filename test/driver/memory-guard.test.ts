@@ -21,7 +21,6 @@ class Guarded {
   /** The part of what turns have added that is gaps. */
   gaps = 0;
   collections = 0;
-  resumes = 0;
   sweepFailure: MaceKenError | undefined;
   readonly sweeper = { sleptCount: 0, hasMeasuredKeys: false };
   readonly notes: string[] = [];
@@ -67,7 +66,6 @@ class Guarded {
         memory: this.#memory,
         heap: { growthBytes: this.growth * mebibyte, patchGapBytes: this.gaps * mebibyte } as any,
       }),
-      onResume: () => this.resumes++,
       onNote: ({ message }) => this.notes.push(message),
     });
     if (loaded > 0) {
@@ -132,7 +130,7 @@ test("a growing state has requests refused first, and then all work paused, well
   assert.match(node.notes[1]!, /109 of 128 MiB .* effects wait too; start the node with a larger --max-old-space-size/);
   node.live = 90;
   node.pass(6_000);
-  assert.deepEqual([node.state, node.resumes], ["refuses", 1]);
+  assert.equal(node.state, "refuses");
   node.live = 80;
   node.pass(6_000);
   assert.equal(node.state, "runs");
@@ -203,7 +201,7 @@ test("turns that only replace data cause a snapshot, and wait for it before a st
   assert.equal(node.state, "waits");
   assert.match(node.notes[0]!, /turns wait for a snapshot/);
   node.endSnapshot(1);
-  assert.deepEqual([node.state, node.resumes], ["runs", 1]);
+  assert.equal(node.state, "runs");
 });
 
 test("while no snapshot can be written, requests wait for ten seconds and are then refused; the guard tries again", () => {

@@ -1,4 +1,4 @@
-/** Goal: `perKey`, `retryAfterMs`, `mayHaveRun` and the report of abandoned effects. Method: the runner alone, on the test's clock. */
+/** Goal: `perKey`, `retryAfterMs`, `mayHaveRun` and the report of abandoned effects. Method: the queues and the runner alone, on the test's clock. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { effect, type EffectContext } from "#maceken/index.js";
@@ -38,14 +38,12 @@ test("a call that waits for its next try leaves its key's slot to others", async
 });
 
 test("a call that needs its own key's only slot is reported as a deadlock", async () => {
-  const circles: unknown[] = [];
   const work = effect(() => new Promise(() => {}), { perKey: { key: () => "all", concurrency: 1 } });
-  const { runner } = runnerOf(
-    { work },
-    { above: (key) => (key === "inner" ? ["outer"] : []), circle: (...circle) => void circles.push(circle) },
-  );
-  for (const key of ["outer", "inner"]) runner.run({ key, name: "work", args: [] });
-  assert.deepEqual(circles, [[["work", "work"], 1]]);
+  const { runner, notes } = runnerOf({ work });
+  runner.run({ key: "outer", name: "work", args: [] });
+  runner.run({ key: "inner", name: "work", args: [], callers: "outer" });
+  assert.equal(notes.length, 1);
+  assert.match(notes[0]!, /^effect work waits for itself: its only place is taken .* \(work → work\)$/);
   runner.stop();
 });
 
@@ -110,17 +108,20 @@ test("`mayHaveRun` is false only at the first try, also in a plain effect and af
   const { runner, advance } = runnerOf({ plain });
   runner.run({ key: "key", name: "plain", args: [] });
   await advance();
-  runner.hurry("key");
+  runner.operate((queues) => queues.hurry("key"));
   await advance();
-  runner.run({ key: "found", name: "plain", args: [], mayHaveRun: true });
+  runner.run({ key: "found", name: "plain", args: [], wasTried: true });
   assert.deepEqual(seen, [false, true, true]);
 });
 
 test("an effect is reported if it runs, or has just ended, when it is abandoned", async () => {
-  const { runner, advance, abandoned } = runnerOf({
-    hangs: effect(() => new Promise(() => {}), { concurrency: 1 }),
-    ends: effect(() => 1),
-  });
+  const { runner, advance, abandoned } = runnerOf(
+    {
+      hangs: effect(() => new Promise(() => {}), { concurrency: 1 }),
+      ends: effect(() => 1),
+    },
+    { keepsOutcomes: true },
+  );
   runner.run({ key: "runs", name: "hangs", args: [], givenKey: "order 17" });
   runner.run({ key: "queued", name: "hangs", args: [] });
   for (const key of ["consumed", "dropped"]) runner.run({ key, name: "ends", args: [] });

@@ -7,36 +7,8 @@ import { nodeInternals } from "#maceken/node/node.js";
 import type { EffectReports } from "#maceken/observe/state/effects.js";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { until } from "../lib/until.ts";
+import { started } from "./started-node.ts";
 import { generators, Reader, readers, upTo } from "./reader.ts";
-
-async function started<S>(t: TestContext, definition: Parameters<typeof startNode<S>>[0]["app"]) {
-  const folder = temporaryDirectory("effects");
-  const notes: string[] = [];
-  const data = join(folder, "data");
-  const start = () =>
-    startNode({
-      app: definition,
-      name: "a",
-      data,
-      onNote: ({ level, message }) => void notes.push(`${level} ${message}`),
-    });
-  const run = {
-    node: await start(),
-    notes,
-    data,
-    async restart() {
-      await run.node.stop();
-      run.node = await start();
-    },
-    command: async (request: object) => (await nodeInternals(run.node).commands())(request),
-    effects: async () => ((await run.command({ command: "effects ls" })) as EffectReports).effects,
-  };
-  t.after(async () => {
-    await run.node.stop();
-    removeDirectory(folder);
-  });
-  return run;
-}
 
 test("a held loop gets its batch again when an operator retries it, and each value once", async (t) => {
   const run = await started(t, readers);

@@ -159,7 +159,7 @@ test("three nodes are restored from three moments, and each order is charged onc
   assert.match((await folder.run("dead", "retry", "data/orders", `${id}`)).stderr, /may have handled it already/);
   const { kernel } = readDirectory(join(folder.path, "data/orders"));
   const watch = { lately: [], failing: { lately: () => [] } };
-  const watched = { kernel, watch, refuses() {}, figures: () => ({}), effects: { progressOf() {} } };
+  const watched = { kernel, watch, refuses() {}, figures: () => ({}) };
   const letters = (await attentionOf(watched as never, 0)).filter(({ see }) => see === "dead");
   assert.deepEqual(
     letters.map(({ what }) => what),

@@ -1,7 +1,18 @@
 /** Functions and options that need no running node: those that start one, clients, effects' options, tests and PostgreSQL. */
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
-import { client, cron, duration, effect, milliseconds, partOf, sharedNode, size, startNode } from "#maceken/index.js";
+import {
+  client,
+  cron,
+  duration,
+  effect,
+  milliseconds,
+  partOf,
+  sharedNode,
+  size,
+  startNode,
+  Throttled,
+} from "#maceken/index.js";
 import { DatabaseMessages, postgresMessages, transaction } from "#maceken/postgres/postgres.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { anything, chosen } from "./app.ts";
@@ -47,7 +58,7 @@ export const startUses: Uses<string> = {
 /** Nothing connects, because no effect runs. */
 const pool: any = { connect() {}, on() {} };
 
-const effectOptions = "tries retryDelayMs maxRetryDelayMs timeoutMs concurrency spacingMs perKey";
+const effectOptions = "tries retryDelayMs maxRetryDelayMs timeoutMs concurrency spacingMs perKey rate markStarts";
 
 export const settingUses: Uses<undefined> = {
   duration: (value) => duration(value),
@@ -57,6 +68,11 @@ export const settingUses: Uses<undefined> = {
   "the key of partOf": (value) => partOf(value, 2),
   "the parts of partOf": (value) => partOf("ann", value),
   "the URL of client": (value) => client(value),
+  "the count of a rate": (count) => effect(() => {}, { rate: { count, per: 1 } }),
+  "the period of a key's rate": (per) => effect(() => {}, { perKey: { key: () => "", rate: { count: 1, per } } }),
+  "the time of Throttled": (value) => new Throttled(value),
+  "the options of Throttled": (value) => new Throttled(1, value),
+  "`only` of Throttled": (only) => new Throttled(1, { only }),
   "the options of an effect": (value) => effect(() => {}, value),
   ...byName(effectOptions, "an effect", (name) => (value) => effect(() => {}, { [name]: value })),
   ...byName(effectOptions, "a transaction", (name) => (value) => transaction(pool, () => {}, { [name]: value })),

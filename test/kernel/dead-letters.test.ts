@@ -148,7 +148,6 @@ test("what never reached a forgotten peer cannot run here: that is said, and it 
   const [id] = [...a.kernel.state.dead.keys()] as [number];
   const handle = controlHandler({
     kernel: a.kernel,
-    effects: { progressOf: () => undefined, hurry: () => false, resume: () => {} },
     operate: () => assert.fail("nothing is done"),
     snapshot: async () => {},
     status: () => ({}),

@@ -12,7 +12,6 @@ const talkerApp = appOf({ talker: Talker });
 async function ask(node: TestNode, command: string): Promise<unknown> {
   return controlHandler({
     kernel: node.kernel,
-    effects: { progressOf: () => undefined, hurry: () => false, resume: () => {} },
     operate: async () => ({ ok: true, value: null }),
     snapshot: async () => {},
     status: () => ({}),

@@ -15,7 +15,6 @@ test("a part of the wrong type is refused, whatever it is", async () => {
   world.pass(50);
   const handle = controlHandler({
     kernel: node.kernel,
-    effects: { progressOf: () => undefined, hurry: () => false, resume: () => {} },
     operate: () => assert.fail("nothing is operated on"),
     snapshot: async () => {},
     status: () => ({}),
@@ -62,7 +61,6 @@ test("more letters than one request does are done by several, without those that
   let lateLetters = 3;
   const handle = controlHandler({
     kernel: a.kernel,
-    effects: { progressOf: () => undefined, hurry: () => false, resume: () => {} },
     operate: async (operation) => {
       world.world.operate(a.node, operation);
       await null;

@@ -188,7 +188,6 @@ test("the first page names handlers that are slow or fail, a stuck call, a full 
   const later = await attentionOf(
     {
       kernel: kernel.view,
-      effects: { progressOf: () => undefined },
       refuses: () => "the disk is full",
       watch: { lately: [], failing: new FailingHandlers() },
       figures: () => ({}),
@@ -280,7 +279,6 @@ test("ten thousand peers come in parts, those in trouble first, and turns run me
   for (let i = 0; i < 10_000; i++) kernel.channels.getOrCreate(`peer-${i}`);
   const dashboard = new Dashboard({
     kernel,
-    effects: { progressOf: () => undefined },
     refuses: () => undefined,
     watch: { lately: [], failing: new FailingHandlers() },
     figures: () => ({ unanswered: 0, hasBackpressure: false }),

@@ -2,35 +2,22 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { app, effect, Service, startNode, type EffectContext, type Messages, type Outcome } from "#maceken/index.js";
+import { app, effect, Service, startNode, type EffectContext, type Messages } from "#maceken/index.js";
 import { idOf } from "#maceken/heap/objects/mark.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { OutsideEffects } from "#maceken/node/effects/outside-effects.js";
 import { waitingCalls } from "#maceken/turn/state/suspended-call.js";
 import { type EffectOptions, hookEffect, policyOf } from "#maceken/service/effect.js";
-import type { Outside } from "#maceken/service/turn-context.js";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { until } from "../lib/until.ts";
-
-function running(effects: Outside) {
-  const outcomes = new Map<string, Outcome<unknown>>();
-  const tries: string[] = [];
-  const outside = new OutsideEffects(
-    effects,
-    (key, outcome) => void outcomes.set(key, outcome),
-    (name, attempt, error) => void tries.push(`${name} ${attempt}: ${(error as Error).message}`),
-  );
-  return { outside, outcomes, tries };
-}
+import { runnerOf } from "../effects/runner.ts";
 
 test("effects that hang hold up no other effect", async () => {
-  const { outside, outcomes } = running({ hang: () => new Promise(() => {}), quick: () => "done" });
+  const { runner: outside, outcomes, advance } = runnerOf({ hang: () => new Promise(() => {}), quick: () => "done" });
   for (let i = 0; i < 100; i++) outside.run({ key: `hang ${i}`, name: "hang", args: [] });
   outside.run({ key: "quick", name: "quick", args: [] });
-  await delay(10);
-  assert.deepEqual([...outcomes], [["quick", { ok: true, value: "done" }]]);
+  await advance();
+  assert.deepEqual(outcomes, [{ ok: true, value: "done" }]);
   outside.stop();
 });
 
@@ -49,10 +36,10 @@ test("an effect has its own number of tries, pauses and places, and a limit for 
     },
     { tries: 2, retryDelayMs: 5, timeoutMs: "20 ms", concurrency: 3 },
   );
-  const { outside, outcomes, tries } = running({ slow });
+  const { runner: outside, outcomes, failures: tries, advance } = runnerOf({ slow });
   for (let i = 0; i < 6; i++) outside.run({ key: `${i}`, name: "slow", args: ["x"] });
-  for (let waited = 0; outcomes.size < 6 && waited < 5_000; waited += 10) await delay(10);
-  assert.equal(outcomes.size, 6);
+  await advance(5_000);
+  assert.equal(outcomes.length, 6);
   assert.equal(tries.length, 12);
   assert.deepEqual(new Set(aborted), new Set(["MK_TIMED_OUT"]));
   const [outcome] = outcomes.values();
@@ -66,21 +53,19 @@ test("an effect has its own number of tries, pauses and places, and a limit for 
 test("the tries of an effect with a spacing start one after the other, those that failed too", async () => {
   const started: number[] = [];
   const spaced = effect(
-    (_: EffectContext, what: string) => {
-      started.push(performance.now());
+    (_: EffectContext, what: string): string => {
+      started.push(now());
       if (started.length === 2) throw new Error("busy");
       return what;
     },
     { spacingMs: 20, retryDelayMs: 1 },
   );
-  const { outside, outcomes } = running({ spaced });
+  const { runner: outside, outcomes, advance, now } = runnerOf({ spaced });
   for (let i = 0; i < 5; i++) outside.run({ key: `${i}`, name: "spaced", args: [`${i}`] });
   outside.abandon("3");
-  for (let waited = 0; outcomes.size < 4 && waited < 5_000; waited += 10) await delay(10);
-  assert.equal(outcomes.size, 4);
-  assert.equal(started.length, 5);
-  // Node's timers count from the beginning of the round of the event loop in which they are set.
-  for (let i = 1; i < started.length; i++) assert.ok(started[i]! - started[i - 1]! >= 10, String(started));
+  await advance(5_000);
+  assert.equal(outcomes.length, 4);
+  assert.deepEqual(started, [0, 20, 40, 60, 80]);
   outside.stop();
 });
 
@@ -99,6 +84,12 @@ test("options that make no sense are refused where the effect is made", () => {
     { timeoutMs: "soon" },
     { retryDelayMs: -1 },
     { spacingMs: "often" },
+    { rate: 5 },
+    { rate: { count: 5 } },
+    { rate: { count: 0, per: 5 } },
+    { rate: { count: 5, per: 0 } },
+    { perKey: { key: String, rate: { per: 5 } } },
+    { markStarts: "yes" },
   ])
     assert.throws(() => effect(() => 1, options as object), { code: "MK_USAGE" });
 });
@@ -206,18 +197,17 @@ test("an effect ends when its call is cancelled or has waited long enough; a pla
 });
 
 test("an effect that has got past an outage does not count as failing, however long it runs", async () => {
-  let nowMs = 0;
   let tries = 0;
   const read = hookEffect(
     effect(() => (++tries === 1 ? Promise.reject(new Error("away")) : new Promise(() => {}))),
     { judge: () => "outage" },
   );
-  const timers = { after: (_: number, action: () => void) => setImmediate(action), cancel() {}, now: () => nowMs };
-  const effects = new OutsideEffects({ read }, assert.fail, () => {}, { timers });
+  const { runner: effects, advance } = runnerOf({ read });
   effects.run({ key: "key", name: "read", args: [] });
-  await until("a second try", () => tries === 2);
+  await advance(100);
+  assert.equal(tries, 2);
   assert.equal(effects.progressOf("key")?.error, "away");
-  nowMs += 60_000;
+  await advance(60_000);
   assert.deepEqual(effects.progressOf("key"), { isRunning: true, tries: 1 });
   effects.stop();
 });

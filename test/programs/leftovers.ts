@@ -38,11 +38,13 @@ const skippedFields = new Set([
     "outboxes",
   ],
   ...["heap", "shape", "recorder", "strictAudit", "groups", "deletedRuns", "stuck", "reported"],
+  // An effect remembers as many starts as its rate allows.
+  "windows",
   // The next start removes the eras without keys, and the next long answer removes the names of expired ones.
   ...["eras", "inMemory"],
 ]);
 /** These collections have entries in a node that has done nothing. The search follows their entries. */
-const fixedCollections = /^state\.(services|lists|lists\.\*\.copies)$|\.(names\.byKind|work\.all)$/;
+const fixedCollections = /^state\.(services|lists|lists\.\*\.copies)$|\.(names\.byKind|work\.all|effects\.queues)$/;
 
 export function findOpenWork({ name, kernel }: SimulatedMachine): string[] {
   const { state, executor } = kernel!.view;

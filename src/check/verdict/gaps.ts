@@ -251,6 +251,8 @@ export const otherCoverage: {
     concurrency: "explored",
     spacingMs: "unseen",
     perKey: "explored",
+    rate: "unseen",
+    markStarts: "unseen",
   },
   app: { version: "unseen", removed: "unseen", missingMethods: "unseen", retired: "unseen", failure: "explored" },
   world: {

@@ -4,7 +4,7 @@
  */
 import type { EffectAnswer, PauseAnswer } from "../../node/operators/effect-commands.ts";
 import type { InPart } from "../../node/operators/listing.ts";
-import type { EffectReport } from "../../observe/state/effects.ts";
+import type { EffectReport, EffectReports } from "../../observe/state/effects.ts";
 import { visibleLine } from "../../base/visible-text.ts";
 import { formatName } from "../../base/service-key.ts";
 import { formatErrorText, formatNames } from "../../observe/format/format-names.ts";
@@ -27,6 +27,7 @@ export const command: CommandSpec = {
     "`retry` and `drop` need either IDs, --effect or --all.",
     "`pause` suspends all effects with a given name until `resume`, even across restarts and upgrades. Use it while a mail",
     "provider is down, for instance. Tries that are under way may finish, and calls with a time limit still time out.",
+    "With --owner, `pause` and `resume` are only about the effects of that owner, and without a name about all of them.",
     "All this also works when the node is not running: effects are then tried, and calls get the error, when the node starts.",
   ].join("\n"),
   arguments: [
@@ -41,6 +42,11 @@ export const command: CommandSpec = {
   ],
   options: {
     effect: { type: "string", value: "NAME", help: "all effects of this name" },
+    owner: {
+      type: "string",
+      value: "OWNER",
+      help: "with pause and resume: only the effects of this owner, such as orgs/acme",
+    },
     all: {
       type: "boolean",
       help: "all effects; with retry, those that have failed; with resume, those that are paused",
@@ -57,6 +63,7 @@ const idsAtOnce = 1_000;
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const action = input.arguments["ACTION"] as "ls" | "retry" | "drop" | "pause" | "resume";
   if (action === "pause" || action === "resume") return await pause(node, action, input);
+  if (input.values["owner"] !== undefined) throw usage(command, "--owner goes with pause and resume");
   const ids = node.ids(command, input.lists["ID"]!, 0);
   const hasIds = ids.all.length > 0;
   const name = input.values["effect"];
@@ -95,12 +102,18 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
 
 /** Names the paused effects, and their parts unless they are paused in all parts that have answered. */
 function pausedText(
-  parts: readonly PartResult<{ readonly paused?: readonly string[] }>[],
+  parts: readonly PartResult<Pick<EffectReports, "paused" | "pausedOwners">>[],
   isNamed: (effect: string) => boolean,
 ): string {
-  const names = [...new Set(parts.flatMap(({ answer }) => answer.paused ?? []))].filter(isNamed);
+  const pausesIn = ({ paused = [], pausedOwners = [] }: (typeof parts)[number]["answer"]): string[] => [
+    ...paused.filter(isNamed),
+    ...pausedOwners
+      .filter(({ effect }) => effect === null || isNamed(effect))
+      .map(({ owner, effect }) => `${effect ?? "every effect"} of ${owner}`),
+  ];
+  const names = [...new Set(parts.flatMap(({ answer }) => pausesIn(answer)))];
   const texts = names.map((name) => {
-    const indexes = parts.filter(({ answer }) => answer.paused?.includes(name)).map(({ index }) => index);
+    const indexes = parts.filter(({ answer }) => pausesIn(answer).includes(name)).map(({ index }) => index);
     if (indexes.length === parts.length) return visibleLine(name);
     return `${visibleLine(name)} (only in ${indexes.length === 1 ? "part" : "parts"} ${indexes.join(", ")})`;
   });
@@ -111,21 +124,31 @@ async function pause(node: AskedNode, action: "pause" | "resume", input: Command
   const given = input.lists["ID"]!;
   const option = input.values["effect"];
   const isAll = input.flags["all"] === true;
-  if ([given.length > 0, option !== undefined, isAll].filter(Boolean).length !== 1 || (isAll && action === "pause"))
+  const owner = input.values["owner"];
+  const ways = [given.length > 0, option !== undefined, isAll].filter(Boolean).length;
+  if (ways > 1 || (owner === undefined && (ways === 0 || (isAll && action === "pause"))))
     throw usage(command, `effects ${action} needs the name of an effect${action === "resume" ? ", or --all" : ""}`);
   const names = option === undefined ? given : [option];
-  const request = { command: `effects ${action}`, names } as const;
+  const request = { command: `effects ${action}`, names, ...(owner === undefined ? {} : { owner }) } as const;
   const { result, running } = await node.write(request.command, (order) => order<PauseAnswer>(request));
   const { changed } = result;
   if (input.flags["json"] === true) await printJson({ action, changed, ...runningField(running) });
-  else await print(pauseText(action, names, changed));
+  else await print(pauseText(action, names, changed, owner));
 }
 
-function pauseText(action: "pause" | "resume", names: readonly string[], changed: readonly string[]): string {
+function pauseText(
+  action: "pause" | "resume",
+  names: readonly string[],
+  changed: readonly string[],
+  owner: string | undefined,
+): string {
   const [done, before] = action === "pause" ? ["is paused", "was paused before"] : ["goes on", "was not paused"];
-  const all = [...new Set([...names, ...changed])];
-  const lines = all.map((name) => `${visibleLine(name)} ${changed.includes(name) ? done : before}\n`);
-  return lines.join("") || "no effect is paused\n";
+  const all = action === "pause" && names.length === 0 ? [""] : [...new Set([...names, ...changed])];
+  const whose = owner === undefined ? "" : ` of ${visibleLine(owner)}`;
+  const lines = all.map(
+    (name) => `${visibleLine(name || "every effect")}${whose} ${changed.includes(name) ? done : before}\n`,
+  );
+  return lines.join("") || `no effect${whose} is paused\n`;
 }
 
 /**

@@ -62,8 +62,10 @@ export type KernelEffect =
   | { readonly kind: "dial"; readonly peer: string; readonly delayMs: number }
   /** The outcome of an external request or an operation. */
   | { readonly kind: "answer"; readonly request: number; readonly outcome: Outcome<unknown> }
-  /** Run an outside effect, a function of the program, at least once and in this context. */
+  /** Run one try of an outside effect, a function of the program, in this context. Send `effectDone` or `effectEvent` when it ends. */
   | (EffectRequest & { readonly kind: "outside"; readonly context?: AsyncContext })
+  /** The loop of an effect that yields asks for the values behind this position. Only after a batch with `goesOn`. */
+  | { readonly kind: "askValues"; readonly key: string; readonly position: YieldPosition }
   /** Nobody waits for this effect any more: end it if it still runs. `isConsumed`: a durable turn has taken its outcome. */
   | { readonly kind: "abandon"; readonly key: string; readonly isConsumed: boolean }
   /** Send a `tick` no later than this many ms from now. */
@@ -72,7 +74,7 @@ export type KernelEffect =
   | { readonly kind: "again" }
   | { readonly kind: "note"; readonly note: Note };
 
-/** An outside effect that is to run, with what the state knows about its earlier tries. */
+/** A try of an outside effect, with what the kernel knows about the earlier ones. */
 export interface EffectRequest {
   /** The same at each try. */
   readonly key: string;
@@ -83,7 +85,13 @@ export interface EffectRequest {
   readonly trace?: string;
   /** A try may have begun before, in this process or another. */
   readonly mayHaveRun?: true;
-  /** Only for an effect that yields, which may be running already: its loop asks for the values behind this position. */
+  /** How many tries have failed before, without those that do not count. */
+  readonly tries?: number;
+  /** Given if a call of this try to a node has to name it and these effects that wait for it (effects/slot-lending.ts). */
+  readonly callers?: readonly string[];
+  /** Why the effect fails without being called. */
+  readonly mistake?: string;
+  /** Only for an effect that yields: its loop asks for the values behind this position. */
   readonly position?: YieldPosition;
 }
 

@@ -46,8 +46,7 @@ export type KernelInput =
   | { readonly kind: "durable"; readonly turn: number }
   /** A request from outside: HTTP or a client in this process. */
   | ExternalRequest
-  /** An effect has succeeded or failed. */
-  | { readonly kind: "effectDone"; readonly key: string; readonly outcome: Outcome<unknown> }
+  | EffectInput
   /** Memory has become short, or there is enough again. */
   | { readonly kind: "memory"; readonly verdict: MemoryVerdict }
   /** The alarm rang, or turns were left over from the last step. */
@@ -59,6 +58,40 @@ export interface OperatorRequest {
   readonly kind: "operate";
   readonly request: number;
   readonly operation: Operation;
+}
+
+export type EffectInput =
+  | EffectDone
+  | { readonly kind: "effectEvent"; readonly key: string; readonly event: EffectEvent };
+
+/** An effect has succeeded or failed for good, or has yielded a batch of values. */
+export interface EffectDone {
+  readonly kind: "effectDone";
+  readonly key: string;
+  readonly outcome: Outcome<unknown>;
+  /** The driver keeps the effect that has yielded this batch, and takes `askValues` for it. */
+  readonly goesOn?: boolean;
+}
+
+export type EffectEvent =
+  | TryFailure
+  /**
+   * Of an effect that yields: its generator waits for the loop, goes on, has ended while values are left, or was given
+   * up with its values because the loop has asked for nothing for long.
+   */
+  | { readonly kind: "suspended" | "resumed" | "ended" | "unread" };
+
+/** A try has failed, and there is to be another. */
+export interface TryFailure {
+  readonly kind: "failed";
+  /** Only an "error" counts as a try. After "throttled" the whole effect waits, and after "throttledKey" the lane of this run. */
+  readonly cause: "error" | "outage" | "throttled" | "throttledKey";
+  /** The kernel chooses the backoff of an outage itself. */
+  readonly afterMs: number;
+  readonly error: string;
+  readonly stack: string | undefined;
+  /** The driver has values that the try has yielded, or waits for the loop to take them. */
+  readonly keepsValues: boolean;
 }
 
 export interface ExternalRequest {
@@ -117,6 +150,8 @@ export interface Caller {
 export type Operation =
   | StateOperation
   | { readonly kind: "forgetPeer"; readonly peer: string }
+  /** Ends the backoff or the throttling of an effect that is under way. */
+  | { readonly kind: "hurryEffect"; readonly key: string }
   /** Writes the tombstones of all deleted entries of the sorted files. "compact" then merges all files into one. */
   | { readonly kind: "flushSorted" | "compact" };
 

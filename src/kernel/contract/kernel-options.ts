@@ -207,6 +207,8 @@ export interface KernelLimits {
   readonly unsentAnswerBytes: number;
   /** Limit for requests from outside that wait for their turns. When it is reached, new ones are refused. */
   readonly maxWaitingRequests: number;
+  /** False in a simulated world, where effects have no tries and may end in any order: each starts at once, whatever its options. */
+  readonly limitsEffects: boolean;
 }
 
 export const defaultLimits: KernelLimits = {
@@ -239,6 +241,7 @@ export const defaultLimits: KernelLimits = {
   unsyncedBytes: 64 * 1024 * 1024,
   unsentAnswerBytes: 64 * 1024 * 1024,
   maxWaitingRequests: 100_000,
+  limitsEffects: true,
 };
 
 /** Counts since the start of the process; for metrics and tests. */

@@ -119,6 +119,11 @@ export class KernelClock {
     this.#wasSet = true;
   }
 
+  /** Whole ms since the process began. Setting the machine's clock does not change them. */
+  get processMs(): number {
+    return Math.floor(this.#monotonicMs - this.#startedAt);
+  }
+
   /** How far the wall clock is ahead of the value that node time goes by; 0 if the difference is tolerated. */
   get offMs(): number {
     const ms = Math.round(this.#lead - this.#agreedLead);

@@ -1,7 +1,8 @@
 /**
  * Carries the values of an effect that yields to its loop, in batches with credit-based flow control: each request of
- * the loop allows one batch, and the generator is suspended while a full batch waits. One sender serves all tries of a
- * run, so values of a failed try still arrive, and before its error. turn/state/yielded-values.ts is the other end.
+ * the loop allows one batch, and the generator is suspended while a full batch waits. A sender that has values left also
+ * serves the next try, so values of a failed try still arrive, and before its error.
+ * turn/state/yielded-values.ts is the other end.
  */
 import type { Outcome } from "../../base/rejection.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
@@ -21,6 +22,8 @@ export interface BatchPorts {
   /** Whether a try that does not read `last` skips the values of earlier tries. If not, it fails. */
   readonly skipsRepeated: boolean;
   send(outcome: Outcome<unknown>, isLast: boolean): void;
+  /** Called when the generator begins to wait at `yield` for its loop, and when it goes on. */
+  suspends(isSuspended: boolean): void;
   /** Called when the loop has asked for nothing for `maxUnreadMs`. */
   unread(): void;
 }
@@ -53,6 +56,11 @@ export class BatchSender {
     return ownCopy(this.#last);
   }
 
+  /** Whether the loop has all values and has asked for more, so that the state knows as much as this sender. */
+  get isIdle(): boolean {
+    return this.#isAsked && this.#values.length === 0;
+  }
+
   /** Takes the values of one try. `made` is what the effect's function has returned. Closes the generator at every exit. */
   async takeFrom(made: unknown, current: Try): Promise<void> {
     const name = this.#name;
@@ -73,10 +81,13 @@ export class BatchSender {
       this.#add(value);
       if (this.#isFull) {
         current.suspendLimit();
+        const waitsForLoop = !this.#isAsked;
         await new Promise<void>((resume) => {
           this.#resume = resume;
-          this.#flush();
+          if (waitsForLoop) this.#ports.suspends(true);
+          else this.#flush();
         });
+        if (waitsForLoop && !current.isOver) this.#ports.suspends(false);
       } else this.#flush();
       if (current.isOver) return;
       current.restartLimit();

@@ -1,10 +1,10 @@
 /**
  * Tracks which effects wait for the call that is being made. If an effect calls a node, and the answer needs another
- * effect, that effect can borrow the slot of the first, which avoids a deadlock (effect-slots.ts). The keys of the
- * waiting effects are in the async context of the running function, and travel in a header, also through further nodes.
+ * effect, that effect can borrow the slot of the first, which avoids a deadlock (kernel/effects/slot-lending.ts). The
+ * keys of the waiting effects are in the async context of the running function, and travel in a header, also through further nodes.
  *
- * In older versions of Node.js, such a context makes every promise of the process slower. So only the first tries of
- * each effect have one, and all tries of an effect that has called a node.
+ * In older versions of Node.js, such a context makes every promise of the process slower. So a try has one only if its
+ * effect is short of slots, if another effect waits for it, if its effect has called a node before, or if it is among the first.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { subscribe } from "node:diagnostics_channel";

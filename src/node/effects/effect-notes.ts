@@ -1,7 +1,7 @@
 /**
- * Notes about effects that fail, one for each failed try. During an outage, such as a database that is down, all
- * waiting effects are retried without limit, so those notes are rate-limited. Also notes about long backoffs, abandoned effects
- * and deadlocks.
+ * Notes about effects that fail, one for each failed try. During an outage, such as a database that is down, and while
+ * a provider throttles, effects are retried without limit, so those notes are rate-limited. Also notes about long backoffs and
+ * abandoned effects.
  */
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { span } from "../../base/span.ts";
@@ -69,26 +69,4 @@ export function abandonmentNotes(onNote: (note: Note) => void): NonNullable<Effe
       message: `effect ${effect} with the idempotency key ${idempotencyKey} ${abandonments[what]}`,
       fields: { effect, idempotencyKey },
     });
-}
-
-/**
- * Reports a deadlock: an effect calls the node, which needs the same effect again, and the program's `concurrency`
- * leaves no slot for it.
- */
-export function circleNotes(onNote: (note: Note) => void): NonNullable<EffectPorts["circle"]> {
-  const rare = new Map<string, (note: Note) => void>();
-  return (names, concurrency) => {
-    const circle = names.join(" → ");
-    let note = rare.get(circle);
-    if (note === undefined) {
-      note = rareNotes(onNote, { maxIntervalMs: 10 * 60_000 });
-      rare.set(circle, note);
-    }
-    const which = concurrency === 1 ? "its only place is" : `all its ${concurrency} places are`;
-    note({
-      level: "warn",
-      message: `effect ${names[0]} waits for itself: ${which} taken by tries that have called a node and need it again (${circle})`,
-      fields: { remedy: "Remove its `concurrency`: then a try lends its place to the one that it waits for." },
-    });
-  };
 }

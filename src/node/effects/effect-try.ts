@@ -2,13 +2,11 @@
 import { MaceKenError } from "../../base/error.ts";
 import type { EffectContext } from "../../service/turn-context.ts";
 
-/** The clock and timers for timeouts and backoff. */
+/** The timers for time limits and batches. */
 export interface EffectTimers {
   /** With `keepsAlive`, the timer keeps the process from ending. */
   after(ms: number, action: () => void, keepsAlive?: boolean): object;
   cancel(timer: object | undefined): void;
-  /** Milliseconds since 1970. */
-  now(): number;
 }
 
 /** A mistake in an effect's code, which another try would only repeat. */

@@ -20,7 +20,7 @@ import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import type { Attention } from "./dashboard-data.ts";
 import { absentServiceOf } from "../../turn/work/letter-view.ts";
 import type { FailingHandlers, TurnStopwatch, SlowTurn } from "../watching/turn-stopwatch.ts";
-import type { OutsideEffects } from "../effects/outside-effects.ts";
+import { pausesOf } from "../../observe/state/effects.ts";
 import { inSlices } from "../process/slices.ts";
 import { formatStuck } from "../../observe/format/sleep-lines.ts";
 import { hasSleepFigures, sleepFigures } from "../../observe/state/sleep-figures.ts";
@@ -31,7 +31,6 @@ import { copyOfSleeper, firstSleepers, oldestWaiters } from "../../observe/state
 
 export interface Watched {
   readonly kernel: KernelView;
-  readonly effects: Pick<OutsideEffects, "progressOf">;
   /** Why requests are refused. */
   refuses(): string | undefined;
   readonly watch: Pick<TurnStopwatch, "lately" | "failing">;
@@ -54,7 +53,7 @@ const maxUnsyncedTurns = 1_000;
 const minFreeBytes = 100 * 2 ** 20;
 
 export async function attentionOf(watched: Watched, nowMs: number): Promise<Attention[]> {
-  const { kernel, effects, refuses, watch, directory } = watched;
+  const { kernel, refuses, watch, directory } = watched;
   const found: Attention[] = [];
   const why = refuses();
   if (why !== undefined)
@@ -81,7 +80,7 @@ export async function attentionOf(watched: Watched, nowMs: number): Promise<Atte
   found.push(...failingHandlers(watch.failing, nowMs));
   found.push(...slowHandlers(watch.lately, nowMs));
   found.push(...(await stuckCalls(kernel, nowMs)));
-  found.push(...(await failingEffects(kernel, effects)));
+  found.push(...(await failingEffects(kernel)));
   found.push(...pausedEffects(kernel));
   found.push(...failedLists(kernel));
   found.push(...(await deadLetters(kernel)));
@@ -419,16 +418,24 @@ function failedLists({ state }: KernelView): Attention[] {
 
 /** Paused effects are reported because the operator may have forgotten to resume them. */
 function pausedEffects({ state }: KernelView): Attention[] {
-  return [...(state.paused ?? [])].slice(0, maxOfKind).map((name) => ({
+  const { paused = [], pausedOwners = [] } = pausesOf(state);
+  const pauses = [
+    ...paused.map((name) => ({ what: `${name} is paused`, words: name })),
+    ...pausedOwners.map(({ owner, effect }) => ({
+      what: `${effect ?? "every effect"} is paused for ${owner}`,
+      words: `${effect ?? "--all"} --owner ${owner}`,
+    })),
+  ];
+  return pauses.slice(0, maxOfKind).map(({ what, words }) => ({
     level: "warn",
-    what: `${name} is paused`,
+    what,
     why: "an operator has paused this effect: what asks for it waits",
-    remedy: `Resume it as soon as it can work again: maceken effects resume DIR ${name}`,
+    remedy: `Resume it as soon as it can work again: maceken effects resume DIR ${words}`,
     see: "effects",
   }));
 }
 
-async function failingEffects({ state }: KernelView, effects: Watched["effects"]): Promise<Attention[]> {
+async function failingEffects({ state, effects }: KernelView): Promise<Attention[]> {
   const failing = new Map<string, { count: number; error: string }>();
   await inSlices(state.effects.values(), ({ key, name }) => {
     const error = effects.progressOf(key)?.error;

@@ -5,7 +5,6 @@
 import { MaceKenError } from "../../base/error.ts";
 import type { Operation } from "../../kernel/contract/kernel-input.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import type { OutsideEffects } from "../effects/outside-effects.ts";
 import type { PartCommands } from "../parts/part-commands.ts";
 
 /** What a command needs in order to read a node, whether the node is running or was loaded from its log. */
@@ -14,7 +13,6 @@ export interface NodeReader {
   readonly limits: ReadLimits;
   /** Absent if the node was loaded from its log. */
   readonly process?: {
-    readonly effects: Pick<OutsideEffects, "progressOf">;
     /** More fields for the answer to `status`, such as the node's addresses. */
     status?(): object;
     /** Only in a node with parts. */
@@ -35,7 +33,6 @@ export interface ReadLimits {
 
 /** What a command needs in order to change a node. */
 export interface NodeWriter extends NodeReader {
-  readonly effects: Pick<OutsideEffects, "hurry" | "resume">;
   /** Runs the operation as a system turn. A running node resolves the promise when that turn is durable. */
   readonly operate: (operation: Operation) => Promise<void>;
   snapshot(): Promise<SnapshotProgress>;

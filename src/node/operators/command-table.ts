@@ -6,7 +6,7 @@ import { pending } from "../../async/durable-promise.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { idOf } from "../../heap/objects/mark.ts";
 import { deferredReport } from "../../observe/state/deferred.ts";
-import { effectReport, effectsByStep } from "../../observe/state/effects.ts";
+import { effectReport, effectsByStep, pausesOf } from "../../observe/state/effects.ts";
 import { inspectState } from "../../observe/state/inspect.ts";
 import { minOf, merged, type MergeRules } from "../../observe/state/merged.ts";
 import { peerReports } from "../../observe/state/peers.ts";
@@ -41,6 +41,7 @@ import {
   type EffectChoice,
   operateOnEffects,
   type PauseAnswer,
+  type PauseChoice,
   pauseEffects,
 } from "./effect-commands.ts";
 import { keyCommands } from "./key-commands.ts";
@@ -176,12 +177,11 @@ export const commandTable = {
     arguments: { after },
     entries: ({ kernel }) => effectsByStep(kernel.state),
     idOf: ({ effect }) => effect.call,
-    report: (found, { kernel, process }) =>
+    report: (found, { kernel }) =>
       found.letter === undefined || kernel.state.dead.has(found.letter)
-        ? effectReport(found, kernel, process?.effects.progressOf(found.effect.key))
+        ? effectReport(found, kernel, kernel.effects.progressOf(found.effect.key))
         : undefined,
-    extra: ({ kernel: { state } }): { readonly paused?: readonly string[] } =>
-      state.paused === undefined || state.paused.size === 0 ? {} : { paused: [...state.paused] },
+    extra: ({ kernel }) => pausesOf(kernel.state),
   }),
   "effects retry": effectCommand("retry"),
   "effects drop": effectCommand("drop"),
@@ -257,12 +257,10 @@ function effectCommand(action: "retry" | "drop"): WriteRow<EffectChoice, Promise
   });
 }
 
-function pauseCommand(
-  action: "pause" | "resume",
-): WriteRow<{ readonly names: readonly string[] }, Promise<PauseAnswer>> {
+function pauseCommand(action: "pause" | "resume"): WriteRow<PauseChoice, Promise<PauseAnswer>> {
   return writes({
-    arguments: { names: listOf(text) },
-    answer: (node, { names }) => pauseEffects(node, action, names),
+    arguments: { names: listOf(text), owner: optional(text) },
+    answer: (node, choice) => pauseEffects(node, action, choice),
     merge: (answers) => addUp(answers),
     isBroadcast: true,
   });

@@ -9,7 +9,6 @@ import { delay } from "../../base/timers-node.ts";
 import type { BackupNames } from "../../driver/backup-names.ts";
 import type { Operation } from "../../kernel/contract/kernel-input.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import type { OutsideEffects } from "../effects/outside-effects.ts";
 import {
   type AnyRow,
   type BlanksAnswer,
@@ -24,7 +23,6 @@ import { commandTable, type ControlRequest } from "./command-table.ts";
 import type { PartTarget } from "../parts/part-commands.ts";
 
 export interface ControlTarget extends PartTarget {
-  readonly effects: Pick<OutsideEffects, "progressOf" | "hurry" | "resume">;
   /** Resolves when the operation's turn is durable. */
   operate(operation: Operation): Promise<Outcome<unknown>>;
   /** Resolves when a snapshot with all turns so far has been taken, or could not be. */
@@ -45,15 +43,14 @@ const snapshotAnswerMs = 2_000;
 
 /** The returned function takes any JSON value. Its errors: MK_USAGE, and those of the command. */
 export function controlHandler(target: ControlTarget): (request: unknown) => Promise<unknown> {
-  const { kernel, effects, names } = target;
+  const { kernel, names } = target;
   // The file is loaded now, because a deployment may replace it later.
   const part =
     kernel.options.part && import("../parts/part-commands.ts").then(({ PartCommands }) => new PartCommands(target));
   const node: NodeWriter = {
     kernel,
-    effects,
     limits: runningLimits,
-    process: { effects, status: () => target.status(), part },
+    process: { status: () => target.status(), part },
     operate: (operation) => operateDurably(target, operation),
     snapshot: sharedSnapshot(target, () => target.snapshot()),
     names: names && { search: sharedSnapshot(target, () => names.search()), blanks: () => blanksOf(names) },

@@ -47,7 +47,7 @@ export class Dashboard implements DashboardNode {
 
   constructor(options: DashboardOptions) {
     this.#options = options;
-    this.reader = { kernel: options.kernel, limits: pageLimits, process: { effects: options.effects } };
+    this.reader = { kernel: options.kernel, limits: pageLimits, process: {} };
     this.#past = options.directory === undefined ? undefined : new Past(options.directory);
     this.#finder = new Finder(options, async (question) => (await this.askPast(question)).text);
   }

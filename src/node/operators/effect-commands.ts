@@ -5,6 +5,8 @@
 import { MaceKenError } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
 import { effectsByStep, type FoundEffect } from "../../observe/state/effects.ts";
+import { storedOwnersOf } from "../../observe/format/typed-keys.ts";
+import { storedKinds } from "../../observe/state/key-figures.ts";
 import type { NodeWriter } from "./command-row.ts";
 import { canRetry } from "../../turn/work/letter-view.ts";
 
@@ -14,8 +16,14 @@ export interface EffectChoice {
   readonly all?: true | undefined;
 }
 
+export interface PauseChoice {
+  readonly names: readonly string[];
+  /** As an operator types it. Then only the effects of this owner are meant, and no names stand for all of them. */
+  readonly owner?: string | undefined;
+}
+
 export interface PauseAnswer {
-  /** The names of the effects that this request has paused or resumed. */
+  /** The names of the effects that this request has paused or resumed. An empty name stands for all effects of the owner. */
   readonly changed: readonly string[];
 }
 
@@ -31,7 +39,7 @@ export interface EffectAnswer {
  * Errors: MK_USAGE for an effect that does not exist or cannot run again; then nothing is done. Also those of `operate`.
  */
 export async function operateOnEffects(
-  { kernel: { state }, effects, operate }: NodeWriter,
+  { kernel: { state, effects }, operate }: NodeWriter,
   action: "retry" | "drop",
   { ids, all }: EffectChoice,
 ): Promise<EffectAnswer> {
@@ -52,8 +60,8 @@ export async function operateOnEffects(
   const done = await Promise.all(
     chosen.map(async ({ effect: { key }, letter }) => {
       if (letter !== undefined) await operate({ kind: isRetry ? "retryDeadLetter" : "dropDeadLetter", id: letter });
-      else if (isRetry) return effects.hurry(key);
-      else await operate({ kind: "dropEffect", key });
+      else if (isRetry && effects.progressOf(key)?.nextTryAt === undefined) return false;
+      else await operate({ kind: isRetry ? "hurryEffect" : "dropEffect", key });
       return true;
     }),
   );
@@ -66,24 +74,33 @@ export async function operateOnEffects(
  * all. Errors: MK_USAGE for an effect that the app does not have; then nothing is done.
  */
 export async function pauseEffects(
-  { kernel: { state, options }, effects, operate }: NodeWriter,
+  { kernel: { state, options }, operate }: NodeWriter,
   action: "pause" | "resume",
-  names: readonly string[],
+  { names, owner: typed }: PauseChoice,
 ): Promise<PauseAnswer> {
   const isPause = action === "pause";
   const known = Object.keys(options.app.effects);
   const waiting = new Set(Array.from(state.effects.values(), ({ name }) => name));
-  const paused = state.paused ?? new Set<string>();
+  const owners = typed === undefined ? [undefined] : storedOwnersOf(typed, storedKinds(state));
+  if (owners.length === 0) throw unknownOwner(typed!);
+  const paused = (typed === undefined ? state.paused : state.pausedOwners?.get(owners[0]!)) ?? new Set<string>();
   // A node that does not run has no app.
   const unknown = names.find(
     (name) => known.length > 0 && !known.includes(name) && !waiting.has(name) && !paused.has(name),
   );
   if (unknown !== undefined) throw unknownName(unknown, known);
-  const chosen = !isPause && names.length === 0 ? [...paused] : [...new Set(names)];
+  const all = isPause ? (typed === undefined ? [] : [""]) : [...paused];
+  const chosen = names.length === 0 ? all : [...new Set(names)];
   const changed = chosen.filter((name) => paused.has(name) !== isPause);
-  await Promise.all(changed.map((name) => operate({ kind: isPause ? "pauseEffect" : "resumeEffect", name })));
-  if (!isPause) for (const name of changed) effects.resume(name);
+  const kind = isPause ? "pauseEffect" : "resumeEffect";
+  await Promise.all(changed.flatMap((name) => owners.map((owner) => operate({ kind, name, owner }))));
   return { changed };
+}
+
+function unknownOwner(typed: string): MaceKenError {
+  return new MaceKenError("MK_USAGE", `${JSON.stringify(typed.slice(0, 200))} is no owner in this node`, {
+    remedy: "An owner is a kind of keys with its parameter, such as orgs/acme, or the name of a service.",
+  });
 }
 
 function unknownName(name: string, known: readonly string[]): MaceKenError {

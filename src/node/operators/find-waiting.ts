@@ -29,14 +29,12 @@ import {
 } from "../../turn/state/node-state.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 import { type WaitingCall, waitingCallsByStep, promiseOfTimer } from "../../turn/state/suspended-call.ts";
-import type { OutsideEffects } from "../effects/outside-effects.ts";
 import { deadLetterReport } from "./dead-letters.ts";
 import { inSlices } from "../process/slices.ts";
 import { effectOf, summarizeLetter } from "../../turn/work/letter-view.ts";
 
 export interface Searched {
   readonly kernel: KernelView;
-  readonly effects: Pick<OutsideEffects, "progressOf">;
 }
 
 /** Something that waits. It may have ended when its values have been looked at: then there is no hit. */
@@ -209,11 +207,11 @@ function valuesOfEffect({ name, service, givenKey, args }: EffectState): unknown
 }
 
 /** Effects that have failed are found as dead letters. */
-function* effects({ kernel, effects: running }: Searched): Candidates {
+function* effects({ kernel }: Searched): Candidates {
   for (const [key, effect] of kernel.state.effects)
     yield {
       values: valuesOfEffect(effect),
-      hit: () => effectHit(effectReport({ effect }, kernel, running.progressOf(key))),
+      hit: () => effectHit(effectReport({ effect }, kernel, kernel.effects.progressOf(key))),
     };
 }
 

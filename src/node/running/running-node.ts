@@ -142,7 +142,7 @@ export class RunningNode {
       dashboard: () => {
         if (this.#phase === "starting") throw whileStarting(old, options);
         const control: Commands = async (request) => (await this.commands())(request);
-        return { effects, watch, control, directory: kernel.view.options.durable ? storage.directory : undefined };
+        return { watch, control, directory: kernel.view.options.durable ? storage.directory : undefined };
       },
     });
   }
@@ -198,7 +198,6 @@ export class RunningNode {
       driver: this.driver,
       parts: this.parts,
       http: this.http,
-      effects: this.effects,
       operate: this.operate,
       snapshot: this.snapshot,
       names:

@@ -52,6 +52,17 @@ export function storedNamesOf(typed: string, kinds?: Kinds): string[] {
 }
 
 /**
+ * The stored names of an owner, such as `orgs/acme` or a named service; none if no such owner can exist. The key of a kind with
+ * `wasUnnamed` is stored without the kind's name, and the keys below it with that name.
+ */
+export function storedOwnersOf(typed: string, kinds: Kinds): string[] {
+  const segments = typedSegments(typed);
+  const [name] = segments.length > 2 ? [] : storedNamesOf(typed, kinds);
+  if (name === undefined || segments.length === 1) return name === undefined ? [] : [name];
+  return kinds.keyOf(name) === undefined ? [] : [...new Set([name, nameOfPath(segments)])];
+}
+
+/**
  * The beginnings of a path into the state that may be the name of its service, in the order in which to try them: the longest first, but
  * those with a bracket last, because a bracket usually begins an index.
  */

@@ -3,8 +3,10 @@
  * being notified. Only the running process knows the results of single tries.
  */
 import { callsOf, firstLine } from "../../base/error.ts";
-import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
+import { type EffectState, isPausedFor, type NodeState } from "../../turn/state/node-state.ts";
 import { runOf } from "../../kernel/contract/crash-note.ts";
+import type { EffectProgress } from "../../kernel/kernel-view.ts";
+import { formatName, topOfName } from "../../base/service-key.ts";
 import { formatValueList } from "../format/print-view.ts";
 import { triesOf, effectOf, summarizeLetter } from "../../turn/work/letter-view.ts";
 
@@ -16,7 +18,7 @@ export interface EffectReport {
   /** The service that asked for it; null for an effect of an earlier version of maceken. */
   readonly service: string | null;
   readonly state: "waits" | "runs" | "failed";
-  /** An operator has paused the effects of this name. Absent if not. */
+  /** An operator has paused the effects of this name, for all owners or for this one. Absent if not. */
   readonly paused?: true;
   /** When the service requested the effect. */
   readonly since: string | null;
@@ -45,17 +47,25 @@ export interface EffectReports {
   readonly more: boolean;
   /** The names of the effects that an operator has paused. Absent if there are none. */
   readonly paused?: readonly string[];
+  /** What an operator has paused for single owners. Absent if nothing. */
+  readonly pausedOwners?: readonly OwnerPause[];
 }
 
-/** What the running process knows of an effect that is under way. */
-export interface EffectProgress {
-  readonly isRunning: boolean;
-  readonly tries: number;
-  readonly error?: string;
-  /** The stack of the error, with only the program's own frames. */
-  readonly stack?: string;
-  /** In ms since 1970. */
-  readonly nextTryAt?: number;
+export interface OwnerPause {
+  /** As people write it: `orgs/acme`. */
+  readonly owner: string;
+  /** Null for all effects of the owner. */
+  readonly effect: string | null;
+}
+
+export function pausesOf({ paused, pausedOwners }: NodeState): Pick<EffectReports, "paused" | "pausedOwners"> {
+  const ofOwners = [...(pausedOwners ?? [])].flatMap(([owner, names]) =>
+    Array.from(names, (name) => ({ owner: formatName(owner), effect: name === "" ? null : name })),
+  );
+  return {
+    ...(paused === undefined || paused.size === 0 ? {} : { paused: [...paused] }),
+    ...(ofOwners.length === 0 ? {} : { pausedOwners: ofOwners }),
+  };
 }
 
 export interface FoundEffect {
@@ -129,7 +139,7 @@ export function effectReport(
   return {
     ...about,
     state: isRunning ? "runs" : "waits",
-    ...(state.paused?.has(name) === true ? { paused: true } : {}),
+    ...(state.paused?.has(name) === true || isPausedFor(state, name, topOfName(service ?? "")) ? { paused: true } : {}),
     tries: ended === 0 ? tries : ended + (tries ?? 0),
     ...(nextTryAt === undefined ? {} : { nextTry: new Date(nextTryAt).toISOString() }),
     ...(error === undefined ? {} : { error }),

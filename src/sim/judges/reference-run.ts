@@ -317,6 +317,7 @@ class ReferenceNode {
           kind: "system",
           what: consumed.what,
           run: () => {
+            consumed.change?.(this.state);
             if (consumed.what === "keys expire")
               expireKeys(this.state, now, defaultLimits.idempotencyKeepMs, keysPerTurn);
           },

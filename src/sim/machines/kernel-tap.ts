@@ -9,7 +9,7 @@ import type { KernelEffect } from "../../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import { coreOf, type KernelCore } from "../../kernel/kernel-core.ts";
 import type { ParkOptions } from "../../turn/executor.ts";
-import type { TurnInput } from "../../turn/running/turn-input.ts";
+import type { SystemInput, TurnInput } from "../../turn/running/turn-input.ts";
 import { copyOfOutcome } from "../world/message-copies.ts";
 import { type TrappedTurn, runTrapped } from "../time/turn-traps.ts";
 import type { Outcome } from "../../base/rejection.ts";
@@ -36,7 +36,7 @@ export type Consumed =
     }
   | { readonly kind: "local" | "deferred" | "timer"; readonly id: number }
   | { readonly kind: "effect"; readonly key: string; readonly outcome: Outcome<unknown>; readonly isDeadly: boolean }
-  | { readonly kind: "system"; readonly what: string };
+  | Pick<SystemInput, "kind" | "what" | "change">;
 
 /** A turn with everything that it depends on, and what it has caused. */
 export interface TappedTurn {
@@ -322,7 +322,7 @@ export class KernelTap {
           isDeadly: input.isDeadly === true,
         };
       case "system":
-        return { kind: "system", what: input.what };
+        return { kind: "system", what: input.what, ...(input.change && { change: input.change }) };
       case "outcome":
       case "unusable":
         throw new Error(`no world has turns of ${input.kind}`);

@@ -61,6 +61,7 @@ export interface SimulatedNode {
   /** When keys fall asleep (KernelOptions). */
   sleepsNow(isIdle: boolean): boolean;
   runEffect(process: SimulatedProcess, request: EffectRequest): void;
+  askEffect?(process: SimulatedProcess, key: string, position: NonNullable<EffectRequest["position"]>): void;
   /** Nobody waits for the effect any more. */
   abandonEffect?(process: SimulatedProcess, key: string): void;
   onNote(note: Note): void;
@@ -284,6 +285,8 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
           if (this.#ports.tampering?.isDeadly?.(request.name, request.args) === true) this.#dieOf(runOf(request));
           this.#ports.runEffect(this, request);
         },
+        ask: (key: string, position: NonNullable<EffectRequest["position"]>) =>
+          this.#ports.askEffect?.(this, key, position),
         abandon: (key: string) => this.#ports.abandonEffect?.(this, key),
       },
       onNote: (note: Note) => this.#ports.onNote(note),

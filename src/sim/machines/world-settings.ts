@@ -61,7 +61,11 @@ export function drawSettings(choices: ChoiceSource, horizonMs: number | undefine
       aheadBytes: 64 * 1024,
       droppedBytes: 64 * 1024,
     },
-    limits: { turnsPerStep: oneOf(choices, [1, 5, 250], what), watchedInputs: oneOf(choices, [0, 3, 100], what) },
+    limits: {
+      turnsPerStep: oneOf(choices, [1, 5, 250], what),
+      watchedInputs: oneOf(choices, [0, 3, 100], what),
+      limitsEffects: false,
+    },
     areKeysKnown: choices.choose(2, what) === 0,
     audit: choices.choose(4, what) === 0 ? "full" : "off",
   };

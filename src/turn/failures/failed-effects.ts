@@ -40,6 +40,17 @@ export function pauseEffect(state: NodeState, name: string, isPaused: boolean): 
   else state.paused.add(name);
 }
 
+/** Like `pauseEffect`, for the effects of one owner. An empty name stands for all of them. */
+export function pauseEffectOf(state: NodeState, owner: string, name: string, isPaused: boolean): void {
+  if (state.pausedOwners === undefined) touch(state).pausedOwners = new Map();
+  const owners = state.pausedOwners!;
+  const names = owners.get(owner) ?? new Set<string>();
+  if (isPaused) names.add(name);
+  else names.delete(name);
+  if (names.size === 0) owners.delete(owner);
+  else owners.set(owner, names);
+}
+
 /** In a system turn: the effect ends, and whoever waits for it gets an error. It may have happened. */
 export function dropEffect(turn: ActiveTurn, key: string): void {
   const { state, outputs } = turn;

@@ -38,6 +38,8 @@ export interface SystemInput {
   run(): void;
   /** The turn runs no code of the program, and the kernel depends on it. A failure is a bug, and ends the node. */
   readonly cannotFail?: true;
+  /** Given if all that `run` does is this change, so that a simulation can repeat the turn on another state. */
+  readonly change?: (state: NodeState) => void;
   /** Called right after the turn, unless it has failed. */
   committed?(): void;
 }

@@ -76,7 +76,11 @@ export class TurnOutputs {
   get hasOthers(): boolean {
     const { timers, localIds, deferredIds, unlocked, effectKeys, abandonedKeys, notes } = this;
     const forQueue = timers.length + localIds.length + deferredIds.length + unlocked.length;
-    return forQueue + effectKeys.length + abandonedKeys.length + notes.length > 0 || this.endsPostponement;
+    return (
+      forQueue + effectKeys.length + abandonedKeys.length + notes.length > 0 ||
+      this.consumedEffect !== undefined ||
+      this.endsPostponement
+    );
   }
 
   get isEmpty(): boolean {

@@ -1,9 +1,10 @@
-/** Finds what waits for a promise: the handler, with its name for people, and effects that have called this node. */
+/** Finds what waits for a promise: the handler, with its name for people, and effects that have called this node or feed a loop. */
 import { firstWaiterOf, type DurablePromise } from "../../async/durable-promise.ts";
 import type { Waiter } from "../../async/ready-jobs.ts";
 import { describeFrame, type SuspendedFunction } from "../../async/suspended-calls.ts";
-import type { NodeState, Origin } from "../state/node-state.ts";
+import type { EffectState, NodeState, Origin } from "../state/node-state.ts";
 import { SuspendedCall } from "../state/suspended-call.ts";
+import { YieldedValues } from "../state/yielded-values.ts";
 
 type Frame = Waiter & { readonly $result: DurablePromise; readonly $this?: unknown };
 /** A waiter that may be a frame, or the end of a handler's call. */
@@ -57,23 +58,32 @@ export function waitingFunction(promise: DurablePromise): SuspendedFunction | un
 const maxSteps = 100;
 
 /**
- * An outside effect may call its own node, and that call may start another effect. Returns the keys of the effects that
- * wait for the effect `key` in this way, the latest first, as the request from outside has listed them.
+ * The keys of the effects that wait for this one, the latest first. `callers` have called the node, whose answer needs this
+ * effect; the request from outside has listed them. `loops` yield values to a loop whose body needs it. Looking for those
+ * takes time, so it is done only with `findsLoops`.
  */
-export function effectsAbove({ calls, effects }: NodeState, key: string): readonly string[] {
-  let call = effects.get(key)?.call;
-  for (let steps = 0; call !== undefined && steps < maxSteps; steps++) {
+export function effectsAbove(
+  { calls }: NodeState,
+  effect: EffectState,
+  findsLoops: boolean,
+): Readonly<Record<"callers" | "loops", readonly string[]>> {
+  const loops: string[] = [];
+  let { call } = effect;
+  for (let steps = 0; steps < maxSteps; steps++) {
     const reply = calls.get(call);
-    const origin: Origin | null | undefined =
-      reply?.forward ?? (reply?.promise === undefined ? null : originThatWaits(reply.promise));
-    if (origin?.kind === "external") return origin.effects?.split(",") ?? [];
-    call = origin?.kind === "local" ? origin.call : undefined;
+    let origin: Origin | null | undefined = reply?.forward;
+    for (const waiter of reply?.promise === undefined ? [] : waitersAbove(reply.promise)) {
+      if (waiter instanceof SuspendedCall) origin = waiter.origin;
+      else if (findsLoops) loops.push(...loopsIn(waiter).filter((key) => key !== effect.key));
+    }
+    if (origin?.kind === "external") return { callers: origin.effects?.split(",") ?? [], loops };
+    if (origin?.kind !== "local") break;
+    call = origin.call;
   }
-  return [];
+  return { callers: [], loops };
 }
 
-/** The origin of the suspended handler that waits for the promise; undefined if no handler does. */
-function originThatWaits(promise: DurablePromise): Origin | null | undefined {
-  for (const waiter of waitersAbove(promise)) if (waiter instanceof SuspendedCall) return waiter.origin;
-  return undefined;
+/** A frame keeps the iterator of each loop that it is in. */
+function loopsIn(frame: object): string[] {
+  return Object.values(frame).flatMap((value) => (value instanceof YieldedValues ? (value.effect?.key ?? []) : []));
 }

@@ -99,6 +99,13 @@ export class NodeState {
   declare returned?: Map<number, DeadLetter | null>;
   /** The names of the effects that an operator has paused. Absent until there is one. */
   declare paused?: Set<string>;
+  /** By owner: the effects that an operator has paused for it. An empty name stands for all. Absent until there is one. */
+  declare pausedOwners?: Map<string, Set<string>>;
+  /**
+   * Absent unless an effect has `markStarts` (kernel/effects/start-marks.ts). `after` has for each such effect the last call that may have
+   * run without a mark. It is valid only if `process` names the process that ran last.
+   */
+  declare startMarks?: { process: string; readonly after: ReadonlyMap<string, number> };
   /** The new fields that many objects got in the first turn of this run of the process. Absent if there were none. */
   declare grown?: readonly StoredGrowth[];
   /** What the constructors of the program made at the last start, by class. Absent in data of older releases. */
@@ -396,7 +403,7 @@ export class EffectState {
   declare givenKey?: string;
   /** The trace of the turn that asked for the effect. */
   declare trace?: string;
-  /** An operator has retried the effect after it had failed. Absent if not. */
+  /** A try may have begun: an operator has retried the effect, or it has `markStarts` and has got a slot. Absent if not. */
   declare wasTried?: true;
   /** True if the turn that erased its key has asked for it, and false if its key has ended (keys/last-effects.ts). Otherwise absent. */
   declare isLast?: boolean;
@@ -411,6 +418,12 @@ export class EffectState {
     this.args = args;
     this.call = call;
   }
+}
+
+/** Whether an operator has paused this effect for one owner. */
+export function isPausedFor({ pausedOwners }: Pick<NodeState, "pausedOwners">, name: string, owner: string): boolean {
+  const names = pausedOwners?.get(owner);
+  return names !== undefined && (names.has(name) || names.has(""));
 }
 
 /** An effect that the running turn has asked for. It enters the table at the end of the turn. */

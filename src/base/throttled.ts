@@ -1,0 +1,56 @@
+/** The error with which an effect says that its provider takes no more requests for now. */
+import { type DurationLike, durationRemedy, millisecondsOf } from "./duration.ts";
+import { MaceKenError } from "./error.ts";
+import { recogniseCopies } from "./other-copy.ts";
+import { formatGiven } from "./visible-text.ts";
+
+const defaultAfterMs = 1_000;
+
+/**
+ * Throw this in an effect when the provider refuses a request because there are too many, as with status 429. No call of
+ * the effect starts until `after` has passed. Then one call probes the provider, and the others follow if it is not throttled.
+ * The call that has thrown is tried again, and that try does not count towards `tries`.
+ *
+ * With `{ only: "key" }`, only the calls with the same `perKey` key wait, or without `perKey` those of the same owner. If `after` is
+ * missing, NaN or not positive, the pause is one second. Throws MK_USAGE for any other value that is no length of time.
+ * @example
+ * effect(async ({ signal }, card: string) => {
+ *   const response = await fetch(`https://pay.example/${card}`, { signal });
+ *   const seconds = Number(response.headers.get("retry-after"));
+ *   if (response.status === 429) throw new Throttled(seconds * 1000);
+ * });
+ */
+export class Throttled extends Error {
+  /** How long no call starts, in ms. */
+  readonly afterMs: number;
+  /** "key" if only the calls with the same key or owner wait. */
+  readonly only: "key" | undefined;
+
+  constructor(after?: DurationLike, options?: { readonly only?: "key" | undefined }) {
+    const afterMs = validateAfter(after);
+    super(`the provider takes no more requests for ${afterMs} ms`);
+    this.afterMs = afterMs;
+    this.only = validateOnly(options?.only);
+  }
+
+  /** Always "Throttled". */
+  override get name(): string {
+    return "Throttled";
+  }
+}
+
+recogniseCopies(Throttled, "Throttled", "afterMs");
+
+function validateAfter(after: DurationLike | undefined): number {
+  if (after === undefined || after === null) return defaultAfterMs;
+  const ms = millisecondsOf(after);
+  if (typeof after === "number" || ms >= 0) return ms > 0 ? ms : defaultAfterMs;
+  throw new MaceKenError("MK_USAGE", `\`Throttled\` needs a length of time, not ${formatGiven(after)}`, {
+    remedy: durationRemedy,
+  });
+}
+
+function validateOnly(only: "key" | undefined): "key" | undefined {
+  if (only === undefined || only === "key") return only;
+  throw new MaceKenError("MK_USAGE", `\`only\` of \`Throttled\` must be "key", not ${formatGiven(only)}`);
+}

@@ -1,0 +1,101 @@
+/**
+ * What the kernel keeps in memory about an effect that is under way, which is its *run*, and the *lane* in which the run
+ * waits: that of its `perKey` key, or else of its owner. A backlog may have a million of both, so they are small.
+ */
+import { topOfName } from "../../base/service-key.ts";
+import type { EffectState } from "../../turn/state/node-state.ts";
+import type { Due } from "./due-heap.ts";
+import { type Linked, LinkedList } from "./linked-list.ts";
+import type { StartGate } from "./start-gate.ts";
+
+export type RunPhase =
+  /** The turn that has asked for the effect is not durable yet. */
+  | "unsynced"
+  /** In its lane. */
+  | "queued"
+  /** In a backoff, until `dueAt`. */
+  | "delayed"
+  /** An operator has paused the effects of its owner, whose lane it shares with other owners. */
+  | "paused"
+  /** It has a slot, and starts when its mark is durable (start-marks.ts). */
+  | "released"
+  | "running"
+  /** It keeps its slot until `dueAt`, because an outage would make the runs behind it fail too. */
+  | "resting"
+  /** Its last try is over, and its outcome or its last values wait for their turns. */
+  | "ended";
+
+/** The earlier tries of a run, in this process. */
+export interface TryHistory {
+  /** How many have failed, without those that do not count. */
+  readonly tries: number;
+  readonly error: string | undefined;
+  readonly stack?: string | undefined;
+  /** Only if the last try has met an outage: how many in a row have, and when. */
+  readonly outages?: { readonly count: number; readonly at: number } | undefined;
+}
+
+/** A run from its release until its outcome is consumed, or until it waits again and the driver has forgotten it. */
+export interface Activity {
+  mayHaveRun: boolean;
+  /** It has the slot of a run that waits (slot-lending.ts). */
+  isBorrower: boolean;
+  /** An outcome or a batch of values waits for its turn. */
+  hasOutcome: boolean;
+  /** The rest is for effects that yield. The driver has a generator or values for the run. */
+  hasSender: boolean;
+  /** The loop waits for a batch, and the driver knows that. */
+  isAsked: boolean;
+  /** The generator waits at `yield`. */
+  isSuspended: boolean;
+}
+
+export class Run implements Due, Linked<Run> {
+  /** Between two batches, the entry of an effect that yields is in no table. */
+  effect: EffectState;
+  readonly lane: EffectLane;
+  phase: RunPhase = "unsynced";
+  /** Since when it may start, or from when on, in ms since the start of the process. */
+  dueAt: number;
+  heapIndex = -1;
+  previous: Run | undefined = undefined;
+  next: Run | undefined = undefined;
+  history: TryHistory | undefined = undefined;
+  activity: Activity | undefined = undefined;
+
+  constructor(effect: EffectState, lane: EffectLane, dueAt: number) {
+    this.effect = effect;
+    this.lane = lane;
+    this.dueAt = dueAt;
+  }
+
+  get hasSlot(): boolean {
+    return this.phase === "released" || this.phase === "running" || this.phase === "resting";
+  }
+}
+
+/** Empty for an effect that was stored by a release which did not note its service. */
+export function ownerOfEffect({ service = "" }: Pick<EffectState, "service">): string {
+  return topOfName(service);
+}
+
+/** The list has its queued runs. The lane is itself an item of its queue's rotation. */
+export class EffectLane extends LinkedList<Run> implements Due, Linked<EffectLane> {
+  readonly id: string;
+  /** How many runs belong to it, in any phase, and how many of them have a slot. */
+  runCount = 0;
+  takenSlots = 0;
+  /** Undefined unless it has a rate, or was throttled. */
+  gate: StartGate | undefined;
+  previous: EffectLane | undefined = undefined;
+  next: EffectLane | undefined = undefined;
+  /** When it has to be looked at again. */
+  dueAt = Infinity;
+  heapIndex = -1;
+
+  constructor(id: string, gate: StartGate | undefined) {
+    super();
+    this.id = id;
+    this.gate = gate;
+  }
+}

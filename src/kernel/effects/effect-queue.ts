@@ -1,0 +1,289 @@
+/**
+ * The queue of one effect, from which its slots pull. It has a lane for each `perKey` key, or else for each owner, and
+ * serves the lanes round robin. Whatever delays a run ends in a time: its own backoff, or the gate of its lane or of the
+ * whole effect (start-gate.ts). Nothing is kept of a lane that has no runs and has not been used lately.
+ *
+ * Times are ms since the start of the process. effect-queues.ts moves runs through their phases.
+ */
+import { messageOf } from "../../base/error.ts";
+import type { NodePart } from "../../base/part.ts";
+import { ownCopy } from "../../heap/own-copy.ts";
+import type { EffectPolicy, Rate } from "../../service/effect.ts";
+import type { EffectState } from "../../turn/state/node-state.ts";
+import { DueHeap } from "./due-heap.ts";
+import { EffectLane, ownerOfEffect, Run } from "./effect-lane.ts";
+import { LinkedList } from "./linked-list.ts";
+import { shareOfRate, StartGate } from "./start-gate.ts";
+
+export interface QueuePorts {
+  readonly part: NodePart | undefined;
+  now(): number;
+  isOwnerPaused(name: string, owner: string): boolean;
+}
+
+/** The first character of a lane's ID says whether an owner or a `perKey` key follows. */
+const ownerPrefix = "o";
+const keyPrefix = "k";
+
+export class EffectQueue {
+  readonly name: string;
+  readonly policy: EffectPolicy;
+  readonly gate: StartGate;
+  /** The runs that have a slot. */
+  readonly slots = new Set<Run>();
+  /** How many runs wait for a slot, for their time or for an operator. */
+  waitingCount = 0;
+  readonly #ports: QueuePorts;
+  readonly #lanes = new Map<string, EffectLane>();
+  /** The lanes that could start a run when they were added. */
+  readonly #rotation = new LinkedList<EffectLane>();
+  readonly #timedLanes = new DueHeap<EffectLane>();
+  readonly #timedRuns = new DueHeap<Run>();
+  readonly #paused = new Set<Run>();
+
+  constructor(name: string, policy: EffectPolicy, ports: QueuePorts) {
+    this.name = name;
+    this.policy = policy;
+    this.#ports = ports;
+    const rates: Rate[] = policy.rate === undefined ? [] : [shareOfRate(policy.rate, ports.part)];
+    if (policy.spacingMs > 0) rates.push({ count: 1, perMs: policy.spacingMs });
+    this.gate = new StartGate(rates);
+  }
+
+  // ---- runs come and go
+
+  /** The run is in no lane's queue yet. If `perKey` fails, it gets the lane of its owner, and `mistakeOf` says why. */
+  newRun(effect: EffectState): Run {
+    const key = this.#keyOf(effect);
+    const lane = this.#laneOf(typeof key === "string" ? keyPrefix + key : ownerPrefix + ownerOfEffect(effect));
+    lane.runCount++;
+    return new Run(effect, lane, this.#ports.now());
+  }
+
+  /** Why the run must fail without a try; undefined if it may run. */
+  mistakeOf({ effect, lane }: Run): string | undefined {
+    const key = lane.id.startsWith(keyPrefix) ? undefined : this.#keyOf(effect);
+    return typeof key === "object" ? key.mistake : undefined;
+  }
+
+  #keyOf({ args }: EffectState): string | { readonly mistake: string } | undefined {
+    const { perKey } = this.policy;
+    if (perKey === undefined) return undefined;
+    try {
+      const key: unknown = perKey.key(...ownCopy(args));
+      return typeof key === "string" ? key : { mistake: `its \`perKey.key\` has returned ${typeof key}, not a string` };
+    } catch (error) {
+      return { mistake: `its \`perKey.key\` has thrown: ${messageOf(error)}` };
+    }
+  }
+
+  #laneOf(id: string): EffectLane {
+    let lane = this.#lanes.get(id);
+    if (lane === undefined) {
+      const rate = this.policy.perKeyRate;
+      lane = new EffectLane(id, rate && new StartGate([rate]));
+      this.#lanes.set(id, lane);
+    }
+    return lane;
+  }
+
+  /** Lets a detached run wait, from `dueAt` on in its lane. It goes to the front if it is older than the run there. */
+  enqueue(run: Run, dueAt = run.dueAt): void {
+    run.dueAt = dueAt;
+    this.waitingCount++;
+    if (dueAt > this.#ports.now()) {
+      run.phase = "delayed";
+      this.#timedRuns.add(run);
+      return;
+    }
+    const { lane } = run;
+    run.phase = "queued";
+    if (lane.first !== undefined && dueAt < lane.first.dueAt) lane.unshift(run);
+    else lane.push(run);
+    this.#review(lane);
+  }
+
+  /** Gives a queued run a slot. */
+  release(run: Run): void {
+    const { lane } = run;
+    const now = this.#ports.now();
+    this.detach(run);
+    run.phase = "released";
+    this.slots.add(run);
+    lane.takenSlots++;
+    this.gate.pass(run, now);
+    lane.gate?.pass(run, now);
+    this.#review(lane);
+  }
+
+  start(run: Run): void {
+    run.phase = "running";
+    this.#noteStart(run, this.#ports.now());
+  }
+
+  #noteStart({ lane }: Run, now: number | undefined): void {
+    this.gate.started(now);
+    lane.gate?.started(now);
+    this.#review(lane);
+  }
+
+  /** Keeps the slot of a run whose try has ended, until `takeDue` returns it. */
+  rest(run: Run, until: number): void {
+    run.phase = "resting";
+    run.dueAt = until;
+    this.#timedRuns.add(run);
+  }
+
+  /** Takes the run out of wherever it waits, and frees its slot. Its phase is then "ended". */
+  detach(run: Run): void {
+    const { lane, phase, hasSlot } = run;
+    run.phase = "ended";
+    this.#timedRuns.remove(run);
+    if (phase === "queued") lane.remove(run);
+    else if (phase === "paused") this.#paused.delete(run);
+    if (phase === "queued" || phase === "delayed" || phase === "paused") this.waitingCount--;
+    if (!hasSlot) return;
+    this.slots.delete(run);
+    lane.takenSlots--;
+    this.gate.ended(run);
+    lane.gate?.ended(run);
+    if (phase === "released") this.#noteStart(run, undefined);
+    else this.#review(lane);
+  }
+
+  remove(run: Run): void {
+    this.detach(run);
+    run.lane.runCount--;
+    this.#review(run.lane);
+  }
+
+  // ---- gates
+
+  /** Starts no try before `until`: in the whole effect, or only in this lane. */
+  throttle(until: number, lane: EffectLane | undefined): void {
+    if (lane === undefined) return this.gate.close(until);
+    if (lane.gate === undefined) {
+      lane.gate = new StartGate([]);
+      for (const run of this.slots) if (run.lane === lane && run.phase === "released") lane.gate.pass(run, 0);
+    }
+    lane.gate.close(until);
+  }
+
+  /** When a waiting run is tried next, if a failed try or a throttling provider has set a time for that. */
+  nextTryAt({ phase, dueAt, lane }: Run): number | undefined {
+    if (phase !== "queued" && phase !== "delayed") return undefined;
+    const at = Math.max(dueAt, this.gate.throttledUntil, lane.gate?.throttledUntil ?? 0);
+    return at > this.#ports.now() ? at : undefined;
+  }
+
+  /** Ends the backoff of a waiting run, and the throttling that delays it. */
+  hurry(run: Run): void {
+    this.gate.open();
+    run.lane.gate?.open();
+    this.detach(run);
+    this.enqueue(run, Math.min(run.dueAt, this.#ports.now()));
+  }
+
+  /** Call it when an operator has resumed the effects of an owner. */
+  resumeOwners(): void {
+    for (const run of [...this.#paused]) {
+      this.detach(run);
+      this.enqueue(run);
+    }
+    for (const lane of this.#lanes.values()) this.#review(lane);
+  }
+
+  // ---- what starts next
+
+  /** When `takeDue` has to be called. */
+  get dueAt(): number {
+    return Math.min(this.#timedRuns.dueAt, this.#timedLanes.dueAt);
+  }
+
+  /** Queues the runs whose backoff is over, and stops at a resting one, which it returns. Call it until it returns none. */
+  takeDue(): Run | undefined {
+    const now = this.#ports.now();
+    for (let lane = this.#timedLanes.takeDue(now); lane !== undefined; lane = this.#timedLanes.takeDue(now))
+      this.#review(lane);
+    for (let run = this.#timedRuns.takeDue(now); run !== undefined; run = this.#timedRuns.takeDue(now)) {
+      const wasResting = run.phase === "resting";
+      this.detach(run);
+      this.enqueue(run);
+      if (wasResting) return run;
+    }
+    return undefined;
+  }
+
+  get hasReadyLanes(): boolean {
+    return this.#rotation.first !== undefined;
+  }
+
+  /** The first run of the lane whose turn it is, which then goes to the end of the rotation. */
+  next(): Run | undefined {
+    for (let lane = this.#rotation.first; lane !== undefined; lane = this.#rotation.first) {
+      this.#rotation.remove(lane);
+      if (this.#opensAt(lane) <= this.#ports.now()) this.#skipPaused(lane);
+      this.#review(lane);
+      if (this.#rotation.has(lane)) return lane.first;
+    }
+    return undefined;
+  }
+
+  #skipPaused(lane: EffectLane): void {
+    for (let run = lane.first; run !== undefined && this.#isPaused(run); run = lane.first) {
+      lane.remove(run);
+      run.phase = "paused";
+      this.#paused.add(run);
+    }
+  }
+
+  #isPaused({ effect }: Run): boolean {
+    return this.#ports.isOwnerPaused(this.name, ownerOfEffect(effect));
+  }
+
+  /** Whether the lane and the owner of a run allow it to start ahead of its turn. */
+  mayJump(run: Run): boolean {
+    return run.phase === "queued" && this.#opensAt(run.lane) <= this.#ports.now() && !this.#isPaused(run);
+  }
+
+  hasRoomIn({ takenSlots }: EffectLane): boolean {
+    return takenSlots < (this.policy.perKey?.concurrency ?? Infinity);
+  }
+
+  /** Infinity while the lane waits for a slot of its own, or for an operator. */
+  #opensAt(lane: EffectLane): number {
+    if (!this.hasRoomIn(lane)) return Infinity;
+    const { id, gate } = lane;
+    if (id.startsWith(ownerPrefix) && this.#ports.isOwnerPaused(this.name, id.slice(1))) return Infinity;
+    return gate?.opensAt(this.#ports.now()) ?? 0;
+  }
+
+  /** Lets the lane take its turn if it can, or wait for its time, or forgets it. */
+  #review(lane: EffectLane): void {
+    if (this.#rotation.has(lane)) {
+      if (lane.first !== undefined) return;
+      this.#rotation.remove(lane);
+    }
+    this.#timedLanes.remove(lane);
+    const isUnused = lane.runCount === 0;
+    if (lane.first === undefined && !isUnused) return;
+    lane.dueAt = isUnused ? (lane.gate?.idleAt ?? 0) : this.#opensAt(lane);
+    if (lane.dueAt === Infinity) return;
+    if (lane.dueAt > this.#ports.now()) this.#timedLanes.add(lane);
+    else if (isUnused) this.#lanes.delete(lane.id);
+    else this.#rotation.push(lane);
+  }
+
+  // ---- for operators
+
+  /** Node time at which the oldest effect was asked for that has not ended. Of each lane, only the front is looked at. */
+  get oldestAt(): number {
+    let oldest = Infinity;
+    const visit = (run: Run | undefined): void => {
+      oldest = Math.min(oldest, run?.effect.at ?? Infinity);
+    };
+    for (const { first } of this.#lanes.values()) visit(first);
+    for (const runs of [this.slots, this.#timedRuns.items, this.#paused]) for (const run of runs) visit(run);
+    return oldest;
+  }
+}

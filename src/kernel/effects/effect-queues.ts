@@ -1,0 +1,544 @@
+/**
+ * The kernel's side of outside effects (K10). It follows the table of effects, keeps a queue for each name
+ * (effect-queue.ts), and has the driver start one try at a time for each free slot, never before the turn that asked for
+ * the effect is durable (K2). A failed try returns to its queue. Tries, backoffs and rates are those of this process:
+ * after a restart, every effect of the table is tried again at once.
+ */
+import { contextOf } from "../../base/async-context.ts";
+import { Queue } from "../../base/queue.ts";
+import { type EffectPolicy, policyOf, withoutLimits } from "../../service/effect.ts";
+import type { SystemInput } from "../../turn/running/turn-input.ts";
+import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
+import { effectsAbove } from "../../turn/running/who-waits.ts";
+import { type EffectState, isPausedFor, type NodeState } from "../../turn/state/node-state.ts";
+import { yieldPositionOf } from "../../turn/state/yielded-values.ts";
+import { runOf } from "../contract/crash-note.ts";
+import type { KernelEffect, Note } from "../contract/kernel-effect.ts";
+import type { EffectDone, EffectEvent, TryFailure } from "../contract/kernel-input.ts";
+import type { KernelCounters, KernelLimits, KernelOptions } from "../contract/kernel-options.ts";
+import type { RunLedger } from "../records/run-ledger.ts";
+import { poisonEffect, poisonNote } from "../waiting/parking.ts";
+import type { TurnQueue } from "../waiting/turn-queue.ts";
+import { ownerOfEffect, type Run } from "./effect-lane.ts";
+import { EffectQueue, type QueuePorts } from "./effect-queue.ts";
+import { SlotLending } from "./slot-lending.ts";
+import { beginningOfMarks, type LogAtStart, markingOf, mayHaveRunBefore } from "./start-marks.ts";
+
+/**
+ * After this many releases the event loop gets a round. Effects that never wait would otherwise start each other until their
+ * queue is empty, and an effect without a limit may have more runs than their descriptions leave room for.
+ */
+const maxReleasesInRow = 256;
+/** While memory allows one run at a time, a step looks at this many lanes for an owner that has none. */
+const maxSkippedLanes = 64;
+/** The backoff during an outage can be short, because only effects that have a slot retry. */
+const maxOutageBackoffMs = 1_000;
+/** An outage counts as over when a later try has run for this long. A try that waits for rows may run for days. */
+const outageOverMs = 30_000;
+
+/** How many runs memory allows. "one": one for each effect at a time, and only for an owner that has no other. */
+export type ReleaseLimit = "all" | "one" | "none";
+
+/** What the running process knows of an effect that is under way. */
+export interface EffectProgress {
+  readonly isRunning: boolean;
+  readonly tries: number;
+  readonly error?: string;
+  /** The stack of the error, with only the program's own frames. */
+  readonly stack?: string;
+  /** Node time. */
+  readonly nextTryAt?: number;
+}
+
+export interface EffectBacklog {
+  readonly name: string;
+  /** How many runs wait for a slot, for their time or for an operator, and how many have a slot. */
+  readonly waiting: number;
+  readonly running: number;
+  /** Node time at which the oldest of them was asked for; undefined if there is none. */
+  readonly oldestAt: number | undefined;
+}
+
+export interface EffectQueuePorts {
+  readonly state: NodeState;
+  readonly executed: number;
+  readonly durable: number;
+  readonly lastId: number;
+  readonly clock: { readonly now: number; readonly processMs: number };
+  readonly options: Pick<KernelOptions, "app" | "crashNote" | "durable" | "part">;
+  readonly limits: KernelLimits;
+  readonly counters: KernelCounters;
+  readonly ledger: RunLedger;
+  readonly queue: Pick<TurnQueue, "addEffectOutcome" | "keepEffectOutcome">;
+  /** False while turns wait for the disk, and after the last record. */
+  readonly mayRunTurns: boolean;
+  readonly turns: { runNow(input: SystemInput): boolean };
+  emit(effect: KernelEffect): void;
+  note(note: Note): void;
+}
+
+/** What waits until `turn` is durable: a request for the effect or for its next values, its first try, or its end. */
+type Unsynced =
+  | { readonly kind: "ask" | "start"; readonly turn: number; readonly run: Run }
+  | {
+      readonly kind: "abandon";
+      readonly turn: number;
+      readonly run: Run | undefined;
+      readonly key: string;
+      readonly isConsumed: boolean;
+    };
+
+export class EffectQueues {
+  readonly #kernel: EffectQueuePorts;
+  readonly #queuePorts: QueuePorts;
+  readonly #queues = new Map<string, EffectQueue>();
+  /** By the key of the effect. */
+  readonly #runs = new Map<string, Run>();
+  readonly #lending: SlotLending;
+  readonly #unsynced = new Queue<Unsynced>();
+  /** The runs of this step that need a mark. */
+  #unmarked: Run[] = [];
+  /** How many runs of each owner have a slot, or an outcome that waits for its turn. */
+  readonly #busyByOwner = new Map<string, number>();
+  readonly #busy = new Set<Run>();
+  /** How many runs have a generator or values in the driver. */
+  #senderCount = 0;
+  #limit: ReleaseLimit = "all";
+  #found: LogAtStart = { beganAt: 0, lastId: 0 };
+  /** Effects that a start has found wait until this turn is durable. */
+  #firstTurn = 0;
+  /** Whether something has happened that may let a run start. */
+  #hasChanged = false;
+  #releasesLeft = maxReleasesInRow;
+  /** Whether the input of this step has come from an effect. */
+  #isReport = false;
+  /** When `advance` has to be called although nothing happens, in ms since the start of the process. */
+  #dueAt = Infinity;
+
+  constructor(kernel: EffectQueuePorts) {
+    this.#kernel = kernel;
+    const now = (): number => kernel.clock.processMs;
+    const isOwnerPaused = (name: string, owner: string): boolean => isPausedFor(kernel.state, name, owner);
+    this.#queuePorts = { part: kernel.options.part, now, isOwnerPaused };
+    this.#lending = new SlotLending({ find: (key) => this.#runs.get(key), now, note: (note) => kernel.note(note) });
+  }
+
+  // ---- the start
+
+  /**
+   * Queues all effects of the state. Call it before the first turn of a start, which is `turn`. Like turns, effects wait
+   * for its record. Otherwise an effect that crashes the process at once would never be counted.
+   */
+  restore(turn: number): void {
+    const { state, ledger, lastId } = this.#kernel;
+    this.#firstTurn = turn;
+    this.#found = { beganAt: ledger.beganAt, lastId };
+    for (const effect of state.effects.values()) this.#queueOf(effect.name).enqueue(this.#add(effect));
+  }
+
+  /** Call it after each record that says that the process has begun. */
+  began(): void {
+    const { state, options, ledger } = this.#kernel;
+    const names = Object.keys(options.app.effects).filter((name) => this.#marksStarts(this.#policyOf(name)));
+    const turn = beginningOfMarks(state, names, this.#found, ledger.beganAt);
+    this.#found = { ...this.#found, beganAt: ledger.beganAt };
+    if (turn !== undefined) this.#kernel.turns.runNow(turn);
+  }
+
+  #policyOf(name: string): EffectPolicy {
+    const { options, limits } = this.#kernel;
+    const policy = policyOf(options.app.effects[name]);
+    return limits.limitsEffects ? policy : withoutLimits(policy);
+  }
+
+  #marksStarts({ markStarts }: EffectPolicy): boolean {
+    return markStarts === true && this.#kernel.options.durable;
+  }
+
+  #queueOf(name: string): EffectQueue {
+    let queue = this.#queues.get(name);
+    if (queue === undefined) {
+      queue = new EffectQueue(name, this.#policyOf(name), this.#queuePorts);
+      this.#queues.set(name, queue);
+    }
+    return queue;
+  }
+
+  // ---- turns
+
+  /** Call it after a turn has committed. */
+  committed({ effectKeys, abandonedKeys, consumedEffect }: TurnOutputs): void {
+    const { state, executed: turn } = this.#kernel;
+    for (const key of abandonedKeys) {
+      const run = this.#runs.get(key);
+      // A try keeps its slot until the driver is told to end it.
+      const isRunning = run?.phase === "running";
+      if (run !== undefined) this.#forget(run);
+      if (run !== undefined && !isRunning) this.#remove(run);
+      const isConsumed = key === consumedEffect;
+      this.#unsynced.push({ kind: "abandon", turn, run: isRunning ? run : undefined, key, isConsumed });
+    }
+    const looping = consumedEffect === undefined ? undefined : this.#runs.get(consumedEffect);
+    if (looping !== undefined) this.#tookBatch(looping);
+    for (const key of effectKeys) this.#asked(state.effects.get(key)!, turn);
+  }
+
+  #tookBatch(run: Run): void {
+    if (run.activity?.hasSender !== true) return this.#drop(run);
+    run.activity.hasOutcome = false;
+    this.#settle(run);
+  }
+
+  #asked(effect: EffectState, turn: number): void {
+    const known = this.#runs.get(effect.key);
+    if (known !== undefined) known.effect = effect;
+    const run = known ?? this.#add(effect);
+    const queue = this.#queueOf(effect.name);
+    // Its mark comes after this turn, and can share the sync.
+    const needsMark =
+      this.#marksStarts(queue.policy) && !mayHaveRunBefore(this.#kernel.state, effect, this.#found.lastId);
+    if (known === undefined && needsMark) queue.enqueue(run);
+    else this.#unsynced.push({ kind: "ask", turn, run });
+  }
+
+  #add(effect: EffectState): Run {
+    const run = this.#queueOf(effect.name).newRun(effect);
+    this.#runs.set(effect.key, run);
+    this.#lending.add(run, effectsAbove(this.#kernel.state, effect, this.#senderCount > 0));
+    this.#hasChanged = true;
+    return run;
+  }
+
+  #drop(run: Run): void {
+    this.#forget(run);
+    this.#remove(run);
+  }
+
+  /** From now on, nothing finds the run by its key. */
+  #forget(run: Run): void {
+    this.#runs.delete(run.effect.key);
+    this.#lending.remove(run);
+  }
+
+  #remove(run: Run): void {
+    this.#queueOf(run.effect.name).remove(run);
+    if (run.activity === undefined) return;
+    run.activity.hasOutcome = false;
+    this.#setSender(run, false);
+    this.#settle(run);
+  }
+
+  #setSender({ activity }: Run, hasSender: boolean): void {
+    this.#senderCount += Number(hasSender) - Number(activity!.hasSender);
+    activity!.hasSender = hasSender;
+  }
+
+  /** Call it when the phase or the activity of a run has changed. */
+  #settle(run: Run): void {
+    this.#hasChanged = true;
+    this.#lending.review(run);
+    const isBusy = run.hasSlot || run.activity?.hasOutcome === true;
+    if (!isBusy && run.activity?.hasSender === false) run.activity = undefined;
+    if (isBusy === this.#busy.has(run)) return;
+    if (isBusy) this.#busy.add(run);
+    else this.#busy.delete(run);
+    const owner = ownerOfEffect(run.effect);
+    const count = (this.#busyByOwner.get(owner) ?? 0) + (isBusy ? 1 : -1);
+    if (count === 0) this.#busyByOwner.delete(owner);
+    else this.#busyByOwner.set(owner, count);
+  }
+
+  // ---- what the driver reports
+
+  /** `mustWait`: the outcome's turn cannot run soon. */
+  done({ key, outcome, goesOn }: EffectDone, mustWait: boolean): void {
+    this.#isReport = true;
+    if (!this.#kernel.state.effects.has(key)) return;
+    this.#noteOutcome(key, goesOn === true);
+    if (mustWait) this.#kernel.queue.keepEffectOutcome(key, outcome);
+    else this.#kernel.queue.addEffectOutcome(key, outcome);
+  }
+
+  #noteOutcome(key: string, goesOn: boolean): void {
+    const run = this.#runs.get(key)!;
+    const activity = this.#activate(run);
+    activity.hasOutcome = true;
+    activity.isAsked = false;
+    if (!goesOn) {
+      this.#setSender(run, false);
+      this.#queueOf(run.effect.name).detach(run);
+    }
+    this.#settle(run);
+  }
+
+  report(key: string, event: EffectEvent): void {
+    this.#isReport = true;
+    const run = this.#runs.get(key);
+    const activity = run?.activity;
+    if (run === undefined || activity === undefined) return;
+    const queue = this.#queueOf(run.effect.name);
+    activity.isSuspended = event.kind === "suspended";
+    if (event.kind === "failed") this.#failed(run, queue, event);
+    else if (event.kind === "ended") queue.detach(run);
+    else if (event.kind === "unread") this.#unread(run, queue);
+    this.#settle(run);
+  }
+
+  #failed(run: Run, queue: EffectQueue, { cause, afterMs, error, stack, keepsValues }: TryFailure): void {
+    if (run.phase !== "running") return;
+    const now = this.#kernel.clock.processMs;
+    const tries = (run.history?.tries ?? 0) + (cause === "error" ? 1 : 0);
+    const outages = cause === "outage" ? { count: (run.history?.outages?.count ?? 0) + 1, at: now } : undefined;
+    run.history = { tries, error, stack, outages };
+    this.#setSender(run, keepsValues);
+    if (outages !== undefined)
+      return queue.rest(run, now + Math.min(queue.policy.pauseAfter(outages.count), maxOutageBackoffMs));
+    const until = now + Math.ceil(afterMs);
+    if (cause !== "error") queue.throttle(until, cause === "throttledKey" ? run.lane : undefined);
+    queue.detach(run);
+    queue.enqueue(run, cause === "error" ? until : now);
+  }
+
+  /** The driver has ended the generator. If the loop has asked for more values since, the effect starts again. */
+  #unread(run: Run, queue: EffectQueue): void {
+    const { isAsked, hasOutcome } = run.activity!;
+    this.#setSender(run, false);
+    run.history = undefined;
+    queue.detach(run);
+    if (isAsked) queue.enqueue(run, this.#kernel.clock.processMs);
+    else if (!hasOutcome && !this.#kernel.state.effects.has(run.effect.key)) this.#drop(run);
+  }
+
+  // ---- each step
+
+  /** Call it after the turns of each step. It may run further turns. */
+  advance(): void {
+    if (this.#isReport) this.#isReport = false;
+    else this.#releasesLeft = maxReleasesInRow;
+    if (this.#unsynced.length > 0) this.#passDurable();
+    if (!this.#hasChanged && this.#dueAt > this.#kernel.clock.processMs) return;
+    this.#dueAt = Infinity;
+    this.#hasChanged = true;
+    if (this.#limit === "none" || this.#durable < this.#firstTurn) return;
+    let isDone = true;
+    for (const queue of this.#queues.values()) isDone = this.#fill(queue) && isDone;
+    this.#hasChanged = !isDone;
+    if (this.#unmarked.length > 0) this.#mark();
+  }
+
+  /** Without a log, nothing has to wait. */
+  get #durable(): number {
+    const { options, durable, executed } = this.#kernel;
+    return options.durable ? durable : executed;
+  }
+
+  /** Whether another step would start more runs. */
+  get hasReady(): boolean {
+    return this.#hasChanged && this.#releasesLeft <= 0;
+  }
+
+  /** When a step is needed although nothing happens, in node time. */
+  get dueAt(): number {
+    if (this.#dueAt === Infinity) return Infinity;
+    const { now, processMs } = this.#kernel.clock;
+    return now + Math.ceil(this.#dueAt - processMs);
+  }
+
+  #passDurable(): void {
+    while (this.#unsynced.length > 0 && this.#unsynced.peek()!.turn <= this.#durable) {
+      const next = this.#unsynced.shift()!;
+      if (next.kind === "abandon") {
+        this.#kernel.emit({ kind: "abandon", key: next.key, isConsumed: next.isConsumed });
+        if (next.run !== undefined) this.#remove(next.run);
+      } else if (this.#runs.get(next.run.effect.key) !== next.run) continue;
+      else if (next.kind === "ask") this.#ask(next.run);
+      else if (next.run.phase === "released") this.#start(next.run);
+    }
+  }
+
+  #ask(run: Run): void {
+    const { activity, effect } = run;
+    if (activity?.hasSender === true) {
+      activity.isAsked = true;
+      this.#kernel.emit({ kind: "askValues", key: effect.key, position: yieldPositionOf(effect)! });
+    } else if (activity === undefined) {
+      this.#queueOf(effect.name).enqueue(run, this.#kernel.clock.processMs);
+      this.#hasChanged = true;
+    }
+  }
+
+  /** Fills the free slots of a queue. Returns false if a later step has to go on with that. */
+  #fill(queue: EffectQueue): boolean {
+    const { state, clock, mayRunTurns } = this.#kernel;
+    const isPaused = state.paused?.has(queue.name) === true;
+    if (!isPaused && !mayRunTurns && queue.waitingCount > 0 && this.#marksStarts(queue.policy)) return false;
+    const isOpen = (): boolean => !isPaused && queue.gate.opensAt(clock.processMs) <= clock.processMs;
+    for (let rested = queue.takeDue(); rested !== undefined; rested = queue.takeDue()) {
+      this.#settle(rested);
+      if (isOpen() && queue.mayJump(rested)) this.#release(queue, rested, false);
+    }
+    while (queue.hasReadyLanes && isOpen()) {
+      if (this.#releasesLeft <= 0) return false;
+      if (!this.#releaseNext(queue)) break;
+    }
+    if (this.#lending.hasLenders) this.#lending.noteDeadlock(queue);
+    const opensAt = queue.hasReadyLanes && !isPaused ? queue.gate.opensAt(clock.processMs) : 0;
+    this.#dueAt = Math.min(this.#dueAt, queue.dueAt, opensAt > clock.processMs ? opensAt : Infinity);
+    return true;
+  }
+
+  /** Returns false if no run can have a slot. */
+  #releaseNext(queue: EffectQueue): boolean {
+    const max = this.#limit === "one" ? 1 : queue.policy.concurrency;
+    const own = this.#lending.takenIn(queue) < max ? this.#nextOf(queue) : undefined;
+    const run = own ?? (this.#lending.hasLenders ? this.#lending.findBorrower(queue) : undefined);
+    if (run !== undefined) this.#release(queue, run, own === undefined);
+    return run !== undefined;
+  }
+
+  #nextOf(queue: EffectQueue): Run | undefined {
+    for (let skipped = 0; skipped < maxSkippedLanes; skipped++) {
+      const run = queue.next();
+      if (run === undefined || this.#limit === "all" || !this.hasReleased(ownerOfEffect(run.effect))) return run;
+    }
+    return undefined;
+  }
+
+  #release(queue: EffectQueue, run: Run, isBorrower: boolean): void {
+    const { state, ledger, limits } = this.#kernel;
+    const { effect } = run;
+    this.#releasesLeft--;
+    if (ledger.deaths.size > 0 && (ledger.deaths.get(runOf(effect).input) ?? 0) >= limits.deathsBeforeParked)
+      return this.#parkPoison(effect);
+    queue.release(run);
+    const activity = this.#activate(run);
+    activity.isBorrower = isBorrower;
+    activity.mayHaveRun = run.history !== undefined || mayHaveRunBefore(state, effect, this.#found.lastId);
+    this.#settle(run);
+    if (!activity.mayHaveRun && this.#marksStarts(queue.policy)) this.#unmarked.push(run);
+    else this.#start(run);
+  }
+
+  #activate(run: Run): NonNullable<Run["activity"]> {
+    run.activity ??= {
+      mayHaveRun: false,
+      isBorrower: false,
+      hasOutcome: false,
+      hasSender: false,
+      isAsked: false,
+      isSuspended: false,
+    };
+    return run.activity;
+  }
+
+  #parkPoison(effect: EffectState): void {
+    const { ledger, counters, options, queue } = this.#kernel;
+    const attempt = runOf(effect);
+    const deaths = ledger.deaths.get(attempt.input)!;
+    counters.parked++;
+    this.#kernel.note(poisonNote(attempt, deaths));
+    this.#noteOutcome(effect.key, false);
+    queue.addEffectOutcome(effect.key, poisonEffect(attempt, deaths, options.crashNote?.found), true);
+  }
+
+  #mark(): void {
+    const runs = this.#unmarked;
+    this.#unmarked = [];
+    const keys = runs.map(({ effect }) => effect.key);
+    this.#kernel.turns.runNow(markingOf(this.#kernel.state, keys));
+    for (const run of runs) this.#unsynced.push({ kind: "start", turn: this.#kernel.executed, run });
+  }
+
+  #start(run: Run): void {
+    const { effect, lane, history } = run;
+    const { key, name, args, givenKey, trace } = effect;
+    const activity = run.activity!;
+    const queue = this.#queueOf(name);
+    const position = yieldPositionOf(effect);
+    queue.start(run);
+    if (position !== undefined && !activity.hasSender) {
+      activity.isAsked = true;
+      this.#setSender(run, true);
+    }
+    this.#settle(run);
+    const callers = this.#lending.callersOf(run);
+    const isCrowded = queue.slots.size + queue.waitingCount >= queue.policy.concurrency || !queue.hasRoomIn(lane);
+    const mistake = queue.mistakeOf(run);
+    const context = contextOf(effect);
+    this.#kernel.emit({
+      kind: "outside",
+      key,
+      name,
+      args,
+      ...(activity.mayHaveRun ? { mayHaveRun: true } : {}),
+      ...(history === undefined ? {} : { tries: history.tries }),
+      ...(isCrowded || callers.length > 0 ? { callers } : {}),
+      ...(mistake === undefined ? {} : { mistake }),
+      ...(position === undefined ? {} : { position }),
+      ...(givenKey === undefined ? {} : { givenKey }),
+      ...(trace === undefined ? {} : { trace }),
+      ...(context === undefined ? {} : { context }),
+    });
+  }
+
+  // ---- memory
+
+  /** Whether an effect of this owner has a slot, or an outcome that waits for its turn. */
+  hasReleased(owner: string): boolean {
+    return this.#busyByOwner.has(owner);
+  }
+
+  /** Tries that are under way go on. */
+  limitReleases(limit: ReleaseLimit): void {
+    this.#hasChanged ||= limit !== this.#limit;
+    this.#limit = limit;
+  }
+
+  // ---- operators
+
+  /** Call it after a turn that has resumed effects. */
+  resumed(): void {
+    for (const queue of this.#queues.values()) queue.resumeOwners();
+    this.#hasChanged = true;
+  }
+
+  /** Ends the backoff or the throttling of a run, and gives it all its tries again. Does nothing if it has no `nextTryAt`. */
+  hurry(key: string): void {
+    const run = this.#runs.get(key);
+    const queue = run && this.#queueOf(run.effect.name);
+    if (run === undefined || queue?.nextTryAt(run) === undefined) return;
+    run.history &&= { ...run.history, tries: 0 };
+    queue.hurry(run);
+    this.#hasChanged = true;
+  }
+
+  /** Undefined for an effect that has ended, and in a node that does not run. */
+  progressOf(key: string): EffectProgress | undefined {
+    const run = this.#runs.get(key);
+    if (run === undefined || (run.phase === "ended" && run.activity?.hasSender !== true)) return undefined;
+    const { now, processMs } = this.#kernel.clock;
+    const { tries: failed = 0, error, stack, outages } = run.history ?? {};
+    const isRunning = run.phase === "running";
+    const tries = failed + (isRunning || run.phase === "ended" ? 1 : 0);
+    if (isRunning && outages !== undefined && processMs - outages.at > outageOverMs) return { isRunning, tries };
+    const nextTryAt = this.#queueOf(run.effect.name).nextTryAt(run);
+    return {
+      isRunning,
+      tries,
+      ...(error === undefined ? {} : { error }),
+      ...(stack === undefined ? {} : { stack }),
+      ...(nextTryAt === undefined ? {} : { nextTryAt: now + nextTryAt - processMs }),
+    };
+  }
+
+  /** One entry for each effect of the app, and for each other that has had runs in this process. */
+  backlog(): EffectBacklog[] {
+    for (const name of Object.keys(this.#kernel.options.app.effects)) this.#queueOf(name);
+    return Array.from(this.#queues.values(), ({ name, waitingCount, slots, oldestAt }) => ({
+      name,
+      waiting: waitingCount,
+      running: slots.size,
+      oldestAt: oldestAt === Infinity ? undefined : oldestAt,
+    }));
+  }
+}
