@@ -1,7 +1,7 @@
 /**
  * Applies backpressure to keep a node from filling its heap, and from writing a log that its next start could not load
  * into the same heap. The guard has three means: it begins a snapshot, it has requests refused, and it pauses all work
- * but operators' commands. heap-pressure.ts judges the running heap, and start-size.ts the next start. The guard frees
+ * but operators' commands and the work that frees memory (finishing-allowance.ts). heap-pressure.ts judges the running heap, and start-size.ts the next start. The guard frees
  * nothing itself.
  */
 import type { MaceKenError } from "../base/error.ts";
@@ -9,6 +9,7 @@ import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { enoughMemory, type MemoryGauge, type MemoryVerdict } from "../kernel/contract/kernel-options.ts";
 import type { KernelView } from "../kernel/kernel-view.ts";
 import type { Driver } from "./driver.ts";
+import { FinishingAllowance } from "./finishing-allowance.ts";
 import { type EngineHeap, type HeapLimits, HeapPressure } from "./heap-pressure.ts";
 import type { Scheduled, Scheduler } from "./ports.ts";
 import { StartSize } from "./start-size.ts";
@@ -49,6 +50,7 @@ export class MemoryGuard implements MemoryGauge {
   readonly #pressure: HeapPressure;
   readonly #start: StartSize;
   readonly #work: WorkHistory;
+  readonly #allowance: FinishingAllowance;
   #verdict: MemoryVerdict = enoughMemory;
   #isCritical = false;
   #lastSnapshot: object | undefined;
@@ -73,6 +75,7 @@ export class MemoryGuard implements MemoryGauge {
     this.#ports = ports;
     this.checkEveryBytes = limits.heapBytes / 64;
     this.#pressure = new HeapPressure(engine, limits);
+    this.#allowance = new FinishingAllowance(limits, this.#pressure, () => this.#pressure.measure(this.#work));
     this.#work = new WorkHistory(2 * this.checkEveryBytes);
     const use = {
       get snapshot() {
@@ -136,10 +139,11 @@ export class MemoryGuard implements MemoryGauge {
     if (kernel.memory.snapshot !== this.#lastSnapshot) this.#sawSnapshot(kernel.memory.snapshot);
     this.#work.update(kernel);
     this.#pressure.check(this.#work);
+    const mayFinish = this.#allowance.allows(kernel.memory.addedBytes, this.#start.level === "critical");
     if (this.#start.isOverBudget) this.#shrinkStart(kernel.sleep?.sweeper.hasMeasuredKeys !== false);
     const waitsForSnapshot = this.#ports.isDurable && this.#start.mustWait(this.#work.turnBytes);
     if (this.#ports.isDurable) this.#considerSnapshot(waitsForSnapshot);
-    this.#decide(waitsForSnapshot);
+    this.#decide(waitsForSnapshot, mayFinish);
     return this.#verdict;
   }
 
@@ -202,15 +206,17 @@ export class MemoryGuard implements MemoryGauge {
     this.#notifyKernel();
   }
 
-  #decide(waitsForSnapshot: boolean): void {
+  #decide(waitsForSnapshot: boolean, hasAllowance: boolean): void {
     const before = this.#verdict;
     const isCritical = this.#pressure.level === "critical" || this.#start.level === "critical";
     const becameCritical = isCritical && !this.#isCritical;
     this.#isCritical = isCritical;
     const isPaused = isCritical || waitsForSnapshot;
     const shortage = this.#shortage(isCritical, waitsForSnapshot);
-    if (shortage === before.shortage && isPaused === before.isPaused) return;
-    this.#verdict = { shortage, isPaused };
+    const mayFinish = isCritical && hasAllowance && !waitsForSnapshot;
+    if (shortage === before.shortage && isPaused === before.isPaused && mayFinish === (before.mayFinish ?? false))
+      return;
+    this.#verdict = mayFinish ? { shortage, isPaused, mayFinish } : { shortage, isPaused };
     const { scheduler, onNote } = this.#ports;
     const note = this.#noteOf(before, becameCritical);
     // The kernel may be in a step, and the callback may do anything.

@@ -41,7 +41,8 @@ import { OutboxStorage } from "./peers/outbox-storage.ts";
 import { EffectQueues } from "./effects/effect-queues.ts";
 import { MemoryUse } from "./waiting/memory-use.ts";
 import { Peers } from "./peers/peers.ts";
-import { TurnQueue } from "./waiting/turn-queue.ts";
+import { WaitingInputs } from "./waiting/waiting-inputs.ts";
+import { TurnQueue, type TurnQueuePorts } from "./waiting/turn-queue.ts";
 import { TurnCommit } from "./records/turn-commit.ts";
 import { UnsyncedTurns } from "./records/unsynced-turns.ts";
 import { KernelSnapshot, type SnapshotOptions } from "./kernel-snapshot.ts";
@@ -78,6 +79,7 @@ export class KernelCore implements KernelView {
   readonly counters = newCounters();
   readonly executor: TurnExecutor;
   readonly queue: TurnQueue;
+  readonly backlog: WaitingInputs;
   readonly turns = new TurnRunner(this);
   readonly memory: MemoryUse;
   readonly ledger = new RunLedger();
@@ -143,21 +145,26 @@ export class KernelCore implements KernelView {
       format,
       this.heap,
     );
-    this.queue = new TurnQueue({
+    const queuePorts: TurnQueuePorts = {
       requests: this.#requests,
       part: options.part,
       watch: options.watch,
       memory: this.memory,
       isPutOff: (method) => this.executor.isPutOff(method),
       sleep: () => this.sleep,
-      maxAsideBytes: this.limits.inboxMemoryBytes,
+      limits: this.limits,
+      isFair: options.app.fair,
+      receiverOf: (input) => this.executor.receiverOf(input),
+      outboxBytes: (peer) => this.channels.get(peer)?.outbox.weightBytes ?? 0,
       outboxes: this.outboxes,
       awaitsRows: (part) => this.executor.keyIndexes?.lists.awaitsRows(this.state, part) === true,
       state: () => this.state,
       now: () => this.clock.now,
       note: (note) => this.note(note),
       answer: (request, outcome) => this.emitWhenDurable({ kind: "answer", request, outcome }),
-    });
+    };
+    this.queue = new TurnQueue(queuePorts);
+    this.backlog = new WaitingInputs(this.queue, queuePorts);
   }
 
   get view(): KernelView {
@@ -334,7 +341,7 @@ export class KernelCore implements KernelView {
         this.sleep!.files.written(input.file, input.result);
         break;
       case "prefetched":
-        this.queue.resumeUnready();
+        this.queue.resume("read");
         break;
       case "memory":
         this.#setMemory(input.verdict);
@@ -364,8 +371,9 @@ export class KernelCore implements KernelView {
   #setMemory(verdict: MemoryVerdict): void {
     if (verdict === this.memory.verdict) return;
     this.memory.verdict = verdict;
-    this.effects.limitReleases(verdict.isPaused ? "none" : "all");
-    this.queue.wakeChannels();
+    const limitInPause = verdict.mayFinish === true ? "one" : "none";
+    this.effects.limitReleases(verdict.isPaused ? limitInPause : "all");
+    this.queue.memoryChanged();
   }
 
   #haveRead(block: number, bytes: Uint8Array): void {
@@ -379,7 +387,7 @@ export class KernelCore implements KernelView {
   get heldBack(): string | undefined {
     return this.isMakingRoom
       ? "the answers that are kept for idempotency keys are being moved out of memory"
-      : this.#requests.refusal(this.memory.verdict.shortage);
+      : this.#requests.refusal(this.queue.backlog.shortageForAll);
   }
 
   get isMakingRoom(): boolean {
@@ -402,9 +410,17 @@ export class KernelCore implements KernelView {
     if (input.kind === "operate") return this.#addOperation(input);
     // Requests that wait take memory too.
     if (this.memory.verdict.isPaused) this.#setMemory(this.memory.check());
-    const why = this.heldBack;
+    const why = this.heldBack ?? this.#refusalOfOwner(input);
     if (why === undefined) this.queue.addRequest(input);
     else this.#effects.push({ kind: "answer", request: input.request, outcome: backpressureOutcome(input, why) });
+  }
+
+  /** An owner with too much waiting work may still read. A request of an effect finishes work. */
+  #refusalOfOwner({ service, method, effects }: ExternalRequest): string | undefined {
+    const { backlog } = this.queue;
+    const name = backlog.hasHeavyOwners && effects === undefined ? this.options.app.nameOf(service) : undefined;
+    const why = name === undefined ? undefined : backlog.refusalOf(name);
+    return why === undefined || this.executor.onlyReads(name!, method) ? undefined : why;
   }
 
   #endStep(): KernelEffect[] {
@@ -463,9 +479,14 @@ export class KernelCore implements KernelView {
       this.#strictAudit?.afterTurn();
       this.filter?.ran();
       this.queue.done(next);
-      if (this.memory.isCheckDue()) this.#setMemory(this.memory.check());
+      if (this.memory.isCheckDue()) this.#checkMemory();
       if (this.options.watch?.isStepLong === true) return;
     }
+  }
+
+  #checkMemory(): void {
+    this.#setMemory(this.memory.check());
+    this.queue.backlog.advance();
   }
 
   turnClock(): TurnClock {

@@ -16,6 +16,7 @@ import type { Reach } from "./peers/peers.ts";
 import type { RunLedger } from "./records/run-ledger.ts";
 import type { HeapSweeper } from "./sleep/sweeper.ts";
 import type { MemoryUse } from "./waiting/memory-use.ts";
+import type { WaitingInputs } from "./waiting/waiting-inputs.ts";
 
 export type { EffectBacklog, EffectProgress, Reach };
 
@@ -73,6 +74,8 @@ export interface KernelView {
   readonly memory: Readonly<Pick<MemoryUse, "snapshot" | "addedBytes" | "verdict">>;
   /** It knows no effects unless the kernel runs. */
   readonly effects: Pick<EffectQueues, "progressOf" | "backlog">;
+  /** The inputs that wait for their turns. Only for a kernel that runs. */
+  readonly backlog: WaitingInputs;
   readonly heap: HeapView;
   /** `keyIndexes` is undefined if the app has no keys. */
   readonly executor: { readonly keyIndexes: KeyIndexesView | undefined; readonly sleepers: SleepersView };

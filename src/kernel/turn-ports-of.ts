@@ -30,6 +30,6 @@ export function turnPortsOf(kernel: KernelCore): TurnPorts {
     // could wait.
     mayDeferReads: () => kernel.sleep !== undefined && kernel.filter === undefined && kernel.queue.mayDeferReads,
     hasRoomFor: (bytes) => options.memory?.hasRoomFor(bytes) !== false,
-    isCrowded: () => kernel.sleep?.sweeper.isBehind === true && kernel.queue.mayWaitForRoom,
+    isCrowded: () => kernel.queue.isCrowded,
   };
 }

@@ -79,7 +79,7 @@ export class TurnRunner {
 
   #afterUndo(next: NextTurn, result: UndoneTurn, event: RunEvent | undefined, wakings: number): void {
     if (result.kind === "failed") return this.#fail(next, result.error, result.outputs, event);
-    const { counters, queue, clock, sleep } = this.#kernel;
+    const { counters, queue, sleep } = this.#kernel;
     const waiting = waitingFor(result.need);
     switch (waiting.how) {
       case "wake":
@@ -96,7 +96,8 @@ export class TurnRunner {
         if (!next.lane.retries && !(waiting.isBrief && queue.mayPostponeRequest(next)))
           return this.#park(next, parkingOf(next.lane, waiting.error, false, true), event);
         this.#abandonTurn();
-        return queue.retry(next, clock.now + waiting.retryMs, false);
+        if (next.lane.retries) return void queue.putAside(next, waiting.condition, Infinity);
+        return queue.postponeRequest(next, waiting.condition, result.onlyReads);
       case "park":
         return this.#fail(next, waiting.error, result.outputs, event);
     }
@@ -131,7 +132,7 @@ export class TurnRunner {
     kernel.noteOutputs(outputs);
     if (retry !== undefined) {
       this.#abandonTurn();
-      return kernel.queue.retry(next, kernel.clock.now + retry.delayMs, true);
+      return kernel.queue.retry(next, retry.condition, kernel.clock.now + retry.delayMs);
     }
     const holds = kernel.executor.holdsFailure(next.input);
     const parking = parkingOf(next.lane, error, holds, hasRoomForLetter(state, limits));

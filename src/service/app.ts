@@ -159,6 +159,12 @@ export interface AppOptions {
    * `Messages`.
    */
   readonly failure?: FailureRule | undefined;
+  /**
+   * Lets *owners* take turns with their messages and timers, so that a tenant with a million of them does not delay the others. An owner is the
+   * top of a key's path, such as `orgs/acme`, or a named service. One owner's messages and timers keep their order, and so do the messages
+   * to one service. Default: false, and all messages of a node to itself have one order, as have all timers.
+   */
+  readonly fair?: boolean | undefined;
 }
 
 /** Called with each app that is made, including the intermediate ones of a chain of calls. */
@@ -171,6 +177,7 @@ export class AppDefinition {
   readonly missingMethods: "refuse" | "dead-letters";
   readonly retired: readonly string[];
   readonly failure: FailureRule;
+  readonly fair: boolean;
   /** The file in which `app` was called; empty when no module is retired. */
   readonly file: string;
   /**
@@ -215,6 +222,7 @@ export class AppDefinition {
     this.missingMethods = options.missingMethods ?? "refuse";
     this.retired = options.retired ?? [];
     this.failure = options.failure ?? "answer";
+    this.fair = options.fair === true;
     this.file = options.file ?? "";
     this.madeAt = takeMoment(options.madeAt);
     const hasSameServices = options.factories === factories && options.perKey === perKey && options.kinds === kinds;
@@ -368,6 +376,10 @@ export function app(options: AppOptions): App {
   if (failure !== "answer" && failure !== "hold")
     throw new MaceKenError("MK_APP_INVALID", '`failure` must be "answer" or "hold"', {
       remedy: 'Write app({ version, failure: "hold" }).',
+    });
+  if (options.fair !== undefined && typeof options.fair !== "boolean")
+    throw new MaceKenError("MK_APP_INVALID", "`fair` must be true or false", {
+      remedy: "Write app({ version, fair: true }).",
     });
   if (!Array.isArray(retired) || !retired.every((each) => typeof each === "string"))
     throw new MaceKenError("MK_APP_INVALID", "`retired` must be a list of modules", {

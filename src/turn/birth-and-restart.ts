@@ -38,8 +38,8 @@ export function runBirth(turn: ActiveTurn, app: AppDefinition, keys: KeyedServic
   }
   for (const name of namedServices(turn.state, app))
     runStartStep("MK_START_FAILED", `the constructor of ${name}`, () => construct(turn, app, name));
-  for (const [name, service] of turn.state.services)
-    runStartStep("MK_START_FAILED", `born() of ${name}`, () => callHook(service, "born"));
+  for (const name of turn.state.services.keys())
+    runStartStep("MK_START_FAILED", `born() of ${name}`, () => callNamedHook(turn, name, "born"));
   noteConstructed(turn.state, new Map(), new Map());
   if (turn.state.outline !== undefined) noteOutline(turn.state, app);
 }
@@ -102,23 +102,21 @@ export function runRestart(
   const isErased = (owner: object | undefined): boolean => isBeingErased(state, app.kinds, owner);
   for (const { park, owner } of work.lost) if (!isErased(owner)) park(turn);
   if (state.returned !== undefined) delete touch(state).returned;
-  let stayed = [...state.services];
+  let stayed = [...state.services.keys()];
   if (from !== app.version) {
     const isRollback = from > app.version;
     const removed = isRollback ? [...state.services.keys()].filter((name) => !app.factories.has(name)) : app.removed;
     for (const name of removed) state.services.delete(name);
     if (keys === undefined && state.keyed !== undefined) dropKeyTables(state);
     else if (keys !== undefined && state.keyed === undefined) touch(state).keyed = new Map();
-    stayed = [...state.services];
+    stayed = [...state.services.keys()];
     // Existing services are upgraded before the constructors of new services get them. A rollback calls no hook, because the older code does not know the newer version.
     if (!isRollback) callUpgraded(turn, keys, from);
     const added = namedServices(state, app).filter((name) => !state.services.has(name));
     for (const name of added)
       runStartStep("MK_UPGRADE_FAILED", `the constructor of the new service ${name}`, () => construct(turn, app, name));
     for (const name of added)
-      runStartStep("MK_UPGRADE_FAILED", `born() of the new service ${name}`, () =>
-        callHook(state.services.get(name)!, "born"),
-      );
+      runStartStep("MK_UPGRADE_FAILED", `born() of the new service ${name}`, () => callNamedHook(turn, name, "born"));
     touch(state).version = app.version;
     if (isRollback) touch(state).takenBack = Math.max(from, state.takenBack ?? 0);
     else if (state.takenBack !== undefined && state.takenBack <= app.version) delete touch(state).takenBack;
@@ -128,9 +126,14 @@ export function runRestart(
       resumeElsewhere(frame, method),
     );
   // Services that were created in this turn have not been restarted. A key's `restarted()` runs when the key is next used.
-  for (const [name, service] of stayed)
-    runStartStep("MK_START_FAILED", `restarted() of ${name}`, () => callHook(service, "restarted"));
+  for (const name of stayed)
+    runStartStep("MK_START_FAILED", `restarted() of ${name}`, () => callNamedHook(turn, name, "restarted"));
   work.checkHarm?.();
+}
+
+function callNamedHook(turn: ActiveTurn, name: string, hook: "born" | "restarted"): void {
+  turn.runsFor = name;
+  callHook(turn.state.services.get(name)!, hook);
 }
 
 function dropKeyTables(state: NodeState): void {
@@ -148,7 +151,10 @@ function callUpgraded(turn: ActiveTurn, keys: KeyedServices | undefined, from: n
       callHook(service, "upgraded", from),
     );
   if (keys !== undefined) rebuildAfterChanges(turn, keys, "upgraded");
-  for (const [name, service] of turn.state.services) upgrade(name, service);
+  for (const [name, service] of turn.state.services) {
+    turn.runsFor = name;
+    upgrade(name, service);
+  }
   for (const [name, service] of turn.state.keyed ?? [])
     if (methodOf(service, "upgraded") !== undefined && !isBelowErased(turn, keys!.kinds, name))
       runAsKey(turn, service, () => upgrade(name, service));
@@ -185,6 +191,7 @@ function runStartStep(code: "MK_UPGRADE_FAILED" | "MK_START_FAILED", what: strin
 function construct(turn: ActiveTurn, app: AppDefinition, name: string): void {
   const { services } = turn.state;
   turn.constructing = name;
+  turn.runsFor = name;
   const service = app.factories.get(name)!(Object.fromEntries(services));
   turn.constructing = undefined;
   validateService(() => name, service, app);

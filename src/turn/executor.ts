@@ -12,6 +12,7 @@ import { type Address, nodeOfAddress } from "../base/address.ts";
 import { enterAtOnce, runIn } from "../base/async-context.ts";
 import { MaceKenError } from "../base/error.ts";
 import { Rejection, type Outcome } from "../base/rejection.ts";
+import { splitHandler, upkeepService } from "../base/service-key.ts";
 import { none } from "../base/short-list.ts";
 import type { Writer } from "../codec/writer.ts";
 import { touch } from "../heap/changes/barrier.ts";
@@ -20,6 +21,7 @@ import { requireNothingShared } from "../heap/objects/shared-prototypes.ts";
 import type { AppDefinition } from "../service/app.ts";
 import { isYielding } from "../service/effect.ts";
 import type { ServiceClass } from "../service/messages.ts";
+import { classOfService } from "../service/service-class.ts";
 import { setRunningTurn, type Sender } from "../service/turn-context.ts";
 import { AspectWatcher } from "./running/aspects.ts";
 import { causeOf, type LostCalls } from "./running/async-turn.ts";
@@ -71,7 +73,7 @@ import type { WakingWatch } from "./running/entered-keys.ts";
 import { describeFailure } from "./keys/woken-upgrade.ts";
 import { keyToWake, isUpkeep } from "./running/upkeep-messages.ts";
 import { SortedStore } from "./sorted/sorted-store.ts";
-import { serviceOfInput, keyOfInput } from "./work/key-of-work.ts";
+import { keyOfInput, receiverOfInput, serviceOfInput } from "./work/key-of-work.ts";
 
 /** `lost`: the suspended calls that have failed, and must end before the input can be consumed. */
 type TriedTurn = TurnResult & { readonly lost?: LostCalls | undefined };
@@ -115,7 +117,7 @@ export class TurnExecutor {
   /** The heap asks this before a large collection grows. */
   readonly #room = {
     has: (bytes: number): boolean => this.#ports.hasRoomFor?.(bytes) !== false,
-    refuse: (why: string): Error => waitFor(activeTurn("a collection"), "memory", why),
+    refuse: (why: string): Error => waitFor(activeTurn("a collection"), { kind: "memory" }, why),
   };
 
   constructor(heap: Heap, app: AppDefinition, ports: TurnPorts) {
@@ -132,6 +134,7 @@ export class TurnExecutor {
       routes: ports.part && new Routes(ports.part, app),
       keys: this.#keyed,
       liveReads: this.liveReads,
+      isFair: app.fair,
       isWaitedFor: (call) =>
         this.replies.to(call) !== undefined || (this.state.sleep !== undefined && this.sleepers.mayWaitFor(call)),
     };
@@ -221,10 +224,8 @@ export class TurnExecutor {
 
   /** Whether there is no such message. Callers can make up any number of such names, so they must not become names of spans. */
   #isInvented({ service, method }: RequestMessage): boolean {
-    const type = findService(this.state, service)?.constructor ?? this.#keyed?.typeOf(service);
-    return type === undefined
-      ? !this.#app.isKeyed(service)
-      : entryOf(type as unknown as ServiceClass, method) === undefined;
+    const type = this.#typeOf(service);
+    return type === undefined ? !this.#app.isKeyed(service) : entryOf(type, method) === undefined;
   }
 
   #run(input: TurnInput, writer: Writer, clock: TurnClock, options: { readonly mustRecord: boolean }): TurnResult {
@@ -291,6 +292,33 @@ export class TurnExecutor {
     return holdsFailure(this.state, this.#app, input, this.replies.promiseSettledBy(input), this.#typeOfKey);
   }
 
+  /** The stored name of the service that an input is for, awake or asleep. Undefined if that is not known. */
+  receiverOf(input: TurnInput): string | undefined {
+    const call = this.replies.callSettledBy(input);
+    const reply = this.replies.to(call);
+    const name = receiverOfInput(this.state, this.#app.kinds, input, reply);
+    return name ?? (call !== 0 && reply === undefined ? this.sleepers.knownWaiterOf(call) : undefined);
+  }
+
+  /** Whether the message is known to be declared `readOnly`. */
+  onlyReads(service: string, method: string): boolean {
+    const type = this.#typeOf(service);
+    return type !== undefined && entryOf(type, method)?.readOnly === true;
+  }
+
+  #typeOf(name: string): ServiceClass | undefined {
+    const service = findService(this.state, name);
+    return service === undefined ? this.#keyed?.typeOf(name) : classOfService(service);
+  }
+
+  /** Upkeep runs for many keys. An outcome that is only passed on counts for the service that was called. */
+  #serviceFor(input: TurnInput): string | undefined {
+    const reply = this.replies.to(this.replies.callSettledBy(input));
+    if (reply?.forward) return splitHandler(reply.what.slice(reply.what.indexOf("/") + 1)).service;
+    const name = receiverOfInput(this.state, this.#app.kinds, input, reply);
+    return name === upkeepService ? undefined : name;
+  }
+
   /** Whether a failure of this method is held: `bank.transfer`. */
   isToBeHeld(what: string): boolean {
     return isToBeHeld(this.state, this.#app, what, this.#typeOfKey);
@@ -306,6 +334,7 @@ export class TurnExecutor {
     const state = this.state;
     const turn = this.#begin(state, this.#senderOf(input), clock, lost);
     turn.comesAgain = input.kind !== "system" && input.kind !== "request";
+    if (this.#host.isFair) turn.runsFor = this.#serviceFor(input);
     const settledCall = this.replies.callSettledBy(input);
     if (input.kind !== "system") this.#heap.growth.room = this.#room;
     try {
@@ -332,13 +361,15 @@ export class TurnExecutor {
   /** Undoes a turn that did not reach its end. This is the one place that tells an input that has to wait from one that has failed. */
   #undone(turn: ActiveTurn, input: TurnInput, thrown: unknown): TriedTurn {
     this.#undo();
-    const { outputs } = turn;
+    const { outputs, onlyReads } = turn;
     const error = causeOf(thrown);
     const lost = turn.hasWork && !mustWait(turn, thrown) ? turn.work.lostBy(thrown) : undefined;
     // A call that meets a full outbox can wait only if the input that has resumed it is its own, and so comes again.
     const canWait = lost === undefined || this.replies.promiseSettledBy(input) !== undefined;
     const need = canWait ? needOf(turn, error) : undefined;
-    return need === undefined ? { kind: "failed", error, outputs, lost } : { kind: "waiting", need, outputs };
+    return need === undefined
+      ? { kind: "failed", error, outputs, lost }
+      : { kind: "waiting", need, onlyReads, outputs };
   }
 
   #again(input: TurnInput, writer: Writer, clock: TurnClock, options: { readonly mustRecord: boolean }): TriedTurn {
@@ -370,6 +401,7 @@ export class TurnExecutor {
           };
     const turn = this.#begin(this.state, this.#senderOf(input), clock, lost);
     try {
+      if (this.#host.isFair) turn.runsFor = this.#serviceFor(input);
       if (owner !== undefined && !isNamed(this.state, owner)) turn.entered.enter(owner);
       if (lost !== undefined) {
         turn.work.endLost();

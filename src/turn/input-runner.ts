@@ -196,6 +196,7 @@ export class InputRunner {
       return this.#defer(turn, request, deferredId);
     if (this.#ports.keepsSpares !== false) keepUnusedValues(request.args);
     const { handler, service, args, isReadOnly } = dispatched;
+    turn.onlyReads = isReadOnly;
     if (turn.mustRead && !isReadOnly)
       return new MaceKenError("MK_HTTP_METHOD", `${formatRequest(request)} is not declared readOnly`);
     const run = (): HandlerResult => callHandler(turn, handler, service, args);

@@ -42,6 +42,8 @@ const skippedFields = new Set([
   "windows",
   // The next start removes the eras without keys, and the next long answer removes the names of expired ones.
   ...["eras", "inMemory"],
+  // The next message removes the times of earlier ones, and the next acknowledgement the size of a full outbox.
+  ...["sentAt", "fullOutboxBytes"],
 ]);
 /** These collections have entries in a node that has done nothing. The search follows their entries. */
 const fixedCollections = /^state\.(services|lists|lists\.\*\.copies)$|\.(names\.byKind|work\.all|effects\.queues)$/;

@@ -135,7 +135,7 @@ describe("timers", () => {
     for (const id of range(50)) node.call(`${box("a")}.--items.--${id}.ring`, [1e9]);
     node.sweep();
     node.call(`${box("a")}.leave`);
-    assert.deepEqual([countSleepers(node.kernel.state), node.kernel.queue.timerCount], [0, 0]);
+    assert.deepEqual([countSleepers(node.kernel.state), node.kernel.queue.timers.length], [0, 0]);
   });
 });
 

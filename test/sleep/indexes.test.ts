@@ -54,7 +54,7 @@ test("cancelled timers leave the queue long before they are due, and the last on
   await using system = await startSystem({ wiki: app({ version: 1 }).keyed("pages/:id", Page, { sleep: false }) });
   const page = system.client("wiki/pages")("home");
   for (let i = 0; i < 20; i++) await page.remind();
-  assert.ok(kernels.get("wiki")!.queue.timerCount <= 2);
+  assert.ok(kernels.get("wiki")!.queue.timers.length <= 2);
   await system.advance("31 d");
   assert.equal(system.read("wiki/pages")("home")!.edits, 1);
 });
@@ -69,5 +69,5 @@ for (const removal of ["end", "erase"] as const)
     t.mock.method(kernels.get("wiki")!.sleep!.sweeper, "considerSweep", () => {});
     await page[removal]();
     const { executor, queue } = kernels.get("wiki")!;
-    assert.deepEqual([executor.keyIndexes!.recent.size, executor.replies.size, queue.timerCount], [0, 0, 0]);
+    assert.deepEqual([executor.keyIndexes!.recent.size, executor.replies.size, queue.timers.length], [0, 0, 0]);
   });

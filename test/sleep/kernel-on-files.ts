@@ -41,6 +41,8 @@ export class KernelOnFiles {
   readonly #prefetched = new Set<SortedRead>();
   /** The numbers of the files that the state lists, by the last turn of each append that is not durable yet. */
   readonly #listedAt = new Map<number, number[]>();
+  /** The keys of the effects that have started. */
+  readonly #started: string[] = [];
   #durablyListed: number[] = [];
   #inputs: KernelInput[] = [];
   #waitingForDisk: KernelInput[] = [];
@@ -136,8 +138,13 @@ export class KernelOnFiles {
 
   /** Runs until nothing is left to do at this time. */
   settle(): void {
+    this.settleUntil(() => false);
+  }
+
+  /** Like `settle`, but stops as soon as `isDone`. */
+  settleUntil(isDone: () => boolean): void {
     if (!this.isDiskBusy) this.#inputs.push(...this.#waitingForDisk.splice(0));
-    for (let steps = 0; this.#inputs.length > 0; steps++) {
+    for (let steps = 0; this.#inputs.length > 0 && !isDone(); steps++) {
       assert.ok(steps < 100_000, "the kernel comes to rest");
       const input = this.#inputs.shift()!;
       if (input.kind === "prefetched") for (const read of this.#prefetching.splice(0)) this.#prefetched.add(read);
@@ -149,6 +156,22 @@ export class KernelOnFiles {
   #becameDurable(turn: number): void {
     this.#durablyListed = this.#listedAt.get(turn)!;
     this.#listedAt.delete(turn);
+  }
+
+  /** Lets time pass at once, so that all timers of that time are due together. Runs nothing yet. */
+  skip(ms: number): void {
+    this.settle();
+    this.#nowMs += ms;
+    this.#alarmAt = Infinity;
+    this.#inputs.push({ kind: "tick" });
+  }
+
+  /** Lets all effects succeed that have started, or that start meanwhile. */
+  finishEffects(): void {
+    for (let key = this.#started.shift(); key !== undefined; key = this.#started.shift()) {
+      this.#inputs.push({ kind: "effectDone", key, outcome: { ok: true, value: null } });
+      this.settle();
+    }
   }
 
   /** The kernel gets no input but its own alarms. */
@@ -201,6 +224,7 @@ export class KernelOnFiles {
       this.#listedAt.set(effect.turn, this.kernel.state.sorted?.files.map(({ number }) => number) ?? []);
       this.#inputs.push({ kind: "durable", turn: effect.turn });
     } else if (effect.kind === "answer") this.#answers.set(effect.request, effect.outcome);
+    else if (effect.kind === "outside") this.#started.push(effect.key);
     else if (effect.kind === "note") this.notes.push(effect.note);
     else if (effect.kind === "alarm") this.#alarmAt = this.#nowMs + effect.afterMs;
     else if (effect.kind === "again") {

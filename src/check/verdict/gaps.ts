@@ -254,7 +254,14 @@ export const otherCoverage: {
     rate: "unseen",
     markStarts: "unseen",
   },
-  app: { version: "unseen", removed: "unseen", missingMethods: "unseen", retired: "unseen", failure: "explored" },
+  app: {
+    version: "unseen",
+    removed: "unseen",
+    missingMethods: "unseen",
+    retired: "unseen",
+    failure: "explored",
+    fair: "explored",
+  },
   world: {
     nodes: "sometimes absent",
     clients: "sometimes circles",

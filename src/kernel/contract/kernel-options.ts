@@ -71,8 +71,10 @@ export interface MemoryVerdict {
    * there is enough memory.
    */
   readonly shortage: string | undefined;
-  /** Only system turns run, such as operators' commands, and no effect starts. */
+  /** No new work begins. System turns run, such as operators' commands and sweeps. */
   readonly isPaused: boolean;
+  /** During a pause: effects and their outcomes may run one at a time, because they are likely to free memory. */
+  readonly mayFinish?: boolean;
 }
 
 export const enoughMemory: MemoryVerdict = { shortage: undefined, isPaused: false };
@@ -156,8 +158,12 @@ export interface KernelLimits {
   readonly answersQuotaBytes: number;
   /** Memory for the keys that may sleep. When they need more, the least recently used ones move into sorted files. */
   readonly awakeBytes: number;
-  /** Memory for waiting work, and for the keys that it keeps awake. */
+  /**
+   * Memory for waiting work, and for the keys that it keeps awake. Above either limit, the timers and messages of the owners with the most
+   * of it wait (waiting/backlog.ts). Their requests are refused only above `pinnedBytes`, which an operator sets, or in a shortage.
+   */
   readonly pinnedBytes: number;
+  readonly backlogBytes: number;
   /** Limit for deferred messages of the node. When it is reached, a guard's "defer" becomes a rejection. */
   readonly maxDeferred: number;
   /** Limit for suspended handlers. When it is reached, a handler that would have to wait is refused. */
@@ -222,6 +228,7 @@ export const defaultLimits: KernelLimits = {
   answersQuotaBytes: 4 * 1024 * 1024 * 1024,
   awakeBytes: 512 * 1024 * 1024,
   pinnedBytes: Infinity,
+  backlogBytes: 2 * 1024 * 1024 * 1024,
   maxDeferred: 100_000,
   maxSuspended: 1_000_000,
   maxDeadLetters: 100_000,

@@ -21,7 +21,7 @@ import { laterThan, uniqueSuffixOf } from "../../protocol/incarnation.ts";
 
 export interface RestartPorts {
   readonly channels: ChannelTable;
-  readonly queue: Pick<TurnQueue, "addSystem" | "beginAnew">;
+  readonly queue: Pick<TurnQueue, "addSystem" | "inboxes">;
   readonly executor: Pick<TurnExecutor, "loseMessages" | "losePeer" | "replies">;
   readonly peers: { closePeer(peer: string): void; wake(peer: string): void };
   readonly options: { newIncarnation(): string; readonly part?: NodePart | undefined };
@@ -184,7 +184,7 @@ export class ChannelRestarts {
       return;
     }
     channel.reset(incarnation);
-    this.#kernel.queue.beginAnew(channel);
+    this.#kernel.queue.inboxes.beginAnew(channel);
     this.#underWay.delete(channel);
     channels.noteMeeting(channel, true, executed);
     touch(getOrCreateHistory(state, peer)).begun++;

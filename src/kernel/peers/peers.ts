@@ -41,7 +41,7 @@ export interface PeerPorts extends IntroductionPorts {
   readonly clock: { readonly now: number };
   readonly counters: KernelCounters;
   readonly limits: KernelLimits;
-  readonly queue: Pick<TurnQueue, "addSystem" | "wakeChannel">;
+  readonly queue: Pick<TurnQueue, "addSystem" | "inboxes">;
 }
 
 const watchEveryMs = 1_000;
@@ -378,7 +378,7 @@ export class Peers {
         this.#kernel.counters.received++;
         session.received(bytes.length - start);
         this.#pressure.received(session, this.#now());
-        if (this.#receiving === undefined) this.#kernel.queue.wakeChannel(channel);
+        if (this.#receiving === undefined) this.#kernel.queue.inboxes.wake(channel);
         this.#receiving = channel;
         return;
       case "duplicate":

@@ -13,7 +13,7 @@ export interface UnsentAnswerPorts {
   readonly limits: { readonly unsentAnswerBytes: number };
   readonly executed: number;
   readonly durable: number;
-  readonly queue: { resumeUnready(): void };
+  readonly queue: { resume(kind: "room"): void };
 }
 
 export class UnsentAnswers {
@@ -38,7 +38,7 @@ export class UnsentAnswers {
     const wasFull = this.isFull;
     const answers = this.#answers;
     while (answers.length > 0 && answers.peek()!.turn <= this.#ports.durable) this.#count(-answers.shift()!.bytes);
-    if (wasFull && !this.isFull) this.#ports.queue.resumeUnready();
+    if (wasFull && !this.isFull) this.#ports.queue.resume("room");
   }
 
   #count(bytes: number): void {

@@ -12,6 +12,7 @@ import { wakeLater } from "../../turn/running/upkeep-messages.ts";
 import { awaitsUpgrade } from "../../turn/sorted/code-tags.ts";
 import { afterAllTimers, sleeperKey } from "../../turn/sorted/sleeper-format.ts";
 import { type SleepingTimer, SleepingTimers } from "../../turn/sorted/sleeping-timers.ts";
+import type { TimerCursor } from "../waiting/due-timers.ts";
 import type { Lane } from "../waiting/lanes.ts";
 import type { SleepPorts } from "./sleep-ports.ts";
 import { type OnListed, SortedFileList } from "./sorted-file-list.ts";
@@ -85,7 +86,7 @@ export class KernelSleep {
 
   /** Lets the lane of an input wait for room, or for a read. */
   wait(lane: Lane, read: SortedRead | undefined): void {
-    this.#ports.queue.pauseUnready(lane, read !== undefined);
+    this.#ports.queue.stay(lane, read === undefined ? "room" : "read");
     if (read !== undefined) this.#prefetch(read, lane);
   }
 
@@ -120,13 +121,25 @@ export class KernelSleep {
 
   /** The first timer of a sleeping key. Call it only between turns. */
   get firstTimer(): SleepingTimer | undefined {
+    if (this.#ports.state.sleep === undefined || !this.canReadTimers) return undefined;
+    const first = this.#firstOf(this.#timers);
+    this.#knownFirst = this.canReadTimers ? (first?.entry ?? afterAllTimers) : undefined;
+    return first;
+  }
+
+  get canReadTimers(): boolean {
+    return this.#ports.clock.now >= this.#noTimersBefore;
+  }
+
+  timersFrom(entry: string): TimerCursor {
+    const timers = new SleepingTimers(this.#ports.executor.sorted, (error) => this.#noteDamagedTimers(error), entry);
+    return { peek: () => (this.canReadTimers ? this.#firstOf(timers) : undefined), shift: () => timers.pass() };
+  }
+
+  #firstOf(timers: SleepingTimers): SleepingTimer | undefined {
     const { state, clock } = this.#ports;
-    if (state.sleep === undefined || clock.now < this.#noTimersBefore) return undefined;
     try {
-      this.#knownFirst = undefined;
-      const first = this.#timers.first(state);
-      this.#knownFirst = first?.entry ?? afterAllTimers;
-      return first;
+      return timers.first(state);
     } catch (error) {
       if (!(error instanceof MaceKenError)) throw error;
       this.#noTimersBefore = clock.now + (isDiskError(error) ? diskBackoffMs : formatBackoffMs);

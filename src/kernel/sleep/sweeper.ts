@@ -3,7 +3,7 @@
  * (turn/keys/falling-asleep.ts), idempotency keys (requests/key-memory.ts), and then the tombstones of deleted entries. There is at most one at a time.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { type AwakeReason, FallingAsleep, type StuckKeys } from "../../turn/keys/falling-asleep.ts";
+import { type AwakeReason, FallingAsleep, isPinned, type StuckKeys } from "../../turn/keys/falling-asleep.ts";
 import { moveCopiesToDisk } from "../../turn/lists/copies-on-disk.ts";
 import { maxBatch, type SortedBatch } from "../../turn/sorted/sorted-store.ts";
 import type { SleepPorts } from "./sleep-ports.ts";
@@ -14,7 +14,7 @@ import { StuckNotes } from "./stuck-notes.ts";
 const backoffMs = 5_000;
 /** While memory stays short, the next sweep of all keys begins this long after the last sweep has ended. */
 const shortageIntervalMs = 2_000;
-/** A key with a timer that is due this soon stays awake, unless all keys are to sleep. */
+/** A key with a timer that is due this soon stays awake, unless all keys are to sleep, or there are too many such keys. */
 const soonMs = 5_000;
 /** The entry of a timer is rounded down to this. A key whose timer is due sooner would wake again at once. */
 const timerEntryMs = 1;
@@ -52,6 +52,7 @@ export class HeapSweeper {
   readonly #notes: StuckNotes;
   /** The limit for awake keys, in the bytes that a loader would need for them. */
   readonly #maxBytes: number;
+  #pinned = new Map<string, number>();
   #sweep: Sweep | undefined;
   /** The callers that wait for a sweep which has not begun. */
   #waiting: OnListed[] = [];
@@ -86,13 +87,26 @@ export class HeapSweeper {
     return this.#sweep !== undefined && !this.#sweep.isWriting;
   }
 
-  /** Whether further keys must wait, because the heap fills faster than the sweep empties it (backpressure). */
-  get isBehind(): boolean {
+  /**
+   * Whether further keys must wait, because the heap fills faster than the sweep empties it (backpressure). Other inputs stop earlier
+   * than requests from outside, so that a flood of timers or messages leaves room for those.
+   */
+  isBehind(isForRequest: boolean): boolean {
     if (this.#sweep === undefined) return false;
     const { memory, keyMemory } = this.#ports;
     if (keyMemory.isFull) return true;
     if (this.#sweep.keys === undefined) return false;
-    return memory.addedBytes - this.#beganAtBytes - this.#sweep.keys.freedBytes > this.#maxBytes / 2;
+    const grownBytes = memory.addedBytes - this.#beganAtBytes - this.#sweep.keys.freedBytes;
+    return grownBytes > this.#maxBytes * (isForRequest ? 0.5 : 0.4);
+  }
+
+  /** The keys that the last sweep could not put to sleep because of work that they still have, with their sizes. */
+  *pinnedKeys(): Iterable<[name: string, bytes: number]> {
+    const { executor, queue } = this.#ports;
+    for (const [name, bytes] of this.#pinned) {
+      if (isPinned(executor.keyIndexes!, name, queue)) yield [name, bytes];
+      else this.#pinned.delete(name);
+    }
   }
 
   /** When `considerSweep` has to be called although no turn runs, in node time. */
@@ -157,7 +171,7 @@ export class HeapSweeper {
   }
 
   #fallingAsleep(purpose: "memory" | "all"): FallingAsleep | undefined {
-    const { heap, executor, clock, memory } = this.#ports;
+    const { heap, executor, clock, memory, queue } = this.#ports;
     const indexes = executor.keyIndexes;
     if (indexes === undefined || indexes.recent.size === 0) {
       this.#dueAtBytes = memory.addedBytes + this.#maxBytes / 2;
@@ -168,6 +182,9 @@ export class HeapSweeper {
       keepBytes: awakeBytes / 2,
       enoughBytes: awakeBytes * 0.75,
       dueBy: () => clock.now + (purpose === "all" ? timerEntryMs : soonMs),
+      dueBytes: memory.verdict.shortage === undefined ? this.#maxBytes / 4 : 0,
+      isTimerAside: (id) => queue.isTimerAside(id),
+      fellAsleep: (timers) => queue.timers.fellAsleep(timers),
       firstTimerEntry: this.#firstTimerEntry,
     });
   }
@@ -215,7 +232,7 @@ export class HeapSweeper {
     this.#files.add(value.batch, value.tombstones, (failure) => {
       sweep.isWriting = false;
       if (failure !== undefined) this.#end(sweep, failure);
-      this.#ports.queue.resumeUnready();
+      this.#ports.queue.resume("room");
     });
   }
 
@@ -224,7 +241,7 @@ export class HeapSweeper {
     steps.return();
     this.#sweep = undefined;
     this.#endedAt = clock.now;
-    queue.resumeUnready();
+    queue.resume("room");
     for (const listed of waiting) listed(failure);
     if (failure instanceof MaceKenError) {
       this.#noSweepBefore = clock.now + backoffMs;
@@ -236,10 +253,10 @@ export class HeapSweeper {
     if (purpose !== "flush" && failure === undefined) this.hasMeasuredKeys = true;
     if (keys === undefined) return;
     this.sleptCount += keys.sleptCount;
-    // The queue still has the timers of the keys that have left.
-    if (keys.sleptCount > 0) queue.timersMoved();
     if (failure !== undefined) return;
     this.stuck = keys.stuck;
+    this.#pinned = keys.pinned;
+    queue.backlog.recount();
     this.#notes.report(keys.stuck.get("shared"));
     // Keys that cannot sleep may fill the limit alone. Sweeps then follow at a distance that keeps their cost in proportion.
     const roomBytes = Math.max(this.#maxBytes - keys.awakeBytes, keys.awakeBytes / 4);

@@ -1,13 +1,17 @@
 /**
- * Fair, round-robin scheduling of the inputs that wait to become turns. They are in lanes: one for each peer's channel,
- * and one each for timers, messages of the node to itself, deferred messages, outcomes of effects, outside requests and
+ * Round-robin scheduling of the inputs that wait to become turns. They are in lanes: one for each peer's channel, and
+ * one each for timers, messages of the node to itself, deferred messages, outcomes of effects, outside requests and
  * system turns. Lanes that have inputs are served one after the other, so a flood in one does not starve the others.
- * Only deferred messages go first, so that no later message for the same method overtakes them. An input that fails
- * steps aside, into a lane of its own (retry-lanes.ts), which pauses until the next try.
+ * Only deferred messages go first, so that no later message for the same method overtakes them.
+ *
+ * An input that fails or has to wait steps aside into a *side lane* (retry-lanes.ts, postponed-requests.ts). There may be
+ * thousands, so all side lanes together get the turns of one lane. A lane pauses until a time, a condition, or the first of both.
  */
 import { Queue } from "../../base/queue.ts";
 import type { Channel } from "../../protocol/channel.ts";
 import type { TurnInput } from "../../turn/running/turn-input.ts";
+import { type Condition, Conditions, type ConditionWait } from "./conditions.ts";
+import { TimerQueue } from "./timer-queue.ts";
 
 export interface Lane {
   readonly name: string;
@@ -19,17 +23,19 @@ export interface Lane {
   take(input: TurnInput): void;
   /** Whether a failed input of this lane is tried again before it is parked. */
   readonly retries: boolean;
-  /** Whether this lane comes before all others. At most one lane does. */
-  readonly goesFirst: boolean;
+  /** At most one lane is "first". */
+  readonly rank: "first" | "main" | "side";
   /** The channel whose inbox this is. */
   channel: Channel | undefined;
   /** How often the head has failed. */
   attempts: number;
   /** How often the head was undone because its data were not cached. */
   misses: number;
-  /** Node time until which the lane is paused; 0 when it is not. */
+  /** Node time until which the lane is paused at most; 0 when it is not paused. */
   pausedUntil: number;
-  /** The lane is in the ready queue. */
+  /** What the head waits for. It stays while the head is tried again, so that a lane which must go on waiting keeps its place. */
+  wait: ConditionWait<Lane> | undefined;
+  /** The lane is in a ready queue. */
   queued: boolean;
 }
 
@@ -37,94 +43,89 @@ export function makeLane(
   name: string,
   retries: boolean,
   head: Pick<Lane, "isEmpty" | "peek" | "take">,
-  goesFirst = false,
+  rank: Lane["rank"] = "main",
 ): Lane {
   return {
     name,
     ...head,
     retries,
-    goesFirst,
+    rank,
     channel: undefined,
     attempts: 0,
     misses: 0,
     pausedUntil: 0,
+    wait: undefined,
     queued: false,
   };
 }
 
 export class Lanes {
-  readonly #ready = new Queue<Lane>();
+  readonly conditions = new Conditions<Lane>((lane) => this.#resume(lane));
+  /** Null stands for the next side lane. */
+  readonly #ready = new Queue<Lane | null>();
+  readonly #readySide = new Queue<Lane>();
   #first: Lane | undefined;
-  readonly #paused = new Set<Lane>();
-  /** The paused lanes whose last try did not count as a failure. */
-  readonly #uncounted = new Set<Lane>();
-  /** The lanes that wait for the disk, or for room in the heap. */
-  readonly #unready = new Set<Lane>();
+  /** The ends of pauses. An entry is outdated if its lane has resumed earlier. */
+  readonly #deadlines = new TimerQueue<{ readonly dueAt: number; readonly id: number; readonly lane: Lane }>();
+  #lastDeadlineId = 0;
 
   /** Puts the lane into the ready queue, because it may have an input now. */
   wake(lane: Lane): void {
     if (lane.queued || lane.pausedUntil !== 0) return;
     lane.queued = true;
-    if (lane.goesFirst) this.#first = lane;
-    else this.#ready.push(lane);
+    if (lane.rank === "main") this.#ready.push(lane);
+    else if (lane.rank === "first") this.#first = lane;
+    else {
+      if (this.#readySide.length === 0) this.#ready.push(null);
+      this.#readySide.push(lane);
+    }
   }
 
   /** Takes the next lane out of the ready queue. `TurnQueue.done` puts it back, at the end. */
   next(): Lane | undefined {
-    const lane = this.#first ?? this.#ready.shift();
-    this.#first = undefined;
-    if (lane !== undefined) lane.queued = false;
-    return lane;
+    for (;;) {
+      const chosen = this.#first ?? this.#ready.shift();
+      const lane = chosen === null ? this.#nextSide() : chosen;
+      this.#first = undefined;
+      if (lane === undefined) return undefined;
+      lane.queued = false;
+      // A lane that has run out of turn, while the node was short of memory, may have paused since it was queued.
+      if (lane.pausedUntil === 0) return lane;
+    }
   }
 
-  /** Called when the input at the head has failed again. `counts`: the try counts towards the input's limit. */
-  pause(lane: Lane, until: number, counts: boolean): void {
-    if (counts) lane.attempts++;
+  #nextSide(): Lane {
+    if (this.#readySide.length > 1) this.#ready.push(null);
+    return this.#readySide.shift()!;
+  }
+
+  /** Pauses the lane until the condition is signalled, or at most until the time `until`. */
+  pause(lane: Lane, condition: Condition | undefined, until: number, now: number): void {
+    if (condition !== undefined) this.conditions.add(lane, condition, now);
+    else this.conditions.remove(lane);
     lane.pausedUntil = until;
-    this.#paused.add(lane);
-    if (!counts) this.#uncounted.add(lane);
-  }
-
-  /** Whether the lane is paused although its input has not failed, but waits for something else. */
-  isWaiting(lane: Lane): boolean {
-    return this.#uncounted.has(lane);
-  }
-
-  /** Ends the pauses of the lanes whose input has not failed, but waits for something else. */
-  resumeUncounted(): void {
-    for (const lane of this.#uncounted) this.#resume(lane);
-  }
-
-  /** Pauses a lane whose head waits for the disk, or for room in the heap. */
-  pauseUnready(lane: Lane): void {
-    lane.pausedUntil = Infinity;
-    this.#unready.add(lane);
-  }
-
-  resumeUnready(): void {
-    for (const lane of this.#unready) this.#resume(lane);
-    this.#unready.clear();
+    if (until !== Infinity) this.#deadlines.push({ dueAt: until, id: ++this.#lastDeadlineId, lane });
   }
 
   #resume(lane: Lane): void {
     lane.pausedUntil = 0;
-    this.#paused.delete(lane);
-    this.#uncounted.delete(lane);
     this.wake(lane);
   }
 
   /** Wakes the lanes whose pause is over. */
-  resume(now: number): void {
-    if (this.#paused.size === 0) return;
-    for (const lane of this.#paused) if (lane.pausedUntil <= now) this.#resume(lane);
+  advance(now: number): void {
+    while (this.#deadlines.dueAt <= now) {
+      const { lane, dueAt } = this.#deadlines.shift()!;
+      if (lane.pausedUntil === dueAt) this.#resume(lane);
+    }
+    this.conditions.advance(now);
   }
 
-  /** When the next pause is over; Infinity when no lane is paused. */
+  /** When `advance` has to be called next; Infinity when no lane is paused. */
   get nextResumeAt(): number {
-    if (this.#paused.size === 0) return Infinity;
-    let next = Infinity;
-    for (const lane of this.#paused) next = Math.min(next, lane.pausedUntil);
-    return next;
+    const deadlines = this.#deadlines;
+    while (deadlines.next !== undefined && deadlines.next.lane.pausedUntil !== deadlines.dueAt) deadlines.shift();
+    return Math.min(deadlines.dueAt, this.conditions.nextProbeAt);
   }
 
   get hasReady(): boolean {

@@ -43,10 +43,10 @@ export class MemoryUse {
     return this.#heap.patchLoadBytes + this.#counters.sent * messageBytes;
   }
 
-  /** Returns whether it is time to poll the gauge. Call it after each turn. */
+  /** Returns whether it is time to poll the gauge. Call it after each turn. During a pause, it is due after each. */
   isCheckDue(): boolean {
     this.#turnsLeft--;
-    return this.#turnsLeft <= 0 || this.addedBytes >= this.#nextCheckBytes;
+    return this.#turnsLeft <= 0 || this.verdict.isPaused || this.addedBytes >= this.#nextCheckBytes;
   }
 
   /** Polls the gauge. Without a gauge, the verdict stays as it is. */

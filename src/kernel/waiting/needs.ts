@@ -2,6 +2,7 @@
 import type { MaceKenError } from "../../base/error.ts";
 import type { SortedRead } from "../../base/sorted-files.ts";
 import type { Need } from "../../turn/running/turn-result.ts";
+import type { Condition } from "./conditions.ts";
 
 export type Waiting =
   /** Each key wakes in a turn of its own, and the input runs again at once. */
@@ -9,10 +10,10 @@ export type Waiting =
   /** The input stays at the head of its lane for a moment, until the read is done or a sweep has made room. */
   | { readonly how: "stay"; readonly read: SortedRead | undefined }
   /**
-   * The input steps aside, and is tried again after `retryMs`. A request from outside gets `error` instead, unless the node itself is
-   * working to end the wait (`isBrief`).
+   * The input steps aside until the condition ends. A request from outside gets `error` instead, unless the node itself is working to
+   * end the condition (`isBrief`).
    */
-  | { readonly how: "aside"; readonly retryMs: number; readonly isBrief: boolean; readonly error: MaceKenError }
+  | { readonly how: "aside"; readonly condition: Condition; readonly isBrief: boolean; readonly error: MaceKenError }
   /** The handler has failed, and there is no room for its dead letter. parking.ts decides. */
   | { readonly how: "park"; readonly error: MaceKenError };
 
@@ -27,11 +28,10 @@ export function waitingFor(need: Need): Waiting {
     case "list":
     case "erasure":
     case "disk":
-      return { how: "aside", retryMs: 250, isBrief: true, error: need.error };
+      return { how: "aside", condition: need, isBrief: true, error: need.error };
     case "outbox":
-      return { how: "aside", retryMs: 1_000, isBrief: false, error: need.error };
     case "memory":
-      return { how: "aside", retryMs: 5_000, isBrief: false, error: need.error };
+      return { how: "aside", condition: need, isBrief: false, error: need.error };
     case "letters":
       return { how: "park", error: need.error };
   }

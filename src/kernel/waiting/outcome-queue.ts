@@ -11,12 +11,19 @@ import { decodeAnswer, encodeAnswer } from "../../turn/state/kept-answers.ts";
 
 type EffectInput = Extract<TurnInput, { kind: "effect" }>;
 
+/** While work is paused, a larger result stays outside of the heap. */
+const maxBytesInPause = 64 * 1024;
+
+interface WaitingOutcome {
+  input: EffectInput | undefined;
+  readonly key: string;
+  readonly bytes?: Uint8Array;
+}
+
 export class OutcomeQueue {
-  readonly #waiting = new Queue<{
-    input: EffectInput | undefined;
-    readonly key: string;
-    readonly bytes?: Uint8Array;
-  }>();
+  readonly #waiting = new Queue<WaitingOutcome>();
+  /** The outcomes that wait for the end of a pause. */
+  #passed: WaitingOutcome[] = [];
 
   get length(): number {
     return this.#waiting.length;
@@ -43,5 +50,22 @@ export class OutcomeQueue {
 
   shift(): void {
     this.#waiting.shift();
+  }
+
+  /** During a pause: takes outcomes out of the queue until the first one is small, and of an effect that `mayRun`. */
+  passOver(mayRun: (key: string) => boolean): void {
+    for (let first = this.#waiting.peek(); first !== undefined; first = this.#waiting.peek()) {
+      if ((first.bytes?.length ?? 0) <= maxBytesInPause && mayRun(first.key)) return;
+      this.#passed.push(this.#waiting.shift()!);
+    }
+  }
+
+  /** The outcomes that were passed over come first again. */
+  restorePassed(): void {
+    if (this.#passed.length === 0) return;
+    const all = [...this.#passed, ...this.#waiting];
+    this.#passed = [];
+    this.#waiting.clear();
+    for (const outcome of all) this.#waiting.push(outcome);
   }
 }

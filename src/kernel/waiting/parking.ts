@@ -12,14 +12,14 @@ import { handlerOf } from "../../turn/running/turn-input.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import type { KernelLimits } from "../contract/kernel-options.ts";
 import type { Attempt, Ending } from "../contract/crash-note.ts";
+import type { Condition } from "./conditions.ts";
 import type { Lane } from "./lanes.ts";
 import type { NextTurn } from "./turn-queue.ts";
 
-/** The backoff for an input that can neither run nor become a dead letter. */
-const whileFullMs = 10_000;
-
 interface Retry {
   readonly delayMs: number;
+  /** Given if the input can neither run nor become a dead letter. */
+  readonly condition?: Condition;
   readonly note?: Note;
 }
 
@@ -40,7 +40,8 @@ export function retryOf(
     return { delayMs: retryDelaysMs[Math.min(lane.attempts, retryDelaysMs.length - 1)]! };
   if (hasRoomForLetter(state, limits)) return undefined;
   return {
-    delayMs: whileFullMs,
+    delayMs: Infinity,
+    condition: { kind: "letters", topic: "" },
     note: {
       level: "error",
       code: "MK_DEAD_LETTERS_FULL",

@@ -1,7 +1,7 @@
 /**
- * Requests from outside that cannot run yet, because their key is being erased or a list that they read is being rebuilt
- * (needs.ts). Each service's requests wait in a lane of their own, in order, so that they hold up no others. They are
- * not durable: like every request that has had no turn, they are lost with the process.
+ * Requests from outside that cannot run yet, because their key is being erased or a list that they read is being rebuilt (needs.ts).
+ * A request that only reads waits alone. Behind any other stay the later requests to its service, in order. They are not durable: like
+ * every request that has had no turn, they are lost with the process.
  */
 import { Queue } from "../../base/queue.ts";
 import type { TurnInput } from "../../turn/running/turn-input.ts";
@@ -15,12 +15,13 @@ const timeoutMs = 10_000;
 interface Group {
   readonly lane: Lane;
   readonly requests: Queue<ExternalRequest>;
-  /** Node time at which the first request of the lane was postponed. */
-  readonly since: number;
+  /** Node time until which the requests of the lane may wait. */
+  readonly deadline: number;
 }
 
 export class PostponedRequests {
-  /** The lanes by service, under the name that the callers used. */
+  length = 0;
+  /** The lanes behind which later requests stay, by service, under the name that the callers used. */
   readonly #groups = new Map<string, Group>();
   readonly #byLane = new WeakMap<Lane, Group>();
   readonly #admit: (requests: Queue<ExternalRequest>) => TurnInput | undefined;
@@ -28,12 +29,6 @@ export class PostponedRequests {
   /** `admit` returns the input of the first request that needs a turn, and removes those before it. */
   constructor(admit: (requests: Queue<ExternalRequest>) => TurnInput | undefined) {
     this.#admit = admit;
-  }
-
-  get length(): number {
-    let length = 0;
-    if (this.#groups.size > 0) for (const { requests } of this.#groups.values()) length += requests.length;
-    return length;
   }
 
   get isFull(): boolean {
@@ -45,42 +40,44 @@ export class PostponedRequests {
     return this.#groups.size > 0 && this.#groups.has(service);
   }
 
-  has(lane: Lane): boolean {
-    return this.#byLane.has(lane);
-  }
-
-  /** Whether the request at the head of the lane may be tried again. */
+  /** Whether the request at the head of the lane may wait once more. */
   mayWait(lane: Lane, now: number): boolean {
     const group = this.#byLane.get(lane);
-    return group === undefined ? !this.isFull : now - group.since < timeoutMs;
+    return group === undefined ? !this.isFull : now < group.deadline;
+  }
+
+  deadlineOf(lane: Lane): number {
+    return this.#byLane.get(lane)!.deadline;
   }
 
   /** Returns the lane in which the request waits now. */
-  add(request: ExternalRequest, now: number): Lane {
-    const group = this.#groups.get(request.service) ?? this.#addGroup(request.service, now);
+  add(request: ExternalRequest, now: number, onlyReads: boolean): Lane {
+    const { service } = request;
+    const group = this.#groups.get(service) ?? this.#makeGroup(service, now + timeoutMs);
+    if (!onlyReads) this.#groups.set(service, group);
     group.requests.push(request);
+    this.length++;
     return group.lane;
   }
 
-  #addGroup(service: string, since: number): Group {
+  #makeGroup(service: string, deadline: number): Group {
     const requests = new Queue<ExternalRequest>();
-    const closeIfEmpty = (): void => {
+    const removed = (count: number): void => {
+      this.length -= count;
       if (requests.length === 0 && this.#groups.get(service) === group) this.#groups.delete(service);
     };
-    const lane = makeLane("external", false, {
-      isEmpty: () => requests.length === 0,
-      peek: () => {
-        const input = this.#admit(requests);
-        closeIfEmpty();
-        return input;
-      },
-      take: () => {
-        requests.shift();
-        closeIfEmpty();
-      },
-    });
-    const group: Group = { lane, requests, since };
-    this.#groups.set(service, group);
+    const peek = (): TurnInput | undefined => {
+      const { length } = requests;
+      const input = this.#admit(requests);
+      removed(length - requests.length);
+      return input;
+    };
+    const take = (): void => {
+      requests.shift();
+      removed(1);
+    };
+    const lane = makeLane("external", false, { isEmpty: () => requests.length === 0, peek, take }, "side");
+    const group: Group = { lane, requests, deadline };
     this.#byLane.set(lane, group);
     return group;
   }

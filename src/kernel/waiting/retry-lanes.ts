@@ -1,7 +1,8 @@
 /**
  * Retries without head-of-line blocking. An input whose handler failed steps aside: it gets a lane of its own for its
  * further tries, so that it holds up nothing else. Only later messages of the same sender to the same service stay
- * behind it: they follow into its lane, which keeps their order (K4). A peer's message cannot wait outside of its
+ * behind it: they follow into its lane, which keeps their order (K4). The node itself is one sender, unless the app is
+ * `fair`: then each owner is one. A peer's message cannot wait outside of its
  * channel, so it first becomes a message of this node to itself, in a turn that runs no handler. Nothing else here is
  * durable: after a restart, an input is where it was before it failed.
  */
@@ -22,15 +23,15 @@ type AsideInput = Exclude<TurnInput, { kind: "request" | "outcome" | "system" | 
 
 /**
  * The maximum number of a node's inputs that may wait in retry lanes. When there are more, peers' messages stay in
- * their channels, unless that could be a deadlock (turn-queue.ts).
+ * their channels, unless that could be a deadlock (inboxes.ts).
  */
 const maxInputsAside = 10_000;
 
 export interface RetryPorts {
   state(): NodeState;
   now(): number;
-  /** Whether a deferred request may run now. */
-  guardHolds(request: { readonly service: string; readonly method: string }): boolean;
+  /** The owner that has sent a message of the node to itself. Empty for all messages that keep one order. */
+  senderOf(id: number): string;
   /** Called when a group has no inputs left, so that the messages behind it may run. */
   emptied(): void;
   /** The maximum size of the peers' messages that wait in retry lanes. */
@@ -46,7 +47,7 @@ interface Group {
 
 export class RetryLanes {
   readonly #groups = new Map<string, Group>();
-  readonly #lanes = new WeakSet<Lane>();
+  readonly #byLane = new WeakMap<Lane, Group>();
   readonly #ports: RetryPorts;
   #length = 0;
   #bytes = 0;
@@ -63,17 +64,24 @@ export class RetryLanes {
     return this.#length >= maxInputsAside || this.#bytes >= this.#ports.maxBytes;
   }
 
-  lanes(): Lane[] {
-    return Array.from(this.#groups.values(), ({ lane }) => lane);
-  }
-
-  has(lane: Lane): boolean {
-    return this.#lanes.has(lane);
+  /** Undefined if this is no retry lane, or its first message is still in its channel. */
+  headOf(lane: Lane): TurnInput | undefined {
+    return this.#byLane.get(lane)?.inputs.peek();
   }
 
   /** The lane of the input's group; undefined if none of the group has failed. `peer`: the sender, for a peer's message. */
   laneFor(input: TurnInput, peer?: string): Lane | undefined {
-    return this.isEmpty ? undefined : this.#groups.get(groupOf(input, this.#ports.state(), peer))?.lane;
+    return this.isEmpty ? undefined : this.#groups.get(this.#keyOf(input, peer))?.lane;
+  }
+
+  /** A message whose sender is unknown may be from any owner, so the messages of all owners stay behind it. */
+  #keyOf(input: TurnInput, peer: string | undefined): string {
+    const state = this.#ports.state();
+    const message = input.kind === "local" ? state.local.get(input.id) : undefined;
+    const sender = peer ?? (message && keptFor(message));
+    const key = groupOf(input, state, sender);
+    const owner = input.kind === "local" && sender === undefined ? this.#ports.senderOf(input.id) : "";
+    return owner === "" || this.#groups.has(key) ? key : groupOf(input, state, `owner ${owner}`);
   }
 
   /** Makes a lane for a peer's message that will follow. `name` says in notes where the message comes from. */
@@ -94,29 +102,33 @@ export class RetryLanes {
   }
 
   #groupOf(input: TurnInput, name: string, peer?: string): Group {
-    const key = groupOf(input, this.#ports.state(), peer);
+    const key = this.#keyOf(input, peer);
     const known = this.#groups.get(key);
     if (known !== undefined) return known;
     const inputs = new Queue<AsideInput>();
     const group: Group = {
       inputs,
       weights: new Queue<number>(),
-      lane: makeLane(name, true, {
-        isEmpty: () => inputs.length === 0,
-        peek: () => this.#peek(key, group),
-        take: () => this.#take(key, group),
-      }),
+      lane: makeLane(
+        name,
+        true,
+        {
+          isEmpty: () => inputs.length === 0,
+          peek: () => this.#peek(key, group),
+          take: () => this.#take(key, group),
+        },
+        "side",
+      ),
     };
     this.#groups.set(key, group);
-    this.#lanes.add(group.lane);
+    this.#byLane.set(group.lane, group);
     return group;
   }
 
   #peek(key: string, group: Group): TurnInput | undefined {
     const { inputs } = group;
     while (inputs.length > 0 && !this.#isPending(inputs.peek()!)) this.#take(key, group);
-    const input = inputs.peek();
-    return input?.kind === "deferred" && !this.#ports.guardHolds(input.request) ? undefined : input;
+    return inputs.peek();
   }
 
   #take(key: string, { inputs, weights }: Group): void {
@@ -150,22 +162,19 @@ export class RetryLanes {
 }
 
 /** Inputs of the same group run in order. */
-function groupOf(input: TurnInput, state: NodeState, peer: string | undefined): string {
+function groupOf(input: TurnInput, state: NodeState, sender: string | undefined): string {
   switch (input.kind) {
     case "timer":
     case "deferred":
       return `${input.kind} ${input.id}`;
     case "effect":
       return `effect ${input.key}`;
-    case "local": {
-      const message = state.local.get(input.id);
-      return groupOfMessage(input, state, peer ?? (message && keptFor(message)));
-    }
+    case "local":
     case "request":
     case "outcome":
     case "system":
     case "unusable":
-      return groupOfMessage(input, state, peer);
+      return groupOfMessage(input, state, sender);
   }
 }
 

@@ -3,21 +3,21 @@
  * are in a table of the node's state. An entry whose timer was cancelled or set to another time is skipped when it
  * comes up, or is removed earlier by `compact`.
  */
-interface Entry {
+export interface DueEntry {
   readonly dueAt: number;
   readonly id: number;
 }
 
-export const isDueBefore = (a: Entry, b: Entry): boolean => a.dueAt < b.dueAt || (a.dueAt === b.dueAt && a.id < b.id);
+export const isDueBefore = (a: DueEntry, b: DueEntry): boolean =>
+  a.dueAt < b.dueAt || (a.dueAt === b.dueAt && a.id < b.id);
 
-export class TimerQueue {
+export class TimerQueue<Entry extends DueEntry = DueEntry> {
   readonly #entries: Entry[] = [];
   /** The due time of the next entry, or Infinity if there is none. */
   dueAt = Infinity;
 
-  add(dueAt: number, id: number): void {
+  push(entry: Entry): void {
     const entries = this.#entries;
-    const entry = { dueAt, id };
     let at = entries.length;
     entries.push(entry);
     while (at > 0) {
@@ -27,7 +27,7 @@ export class TimerQueue {
       at = parent;
     }
     entries[at] = entry;
-    if (at === 0) this.dueAt = dueAt;
+    if (at === 0) this.dueAt = entry.dueAt;
   }
 
   clear(): void {
@@ -39,11 +39,14 @@ export class TimerQueue {
    * Removes outdated entries once they are most of the queue. Otherwise the entry of a cancelled timer would stay until its due
    * time, which may be years away. The cost is constant for each entry that was added.
    */
-  compact(timers: ReadonlyMap<number, Entry>): void {
-    if (this.#entries.length <= 2 * timers.size) return;
+  compact(timers: ReadonlyMap<number, DueEntry>): void {
+    if (this.#entries.length > 2 * timers.size) this.dropOutdated(timers);
+  }
+
+  dropOutdated(timers: ReadonlyMap<number, DueEntry>): void {
     const current = this.#entries.filter(({ id, dueAt }) => timers.get(id)?.dueAt === dueAt);
     this.clear();
-    for (const id of new Set(current.map((entry) => entry.id))) this.add(timers.get(id)!.dueAt, id);
+    for (const entry of new Map(current.map((each) => [each.id, each])).values()) this.push(entry);
   }
 
   get next(): Entry | undefined {
@@ -54,11 +57,22 @@ export class TimerQueue {
     return this.#entries.length;
   }
 
+  /** The entries that are due by this time, in no order. It visits hardly any others. */
+  *dueBy(time: number): Iterable<Entry> {
+    const places = [0];
+    for (let at = places.pop(); at !== undefined; at = places.pop()) {
+      const entry = this.#entries[at];
+      if (entry === undefined || entry.dueAt > time) continue;
+      yield entry;
+      places.push(2 * at + 1, 2 * at + 2);
+    }
+  }
+
   /** Returns the first entries in order, without removing them. */
   first(max: number): Entry[] {
     const found: Entry[] = [];
     while (found.length < max && this.#entries.length > 0) found.push(this.shift()!);
-    for (const { dueAt, id } of found) this.add(dueAt, id);
+    for (const entry of found) this.push(entry);
     return found;
   }
 

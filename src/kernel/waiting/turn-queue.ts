@@ -4,36 +4,41 @@
  * effects, requests from outside, system turns. Each kind has a lane, and so has each peer (lanes.ts). An input stays
  * where it is until its turn has consumed it (K3, K4, K9). This file runs no turns and changes no state of the heap.
  */
-import { LiveRead } from "../../turn/state/live-reads.ts";
+import type { NodePart } from "../../base/part.ts";
 import { Queue } from "../../base/queue.ts";
-import { messageOf } from "../../base/error.ts";
-import { indexOfPart, type NodePart } from "../../base/part.ts";
-import { DecodeError } from "../../codec/reader.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { isPathName } from "../../base/service-key.ts";
+import type { SortedRead } from "../../base/sorted-files.ts";
 import type { Channel } from "../../protocol/channel.ts";
 import type { OutboxWatch } from "../../protocol/outbox-watch.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
-import { messageInput, type TurnInput, type SystemInput } from "../../turn/running/turn-input.ts";
-import { readPayload } from "../../turn/state/payload.ts";
-import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import { DeferredRequests } from "../../turn/running/deferred-requests.ts";
-import { OutcomeQueue } from "./outcome-queue.ts";
-import { type ExternalRequest, backpressureOutcome } from "../contract/kernel-input.ts";
-import type { ClientRequests } from "../requests/client-requests.ts";
-import type { MemoryVerdict } from "../contract/kernel-options.ts";
-import type { Note } from "../contract/kernel-effect.ts";
-import { Lanes, makeLane, type Lane } from "./lanes.ts";
-import { RetryLanes } from "./retry-lanes.ts";
-import { keptFor, stepAside } from "../../turn/set-aside.ts";
-import { isDueBefore, TimerQueue } from "./timer-queue.ts";
-import type { Outcome } from "../../base/rejection.ts";
+import { requestOf, type SystemInput, type TurnInput } from "../../turn/running/turn-input.ts";
+import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import type { TurnWatch } from "../../turn/running/turn-ports.ts";
+import { LiveRead } from "../../turn/state/live-reads.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import type { Note } from "../contract/kernel-effect.ts";
+import { backpressureOutcome, type ExternalRequest } from "../contract/kernel-input.ts";
+import type { KernelLimits } from "../contract/kernel-options.ts";
+import type { ClientRequests } from "../requests/client-requests.ts";
+import { Backlog, type PinnedBytes } from "./backlog.ts";
+import type { Condition } from "./conditions.ts";
+import { type DueTimers, OrderedTimers, type SleepingTimerSource, type TimerPorts } from "./due-timers.ts";
+import { FairTimers } from "./fair-timers.ts";
+import { Inboxes } from "./inboxes.ts";
+import { type Lane, Lanes, makeLane } from "./lanes.ts";
+import { LocalMessages } from "./local-messages.ts";
+import type { MemoryUse } from "./memory-use.ts";
+import { OutcomeQueue } from "./outcome-queue.ts";
+import { countPinned } from "./pinned-bytes.ts";
 import { PostponedRequests } from "./postponed-requests.ts";
-import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
-import type { SortedRead } from "../../base/sorted-files.ts";
+import { RetryLanes } from "./retry-lanes.ts";
 import { upcomingServices } from "./upcoming-services.ts";
 
 /** After this many misses, the turn of an input waits for the disk. */
 const maxMisses = 3;
+/** What the entry of a sleeping key's timer takes in the heap. */
+const sleepingTimerBytes = 160;
 
 type DeferredInput = Extract<TurnInput, { kind: "deferred" }>;
 
@@ -51,38 +56,44 @@ export interface TurnQueuePorts {
   readonly requests: ClientRequests;
   readonly part: NodePart | undefined;
   readonly watch: TurnWatch | undefined;
-  /** During a shortage, requests of peers stay in the node's inboxes and, when those are full, in the peers' outboxes. */
-  readonly memory: { readonly verdict: MemoryVerdict };
+  readonly memory: MemoryUse;
+  readonly limits: KernelLimits;
+  /** Whether owners take turns with their messages and timers. */
+  readonly isFair: boolean;
   /** Whether messages for this method have to wait until the node runs without `--drain-calls`. */
   isPutOff(method: string): boolean;
   state(): NodeState;
   now(): number;
-  /** How many bytes of messages behind failed ones may leave their channels. */
-  readonly maxAsideBytes: number;
+  /** The stored name of the service that an input is for, if that is known. */
+  receiverOf(input: TurnInput): string | undefined;
   readonly outboxes: Pick<OutboxWatch, "crowded">;
+  outboxBytes(peer: string): number;
   /** Whether the readers of a global list wait for rows from this part. */
   awaitsRows(part: number): boolean;
   note(note: Note): void;
   /** Answers a request that needs no turn. The answer may repeat one that is not durable yet. */
   answer(request: number, outcome: Outcome<unknown>): void;
   /** Undefined in a kernel whose keys never sleep. */
-  sleep(): SleepingTimerSource | undefined;
+  sleep(): SleepingKeySource | undefined;
 }
 
-export interface SleepingTimerSource {
-  readonly firstTimer: SleepingTimer | undefined;
-  readonly sweeper: { readonly isBehind: boolean };
-  wakingFor(timer: SleepingTimer): SystemInput;
+export interface SleepingKeySource extends SleepingTimerSource {
+  readonly sweeper: {
+    isBehind(isForRequest: boolean): boolean;
+    pinnedKeys(): Iterable<readonly [name: string, bytes: number]>;
+  };
   wait(lane: Lane, read: SortedRead | undefined): void;
 }
 
 export class TurnQueue {
+  readonly backlog: Backlog;
+  readonly timers: DueTimers;
+  readonly local: LocalMessages;
+  readonly inboxes: Inboxes;
+  readonly aside: RetryLanes;
+  readonly lanes = new Lanes();
   readonly #ports: TurnQueuePorts;
-  readonly #lanes = new Lanes();
-  readonly #timers = new TimerQueue();
-  readonly #localIds = new Queue<number>();
   readonly #deferred: DeferredRequests;
-  readonly #aside: RetryLanes;
   readonly #postponed = new PostponedRequests((requests) => this.#admitFirst(requests));
   readonly #effectOutcomes = new OutcomeQueue();
   readonly #systemTurns = new Queue<{ readonly input: SystemInput; readonly operation: number | undefined }>();
@@ -90,7 +101,11 @@ export class TurnQueue {
   readonly #waking = makeLane("timers", false, { isEmpty: () => true, peek: () => undefined, take: () => {} });
   /** The lane of the input that is being admitted or run. */
   #current = this.#waking;
-  readonly #channelLanes = new Map<Channel, Lane>();
+  /** The size of each outbox, and the number of dead letters, when an input last began to wait for room there. */
+  readonly #fullOutboxBytes = new Map<string, number>();
+  #fullLetterCount = 0;
+  /** During a pause: the service whose outcome runs, and the kernel's `addedBytes` before its turn. */
+  #finishing: { readonly service: string; readonly addedBytes: number } | undefined;
   /**
    * The lane for each kind of input, except the kinds that only come from peers. After a restart, `restore` refills the
    * lanes.
@@ -109,17 +124,17 @@ export class TurnQueue {
         peek: () => this.#deferred.ready(this.#ports.state()),
         take: (input) => this.#deferred.taken(input as DeferredInput),
       },
-      true,
+      "first",
     ),
     local: makeLane("local", true, {
-      isEmpty: () => this.#localIds.length === 0,
-      peek: () => this.#peekLocal(),
-      take: () => this.#shiftLocal(),
+      isEmpty: () => this.local.isEmpty,
+      peek: () => this.local.peek(),
+      take: () => this.local.shift(),
     }),
     timer: makeLane("timers", true, {
-      isEmpty: () => this.#timersDueAt > this.#ports.now(),
-      peek: () => this.#peekTimer(),
-      take: () => void this.#timers.shift(),
+      isEmpty: () => this.timers.dueAt > this.#ports.now(),
+      peek: () => this.timers.peek(),
+      take: () => this.timers.shift(),
     }),
     effect: makeLane("effects", true, {
       isEmpty: () => this.#effectOutcomes.length === 0,
@@ -134,13 +149,37 @@ export class TurnQueue {
   };
 
   constructor(ports: TurnQueuePorts) {
+    const { lanes } = this;
     this.#ports = ports;
     this.#deferred = new DeferredRequests(ports);
-    this.#aside = new RetryLanes({
+    const backlog = new Backlog({
       ...ports,
-      guardHolds: (request) => this.#deferred.mayRun(ports.state(), request),
-      emptied: () => this.wakeChannels(),
-      maxBytes: ports.maxAsideBytes,
+      countPinned: () => this.countPinned(),
+      release: () => this.#release(),
+    });
+    const aside = new RetryLanes({
+      ...ports,
+      senderOf: (id) => this.local.senderOf(id),
+      emptied: () => this.inboxes.wakeAll(),
+      maxBytes: ports.limits.inboxMemoryBytes,
+    });
+    const timerPorts: TimerPorts = {
+      ...ports,
+      backlog,
+      isAside: (id) => this.isTimerAside(id),
+      requireRoom: () => this.#requireRoomForTimer(),
+    };
+    const maxAsleep = ports.limits.awakeBytes / 4 / sleepingTimerBytes;
+    this.backlog = backlog;
+    this.aside = aside;
+    this.timers = ports.isFair ? new FairTimers(timerPorts, maxAsleep) : new OrderedTimers(timerPorts);
+    this.inboxes = new Inboxes({ ...ports, lanes, aside, backlog, mustWait: () => this.local.hasInherited });
+    this.local = new LocalMessages({
+      ...ports,
+      backlog,
+      aside,
+      putAside: (input, name) => lanes.wake(aside.add(input, name)),
+      inheritedDone: () => this.inboxes.wakeAll(),
     });
   }
 
@@ -148,136 +187,179 @@ export class TurnQueue {
 
   /** Called when the due times of all timers may have changed. */
   timersMoved(): void {
-    this.#timers.clear();
-    for (const timer of this.#ports.state().timers.values()) this.#timers.add(timer.dueAt, timer.id);
+    this.timers.clear();
+    for (const timer of this.#ports.state().timers.values()) this.timers.add(timer);
   }
 
   restore(): void {
-    const state = this.#ports.state();
     this.timersMoved();
-    this.#addLocal([...state.local.keys()].sort((a, b) => a - b));
-    this.#deferred.restore(state);
-    for (const lane of [this.#laneOf.local, this.#laneOf.timer, this.#laneOf.deferred]) this.#lanes.wake(lane);
+    this.local.restore();
+    this.#deferred.restore(this.#ports.state());
+    for (const lane of [this.#laneOf.local, this.#laneOf.timer, this.#laneOf.deferred]) this.lanes.wake(lane);
   }
 
   /** Adds the timers and messages that a committed turn has left to be done. */
   addOutputs(outputs: TurnOutputs): void {
-    for (const timer of outputs.timers) this.#timers.add(timer.dueAt, timer.id);
-    if (outputs.localIds.length > 0) this.#addLocal(outputs.localIds);
-    for (const id of outputs.deferredIds) this.#deferred.add(id, this.#ports.state());
-    for (const service of outputs.unlocked) this.#deferred.unlock(service);
-    if (outputs.endsPostponement) this.#lanes.resumeUncounted();
-    if (outputs.unlocked.length > 0) this.#lanes.wake(this.#laneOf.deferred);
-  }
-
-  #addLocal(ids: readonly number[]): void {
-    const state = this.#ports.state();
-    for (const id of ids) {
-      const peer = this.#isInherited(id) ? undefined : keptFor(state.local.get(id)!);
-      if (peer === undefined) this.#localIds.push(id);
-      else this.#lanes.wake(this.#aside.add({ kind: "local", id }, peer));
+    const { lanes } = this;
+    for (const timer of outputs.timers) this.timers.add(timer);
+    if (outputs.localIds.length > 0) {
+      this.local.add(outputs.localIds);
+      if (!this.local.isEmpty) lanes.wake(this.#laneOf.local);
     }
-    if (this.#localIds.length > 0) this.#lanes.wake(this.#laneOf.local);
-  }
-
-  /**
-   * Whether a restore has put this message of the node to itself into the part. Its sender may now be in any other part, so the
-   * channels wait until it has run (K4).
-   */
-  #isInherited(id: number | undefined): boolean {
-    return id !== undefined && id <= (this.#ports.state().restoredWith?.lastId ?? 0);
-  }
-
-  #shiftLocal(): void {
-    const id = this.#localIds.shift();
-    if (this.#isInherited(id) && !this.#isInherited(this.#localIds.peek())) this.wakeChannels();
+    for (const id of outputs.deferredIds) this.#deferred.add(id, this.#ports.state());
+    for (const service of outputs.unlocked) {
+      this.#deferred.unlock(service);
+      lanes.conditions.broadcast("guard", service);
+    }
+    for (const { kind, topic } of outputs.signals) lanes.conditions.signal(kind, topic);
+    if (outputs.unlocked.length > 0) lanes.wake(this.#laneOf.deferred);
   }
 
   addRequest(request: ExternalRequest): void {
     this.#ports.requests.queue.push(request);
-    this.#lanes.wake(this.#laneOf.request);
+    this.lanes.wake(this.#laneOf.request);
   }
 
   addEffectOutcome(key: string, outcome: Outcome<unknown>, isDeadly = false): void {
     this.#effectOutcomes.add(key, outcome, isDeadly);
-    this.#lanes.wake(this.#laneOf.effect);
+    this.lanes.wake(this.#laneOf.effect);
   }
 
   /** Adds an outcome whose turn cannot run soon. */
   keepEffectOutcome(key: string, outcome: Outcome<unknown>): void {
     if (!outcome.ok) return this.addEffectOutcome(key, outcome);
     this.#effectOutcomes.addAsBytes(key, outcome.value);
-    this.#lanes.wake(this.#laneOf.effect);
+    this.lanes.wake(this.#laneOf.effect);
   }
 
   addSystem(input: SystemInput, operation?: number): void {
     this.#systemTurns.push({ input, operation });
-    this.#lanes.wake(this.#laneOf.system);
+    this.lanes.wake(this.#laneOf.system);
   }
 
-  /** Called when a message has arrived in the channel's inbox. */
-  wakeChannel(channel: Channel): void {
-    this.#lanes.wake(this.#channelLanes.get(channel) ?? this.#addLane(channel));
+  /** Called when the verdict about memory has changed. */
+  memoryChanged(): void {
+    this.backlog.recount();
+    this.inboxes.wakeAll();
+    if (this.#ports.memory.verdict.isPaused) return;
+    this.#effectOutcomes.restorePassed();
+    if (this.#effectOutcomes.length > 0) this.lanes.wake(this.#laneOf.effect);
   }
 
-  #addLane(channel: Channel): Lane {
-    const lane = makeLane(channel.peer, true, {
-      isEmpty: () => channel.inbox.length === 0,
-      peek: () => this.#readInbox(channel),
-      take: () => channel.consume(),
-    });
-    lane.channel = channel;
-    this.#channelLanes.set(channel, lane);
-    return lane;
+  countPinned(): ReadonlyMap<string, PinnedBytes> {
+    return countPinned(this.#ports.state(), this.#ports.sleep()?.sweeper.pinnedKeys() ?? []);
   }
 
-  /** Called when requests of peers are accepted again. */
-  wakeChannels(): void {
-    for (const lane of this.#channelLanes.values()) if (!lane.isEmpty()) this.#lanes.wake(lane);
-  }
-
-  /**
-   * Called when the channel restarts. A message that failed at its head is gone with the inbox, so the next message
-   * gets all of its tries.
-   */
-  beginAnew(channel: Channel): void {
-    const lane = this.#channelLanes.get(channel);
-    if (lane !== undefined) lane.attempts = 0;
-    this.#aside.dropExpected();
+  #release(): void {
+    this.timers.release();
+    this.local.release();
+    if (!this.local.isEmpty) this.lanes.wake(this.#laneOf.local);
+    this.lanes.conditions.signal("backlog");
+    this.inboxes.wakeAll();
   }
 
   // ---- what goes out
 
   next(): NextTurn | undefined {
-    const { shortage, isPaused } = this.#ports.memory.verdict;
-    if (shortage !== undefined) this.#refuseRequests(shortage);
-    if (isPaused) return this.#nextOfSystem();
-    for (let lane = this.#lanes.next(); lane !== undefined; lane = this.#lanes.next()) {
-      this.#current = lane;
-      const input = lane.peek();
-      if (input === undefined) continue;
-      if (input.kind === "system") return this.#systemTurn(lane, input);
-      return { lane, input, channel: lane.channel, operation: undefined };
+    const { verdict } = this.#ports.memory;
+    if (verdict.shortage !== undefined) this.#refuseRequests();
+    if (verdict.isPaused) return this.#nextInPause();
+    for (let lane = this.lanes.next(); lane !== undefined; lane = this.lanes.next()) {
+      const next = this.#headOf(lane);
+      if (next === undefined) {
+        if (lane.pausedUntil === 0) this.lanes.conditions.remove(lane);
+      } else if ((lane.rank === "main" && !this.backlog.hasHeavyOwners) || !this.#beginsToWait(next)) return next;
     }
     return undefined;
   }
 
-  #systemTurn(lane: Lane, input: SystemInput): NextTurn {
+  #headOf(lane: Lane): NextTurn | undefined {
+    this.#current = lane;
+    const input = lane.peek();
+    if (input === undefined) return undefined;
+    if (input.kind !== "system") return { lane, input, channel: lane.channel, operation: undefined };
     const operation = lane === this.#laneOf.system ? this.#systemTurns.peek()?.operation : undefined;
     if (lane !== this.#laneOf.timer) return { lane, input, channel: lane.channel, operation };
-    this.#lanes.wake(lane);
+    this.lanes.wake(lane);
     return { lane: this.#waking, input, channel: undefined, operation };
   }
 
-  // ---- inputs that are not ready
+  /** Lets a deferred message wait for its guard, and a peer's message for its receiver's backlog. That takes no turn. */
+  #beginsToWait(next: NextTurn): boolean {
+    const condition = this.#conditionBefore(next);
+    if (condition === undefined) return false;
+    this.putAside(next, condition, Infinity);
+    this.done(next);
+    return true;
+  }
+
+  #conditionBefore({ lane, input }: NextTurn): Condition | undefined {
+    const state = this.#ports.state();
+    if (input.kind === "deferred") {
+      if (lane.rank === "first" || this.#deferred.mayRun(state, input.request)) return undefined;
+      // The guard of a key without a kind may read objects that keys share.
+      return { kind: "guard", topic: isPathName(input.request.service) ? input.request.service : "" };
+    }
+    if (!this.backlog.hasHeavyOwners || requestOf(input, state)?.origin.kind !== "node") return undefined;
+    const receiver = this.#ports.receiverOf(input)!;
+    return this.backlog.admits("message", receiver, 0) ? undefined : { kind: "backlog", topic: receiver };
+  }
+
+  /** Refuses the requests from outside that were accepted before memory became short. */
+  #refuseRequests(): void {
+    const why = this.backlog.shortageForAll;
+    if (why === undefined) return;
+    const { queue } = this.#ports.requests;
+    for (let request = queue.shift(); request !== undefined; request = queue.shift())
+      this.#ports.answer(request.request, backpressureOutcome(request, why));
+  }
+
+  // ---- while memory is so short that work is paused
+
+  /** System turns run, and so does work that is likely to free memory. The lanes keep their positions in the ready queue. */
+  #nextInPause(): NextTurn | undefined {
+    const lane = this.#systemTurns.length > 0 ? this.#laneOf.system : this.#finishingLane();
+    const next = lane && this.#headOf(lane);
+    if (next?.input.kind === "effect")
+      this.#finishing = { service: this.#serviceOfEffect(next.input.key), addedBytes: this.#ports.memory.addedBytes };
+    return next;
+  }
+
+  #finishingLane(): Lane | undefined {
+    if (this.#ports.memory.verdict.mayFinish !== true) return undefined;
+    const { effect, local } = this.#laneOf;
+    this.#effectOutcomes.passOver((key) => this.backlog.mayFinish(this.#serviceOfEffect(key)));
+    if (effect.pausedUntil === 0 && !effect.isEmpty()) return effect;
+    const message = local.pausedUntil === 0 ? local.peek() : undefined;
+    if (message === undefined) return undefined;
+    return this.backlog.isOfMessages || requestOf(message, this.#ports.state()) === undefined ? local : undefined;
+  }
+
+  #serviceOfEffect(key: string): string {
+    return this.#ports.state().effects.get(key)?.service ?? "";
+  }
+
+  // ---- inputs whose data are on disk
 
   /** Whether the running input may wait in its lane. Nothing may overtake a deferred message, and system turns always run. */
-  get mayWaitForRoom(): boolean {
+  get #mayStay(): boolean {
     return this.#current !== this.#laneOf.deferred && this.#current !== this.#laneOf.system;
   }
 
   get mayDeferReads(): boolean {
-    return this.mayWaitForRoom && this.#current.misses < maxMisses;
+    return this.#mayStay && this.#current.misses < maxMisses;
+  }
+
+  /** Whether the running input has to wait for a sweep before it brings another key into the heap. */
+  get isCrowded(): boolean {
+    const isForRequest = this.#current === this.#laneOf.request;
+    return this.#mayStay && this.#ports.sleep()?.sweeper.isBehind(isForRequest) === true;
+  }
+
+  #requireRoomForTimer(): boolean {
+    if (!this.isCrowded) return true;
+    this.stay(this.#laneOf.timer, "room");
+    return false;
   }
 
   /** A system turn never waits in a lane, also if it wakes a key for the input at the head of one. */
@@ -285,14 +367,15 @@ export class TurnQueue {
     this.#current = this.#laneOf.system;
   }
 
-  /** The input stays at the head of its lane until `resumeUnready`, so nothing overtakes it. */
-  pauseUnready(lane: Lane, hasMissed: boolean): void {
-    if (hasMissed) lane.misses++;
-    this.#lanes.pauseUnready(lane);
+  /** The input stays at the head of its lane until `resume`, so nothing overtakes it. */
+  stay(lane: Lane, kind: "read" | "room"): void {
+    if (kind === "read") lane.misses++;
+    this.lanes.pause(lane, { kind, topic: "" }, Infinity, this.#ports.now());
   }
 
-  resumeUnready(): void {
-    this.#lanes.resumeUnready();
+  /** Call it when a read is done, or when keys or answers have left the heap. */
+  resume(kind: "read" | "room"): void {
+    this.lanes.conditions.broadcast(kind);
   }
 
   /** The head of the lane after a key has woken for it. The input may now have to stay behind one that has failed. */
@@ -307,7 +390,7 @@ export class TurnQueue {
   upcomingServices(lane: Lane, max: number): string[] {
     const { local } = this.#ports.state();
     if (lane === this.#laneOf.request) return upcomingServices.ofRequests(this.#ports.requests.queue, max);
-    if (lane === this.#laneOf.local) return upcomingServices.ofLocal(this.#localIds, local, max);
+    if (lane === this.#laneOf.local) return upcomingServices.ofLocal(this.local.upcoming(), local, max);
     return lane.channel === undefined ? [] : upcomingServices.ofInbox(lane.channel, max);
   }
 
@@ -318,32 +401,16 @@ export class TurnQueue {
 
   // ---- after a turn
 
-  /** Refuses the requests from outside that were accepted before memory became short. */
-  #refuseRequests(why: string): void {
-    const { queue } = this.#ports.requests;
-    for (let request = queue.shift(); request !== undefined; request = queue.shift())
-      this.#ports.answer(request.request, backpressureOutcome(request, why));
-  }
-
-  /**
-   * Returns the next system turn while all other work is paused. The other lanes keep their positions in the ready
-   * queue.
-   */
-  #nextOfSystem(): NextTurn | undefined {
-    const first = this.#systemTurns.peek();
-    this.beginSystemTurn();
-    return first && { lane: this.#laneOf.system, input: first.input, channel: undefined, operation: first.operation };
-  }
-
   /** Called when the turn has consumed its input. `wrote`: the turn changed state, so guards may hold now. */
   consumed({ lane, input }: NextTurn, wrote: boolean): void {
+    const { lanes } = this;
     lane.attempts = 0;
     lane.misses = 0;
     lane.take(input);
-    if (!wrote) return;
-    if (this.#deferred.length > 0) this.#lanes.wake(this.#laneOf.deferred);
-    if (this.#aside.isEmpty) return;
-    for (const lane of this.#aside.lanes()) this.#lanes.wake(lane);
+    if (wrote && this.#deferred.length > 0) lanes.wake(this.#laneOf.deferred);
+    if (lanes.conditions.isEmpty) return;
+    lanes.conditions.remove(lane);
+    if (wrote) lanes.conditions.broadcast("guard", "");
   }
 
   /**
@@ -351,142 +418,95 @@ export class TurnQueue {
    * more.
    */
   done({ lane }: NextTurn): void {
-    if (lane.pausedUntil === 0 && !lane.isEmpty()) this.#lanes.wake(lane);
+    if (lane.pausedUntil === 0 && !lane.isEmpty()) this.lanes.wake(lane);
+    if (this.#finishing === undefined) return;
+    this.backlog.finished(this.#finishing.service, this.#ports.memory.addedBytes - this.#finishing.addedBytes);
+    this.#finishing = undefined;
   }
 
-  /**
-   * Called when the turn has failed and its input is to be tried again: it steps aside until then, if it has not done
-   * so already. `counts`: the try counts towards the input's limit.
-   */
-  retry({ lane, input, channel }: NextTurn, until: number, counts: boolean): void {
+  /** Called when the turn has failed, and its input is tried again when the condition ends, or at the time `until`. */
+  retry(next: NextTurn, condition: Condition | undefined, until: number): void {
+    this.putAside(next, condition, until).attempts++;
+  }
+
+  /** Whether this is a request from outside that may wait until its key or list is ready. A live query is asked again anyway. */
+  mayPostponeRequest({ lane, input }: NextTurn): boolean {
+    if (lane.retries || input.kind !== "request" || input.mustRead instanceof LiveRead) return false;
+    return !this.#ports.requests.isStopping && this.#postponed.mayWait(lane, this.#ports.now());
+  }
+
+  /** Lets a request from outside wait for the condition. If it `onlyReads`, it holds up no other request. */
+  postponeRequest({ lane }: NextTurn, condition: Condition, onlyReads: boolean): void {
+    const now = this.#ports.now();
+    const isNew = lane === this.#laneOf.request;
+    const waiting = isNew ? this.#postponed.add(this.#ports.requests.queue.shift()!, now, onlyReads) : lane;
+    if (isNew) this.lanes.conditions.remove(lane);
+    this.lanes.pause(waiting, condition, this.#postponed.deadlineOf(waiting), now);
+  }
+
+  /** The input steps aside, if it has not done so already, and waits. Returns the lane that is paused for it. */
+  putAside({ lane, input, channel }: NextTurn, condition: Condition | undefined, until: number): Lane {
     let waiting = lane;
-    if (lane === this.#laneOf.request) {
-      waiting = this.#postponed.add(this.#ports.requests.queue.shift()!, this.#ports.now());
-    } else if (channel !== undefined && input.kind === "system") {
+    if (channel !== undefined && input.kind === "system") {
       // The message cannot step aside, because the state cannot hold it: it stays at the head of the channel.
-      this.#aside.dropExpected();
-    } else if (!this.#postponed.has(lane) && !this.#aside.has(lane) && lane.attempts === 0) {
+      this.aside.dropExpected();
+    } else if (lane.rank !== "side" && lane.attempts === 0) {
       // A peer's message follows as soon as its channel has its next turn.
       if (channel === undefined) {
         lane.take(input);
-        waiting = this.#aside.add(input, lane.name);
-      } else if (!this.#aside.isFull || this.#mustKeepMoving(channel))
-        waiting = this.#aside.expect(input, lane.name, channel.peer);
+        waiting = this.aside.add(input, lane.name);
+      } else if (!this.aside.isFull || this.inboxes.mustKeepMoving(channel))
+        waiting = this.aside.expect(input, lane.name, channel.peer);
     }
-    this.#lanes.pause(waiting, until, counts);
-    if (waiting === lane) this.wakeChannels();
+    if (waiting !== lane) this.lanes.conditions.remove(lane);
+    if (condition?.kind === "outbox")
+      this.#fullOutboxBytes.set(condition.topic, this.#ports.outboxBytes(condition.topic));
+    if (condition?.kind === "letters") this.#fullLetterCount = this.#ports.state().dead.size;
+    this.lanes.pause(waiting, condition, until, this.#ports.now());
+    if (waiting === lane) this.inboxes.wakeAll();
+    return waiting;
   }
 
-  /** Wakes the lanes whose timers or pauses are due. */
+  /** Wakes the lanes whose timers or pauses are due. Call it once in each step. */
   advance(): void {
-    if (this.#timers.length > 0) this.#timers.compact(this.#ports.state().timers);
-    if (this.#timersDueAt <= this.#ports.now()) this.#lanes.wake(this.#laneOf.timer);
-    this.#lanes.resume(this.#ports.now());
+    const now = this.#ports.now();
+    this.backlog.advance();
+    this.timers.advance();
+    if (this.timers.dueAt <= now) this.lanes.wake(this.#laneOf.timer);
+    this.lanes.advance(now);
+    if (this.#fullOutboxBytes.size + this.#fullLetterCount > 0) this.#signalRoom();
+  }
+
+  #signalRoom(): void {
+    const { conditions } = this.lanes;
+    for (const [peer, bytes] of this.#fullOutboxBytes) {
+      if (this.#ports.outboxBytes(peer) >= bytes) continue;
+      this.#fullOutboxBytes.delete(peer);
+      conditions.signal("outbox", peer);
+    }
+    if (this.#ports.state().dead.size >= this.#fullLetterCount) return;
+    this.#fullLetterCount = 0;
+    conditions.signal("letters");
   }
 
   get hasReady(): boolean {
-    return this.#ports.memory.verdict.isPaused ? this.#systemTurns.length > 0 : this.#lanes.hasReady;
+    if (!this.#ports.memory.verdict.isPaused) return this.lanes.hasReady;
+    return this.#systemTurns.length > 0 || this.#finishingLane() !== undefined;
   }
 
   /** When the next timer or the end of a pause is due, in node time; Infinity when nothing is. */
   get nextDueAt(): number {
-    if (this.#ports.memory.verdict.isPaused) return Infinity;
-    return Math.min(this.#laneOf.timer.pausedUntil === 0 ? this.#timersDueAt : Infinity, this.#lanes.nextResumeAt);
+    if (this.#ports.memory.verdict.isPaused) return this.backlog.dueAt;
+    const timersAt = this.#laneOf.timer.pausedUntil === 0 ? this.timers.dueAt : Infinity;
+    return Math.min(timersAt, this.lanes.nextResumeAt, this.backlog.dueAt);
   }
 
-  get #timersDueAt(): number {
-    return Math.min(this.#timers.dueAt, this.#ports.sleep()?.firstTimer?.dueAt ?? Infinity);
+  /** Whether the timer has failed or has to wait, and so is in a side lane. */
+  isTimerAside(id: number): boolean {
+    return this.aside.laneFor({ kind: "timer", id }) !== undefined;
   }
 
-  /** The entries of the timer queue, including outdated ones. */
-  get timerCount(): number {
-    return this.#timers.length;
-  }
-
-  // ---- the lanes' heads
-
-  #readInbox(channel: Channel): TurnInput | undefined {
-    const message = channel.inbox.peek();
-    if (message === undefined || this.#isInherited(this.#localIds.peek())) return undefined;
-    try {
-      const payload = readPayload(message.bytes, message.start);
-      if (payload.kind === "request" && this.#ports.memory.verdict.shortage !== undefined) return undefined;
-      if (payload.kind === "failure") this.#noteFailure(channel.peer, payload.what, payload.error);
-      const begun = this.#ports.state().histories?.get(channel.peer)?.begun;
-      const trace = channel.traces.received.of(channel.executed + 1);
-      const input = messageInput(channel.peer, payload, begun, trace, this.#ports.part);
-      return this.#aside.isEmpty ? input : this.#unlessBehind(channel, input);
-    } catch (error) {
-      return this.#unreadable(channel.peer, error);
-    }
-  }
-
-  #noteFailure(peer: string, what: string, error: unknown): void {
-    const message = `${peer}: ${what} failed, and no caller waits for the answer: ${messageOf(error)}`;
-    this.#ports.note({ level: "warn", message });
-  }
-
-  #unreadable(peer: string, error: unknown): TurnInput {
-    if (!(error instanceof DecodeError)) throw error;
-    const message = `a message from ${peer} could not be read and was dropped: ${error.message}`;
-    this.#ports.note({ level: "error", code: "MK_FRAME_MALFORMED", message });
-    return { kind: "unusable", what: "bytes that cannot be read" };
-  }
-
-  /**
-   * A message behind one that has failed moves to the retry lane as well, so that messages for other services go on.
-   * While the messages in that lane are running, it waits for them in its channel.
-   */
-  #unlessBehind(channel: Channel, input: TurnInput): TurnInput | undefined {
-    const lane = this.#aside.laneFor(input, channel.peer);
-    if (lane === undefined) return input;
-    const runs = lane.pausedUntil === 0 && !lane.isEmpty();
-    const hasRoom = !this.#aside.isFull || (this.#lanes.isWaiting(lane) && this.#mustKeepMoving(channel));
-    const staysHere = !hasRoom || this.#channelLanes.get(channel)!.attempts > 0;
-    return runs || staysHere ? undefined : stepAside(input);
-  }
-
-  /**
-   * Whether waiting inputs may need something that arrives behind the channel's messages: the rows of a list, or the
-   * acknowledgements that make room in the outbox. To stop such a channel at the limit of the retry lanes would be a
-   * deadlock, so only a shortage of memory stops it.
-   */
-  #mustKeepMoving({ peer, outbox }: Channel): boolean {
-    const part = indexOfPart(this.#ports.part, peer);
-    return this.#ports.outboxes.crowded.has(outbox) || (part !== undefined && this.#ports.awaitsRows(part));
-  }
-
-  #peekLocal(): TurnInput | undefined {
-    const { local } = this.#ports.state();
-    for (let id = this.#localIds.peek(); id !== undefined; id = this.#localIds.peek()) {
-      const input = { kind: "local", id } as const;
-      // An upgrade may have turned some of these messages into dead letters.
-      if (local.has(id)) {
-        const aside = this.#aside.isEmpty ? undefined : this.#aside.laneFor(input);
-        if (aside === undefined) return input;
-        this.#lanes.wake(this.#aside.add(input, aside.name));
-      }
-      this.#shiftLocal();
-    }
-    return undefined;
-  }
-
-  #peekTimer(): TurnInput | undefined {
-    const { timers } = this.#ports.state();
-    const sleep = this.#ports.sleep();
-    const asleep = sleep?.firstTimer;
-    while (this.#timers.dueAt <= this.#ports.now()) {
-      const next = this.#timers.next!;
-      if (asleep !== undefined && isDueBefore(asleep, next)) break;
-      const input = { kind: "timer", id: next.id } as const;
-      if (timers.get(next.id)?.dueAt === next.dueAt && this.#aside.laneFor(input) === undefined) return input;
-      this.#timers.shift();
-    }
-    if (asleep === undefined || asleep.dueAt > this.#ports.now()) return undefined;
-    if (!sleep!.sweeper.isBehind) return sleep!.wakingFor(asleep);
-    this.#lanes.pauseUnready(this.#laneOf.timer);
-    return undefined;
-  }
+  // ---- requests from outside
 
   /** The next outside request that needs a turn. Requests before it that need none are answered here. */
   #admitFirst(queue: Queue<ExternalRequest>): TurnInput | undefined {
@@ -509,19 +529,13 @@ export class TurnQueue {
   /** A kernel may get its sleep only at the end of the step in which the first request waits for room. */
   #waitForAdmission(read: SortedRead | undefined): undefined {
     if (read !== undefined) this.#ports.sleep()!.wait(this.#current, read);
-    else this.pauseUnready(this.#current, false);
+    else this.stay(this.#current, "room");
   }
 
   #postponeBehindOthers(request: ExternalRequest): void {
-    if (!this.#postponed.isFull) this.#postponed.add(request, this.#ports.now());
+    if (!this.#postponed.isFull) this.#postponed.add(request, this.#ports.now(), false);
     else
       this.#ports.answer(request.request, backpressureOutcome(request, "too many requests wait for lists or erasures"));
-  }
-
-  /** Whether this is a request from outside that may wait until its key or list is ready. A live query is asked again anyway. */
-  mayPostponeRequest({ lane, input }: NextTurn): boolean {
-    if (lane.retries || input.kind !== "request" || input.mustRead instanceof LiveRead) return false;
-    return !this.#ports.requests.isStopping && this.#postponed.mayWait(lane, this.#ports.now());
   }
 
   get postponedCount(): number {

@@ -19,6 +19,8 @@ export interface MemoryLimits {
   readonly awakeBytes: number;
   /** The largest limit for these keys that an operator can choose. */
   readonly maxAwakeBytes: number;
+  /** When waiting work takes more than this, the timers and messages of the owners with the most of it wait. */
+  readonly backlogBytes: number;
   /** The cache for blocks of sorted files. It lies outside the heap. */
   readonly cacheBytes: number;
   /** Limit for dead letters. */
@@ -49,6 +51,7 @@ export function memoryLimits(givenBytes?: number): MemoryLimits {
     keyBytes: Math.min(heapBytes / 4, 512 * mebibyte),
     awakeBytes: Math.min(heapBytes / 4, awakeRoomBytes),
     maxAwakeBytes: awakeRoomBytes,
+    backlogBytes: 0.75 * Math.max(fullBytes - programBytes, fullBytes / 2),
     cacheBytes: Math.min(heapBytes / 8, 128 * mebibyte),
     letterBytes: Math.min(heapBytes / 8, 256 * mebibyte),
     unsentAnswerBytes: heapBytes / 64,

@@ -248,10 +248,11 @@ function limitsOf(
     throw new MaceKenError("MK_USAGE", `keepAnswers is a time such as "7 d", not ${formatGiven(keepAnswers)}`, {
       remedy: durationRemedy,
     });
-  const { keyBytes, letterBytes, awakeBytes, unsentAnswerBytes } = memoryLimits();
+  const { keyBytes, letterBytes, awakeBytes, backlogBytes, unsentAnswerBytes } = memoryLimits();
   return {
     keyMemoryBytes: keyBytes,
     awakeBytes,
+    backlogBytes,
     ...(budgetBytes === undefined ? {} : { awakeBytes: budgetBytes, pinnedBytes: budgetBytes / 2 }),
     unsentAnswerBytes,
     maxDeadLetterBytes: letterBytes,

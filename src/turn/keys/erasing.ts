@@ -66,7 +66,7 @@ export function continueErasure(turn: ActiveTurn, indexes: KeyIndexes): void {
   if (erasing === undefined || root === undefined) return;
   erasing.delete(root);
   // An erasure that is not done goes to the end, so that a large one does not hold up the small ones.
-  if (eraseBatch(turn, indexes, root)) turn.outputs.endsPostponement = true;
+  if (eraseBatch(turn, indexes, root)) turn.outputs.signal("erasure", root);
   else erasing.add(root);
   if (erasing.size === 0) delete touch(turn.state).erasing;
 }

@@ -20,7 +20,6 @@ import { activeTurn } from "../running/active-turn.ts";
 import type { WaitingReplies } from "../running/waiting-replies.ts";
 import { codeTagsOf } from "../sorted/code-tags.ts";
 import {
-  afterAllTimers,
   callEntryKey,
   encodeSleeper,
   encodeTexts,
@@ -32,7 +31,7 @@ import {
 import { isUnchanged, leaveHeap, type PackedRequest, packUnfinished } from "../sorted/idempotency-entries.ts";
 import { requestEntryKey } from "../sorted/idempotency-format.ts";
 import { SharedNumbers, sharedTag } from "../sorted/shared-objects.ts";
-import { entryOfFirstTimer } from "../sorted/sleeping-timers.ts";
+import { firstTimerOf, type SleepingTimer } from "../sorted/sleeping-timers.ts";
 import { maxBatch, type SortedBatch } from "../sorted/sorted-store.ts";
 import { erasureOf } from "../state/erasures.ts";
 import { EventState, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
@@ -71,8 +70,13 @@ export interface SleepPlan {
   readonly keepBytes: number;
   /** No key falls asleep if all of them fit into this. */
   readonly enoughBytes: number;
-  /** Node time. A key with a timer that is due by this time stays awake. */
+  /** Node time. Keys with a timer that is due by this time stay awake, as long as they fit into `dueBytes`. */
   dueBy(): number;
+  readonly dueBytes: number;
+  /** Whether a timer has failed or has to wait. Its key stays awake, because the timer would wake it again at once. */
+  isTimerAside(id: number): boolean;
+  /** Gets the first timers of the keys that have left the heap. */
+  fellAsleep(timers: readonly SleepingTimer[]): void;
   /** The key of the first entry of a timer, as far as it is known; `afterAllTimers` if there is none. */
   firstTimerEntry(): string;
 }
@@ -89,7 +93,7 @@ interface PackedKey extends Candidate {
   /** The objects that stay in the heap, by their numbers. */
   readonly shared: ReadonlyMap<number, object>;
   readonly header: SleeperHeader;
-  readonly timerEntry: string | undefined;
+  readonly timer: SleepingTimer | undefined;
   /** The idempotency keys of the requests that wait in it. */
   readonly requests: readonly PackedRequest[];
 }
@@ -100,6 +104,10 @@ export class FallingAsleep {
   freedBytes = 0;
   sleptCount = 0;
   readonly stuck = new Map<AwakeReason, StuckKeys>();
+  /** The sizes of the keys that stay awake for work which ends without further inputs (`isPinned`). */
+  readonly pinned = new Map<string, number>();
+  /** The memory of the keys that stay awake for a timer that is due soon. */
+  #dueBytes = 0;
   readonly #heap: Heap;
   readonly #state: NodeState;
   readonly #indexes: KeyIndexes;
@@ -199,7 +207,7 @@ export class FallingAsleep {
   /** Adds the entries of a key to a batch. Undefined if the key stays awake. */
   #pack(candidate: Candidate, entries: Map<string, Uint8Array>): PackedKey | undefined {
     const { name } = candidate;
-    if (!this.#isIdle(name)) return undefined;
+    if (!this.#isIdle(candidate)) return undefined;
     const roots = this.#rootsOf(name);
     // All objects below such a root are shared too, and must not use up the numbers.
     const sharedRoot = roots.find((root) => !this.#sharing.isExclusive(root));
@@ -213,8 +221,8 @@ export class FallingAsleep {
     const shifts = this.#state.sleep?.shifts ?? [];
     const own = new Map<string, Uint8Array>();
     const timers = roots.filter((root) => root instanceof TimerState);
-    const timerEntry = entryOfFirstTimer(timers, shifts);
-    if (timerEntry !== undefined) own.set(timerEntry, encodeTexts([name]));
+    const timer = firstTimerOf(name, timers, shifts);
+    if (timer !== undefined) own.set(timer.entry, encodeTexts([name]));
     const calls = objects.filter((object) => this.#awaitsOutcome(object));
     for (const { call, node, what } of calls) own.set(callEntryKey(call), encodeTexts([name, node, what]));
     const { version } = this.#state;
@@ -240,7 +248,7 @@ export class FallingAsleep {
     const header: SleeperHeader = { version, shifts: shifts.length, tags, entries: [...own.keys()], rows };
     entries.set(sleeperKey(name), encodeSleeper(header, this.#image.view()));
     for (const [key, value] of own) entries.set(key, value);
-    return { ...candidate, roots, objects, shared, header, timerEntry, requests };
+    return { ...candidate, roots, objects, shared, header, timer, requests };
   }
 
   /** The origin of a request must be in the image, because dividing into parts changes it there. */
@@ -255,13 +263,16 @@ export class FallingAsleep {
     return this.#replies.to(object.call) === object;
   }
 
-  #isIdle(name: string): boolean {
+  #isIdle({ name, bytes }: Candidate): boolean {
     if (this.#indexes.recent.isUsedInSweep(name) || !this.#state.keyed!.has(name)) return false;
     // The outcome is on its way in a message of the node to itself, which shares it with the reply.
     if (this.#indexes.work.calls.of(name).some(([, { outcome }]) => outcome !== null)) return false;
     const reason = this.#whyAwake(name);
-    if (reason !== undefined) this.#noteStuck(reason, name);
-    return reason === undefined;
+    if (reason === undefined) return true;
+    this.#noteStuck(reason, name);
+    if (isPinned(this.#indexes, name, this.#plan)) this.pinned.set(name, bytes);
+    else if (reason === "timer") this.#dueBytes += bytes;
+    return false;
   }
 
   #whyAwake(name: string): AwakeReason | undefined {
@@ -272,8 +283,11 @@ export class FallingAsleep {
     if (work.dead.of(name).some(([, letter]) => isHeldLetter(letter))) return "held";
     if (work.ended.has(name)) return "ended";
     if (erasureOf(this.#state, kinds, name) !== undefined) return "erasing";
-    const dueBy = this.#plan.dueBy();
-    return work.timers.of(name).some(([, { dueAt }]) => dueAt <= dueBy) ? "timer" : undefined;
+    const plan = this.#plan;
+    const dueBy = this.#dueBytes < plan.dueBytes ? plan.dueBy() : -Infinity;
+    return work.timers.of(name).some(([id, { dueAt }]) => dueAt <= dueBy || plan.isTimerAside(id))
+      ? "timer"
+      : undefined;
   }
 
   #noteStuck(reason: AwakeReason, name: string, object?: object): undefined {
@@ -295,10 +309,10 @@ export class FallingAsleep {
       deletePackedRows(sleepers.store, header.rows);
     }
     let timersFrom = this.#plan.firstTimerEntry();
-    for (const { name, roots, objects, shared, header, requests, timerEntry = afterAllTimers } of left) {
+    for (const { name, roots, objects, shared, header, requests, timer } of left) {
       sleepers.add(header, shared);
       for (const request of requests) leaveHeap(state, request);
-      if (timerEntry < timersFrom) timersFrom = timerEntry;
+      if (timer !== undefined && timer.entry < timersFrom) timersFrom = timer.entry;
       state.keyed!.delete(name);
       rowsFallAsleep(state, name);
       for (const root of roots) {
@@ -311,9 +325,9 @@ export class FallingAsleep {
     return left;
   }
 
-  #isUnchanged({ name, roots, objects, header, requests }: PackedKey): boolean {
+  #isUnchanged({ name, bytes, roots, objects, header, requests }: PackedKey): boolean {
     if (!requests.every((request) => isUnchanged(this.#state, request))) return false;
-    if (!this.#isIdle(name) || header.shifts !== (this.#state.sleep?.shifts.length ?? 0)) return false;
+    if (!this.#isIdle({ name, bytes }) || header.shifts !== (this.#state.sleep?.shifts.length ?? 0)) return false;
     if (!stillHasRows(this.#state, name, header.rows)) return false;
     const now = this.#rootsOf(name);
     if (now.length !== roots.length || now.some((root, at) => root !== roots[at])) return false;
@@ -329,5 +343,12 @@ export class FallingAsleep {
     }
     if (left.length > 0) this.#heap.releaseAudited();
     this.sleptCount += left.length;
+    this.#plan.fellAsleep(left.flatMap(({ timer }) => timer ?? []));
   }
+}
+
+/** Whether the key has an effect, a held call or a timer that waits. An owner with many such keys should begin no more work. */
+export function isPinned({ work }: KeyIndexes, name: string, plan: Pick<SleepPlan, "isTimerAside">): boolean {
+  if (work.effects.has(name) || work.dead.of(name).some(([, letter]) => isHeldLetter(letter))) return true;
+  return work.timers.of(name).some(([id]) => plan.isTimerAside(id));
 }

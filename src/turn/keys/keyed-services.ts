@@ -111,7 +111,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     if (erasure !== undefined) {
       requireCreating(this.typeOf(name)!, request);
       requireOwner(turn, this.indexes, request);
-      throw waitFor(turn, "erasure", formatErasure(turn.state, erasure));
+      throw waitFor(turn, { kind: "erasure", topic: erasure }, formatErasure(turn.state, erasure));
     }
     const known = turn.state.keyed!.get(name);
     if (known === undefined) {

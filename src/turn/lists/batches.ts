@@ -7,3 +7,8 @@ export const batchCost = 1_000;
 export function costOfKey(entries: number): number {
   return Math.max(10, entries);
 }
+
+/** Names what a reader waits for while a list is rebuilt. `prefix`: that of its owner's keys, and empty for a global list. */
+export function listTopic(id: string, prefix = ""): string {
+  return `${id} ${prefix}`;
+}

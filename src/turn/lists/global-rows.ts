@@ -19,6 +19,7 @@ import { takeCopiedRows } from "./copies-on-disk.ts";
 import { nextGeneration, noteMoveOfAll } from "./generations.ts";
 import { publishRows } from "./live-rows.ts";
 import { newTable } from "./row-entries.ts";
+import { listTopic } from "./batches.ts";
 
 /** What another part says to part 0 about the list `id`. */
 export type CopyMessage =
@@ -62,7 +63,7 @@ export function receiveCopy(turn: ActiveTurn, store: SortedStore, message: CopyM
   if (copy === undefined) return;
   if (method === "end") {
     touch(copy).isComplete = true;
-    outputs.endsPostponement = true;
+    outputs.signal("list", listTopic(id));
     turn.liveReads.publish(topics.lists);
     return;
   }

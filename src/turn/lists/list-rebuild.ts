@@ -17,6 +17,7 @@ import { afterAll } from "../state/sorted-texts.ts";
 import { nextGeneration, noteMoveOfAll } from "./generations.ts";
 import { isReplicated, planRequests, sendRequests, sendToFirstPart, startWithEmptyCopies } from "./global-rows.ts";
 import { findChangedLists } from "./list-samples.ts";
+import { listTopic } from "./batches.ts";
 import { RebuildBatch } from "./rebuild-batch.ts";
 import { newTable, tablesOf } from "./row-entries.ts";
 import { storedList, type StoredLists } from "./stored-lists.ts";
@@ -149,7 +150,7 @@ export class ListRebuild {
     // An owner that is not done goes to the end, so that a large one does not hold up the small ones.
     const prefixes = this.#wanted.get(list)!;
     prefixes.delete(prefix);
-    if (last === undefined) turn.outputs.endsPostponement = true;
+    if (last === undefined) turn.outputs.signal("list", listTopic(list.id, prefix));
     else prefixes.add(prefix);
   }
 
@@ -164,7 +165,7 @@ export class ListRebuild {
       return;
     }
     delete touch(stored).rebuild;
-    turn.outputs.endsPostponement = true;
+    turn.outputs.signal("list", listTopic(list.id));
     if (part !== undefined) sendToFirstPart(turn, ["end", list.id, part, rebuild.hasMoved === true]);
   }
 }

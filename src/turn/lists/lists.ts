@@ -19,6 +19,7 @@ import { nameOfService } from "../state/service-table.ts";
 import { mergeSorted } from "../state/sorted-texts.ts";
 import type { TableWatcher } from "../state/table-watcher.ts";
 import { computedRows, ScannedRows } from "./computed-rows.ts";
+import { listTopic } from "./batches.ts";
 import { isMove, noteMove } from "./generations.ts";
 import { incompleteParts, isReplicated, sendToFirstPart } from "./global-rows.ts";
 import { ListGroup } from "./list-group.ts";
@@ -207,7 +208,7 @@ export class Lists implements TurnLists<ActiveTurn> {
     // A suspended call may still hold a group of an earlier version of the app.
     if (list === undefined || list.isGlobal !== (owner === undefined))
       throw refused(`the list ${id} no longer exists as it was when its group was chosen`, "Call the handler again.");
-    if (!this.#isIndexed) throw waitFor(turn, "list", `a standby cannot read the list ${id}`);
+    if (!this.#isIndexed) throw waitFor(turn, { kind: "list" }, `a standby cannot read the list ${id}`);
     const stored = storedList(turn.state, id);
     const copies = [...(stored.copies?.values() ?? [])];
     const prefix = owner === undefined ? "" : prefixBelow(list.kind, owner);
@@ -220,9 +221,10 @@ export class Lists implements TurnLists<ActiveTurn> {
     // The upgrade of a waking key cannot wait either, because the rebuild may be waiting for it.
     const waking = wakingKeyOf(turn);
     if (waking !== undefined) return this.#sourcesWhileWaking(turn, list, prefix, waking, isDone);
-    if (!isDone) throw waitFor(turn, "list", `the list ${id} is being rebuilt, because ${stored.rebuild!.reason}`);
+    const awaited = { kind: "list", topic: listTopic(id, prefix) } as const;
+    if (!isDone) throw waitFor(turn, awaited, `the list ${id} is being rebuilt, because ${stored.rebuild!.reason}`);
     const [part] = incompleteParts(turn.state, stored);
-    if (part !== undefined) throw waitFor(turn, "list", `the list ${id} waits for the rows of part ${part}`);
+    if (part !== undefined) throw waitFor(turn, awaited, `the list ${id} waits for the rows of part ${part}`);
     return this.stored.sourcesOf(turn, [stored, ...copies]);
   }
 

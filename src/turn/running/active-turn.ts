@@ -7,7 +7,7 @@ import { DurablePromise, settle } from "../../async/durable-promise.ts";
 import type { Address, MethodAddress } from "../../base/address.ts";
 import { type AsyncContext, contextToKeep, keepContext } from "../../base/async-context.ts";
 import { appended, none } from "../../base/short-list.ts";
-import { formatHandler } from "../../base/service-key.ts";
+import { formatHandler, topOfName, upkeepService } from "../../base/service-key.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome, Rejection } from "../../base/rejection.ts";
 import { newerContentCount, noteAddress } from "../../codec/newer-content.ts";
@@ -89,6 +89,8 @@ interface PendingSend extends OutgoingMessage {
   readonly sender: Sender | undefined;
   /** Whether its address or its arguments have something that older nodes cannot read (codec/newer-content.ts). */
   readonly needsFallback: boolean;
+  /** The owner that sends it, if it is for this node and the app is `fair`. */
+  readonly by: string | undefined;
   readonly context: AsyncContext | undefined;
 }
 
@@ -128,6 +130,8 @@ export interface TurnHost {
   /** Undefined if the app has no keyed services. */
   readonly keys: TurnKeys<ActiveTurn> | undefined;
   readonly liveReads: LiveReads;
+  /** Whether the messages of the node to itself store which owner has sent them. */
+  readonly isFair: boolean;
   /** Whether something on this node waits for the call's outcome: a continuation, a forward, or a stored reply. */
   isWaitedFor(call: number): boolean;
 }
@@ -153,6 +157,10 @@ export class ActiveTurn implements RunningTurn, StateTurn {
    * name.
    */
   constructing: string | undefined;
+  /** The service for which the turn runs, also if it calls methods of others directly. Only an app with `fair` needs it. */
+  runsFor: string | undefined;
+  /** The handler is declared `readOnly`. */
+  onlyReads = false;
   /** Why the input cannot run yet (needs.ts). */
   need: Need | undefined;
   /** The turn is undone and tried again at once, because it has learnt that its message must be deferred. */
@@ -305,6 +313,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
       sender,
       needsFallback: newerContentCount() !== newerBefore,
       context: isLocal ? contextToKeep() : undefined,
+      by: isLocal ? this.#sendingOwner(service) : undefined,
     });
     return reply as unknown as Reply<unknown>;
   }
@@ -330,6 +339,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
       sender: undefined,
       needsFallback: false,
       context: contextToKeep(),
+      by: this.#sendingOwner(name),
     });
     return reply as unknown as Reply<unknown>;
   }
@@ -602,9 +612,15 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     return this.#outgoing.length > 0 || this.sends.length > 0 || this.effects.length > 0;
   }
 
-  addLocal(message: LocalMessage): void {
+  /** Undefined unless the app is `fair`. What the node sends for its own work, such as a retried letter, counts for the receiver. */
+  #sendingOwner(receiver = upkeepService): string | undefined {
+    return this.#host.isFair ? topOfName(this.entered.currentName ?? this.runsFor ?? receiver) : undefined;
+  }
+
+  addLocal(message: LocalMessage, sentBy?: string): void {
     const id = this.nextId();
-    this.state.local.set(id, message);
+    const by = sentBy ?? this.#sendingOwner("request" in message ? message.request.service : undefined);
+    this.state.local.set(id, by === undefined ? message : { ...message, by });
     this.outputs.localIds = appended(this.outputs.localIds, id);
   }
 
@@ -655,7 +671,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     };
     const message = withTrace(request, this.ports.tracer?.current);
     keepContext(message, send.context);
-    this.addLocal({ request: message, ...this.keys?.describeSender(this, send.service, send.own) });
+    this.addLocal({ request: message, ...this.keys?.describeSender(this, send.service, send.own) }, send.by);
   }
 
   /** After the patch is written. `waits` is called for each reply, and returns whether it has been claimed or stored. */

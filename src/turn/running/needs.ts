@@ -10,6 +10,8 @@ export interface MayWait {
   readonly ports?: { readonly watch: { unready?(): void } | undefined };
 }
 
+type AwaitedCondition = Pick<LongNeed, "kind"> & Partial<Pick<LongNeed, "topic">>;
+
 /** It is no Error, because a stack would cost more than waking a key. */
 const unwinding: object = Object.freeze({});
 
@@ -21,9 +23,14 @@ export function waitForDisk(turn: MayWait, need: DiskNeed): object {
 }
 
 /** Marks the turn, and returns the error to throw. `why` is for a caller that cannot wait. */
-export function waitFor(turn: MayWait, kind: LongNeed["kind"], why: string, cause?: MaceKenError): MaceKenError {
+export function waitFor(
+  turn: MayWait,
+  { kind, topic = "" }: AwaitedCondition,
+  why: string,
+  cause?: MaceKenError,
+): MaceKenError {
   const error = new MaceKenError("MK_HELD_BACK", why, cause && { cause });
-  turn.need ??= { kind, error };
+  turn.need ??= { kind, topic, error };
   return error;
 }
 
@@ -33,8 +40,10 @@ export function waitFor(turn: MayWait, kind: LongNeed["kind"], why: string, caus
  */
 export function needOf(turn: MayWait, thrown: unknown): Need | undefined {
   if (turn.need !== undefined || !(thrown instanceof MaceKenError)) return turn.need;
-  if (thrown.code === "MK_OUTBOX_FULL") return { kind: "outbox", error: thrown };
-  return thrown.code === "MK_DEAD_LETTERS_FULL" ? { kind: "letters", error: thrown } : undefined;
+  if (thrown.code === "MK_DEAD_LETTERS_FULL") return { kind: "letters", topic: "", error: thrown };
+  if (thrown.code !== "MK_OUTBOX_FULL") return undefined;
+  const { node = "" } = (thrown.details ?? {}) as { readonly node?: string };
+  return { kind: "outbox", topic: node, error: thrown };
 }
 
 /** Whether what was thrown must reach the executor unchanged, because it is no failure. */

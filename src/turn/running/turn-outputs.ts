@@ -48,8 +48,12 @@ export class TurnOutputs {
   /** The calls whose replies have left the table without an outcome. */
   droppedCalls: readonly number[] = none;
   notes: readonly TurnNote[] = none;
-  /** An erasure or the rebuild of some rows is over, so postponed inputs may run now (needs.ts). */
-  endsPostponement = false;
+  /** The erasures and rebuilds that this turn has ended. The inputs that wait for them may run now (needs.ts). */
+  signals: readonly { readonly kind: "list" | "erasure"; readonly topic: string }[] = none;
+
+  signal(kind: "list" | "erasure", topic: string): void {
+    this.signals = appended(this.signals, { kind, topic });
+  }
 
   note(note: TurnNote): void {
     this.notes = appended(this.notes, note);
@@ -79,7 +83,7 @@ export class TurnOutputs {
     return (
       forQueue + effectKeys.length + abandonedKeys.length + notes.length > 0 ||
       this.consumedEffect !== undefined ||
-      this.endsPostponement
+      this.signals.length > 0
     );
   }
 

@@ -26,6 +26,8 @@ export interface LongNeed {
     | "outbox"
     /** An operator must retry or drop dead letters, so that there is room for another. */
     | "letters";
+  /** Which list, erasure or peer the input waits for. Empty for the other kinds. */
+  readonly topic: string;
   readonly error: MaceKenError;
 }
 
@@ -57,7 +59,7 @@ export type DoneTurn =
 export type UndoneTurn =
   /** The handler threw. */
   | { readonly kind: "failed"; readonly error: unknown; readonly outputs: TurnOutputs }
-  /** Nothing is wrong with the input, and it can run when its need is met. */
-  | { readonly kind: "waiting"; readonly need: Need; readonly outputs: TurnOutputs };
+  /** Nothing is wrong with the input, and it can run when its need is met. `onlyReads`: its handler is declared `readOnly`. */
+  | { readonly kind: "waiting"; readonly need: Need; readonly onlyReads: boolean; readonly outputs: TurnOutputs };
 
 export type TurnResult = DoneTurn | UndoneTurn;

@@ -99,6 +99,16 @@ export class Sleepers {
     return mayExist(() => this.waiterOf(call));
   }
 
+  /** Like `waiterOf`, but undefined if the files cannot be read. */
+  knownWaiterOf(call: number): string | undefined {
+    try {
+      return this.waiterOf(call);
+    } catch (error) {
+      if (!(error instanceof MaceKenError)) throw error;
+      return undefined;
+    }
+  }
+
   /** The calls for whose outcomes sleeping keys wait, in the order of their numbers. `damaged`: see `SortedStore.scan`. */
   *calls(after = 0, damaged?: OnDamage): Iterable<AwaitedCall> {
     if (this.count(sleeperTag.calls) === 0) return;

@@ -37,7 +37,11 @@ export class SleepingTimers {
   /** Entries from this key on may have been passed over. */
   damagedFrom = afterAllTimers;
 
-  constructor(store: SortedStore, damaged: (error: MaceKenError) => void) {
+  /** Entries before this key are not read. */
+  #begin: string;
+
+  constructor(store: SortedStore, damaged: (error: MaceKenError) => void, begin = "") {
+    this.#begin = begin;
     this.#store = store;
     this.#damaged = (error, from) => {
       if (from < this.damagedFrom) this.damagedFrom = from;
@@ -66,13 +70,18 @@ export class SleepingTimers {
     if (sorted!.files !== this.#files || sleep.shifts !== this.#shifts) {
       this.#files = sorted!.files;
       this.#shifts = sleep.shifts;
-      this.#from = sleep.timersFrom;
+      this.#from = sleep.timersFrom > this.#begin ? sleep.timersFrom : this.#begin;
       this.damagedFrom = afterAllTimers;
       this.#next.clear();
     }
     while (this.#next.length > 0 && sorted!.deleted.has(this.#next.peek()!.entry)) this.#next.shift();
     if (this.#next.length === 0 && this.#from !== afterAllTimers) this.#readMore(state);
     return this.#next.peek();
+  }
+
+  /** Goes on behind the timer that `first` has returned, although its entry stays. */
+  pass(): void {
+    this.#begin = `${this.#next.shift()!.entry}\0`;
   }
 
   #readMore(state: NodeState): void {
@@ -85,11 +94,18 @@ export class SleepingTimers {
   }
 }
 
-/** The key of the entry for the first of these timers; undefined if there are none. */
-export function entryOfFirstTimer(timers: readonly TimerState[], shifts: readonly StoredShift[]): string | undefined {
+/** The entry for the first of a key's timers; undefined if there are none. */
+export function firstTimerOf(
+  name: string,
+  timers: readonly TimerState[],
+  shifts: readonly StoredShift[],
+): SleepingTimer | undefined {
   const shiftMs = earliestShiftMs(shifts);
   const keys = timers.map(({ dueAt, id }) => timerKey(dueAt - shiftMs, id));
-  return keys.length === 0 ? undefined : keys.reduce((a, b) => (a < b ? a : b));
+  if (keys.length === 0) return undefined;
+  const entry = keys.reduce((a, b) => (a < b ? a : b));
+  const { dueAt, id } = timeInTimerKey(entry);
+  return { entry, name, dueAt: dueAt + shiftMs, id };
 }
 
 /** The most that the changes have moved any timer towards the past, as a number that is not positive. */

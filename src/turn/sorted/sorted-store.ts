@@ -200,7 +200,7 @@ export class SortedStore {
     const message = `inputs wait, because a sorted file cannot be read: ${error.message}`;
     if (earlier?.message !== error.message)
       turn.outputs.note({ level: "error", message, fields: { remedy: error.remedy } });
-    return waitFor(turn, "disk", message, error);
+    return waitFor(turn, { kind: "disk" }, message, error);
   }
 
   #orWait<T>(turn: MayWait, read: SortedRead, attempt: (mayDefer: boolean) => T): T {

@@ -380,13 +380,17 @@ export function withTrace(request: RequestMessage, trace: string | undefined): R
  * A message of the node to itself: a request, or the outcome of a local call or of a reply that had arrived before its
  * `when`. Also a peer's message whose handler failed (kernel/waiting/retry-lanes.ts). An outcome then names the peer.
  */
-export type LocalMessage =
-  /**
-   * `sentBy`: the key that has sent it to a key with the same first parameter, for erasing. `target`: the service of an ended key that has
-   * sent it to itself.
-   */
+export type LocalMessage = {
+  /** The owner that has sent it, in an app with `fair`. */
+  readonly by?: string;
+} & /**
+ * `sentBy`: the key that has sent it to a key with the same first parameter, for erasing. `target`: the service of an ended key that has
+ * sent it to itself.
+ */
+(
   | { readonly request: RequestMessage; readonly sentBy?: string; readonly target?: object }
-  | { readonly call: number; readonly outcome: Outcome<unknown>; readonly from?: string };
+  | { readonly call: number; readonly outcome: Outcome<unknown>; readonly from?: string }
+);
 
 export type DeferredRequest = RequestMessage;
 

@@ -15,6 +15,7 @@ import { shapeIn } from "../../heap/objects/mark.ts";
 import { promiseOfLetter, unawaitedEffectOf } from "./letter-view.ts";
 import { requestOf, type TurnInput } from "../running/turn-input.ts";
 import { keyToWake } from "../running/upkeep-messages.ts";
+import { whoWaitsFor } from "../running/who-waits.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import { Service } from "../../service/service.ts";
 import { readLetter } from "../state/letter-inputs.ts";
@@ -26,7 +27,7 @@ import {
   type RequestMessage,
   TimerState,
 } from "../state/node-state.ts";
-import { allServices, findService, isNamed, lastNameOf } from "../state/service-table.ts";
+import { allServices, findService, isNamed, lastNameOf, nameOfService } from "../state/service-table.ts";
 import { SuspendedCall } from "../state/suspended-call.ts";
 
 /** An entry of one of the node's tables. */
@@ -59,6 +60,25 @@ export function keyOfInput(
   if (state.keyed === undefined) return undefined;
   const work = workOfInput(state, input, reply);
   return work && keyOfWork(state, kinds, work);
+}
+
+/** Like `keyOfInput`, but also the name of a named service. Functions that wait belong to the service whose handler has called them. */
+export function receiverOfInput(
+  state: NodeState,
+  kinds: Kinds,
+  input: TurnInput,
+  reply: ReplyState | undefined,
+): string | undefined {
+  const work = workOfInput(state, input, reply);
+  if (work === undefined) return undefined;
+  const key = state.keyed && keyOfWork(state, kinds, work);
+  if (key !== undefined) return key;
+  if (!(work instanceof TimerState || work instanceof ReplyState))
+    return (work as EffectState | RequestMessage).service;
+  const target = work instanceof TimerState ? work.service : (work.service ?? work.promise);
+  if (!(target instanceof DurablePromise)) return target && nameOfService(state, target);
+  const { service } = splitHandler(whoWaitsFor(target, state.services));
+  return state.services.has(service) ? service : undefined;
 }
 
 function workOfInput(state: NodeState, input: TurnInput, reply: ReplyState | undefined): Work | undefined {

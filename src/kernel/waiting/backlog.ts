@@ -1,0 +1,169 @@
+/**
+ * Admission control by owner. Waiting work that cannot move to disk *pins* memory. While little is pinned, everything runs. Above the
+ * budget, the owners with more than an equal share are *heavy*: their timers and messages wait, and their requests are refused. Outcomes,
+ * reads and operators' commands always run, and so the work that is under way drains.
+ *
+ * The bytes are counted and not measured, so the kernel stays deterministic. They are counted only when turns have added enough to reach
+ * the budget, so a node without a backlog pays nothing.
+ */
+import { formatName, topOfName } from "../../base/service-key.ts";
+import type { Note } from "../contract/kernel-effect.ts";
+import type { KernelLimits } from "../contract/kernel-options.ts";
+import type { MemoryUse } from "./memory-use.ts";
+
+/** While some owner is heavy, the bytes are counted at this interval. */
+const recountMs = 250;
+/** Until memory is short, a heavy owner may begin this many inputs in each interval. Its backlog may be waiting for one of them. */
+const inputsPerInterval = 5;
+/** During a pause, an outcome's turn may add this much, because it frees about as much. */
+const freedPerOutcomeBytes = 1_024;
+const noteIntervalMs = 10 * 60_000;
+
+/** What one owner's waiting work takes in the heap. */
+export interface PinnedBytes {
+  /** The messages that it has sent. Only their own turns free them. */
+  messages: number;
+  /** Its effects, and its keys that cannot sleep because of their work. */
+  work: number;
+}
+
+export interface BacklogPorts {
+  readonly limits: Pick<KernelLimits, "pinnedBytes" | "backlogBytes">;
+  readonly memory: MemoryUse;
+  now(): number;
+  /** By owner. The owners with very little may be together under the empty name. */
+  countPinned(): ReadonlyMap<string, PinnedBytes>;
+  note(note: Note): void;
+  /** Called when inputs that were not admitted may be admitted now. */
+  release(): void;
+}
+
+interface HeavyOwner {
+  /** False if only its own messages make it heavy. Messages to it then do no harm. */
+  readonly holdsMessages: boolean;
+  inputsLeft: number;
+}
+
+export class Backlog {
+  /** Whether a backlog of messages takes more memory than other waiting work. */
+  isOfMessages = false;
+  readonly #ports: BacklogPorts;
+  readonly #budgetBytes: number;
+  #heavy = new Map<string, HeavyOwner>();
+  #totalBytes = 0;
+  /** The next count is due when the kernel's `addedBytes` have reached this, or at the time `dueAt`. */
+  #dueAtBytes = 0;
+  dueAt = Infinity;
+  /** An input is asked about several times: when its key wakes, and when it runs. */
+  readonly #lastAdmitted = { timer: 0, message: 0 };
+  /** During a pause: what the outcomes of each owner have added to the heap, beyond what they have freed. */
+  readonly #growth = new Map<string, number>();
+  #noNoteBefore = 0;
+
+  constructor(ports: BacklogPorts) {
+    this.#ports = ports;
+    this.#budgetBytes = Math.min(ports.limits.pinnedBytes, ports.limits.backlogBytes);
+  }
+
+  get hasHeavyOwners(): boolean {
+    return this.#heavy.size > 0;
+  }
+
+  /** Why all requests are refused. A shortage that heavy owners have caused refuses only theirs, until the node has to pause. */
+  get shortageForAll(): string | undefined {
+    const { shortage, isPaused } = this.#ports.memory.verdict;
+    return this.#heavy.size > 0 && !isPaused ? undefined : shortage;
+  }
+
+  isHeavy(service: string): boolean {
+    return this.#heavy.has(topOfName(service));
+  }
+
+  /** Why a request that may write is refused; undefined if it is not. */
+  refusalOf(service: string): string | undefined {
+    const { limits, memory } = this.#ports;
+    const { shortage } = memory.verdict;
+    if (!this.isHeavy(service) || (shortage === undefined && this.#totalBytes < limits.pinnedBytes)) return undefined;
+    const why = `${formatName(topOfName(service))} has more than its share of the waiting work in memory`;
+    return shortage === undefined ? why : `${why}, and ${shortage}`;
+  }
+
+  /** Whether a timer of this service, or a message to it, may begin. `id`: its number, or 0 if it has none. */
+  admits(sort: "timer" | "message", service: string, id: number): boolean {
+    const owner = this.#heavy.get(topOfName(service));
+    if (owner === undefined || (sort === "message" && !owner.holdsMessages)) return true;
+    if (id !== 0 && id === this.#lastAdmitted[sort]) return true;
+    if (owner.inputsLeft === 0) return false;
+    owner.inputsLeft--;
+    this.#lastAdmitted[sort] = id;
+    return true;
+  }
+
+  /** Call it between turns. */
+  advance(): void {
+    if (this.#ports.memory.addedBytes >= this.#dueAtBytes || this.#ports.now() >= this.dueAt) this.recount();
+  }
+
+  /** Call it also when the memory's verdict has changed, or a sweep has measured the keys. */
+  recount(): void {
+    const { memory } = this.#ports;
+    const pinned = this.#ports.countPinned();
+    const hadHeavy = this.hasHeavyOwners;
+    let messageBytes = 0;
+    let workBytes = 0;
+    for (const { messages, work } of pinned.values()) {
+      messageBytes += messages;
+      workBytes += work;
+    }
+    const budgetBytes = this.#budgetBytes;
+    const totalBytes = messageBytes + workBytes;
+    // With less, the cause of a shortage is the program's own data.
+    const isTight = totalBytes >= (memory.verdict.shortage === undefined ? budgetBytes : budgetBytes / 4);
+    this.#totalBytes = totalBytes;
+    this.isOfMessages = isTight && messageBytes > workBytes;
+    this.#heavy = isTight ? this.#findHeavy(pinned, Math.min(totalBytes, budgetBytes) / (pinned.size + 1)) : new Map();
+    this.#dueAtBytes = memory.addedBytes + Math.max((budgetBytes - totalBytes) / 2, budgetBytes / 16);
+    this.dueAt = isTight ? this.#ports.now() + recountMs : Infinity;
+    if (!memory.verdict.isPaused) this.#growth.clear();
+    if (this.hasHeavyOwners) this.#noteHeavy();
+    if (hadHeavy || this.hasHeavyOwners) this.#ports.release();
+  }
+
+  #findHeavy(pinned: ReadonlyMap<string, PinnedBytes>, shareBytes: number): Map<string, HeavyOwner> {
+    const inputsLeft = this.#ports.memory.verdict.shortage === undefined ? inputsPerInterval : 0;
+    const heavy = new Map<string, HeavyOwner>();
+    for (const [name, { messages, work }] of pinned)
+      if (name !== "" && messages + work > shareBytes)
+        heavy.set(name, { holdsMessages: !this.isOfMessages && work > shareBytes, inputsLeft });
+    return heavy;
+  }
+
+  #noteHeavy(): void {
+    const now = this.#ports.now();
+    if (now < this.#noNoteBefore) return;
+    this.#noNoteBefore = now + noteIntervalMs;
+    const [first] = this.#heavy.keys();
+    const who = this.#heavy.size === 1 ? formatName(first!) : `${formatName(first!)} and ${this.#heavy.size - 1} more`;
+    this.#ports.note({
+      level: "warn",
+      code: "MK_HELD_BACK",
+      message: `waiting work takes ${Math.ceil(this.#totalBytes / 1024 / 1024)} MiB of memory, so new work waits for ${who}`,
+      fields: { remedy: "`maceken backlog DIR` shows what the work waits for." },
+    });
+  }
+
+  // ---- during a pause
+
+  /** Whether the outcomes of this service's owner may go on. They may not if their turns keep growing the heap. */
+  mayFinish(service: string): boolean {
+    return (this.#growth.get(topOfName(service)) ?? 0) < this.#budgetBytes / 256;
+  }
+
+  /** Call it after the turn of an outcome. */
+  finished(service: string, addedBytes: number): void {
+    const owner = topOfName(service);
+    const grownBytes = (this.#growth.get(owner) ?? 0) + addedBytes - freedPerOutcomeBytes;
+    if (grownBytes > 0) this.#growth.set(owner, grownBytes);
+    else this.#growth.delete(owner);
+  }
+}

@@ -1,0 +1,162 @@
+/**
+ * Waiting costs no turns. An input that cannot run waits for one named condition, and whatever ends the condition signals it. A signal
+ * wakes only the first waiter, and each waiter that gets past the condition wakes the next. So room for one message is tried by two
+ * waiters, and not by ten thousand.
+ *
+ * Some conditions end unnoticed: a disk is repaired, or the program no longer takes the path on which it had to wait. So now and then one
+ * waiter of each kind is *probed*, however many there are. If it gets past its condition, that counts as a signal.
+ */
+
+export type ConditionKind =
+  | "read"
+  | "room"
+  | "list"
+  | "erasure"
+  | "disk"
+  | "memory"
+  | "outbox"
+  | "letters"
+  /** The guard of a deferred message that has failed must hold again. */
+  | "guard"
+  /** The receiver's owner must have less waiting work in memory (backlog.ts). */
+  | "backlog";
+
+export interface Condition {
+  readonly kind: ConditionKind;
+  /** Which list, erasure, peer or key. Empty for a kind that has only one condition. */
+  readonly topic: string;
+}
+
+/** The time between two probes. The kinds without one are always signalled. */
+const probeIntervalMs: Partial<Record<ConditionKind, number>> = {
+  disk: 250,
+  list: 1_000,
+  erasure: 1_000,
+  outbox: 1_000,
+  memory: 5_000,
+  letters: 10_000,
+};
+
+export interface ConditionWait<W> {
+  readonly ofKind: KindWaiters<W>;
+  readonly ofTopic: TopicWaiters<W>;
+  /** Why the waiter is being tried; undefined while it waits. */
+  wokenBy: "signal" | "probe" | undefined;
+}
+
+interface TopicWaiters<W> {
+  readonly topic: string;
+  /** In the order of their arrival. */
+  readonly waiters: Set<W>;
+  /** The waiters that the last signal has not reached yet. */
+  rest: Iterator<W> | undefined;
+}
+
+interface KindWaiters<W> {
+  readonly kind: ConditionKind;
+  readonly waiters: Set<W>;
+  readonly topics: Map<string, TopicWaiters<W>>;
+  /** The waiters that have not been probed in this round. */
+  rest: Iterator<W> | undefined;
+  probeAt: number;
+}
+
+export class Conditions<W extends { wait: ConditionWait<W> | undefined }> {
+  /** Only kinds with waiters. */
+  readonly #kinds = new Map<ConditionKind, KindWaiters<W>>();
+  readonly #wake: (waiter: W) => void;
+
+  constructor(wake: (waiter: W) => void) {
+    this.#wake = wake;
+  }
+
+  get isEmpty(): boolean {
+    return this.#kinds.size === 0;
+  }
+
+  /** A waiter that has to go on waiting for the same condition keeps its place, and wakes nobody. */
+  add(waiter: W, { kind, topic }: Condition, now: number): void {
+    const { wait } = waiter;
+    if (wait?.ofKind.kind === kind && wait.ofTopic.topic === topic) {
+      wait.wokenBy = undefined;
+      return;
+    }
+    this.remove(waiter);
+    const probeAt = now + (probeIntervalMs[kind] ?? Infinity);
+    const ofKind = this.#kinds.get(kind) ?? { kind, waiters: new Set(), topics: new Map(), rest: undefined, probeAt };
+    const ofTopic = ofKind.topics.get(topic) ?? { topic, waiters: new Set(), rest: undefined };
+    this.#kinds.set(kind, ofKind);
+    ofKind.topics.set(topic, ofTopic);
+    ofKind.waiters.add(waiter);
+    ofTopic.waiters.add(waiter);
+    waiter.wait = { ofKind, ofTopic, wokenBy: undefined };
+  }
+
+  /** Call it when the waiter has got past its condition, or its input is gone. */
+  remove(waiter: W): void {
+    if (waiter.wait === undefined) return;
+    const { ofKind, ofTopic, wokenBy } = waiter.wait;
+    waiter.wait = undefined;
+    ofKind.waiters.delete(waiter);
+    ofTopic.waiters.delete(waiter);
+    if (ofKind.waiters.size === 0) this.#kinds.delete(ofKind.kind);
+    if (ofTopic.waiters.size === 0) ofKind.topics.delete(ofTopic.topic);
+    else if (wokenBy === "signal") this.#wakeNext(ofTopic);
+    else if (wokenBy === "probe") this.#wakeFirst(ofTopic);
+  }
+
+  /** The condition may have ended. Without a topic, all conditions of the kind may have. */
+  signal(kind: ConditionKind, topic?: string): void {
+    const topics = this.#kinds.get(kind)?.topics;
+    if (topics === undefined) return;
+    if (topic === undefined) for (const ofTopic of topics.values()) this.#wakeFirst(ofTopic);
+    else if (topics.has(topic)) this.#wakeFirst(topics.get(topic)!);
+  }
+
+  /** Wakes all waiters at once. That is for a condition which may have ended for one waiter, and not for the one before it. */
+  broadcast(kind: ConditionKind, topic = ""): void {
+    for (const waiter of this.#kinds.get(kind)?.topics.get(topic)?.waiters ?? []) this.#wake(waiter);
+  }
+
+  #wakeFirst(ofTopic: TopicWaiters<W>): void {
+    ofTopic.rest = ofTopic.waiters.values();
+    this.#wakeNext(ofTopic);
+  }
+
+  #wakeNext({ rest }: TopicWaiters<W>): void {
+    const next = rest!.next();
+    if (next.done === true) return;
+    next.value.wait!.wokenBy = "signal";
+    this.#wake(next.value);
+  }
+
+  /** Probes the kinds that are due. */
+  advance(now: number): void {
+    if (this.#kinds.size === 0) return;
+    for (const ofKind of this.#kinds.values()) {
+      if (ofKind.probeAt > now) continue;
+      ofKind.probeAt = now + probeIntervalMs[ofKind.kind]!;
+      const waiter = nextToProbe(ofKind);
+      waiter.wait!.wokenBy ??= "probe";
+      this.#wake(waiter);
+    }
+  }
+
+  get nextProbeAt(): number {
+    let at = Infinity;
+    if (this.#kinds.size > 0) for (const { probeAt } of this.#kinds.values()) at = Math.min(at, probeAt);
+    return at;
+  }
+
+  /** The waiters of each kind that has any. */
+  *all(): Iterable<[kind: ConditionKind, waiters: ReadonlySet<W>]> {
+    for (const [kind, { waiters }] of this.#kinds) yield [kind, waiters];
+  }
+}
+
+function nextToProbe<W>(ofKind: KindWaiters<W>): W {
+  const next = ofKind.rest?.next();
+  if (next !== undefined && next.done !== true) return next.value;
+  ofKind.rest = ofKind.waiters.values();
+  return ofKind.rest.next().value;
+}

@@ -1,0 +1,133 @@
+/** The lane of timers: finds the timer that fires next, among those in the heap and those of sleeping keys. */
+import type { SystemInput, TurnInput } from "../../turn/running/turn-input.ts";
+import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import type { Backlog } from "./backlog.ts";
+import { type DueEntry, isDueBefore, TimerQueue } from "./timer-queue.ts";
+
+/** Reads the timers of sleeping keys in order, from some entry on. */
+export interface TimerCursor {
+  /** Undefined at the end, and while the timers cannot be read. */
+  peek(): SleepingTimer | undefined;
+  shift(): void;
+}
+
+export interface SleepingTimerSource {
+  readonly firstTimer: SleepingTimer | undefined;
+  /** False for a while after an error of the disk. */
+  readonly canReadTimers: boolean;
+  timersFrom(entry: string): TimerCursor;
+  wakingFor(timer: SleepingTimer): SystemInput;
+}
+
+export interface TimerPorts {
+  readonly backlog: Backlog;
+  state(): NodeState;
+  now(): number;
+  /** Undefined in a kernel whose keys never sleep. */
+  sleep(): SleepingTimerSource | undefined;
+  /** The stored name of the service that an input is for, if that is known. */
+  receiverOf(input: TurnInput): string | undefined;
+  /** Whether the timer has failed or has to wait, and so is in a side lane. */
+  isAside(id: number): boolean;
+  /** Returns false, and lets the lane wait, if no further key may wake until a sweep has made room. */
+  requireRoom(): boolean;
+}
+
+export interface DueTimers {
+  /** When `peek` may next find an input, in node time. */
+  readonly dueAt: number;
+  /** The entries in memory, including outdated ones. */
+  readonly length: number;
+  add(timer: DueEntry): void;
+  /** The entries in memory that are due by this time, including outdated ones. */
+  dueEntries(time: number): Iterable<DueEntry>;
+  /** Forgets all timers. */
+  clear(): void;
+  /** Call it when keys have left the heap, with the first timer of each. */
+  fellAsleep(timers: readonly SleepingTimer[]): void;
+  /** The timers that were not admitted are asked about again. */
+  release(): void;
+  /** Call it once in each step. */
+  advance(): void;
+  /** A timer, or the system turn that wakes the key of one. */
+  peek(): TurnInput | undefined;
+  /** Removes the timer that `peek` has returned. */
+  shift(): void;
+}
+
+/** Whether an entry stands for a timer that is set, and is in no side lane. */
+export function isCurrent(ports: TimerPorts, { id, dueAt }: DueEntry): boolean {
+  return ports.state().timers.get(id)?.dueAt === dueAt && !ports.isAside(id);
+}
+
+/** All timers fire by their due time. If one may not begin, the later ones wait with it. */
+export class OrderedTimers implements DueTimers {
+  readonly #ports: TimerPorts;
+  readonly #awake = new TimerQueue();
+  #isHeld = false;
+
+  constructor(ports: TimerPorts) {
+    this.#ports = ports;
+  }
+
+  get dueAt(): number {
+    const dueAt = Math.min(this.#awake.dueAt, this.#ports.sleep()?.firstTimer?.dueAt ?? Infinity);
+    return this.#isHeld ? Infinity : dueAt;
+  }
+
+  get length(): number {
+    return this.#awake.length;
+  }
+
+  add({ dueAt, id }: DueEntry): void {
+    this.#awake.push({ dueAt, id });
+  }
+
+  dueEntries(time: number): Iterable<DueEntry> {
+    return this.#awake.dueBy(time);
+  }
+
+  clear(): void {
+    this.#awake.clear();
+  }
+
+  fellAsleep(): void {
+    this.#awake.compact(this.#ports.state().timers);
+  }
+
+  release(): void {
+    this.#isHeld = false;
+  }
+
+  advance(): void {
+    if (this.#awake.length > 0) this.#awake.compact(this.#ports.state().timers);
+  }
+
+  peek(): TurnInput | undefined {
+    const ports = this.#ports;
+    const sleep = ports.sleep();
+    const asleep = sleep?.firstTimer;
+    while (this.#awake.dueAt <= ports.now()) {
+      const next = this.#awake.next!;
+      if (asleep !== undefined && isDueBefore(asleep, next)) break;
+      if (isCurrent(ports, next)) return this.#admits(next.id, undefined) ? { kind: "timer", id: next.id } : undefined;
+      this.#awake.shift();
+    }
+    if (asleep === undefined || asleep.dueAt > ports.now()) return undefined;
+    return this.#admits(asleep.id, asleep.name) && ports.requireRoom() ? sleep!.wakingFor(asleep) : undefined;
+  }
+
+  /** `sleeper`: the name of the timer's key, if that sleeps. */
+  #admits(id: number, sleeper: string | undefined): boolean {
+    const ports = this.#ports;
+    if (!ports.backlog.hasHeavyOwners) return true;
+    const name = sleeper ?? ports.receiverOf({ kind: "timer", id }) ?? "";
+    this.#isHeld = !ports.backlog.admits("timer", name, id);
+    return !this.#isHeld;
+  }
+
+  shift(): void {
+    this.#awake.shift();
+  }
+}

@@ -1,0 +1,289 @@
+/**
+ * The lane of timers in an app with `fair`: each owner's timers fire by their due time, and the owners take turns.
+ *
+ * Timers that are due are *dealt* to their owners in the order of time. A million of them may sleep on disk, so each owner gets only a
+ * window of those, and the dealing skips the rest to reach the other owners. When an owner has used up its window, a *refill* reads the
+ * skipped part again, for all owners that have room. So nothing is stored for fairness, and it also works for the keys of older releases.
+ */
+import { Queue } from "../../base/queue.ts";
+import { topOfName } from "../../base/service-key.ts";
+import type { TurnInput } from "../../turn/running/turn-input.ts";
+import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
+import { type DueTimers, isCurrent, type TimerCursor, type TimerPorts } from "./due-timers.ts";
+import { type DueEntry, isDueBefore, TimerQueue } from "./timer-queue.ts";
+
+/** How many timers one step deals, and how many it reads for a refill. Each takes about 2 µs. */
+const timersPerStep = 1_000;
+/** Dealing stops while this many owners have due timers. */
+const maxOwners = 10_000;
+/** An owner may have this many timers of sleeping keys in memory, whatever the others have. */
+const minWindow = 2;
+
+interface TimerOwner {
+  readonly name: string;
+  readonly due: TimerQueue<DueEntry | SleepingTimer>;
+  /** How many entries of `due` are of sleeping keys. */
+  asleepCount: number;
+  /** From here on its sleeping timers were skipped, so no later timer may fire. */
+  skipped: (DueEntry & { readonly entry: string }) | undefined;
+}
+
+export class FairTimers implements DueTimers {
+  readonly #ports: TimerPorts;
+  /** How many timers of sleeping keys all owners together may have in memory. */
+  readonly #maxAsleep: number;
+  #asleepCount = 0;
+  /** The timers in the heap that have not been dealt. */
+  readonly #undealt = new TimerQueue();
+  /** Reads the timers of sleeping keys that have not been dealt. All entries before `#dealtBelow` have. */
+  #cursor: TimerCursor | undefined;
+  #dealtBelow = "";
+  #lastDealt: DueEntry = { dueAt: -Infinity, id: 0 };
+  /** Each of these is in exactly one of the next three collections. */
+  readonly #owners = new Map<string, TimerOwner>();
+  readonly #rotation = new Queue<TimerOwner>();
+  readonly #held = new Set<TimerOwner>();
+  /** The owners that need a refill. */
+  readonly #starved = new Set<TimerOwner>();
+  #refill: { readonly cursor: TimerCursor; readonly owners: Set<TimerOwner> } | undefined;
+  #waitsForDisk = false;
+
+  constructor(ports: TimerPorts, maxAsleep: number) {
+    this.#ports = ports;
+    this.#maxAsleep = maxAsleep;
+  }
+
+  get dueAt(): number {
+    const needsRefill = this.#starved.size > 0 && this.#ports.sleep()!.canReadTimers;
+    if (this.#rotation.length > 0 || needsRefill) return 0;
+    if (this.#owners.size >= maxOwners) return Infinity;
+    return Math.min(this.#undealt.dueAt, this.#nextAsleep()?.dueAt ?? Infinity);
+  }
+
+  get length(): number {
+    let length = this.#undealt.length;
+    for (const { due } of this.#owners.values()) length += due.length;
+    return length;
+  }
+
+  add({ dueAt, id }: DueEntry): void {
+    this.#undealt.push({ dueAt, id });
+  }
+
+  *dueEntries(time: number): Iterable<DueEntry> {
+    yield* this.#undealt.dueBy(time);
+    for (const { due } of this.#owners.values()) yield* due.dueBy(time);
+  }
+
+  clear(): void {
+    for (const each of [this.#undealt, this.#owners, this.#rotation, this.#held, this.#starved]) each.clear();
+    this.#asleepCount = 0;
+    this.#cursor = undefined;
+    this.#dealtBelow = "";
+    this.#lastDealt = { dueAt: -Infinity, id: 0 };
+    this.#refill = undefined;
+  }
+
+  fellAsleep(timers: readonly SleepingTimer[]): void {
+    this.#undealt.compact(this.#ports.state().timers);
+    // No cursor would come back to these. There are no more of them than there were keys in the heap.
+    for (const timer of timers) if (timer.entry < this.#dealtBelow) this.#push(this.#ownerOf(timer.name), timer);
+  }
+
+  release(): void {
+    for (const owner of this.#held) this.#rotation.push(owner);
+    this.#held.clear();
+  }
+
+  advance(): void {
+    const sleep = this.#ports.sleep();
+    // Reading the first timer tells the next sweep where the entries of timers begin.
+    void sleep?.firstTimer;
+    if (this.#waitsForDisk && sleep!.canReadTimers) {
+      this.#waitsForDisk = false;
+      this.release();
+    }
+    if (this.#undealt.length > 0) this.#undealt.compact(this.#ports.state().timers);
+    this.#deal(timersPerStep);
+    if (this.#starved.size > 0 || this.#refill !== undefined) this.#continueRefill();
+  }
+
+  // ---- firing
+
+  peek(): TurnInput | undefined {
+    this.#deal(1);
+    for (let owner = this.#rotation.peek(); owner !== undefined; owner = this.#rotation.peek()) {
+      const timer = this.#headOf(owner);
+      if (timer !== undefined && this.#mayBegin(owner, timer)) return this.#inputFor(owner, timer);
+      this.#rotation.shift();
+      if (timer !== undefined) this.#held.add(owner);
+      else if (owner.skipped !== undefined) this.#starved.add(owner);
+      else this.#owners.delete(owner.name);
+    }
+    return undefined;
+  }
+
+  /** Drops outdated entries. Undefined if the owner has no timer that may fire before its skipped ones. */
+  #headOf(owner: TimerOwner): DueEntry | SleepingTimer | undefined {
+    const { due, skipped } = owner;
+    const { keyed, sorted } = this.#ports.state();
+    for (let timer = due.next; timer !== undefined; timer = due.next) {
+      if (skipped !== undefined && !isDueBefore(timer, skipped)) return undefined;
+      if (
+        "entry" in timer ? !keyed!.has(timer.name) && !sorted!.deleted.has(timer.entry) : isCurrent(this.#ports, timer)
+      )
+        return timer;
+      this.#pop(owner);
+    }
+    return undefined;
+  }
+
+  #mayBegin(owner: TimerOwner, timer: DueEntry | SleepingTimer): boolean {
+    const { backlog } = this.#ports;
+    if ("entry" in timer && !this.#ports.sleep()!.canReadTimers) {
+      this.#waitsForDisk = true;
+      return false;
+    }
+    return !backlog.hasHeavyOwners || backlog.admits("timer", owner.name, timer.id);
+  }
+
+  /** An owner keeps its turn while its key wakes, so that no key waits in the heap for a whole rotation. */
+  #inputFor(owner: TimerOwner, timer: DueEntry | SleepingTimer): TurnInput | undefined {
+    if (!("entry" in timer)) return { kind: "timer", id: timer.id };
+    if (!this.#ports.requireRoom()) return undefined;
+    const waking = this.#ports.sleep()!.wakingFor(timer);
+    const committed = (): void => {
+      this.#pop(owner);
+      waking.committed!();
+    };
+    return { ...waking, committed };
+  }
+
+  shift(): void {
+    const owner = this.#rotation.shift()!;
+    this.#pop(owner);
+    this.#rotation.push(owner);
+  }
+
+  // ---- dealing
+
+  /** Timers that are earlier than one which was dealt before, such as those of a key that has just woken, do not count towards `max`. */
+  #deal(max: number): void {
+    const now = this.#ports.now();
+    for (let count = 0; ; ) {
+      const awake = this.#undealt.next;
+      const asleep = this.#nextAsleep();
+      const timer = asleep !== undefined && (awake === undefined || isDueBefore(asleep, awake)) ? asleep : awake;
+      if (timer === undefined || timer.dueAt > now) return;
+      if (isDueBefore(this.#lastDealt, timer)) {
+        if (count === max || this.#owners.size >= maxOwners) return;
+        count++;
+        this.#lastDealt = timer;
+      }
+      if (timer === asleep) this.#dealAsleep(asleep);
+      else this.#dealAwake(this.#undealt.shift()!);
+    }
+  }
+
+  #nextAsleep(): SleepingTimer | undefined {
+    this.#cursor ??= this.#ports.sleep()?.timersFrom("");
+    return this.#cursor?.peek();
+  }
+
+  #dealAwake(timer: DueEntry): void {
+    if (!isCurrent(this.#ports, timer)) return;
+    this.#push(this.#ownerOf(this.#ports.receiverOf({ kind: "timer", id: timer.id }) ?? ""), timer);
+  }
+
+  #dealAsleep(timer: SleepingTimer): void {
+    this.#cursor!.shift();
+    this.#dealtBelow = `${timer.entry}\0`;
+    const owner = this.#ownerOf(timer.name);
+    if (owner.skipped !== undefined) return;
+    if (this.#hasRoom(owner)) this.#push(owner, timer);
+    else owner.skipped = timer;
+  }
+
+  #ownerOf(service: string): TimerOwner {
+    const name = topOfName(service);
+    const known = this.#owners.get(name);
+    if (known !== undefined) return known;
+    const owner: TimerOwner = { name, due: new TimerQueue(), asleepCount: 0, skipped: undefined };
+    this.#owners.set(name, owner);
+    this.#rotation.push(owner);
+    return owner;
+  }
+
+  #hasRoom({ asleepCount }: TimerOwner): boolean {
+    if (asleepCount < minWindow) return true;
+    return asleepCount < this.#maxAsleep / this.#owners.size && this.#asleepCount < this.#maxAsleep;
+  }
+
+  #push(owner: TimerOwner, timer: DueEntry | SleepingTimer): void {
+    owner.due.push(timer);
+    if ("entry" in timer) this.#countAsleep(owner, 1);
+    this.#endStarving(owner);
+  }
+
+  #pop(owner: TimerOwner): void {
+    if ("entry" in owner.due.shift()!) this.#countAsleep(owner, -1);
+  }
+
+  #countAsleep(owner: TimerOwner, change: number): void {
+    owner.asleepCount += change;
+    this.#asleepCount += change;
+  }
+
+  #endStarving(owner: TimerOwner): void {
+    if (this.#starved.delete(owner)) this.#rotation.push(owner);
+  }
+
+  // ---- refilling
+
+  #continueRefill(): void {
+    const sleep = this.#ports.sleep()!;
+    this.#refill ??= this.#beginRefill();
+    const { cursor, owners } = this.#refill;
+    for (let count = 0; count < timersPerStep && owners.size > 0; count++) {
+      const timer = cursor.peek();
+      if (!sleep.canReadTimers) return;
+      if (timer === undefined || timer.entry >= this.#dealtBelow) return this.#endRefill(owners);
+      cursor.shift();
+      const owner = this.#owners.get(topOfName(timer.name));
+      if (owner !== undefined && owners.has(owner) && timer.entry >= owner.skipped!.entry)
+        this.#offer(owner, timer, owners);
+    }
+    if (owners.size === 0) this.#refill = undefined;
+  }
+
+  #beginRefill(): { readonly cursor: TimerCursor; readonly owners: Set<TimerOwner> } {
+    const owners = new Set<TimerOwner>();
+    let from = this.#dealtBelow;
+    for (const owner of this.#owners.values()) {
+      if (owner.skipped === undefined || !(this.#starved.has(owner) || this.#hasRoom(owner))) continue;
+      owners.add(owner);
+      if (owner.skipped.entry < from) from = owner.skipped.entry;
+    }
+    return { cursor: this.#ports.sleep()!.timersFrom(from), owners };
+  }
+
+  /** An owner without room leaves the refill. One that is starved always has room, because all its entries may lie behind this one. */
+  #offer(owner: TimerOwner, timer: SleepingTimer, refilled: Set<TimerOwner>): void {
+    if (this.#starved.has(owner) || this.#hasRoom(owner)) {
+      owner.skipped = { entry: `${timer.entry}\0`, dueAt: timer.dueAt, id: timer.id + 1 };
+      this.#push(owner, timer);
+    } else {
+      owner.skipped = timer;
+      refilled.delete(owner);
+    }
+  }
+
+  /** The refill has caught up with the dealing, so these owners have skipped nothing. */
+  #endRefill(owners: ReadonlySet<TimerOwner>): void {
+    this.#refill = undefined;
+    for (const owner of owners) {
+      owner.skipped = undefined;
+      this.#endStarving(owner);
+    }
+  }
+}

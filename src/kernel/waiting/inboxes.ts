@@ -1,0 +1,122 @@
+/** The lanes of the peers' channels: turns the next message of an inbox into an input, or has it step aside behind one that has failed. */
+import { messageOf } from "../../base/error.ts";
+import { indexOfPart, type NodePart } from "../../base/part.ts";
+import { DecodeError } from "../../codec/reader.ts";
+import type { Channel } from "../../protocol/channel.ts";
+import type { OutboxWatch } from "../../protocol/outbox-watch.ts";
+import { messageInput, type TurnInput } from "../../turn/running/turn-input.ts";
+import { stepAside } from "../../turn/set-aside.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import { readPayload } from "../../turn/state/payload.ts";
+import type { Note } from "../contract/kernel-effect.ts";
+import type { Backlog } from "./backlog.ts";
+import { type Lane, type Lanes, makeLane } from "./lanes.ts";
+import type { RetryLanes } from "./retry-lanes.ts";
+
+export interface InboxPorts {
+  readonly part: NodePart | undefined;
+  readonly lanes: Lanes;
+  readonly aside: RetryLanes;
+  /** During a shortage, requests of peers stay in the node's inboxes and, when those are full, in the peers' outboxes. */
+  readonly backlog: Backlog;
+  readonly outboxes: Pick<OutboxWatch, "crowded">;
+  state(): NodeState;
+  /** Whether all channels wait for older messages of the node to itself. */
+  mustWait(): boolean;
+  /** Whether the readers of a global list wait for rows from this part. */
+  awaitsRows(part: number): boolean;
+  note(note: Note): void;
+}
+
+export class Inboxes {
+  readonly #ports: InboxPorts;
+  readonly #channelLanes = new Map<Channel, Lane>();
+
+  constructor(ports: InboxPorts) {
+    this.#ports = ports;
+  }
+
+  /** Called when a message has arrived in the channel's inbox. */
+  wake(channel: Channel): void {
+    this.#ports.lanes.wake(this.#channelLanes.get(channel) ?? this.#addLane(channel));
+  }
+
+  #addLane(channel: Channel): Lane {
+    const lane = makeLane(channel.peer, true, {
+      isEmpty: () => channel.inbox.length === 0,
+      peek: () => this.#read(channel),
+      take: () => channel.consume(),
+    });
+    lane.channel = channel;
+    this.#channelLanes.set(channel, lane);
+    return lane;
+  }
+
+  /** Called when messages that had to stay in their channels may run. */
+  wakeAll(): void {
+    for (const lane of this.#channelLanes.values()) if (!lane.isEmpty()) this.#ports.lanes.wake(lane);
+  }
+
+  /**
+   * Called when the channel restarts. A message that failed at its head is gone with the inbox, so the next message
+   * gets all of its tries.
+   */
+  beginAnew(channel: Channel): void {
+    const lane = this.#channelLanes.get(channel);
+    if (lane !== undefined) lane.attempts = 0;
+    this.#ports.aside.dropExpected();
+  }
+
+  #read(channel: Channel): TurnInput | undefined {
+    const { backlog, part, aside } = this.#ports;
+    const message = channel.inbox.peek();
+    if (message === undefined || this.#ports.mustWait()) return undefined;
+    try {
+      const payload = readPayload(message.bytes, message.start);
+      if (payload.kind === "request" && backlog.shortageForAll !== undefined) return undefined;
+      if (payload.kind === "failure") this.#noteFailure(channel.peer, payload.what, payload.error);
+      const begun = this.#ports.state().histories?.get(channel.peer)?.begun;
+      const trace = channel.traces.received.of(channel.executed + 1);
+      const input = messageInput(channel.peer, payload, begun, trace, part);
+      return aside.isEmpty ? input : this.#unlessBehind(channel, input);
+    } catch (error) {
+      return this.#unreadable(channel.peer, error);
+    }
+  }
+
+  #noteFailure(peer: string, what: string, error: unknown): void {
+    const message = `${peer}: ${what} failed, and no caller waits for the answer: ${messageOf(error)}`;
+    this.#ports.note({ level: "warn", message });
+  }
+
+  #unreadable(peer: string, error: unknown): TurnInput {
+    if (!(error instanceof DecodeError)) throw error;
+    const message = `a message from ${peer} could not be read and was dropped: ${error.message}`;
+    this.#ports.note({ level: "error", code: "MK_FRAME_MALFORMED", message });
+    return { kind: "unusable", what: "bytes that cannot be read" };
+  }
+
+  /**
+   * A message behind one that has failed moves to the retry lane as well, so that messages for other services go on.
+   * While the messages in that lane are running, it waits for them in its channel.
+   */
+  #unlessBehind(channel: Channel, input: TurnInput): TurnInput | undefined {
+    const { aside } = this.#ports;
+    const lane = aside.laneFor(input, channel.peer);
+    if (lane === undefined) return input;
+    const runs = lane.pausedUntil === 0 && !lane.isEmpty();
+    const hasRoom = !aside.isFull || (lane.wait !== undefined && this.mustKeepMoving(channel));
+    const staysHere = !hasRoom || this.#channelLanes.get(channel)!.attempts > 0;
+    return runs || staysHere ? undefined : stepAside(input);
+  }
+
+  /**
+   * Whether waiting inputs may need something that arrives behind the channel's messages: the rows of a list, or the
+   * acknowledgements that make room in the outbox. To stop such a channel at the limit of the retry lanes would be a
+   * deadlock, so only a shortage of memory stops it.
+   */
+  mustKeepMoving({ peer, outbox }: Channel): boolean {
+    const part = indexOfPart(this.#ports.part, peer);
+    return this.#ports.outboxes.crowded.has(outbox) || (part !== undefined && this.#ports.awaitsRows(part));
+  }
+}

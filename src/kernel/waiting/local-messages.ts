@@ -1,0 +1,155 @@
+/** The lane of the messages that a node sends to itself: which owner each belongs to, which may begin, and how long they have waited. */
+import { Queue } from "../../base/queue.ts";
+import type { TurnInput } from "../../turn/running/turn-input.ts";
+import { keptFor } from "../../turn/set-aside.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import type { Backlog } from "./backlog.ts";
+import { MessageQueue, type MessageRoute } from "./message-queue.ts";
+import type { RetryLanes } from "./retry-lanes.ts";
+
+/** The age of a message is known to within this time. */
+const ageStepMs = 1_000;
+
+export interface LocalMessagePorts {
+  readonly isFair: boolean;
+  readonly backlog: Backlog;
+  readonly aside: RetryLanes;
+  state(): NodeState;
+  now(): number;
+  /** The stored name of the service that an input is for, if that is known. */
+  receiverOf(input: TurnInput): string | undefined;
+  /** Moves the input to the end of its side lane. `name` says in notes where it comes from. */
+  putAside(input: TurnInput, name: string): void;
+  /** Called when the last message that a restore has put into the part is gone. */
+  inheritedDone(): void;
+}
+
+export class LocalMessages {
+  readonly #ports: LocalMessagePorts;
+  readonly #queue = new MessageQueue((id) => this.#admits(id));
+  /** Messages up to this number run in the order of sending, because the senders of some are unknown. */
+  #lastInOrder: number;
+  /** For some of the waiting messages, in order: when they were sent, or when this process found them. */
+  readonly #sentAt = new Queue<{ readonly id: number; readonly at: number }>();
+  #nextSentAt = 0;
+
+  constructor(ports: LocalMessagePorts) {
+    this.#ports = ports;
+    this.#lastInOrder = ports.isFair ? 0 : Infinity;
+  }
+
+  get isEmpty(): boolean {
+    return this.#queue.isEmpty;
+  }
+
+  /** Queues the messages that a start has found. */
+  restore(): void {
+    const { local } = this.#ports.state();
+    const ids = [...local.keys()].sort((a, b) => a - b);
+    const lastUnknown = ids.findLast((id) => local.get(id)!.by === undefined) ?? 0;
+    this.#lastInOrder = Math.max(this.#lastInOrder, lastUnknown);
+    this.add(ids);
+  }
+
+  add(ids: readonly number[]): void {
+    if (ids.length === 0) return;
+    const { local } = this.#ports.state();
+    this.#noteTime(ids[0]!);
+    for (const id of ids) {
+      const isInherited = this.#isInherited(id);
+      const peer = isInherited ? undefined : keptFor(local.get(id)!);
+      if (isInherited) this.#lastInOrder = Math.max(this.#lastInOrder, id);
+      if (peer === undefined) this.#queue.add(id, this.#routeOf(id));
+      else this.#ports.putAside({ kind: "local", id }, peer);
+    }
+  }
+
+  #routeOf(id: number): MessageRoute | undefined {
+    if (id <= this.#lastInOrder) return undefined;
+    return { sender: this.senderOf(id), receiver: this.#ports.receiverOf({ kind: "local", id }) };
+  }
+
+  /** The owner that has sent the message. Empty for all messages that keep one order. */
+  senderOf(id: number): string {
+    return id <= this.#lastInOrder ? "" : (this.#ports.state().local.get(id)?.by ?? "");
+  }
+
+  /** An answer finishes work, so it always runs. */
+  #admits(id: number): boolean {
+    const { backlog } = this.#ports;
+    if (!backlog.hasHeavyOwners) return true;
+    const message = this.#ports.state().local.get(id);
+    if (message === undefined || !("request" in message)) return true;
+    return backlog.admits("message", this.#ports.receiverOf({ kind: "local", id })!, id);
+  }
+
+  release(): void {
+    this.#queue.release();
+  }
+
+  peek(): TurnInput | undefined {
+    const { aside } = this.#ports;
+    const { local } = this.#ports.state();
+    for (let id = this.#queue.peek(); id !== undefined; id = this.#queue.peek()) {
+      const input = { kind: "local", id } as const;
+      // An upgrade may have turned some of these messages into dead letters.
+      if (local.has(id)) {
+        const lane = aside.isEmpty ? undefined : aside.laneFor(input);
+        if (lane === undefined) return input;
+        this.#ports.putAside(input, lane.name);
+      }
+      this.shift();
+    }
+    return undefined;
+  }
+
+  shift(): void {
+    const wasInherited = this.hasInherited;
+    this.#queue.shift();
+    if (wasInherited && !this.hasInherited) this.#ports.inheritedDone();
+  }
+
+  upcoming(): Iterable<number> {
+    return this.#queue.upcoming();
+  }
+
+  /**
+   * Whether messages that a restore has put into the part have yet to run. Their senders may now be in any other part, so the channels
+   * wait for them (K4).
+   */
+  get hasInherited(): boolean {
+    return this.#isInherited(this.#queue.firstInOrder);
+  }
+
+  #isInherited(id: number | undefined): boolean {
+    return id !== undefined && id <= (this.#ports.state().restoredWith?.lastId ?? 0);
+  }
+
+  // ---- ages
+
+  #noteTime(id: number): void {
+    const now = this.#ports.now();
+    if (now < this.#nextSentAt) return;
+    this.#nextSentAt = now + ageStepMs;
+    this.#sentAt.push({ id, at: now });
+    this.#dropTimesBefore(this.#oldestId ?? id);
+  }
+
+  #dropTimesBefore(id: number): void {
+    while (this.#sentAt.length > 1 && this.#sentAt.at(1)!.id <= id) this.#sentAt.shift();
+  }
+
+  /** An undone turn moves its message to the end of the table, so a message that is being retried may be passed over. */
+  get #oldestId(): number | undefined {
+    const [first] = this.#ports.state().local.keys();
+    return first === undefined ? undefined : Math.min(first, this.#queue.firstInOrder ?? first);
+  }
+
+  /** When the oldest waiting message was sent, in node time; undefined if none waits. */
+  get oldestAt(): number | undefined {
+    const id = this.#oldestId;
+    if (id === undefined) return undefined;
+    this.#dropTimesBefore(id);
+    return this.#sentAt.peek()?.at;
+  }
+}

@@ -1,0 +1,149 @@
+/**
+ * The order of the messages that a node sends to itself. Without `fair`, it is the order of sending. With it, the owners that have sent
+ * messages take turns, and two orders remain: one owner's messages run in the order of sending, and so do those for one service. If an
+ * owner's oldest message is not the oldest for its service, the owner gives its turn to the message that is in the way.
+ *
+ * This queue is not durable. The messages are in a table of the node's state.
+ */
+import { assert } from "../../base/assert.ts";
+import { Queue } from "../../base/queue.ts";
+
+/** Who has sent a message, and the service that it is for, if that is known. */
+export interface MessageRoute {
+  readonly sender: string;
+  readonly receiver: string | undefined;
+}
+
+interface Entry {
+  readonly id: number;
+  readonly sender: SendingOwner;
+  readonly receiver: string | undefined;
+  nextOfSender: Entry | undefined;
+  /** The entries for one service form a ring, so the newest leads to the oldest. */
+  nextForReceiver: Entry | undefined;
+}
+
+/** It is in the rotation or held, for as long as it is in the map of senders. */
+interface SendingOwner {
+  readonly name: string;
+  first: Entry | undefined;
+  last: Entry | undefined;
+}
+
+export class MessageQueue {
+  /** The messages without a route. They run before all others. */
+  readonly #inOrder = new Queue<number>();
+  #isHeld = false;
+  readonly #senders = new Map<string, SendingOwner>();
+  readonly #rotation = new Queue<SendingOwner>();
+  /** The owners whose next message was not admitted. */
+  #held: SendingOwner[] = [];
+  readonly #newestFor = new Map<string, Entry>();
+  /** The entry that `peek` has chosen. */
+  #chosen: Entry | undefined;
+  readonly #admits: (id: number) => boolean;
+
+  /** A message that `admits` refuses waits until `release`, and so do the messages that must not overtake it. */
+  constructor(admits: (id: number) => boolean) {
+    this.#admits = admits;
+  }
+
+  /** Whether no message can run. */
+  get isEmpty(): boolean {
+    return this.#inOrder.length > 0 ? this.#isHeld : this.#rotation.length === 0;
+  }
+
+  /** The first of the messages that have no route. */
+  get firstInOrder(): number | undefined {
+    return this.#inOrder.peek();
+  }
+
+  add(id: number, route: MessageRoute | undefined): void {
+    if (route === undefined) {
+      assert(this.#senders.size === 0, "messages without a route are older than those with one");
+      return this.#inOrder.push(id);
+    }
+    const { receiver } = route;
+    const sender = this.#senders.get(route.sender) ?? this.#addSender(route.sender);
+    const entry: Entry = { id, sender, receiver, nextOfSender: undefined, nextForReceiver: undefined };
+    if (sender.last === undefined) sender.first = entry;
+    else sender.last.nextOfSender = entry;
+    sender.last = entry;
+    if (receiver === undefined) return;
+    const newest = this.#newestFor.get(receiver);
+    entry.nextForReceiver = newest?.nextForReceiver ?? entry;
+    if (newest !== undefined) newest.nextForReceiver = entry;
+    this.#newestFor.set(receiver, entry);
+  }
+
+  #addSender(name: string): SendingOwner {
+    const sender: SendingOwner = { name, first: undefined, last: undefined };
+    this.#senders.set(name, sender);
+    this.#rotation.push(sender);
+    return sender;
+  }
+
+  /** The message that runs next. It stays the same until `shift`. */
+  peek(): number | undefined {
+    const first = this.#inOrder.peek();
+    if (first === undefined) return this.#choose()?.id;
+    this.#isHeld ||= !this.#admits(first);
+    return this.#isHeld ? undefined : first;
+  }
+
+  #choose(): Entry | undefined {
+    while (this.#chosen === undefined && this.#rotation.length > 0) {
+      const sender = this.#rotation.peek()!;
+      const entry = sender.first && this.#firstInTheWay(sender.first);
+      if (entry === undefined) this.#rotate();
+      else if (this.#admits(entry.id)) this.#chosen = entry;
+      else this.#held.push(this.#rotation.shift()!);
+    }
+    return this.#chosen;
+  }
+
+  /** The entry itself, if nothing is in its way. Each round of the loop leads to an older entry. */
+  #firstInTheWay(wanted: Entry): Entry {
+    let entry = wanted;
+    while (entry.receiver !== undefined) {
+      const oldest = this.#newestFor.get(entry.receiver)!.nextForReceiver!;
+      if (oldest === entry) break;
+      entry = oldest.sender.first!;
+    }
+    return entry;
+  }
+
+  /** Removes the message that `peek` has returned. */
+  shift(): void {
+    if (this.#inOrder.length > 0) return void this.#inOrder.shift();
+    const entry = this.#chosen!;
+    const { sender, receiver } = entry;
+    this.#chosen = undefined;
+    sender.first = entry.nextOfSender;
+    if (sender.first === undefined) sender.last = undefined;
+    const newest = receiver === undefined ? undefined : this.#newestFor.get(receiver);
+    if (newest === entry) this.#newestFor.delete(receiver!);
+    else if (newest !== undefined) newest.nextForReceiver = entry.nextForReceiver;
+    this.#rotate();
+  }
+
+  #rotate(): void {
+    const sender = this.#rotation.shift()!;
+    if (sender.first === undefined) this.#senders.delete(sender.name);
+    else this.#rotation.push(sender);
+  }
+
+  /** The messages that were not admitted are asked about again. */
+  release(): void {
+    this.#isHeld = false;
+    for (const sender of this.#held) this.#rotation.push(sender);
+    this.#held = [];
+  }
+
+  /** The messages that will probably run soon. */
+  *upcoming(): Iterable<number> {
+    yield* this.#inOrder;
+    for (const { first } of this.#rotation) if (first !== undefined) yield first.id;
+    for (let entry = this.#chosen?.nextOfSender; entry !== undefined; entry = entry.nextOfSender) yield entry.id;
+  }
+}

@@ -1,0 +1,107 @@
+/**
+ * Goal: an owner whose waiting work fills its share of the memory begins no more, the others go on, and a paused node still finishes work.
+ * Method: one kernel with a tiny budget, whose provider never answers unless the test says so.
+ */
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { FinishingAllowance } from "#maceken/driver/finishing-allowance.js";
+import type { HeapPressure } from "#maceken/driver/heap-pressure.js";
+import { org, seat, Tenants } from "./tenants.ts";
+
+const budgetBytes = 200_000;
+const shortage = { shortage: "memory is short", isPaused: false };
+
+/** The named service `desk` has about 460,000 bytes of mails under way. */
+function withBacklog(fair: boolean, limits: object): Tenants {
+  const node = new Tenants(fair, limits);
+  node.call("desk.mailLater", [100]);
+  node.call("desk.mail", [200]);
+  node.pass(1);
+  return node;
+}
+
+test("above the operator's budget, only the requests of the heavy owner are refused, and it may still read", () => {
+  const node = withBacklog(true, { pinnedBytes: budgetBytes });
+  const refused = node.ask("desk.mail", [1]);
+  node.settle();
+  assert.match(refused()!.error!.message, /^desk has more than its share/);
+  assert.deepEqual([node.call("desk.sent"), node.call(`${org("small")}.ping`)], [200, 1]);
+  assert.equal(node.kernel.heldBack, undefined);
+  assert.ok(node.kernel.backlog.isHeavy("desk"));
+});
+
+test("without a budget, requests are refused only in a shortage, and then only those of the heavy owner", () => {
+  const node = withBacklog(false, { backlogBytes: budgetBytes });
+  assert.equal(node.call("desk.mail", [1]), undefined);
+  node.setMemory(shortage);
+  assert.deepEqual([node.call("desk.mail", [1]), node.call(`${org("small")}.ping`)], ["MK_HELD_BACK", 1]);
+  node.setMemory({ ...shortage, isPaused: true });
+  assert.equal(node.call(`${org("small")}.ping`), "MK_HELD_BACK");
+});
+
+test("a shortage that no backlog explains refuses everybody", () => {
+  const node = new Tenants(true, { backlogBytes: budgetBytes });
+  node.call("desk.mail", [1]);
+  node.setMemory(shortage);
+  assert.equal(node.call(`${org("small")}.ping`), "MK_HELD_BACK");
+});
+
+for (const fair of [true, false])
+  test(`the heavy owner's timers and messages wait ${fair ? "alone" : "with all later ones"}, and run when it has drained`, () => {
+    const node = withBacklog(fair, { backlogBytes: budgetBytes });
+    const due = node.now + 1_500;
+    node.call(`${seat("small", 1)}.ring`, [[due]]);
+    node.setMemory(shortage);
+    node.call(`${org("big")}.book`, [[7]]);
+    node.call(`${org("small")}.send`, [[["small", "1", "hello"]]]);
+    const { turns } = node.kernel.counters;
+    node.pass(1_000);
+    assert.equal(node.kernel.counters.turns - turns < 5, true);
+    node.pass(1_000);
+    assert.deepEqual(node.events, fair ? ["small/1 hello", `small/1 ${due}`] : []);
+    assert.deepEqual([node.call("desk.sent"), node.kernel.backlog.dueTimers.count], [200, fair ? 100 : 101]);
+    assert.ok(node.now - node.kernel.backlog.messages.oldestAt! >= 2_000);
+    node.setMemory({ shortage: undefined, isPaused: false });
+    node.finishEffects();
+    node.pass(10_000);
+    assert.deepEqual([node.call("desk.sent"), node.events.length], [300, 3]);
+  });
+
+test("until memory is short, a heavy owner begins a few inputs a second", () => {
+  const node = withBacklog(true, { backlogBytes: budgetBytes });
+  node.pass(2_000);
+  const begun = (node.call("desk.sent") as number) - 200;
+  assert.ok(begun >= 15 && begun <= 30, `${begun} timers have fired`);
+});
+
+test("a paused node consumes outcomes only while the guard allows it, and begins nothing", () => {
+  const node = withBacklog(true, {});
+  node.setMemory({ ...shortage, isPaused: true });
+  node.finishEffects();
+  assert.equal(node.kernel.state.effects.size, 200);
+  node.setMemory({ ...shortage, isPaused: true, mayFinish: true });
+  node.finishEffects();
+  node.pass(5_000);
+  assert.deepEqual([node.kernel.state.effects.size, node.kernel.state.timers.size], [0, 100]);
+});
+
+describe("the allowance of a paused node", () => {
+  const limits = { heapBytes: 128_000_000, fullBytes: 96_000_000 };
+
+  function paused(liveBytes: number, changeBytes: number) {
+    const pressure = { level: "critical", liveBytes } as HeapPressure;
+    return new FinishingAllowance(limits, pressure, () => {
+      pressure.liveBytes += changeBytes;
+    });
+  }
+  const verdicts = (allowance: FinishingAllowance) => [0, 0.5, 1, 2, 3].map((mb) => allowance.allows(mb * 1e6, false));
+
+  test("is renewed while the heap shrinks, and ends when it grows", () => {
+    assert.deepEqual(verdicts(paused(105e6, -500_000)), [true, true, true, true, true]);
+    assert.deepEqual(verdicts(paused(105e6, 500_000)), [true, true, false, false, false]);
+  });
+
+  test("is not given in a heap that the next start could hardly load", () => {
+    assert.deepEqual(verdicts(paused(120e6, 0)), [false, false, false, false, false]);
+  });
+});

@@ -1,0 +1,134 @@
+/**
+ * Goal: with `fair`, owners take turns with their messages and timers, and the promised orders hold; without it, there is one order.
+ * Method: one kernel with real sorted files, and drawn floods whose order the test knows.
+ */
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import fc from "fast-check";
+import { app } from "#maceken/index.js";
+import { org, range, seat, Tenants, tenants } from "./tenants.ts";
+
+const flood = (of: string, count: number) => range(count).map((id) => [of, String(id), "flood"]);
+
+describe("messages", () => {
+  for (const [fair, place] of [
+    [true, 2],
+    [false, 500],
+  ] as const)
+    test(`a small tenant's message comes ${fair ? "at once" : "last without `fair`"}`, () => {
+      const node = new Tenants(fair, { turnsPerStep: 1 });
+      node.ask(`${org("big")}.send`, [flood("big", 500)]);
+      node.call(`${org("small")}.send`, [[["small", "1", "hello"]]]);
+      assert.equal(node.events.length, 501);
+      const at = node.events.indexOf("small/1 hello");
+      assert.ok(fair ? at <= place : at === place, `it came after ${at}`);
+    });
+
+  test("owners still take turns after a restart, and the messages of an app without `fair` keep their order", () => {
+    for (const wasFair of [true, false]) {
+      const node = new Tenants(wasFair, { turnsPerStep: 1 });
+      node.ask(`${org("big")}.send`, [flood("big", 50)]);
+      node.ask(`${org("small")}.send`, [[["small", "1", "hello"]]]);
+      node.settleUntil(() => node.kernel.state.keyed!.has(org("small")));
+      node.restart(tenants(true));
+      const at = node.events.indexOf("small/1 hello");
+      assert.ok(wasFair ? at <= 3 : at === 50, `it came after ${at}`);
+    }
+  });
+
+  test("one owner's messages keep their order, and so do those to one key", () => {
+    const name = fc.constantFrom("a", "b", "c", "d");
+    const sends = fc.array(fc.tuple(name, fc.array(fc.tuple(name, fc.constantFrom("1", "2")), { maxLength: 12 })));
+    fc.assert(
+      fc.property(sends, fc.boolean(), (requests, sleeps) => {
+        const node = new Tenants(true, { turnsPerStep: 1 });
+        node.control.sleeps = () => sleeps;
+        let count = 0;
+        for (const [from, targets] of requests)
+          node.ask(`${org(from)}.send`, [targets.map(([to, id]) => [to, id, `${from} ${count++}`])]);
+        node.settle();
+        const last = new Map<string, number>();
+        for (const [receiver, sender, number] of node.events.map((event) => event.split(" ")))
+          for (const group of [receiver!, sender!]) {
+            assert.ok(Number(number) > (last.get(group) ?? -1), `${number} came late for ${group}`);
+            last.set(group, Number(number));
+          }
+        assert.equal(node.events.length, count);
+      }),
+      { numRuns: 30 },
+    );
+  });
+
+  test("a failing message holds up only its owner's messages to that service", () => {
+    for (const fair of [true, false]) {
+      const node = new Tenants(fair);
+      node.call(`${org("big")}.book`, [[null, 1]]);
+      node.call(`${org("small")}.book`, [[2]]);
+      assert.deepEqual(node.events, fair ? ["small booked 2"] : []);
+      node.pass(2_000);
+      assert.deepEqual(node.events, fair ? ["small booked 2", "big booked 1"] : ["big booked 1", "small booked 2"]);
+    }
+  });
+});
+
+describe("timers", () => {
+  /** The windows of all owners together have room for four timers. */
+  const tinyWindows = { awakeBytes: 4 * 4 * 160 };
+
+  for (const limits of [{}, tinyWindows])
+    test(`a sleeping tenant's timer passes those of another, with ${limits === tinyWindows ? "tiny" : "large"} windows`, () => {
+      const node = new Tenants(true, limits);
+      const due = node.now + 60_000;
+      for (const id of range(200)) node.ask(`${seat("big", id)}.ring`, [[due]]);
+      node.call(`${seat("small", 1)}.ring`, [[due]]);
+      node.sweep();
+      assert.equal(node.kernel.state.timers.size, 0);
+      node.pass(60_000);
+      assert.ok(node.events.indexOf(`small/1 ${due}`) <= 2);
+      assert.deepEqual(
+        node.events.filter((event) => event.startsWith("big")),
+        range(200).map((id) => `big/${id} ${due}`),
+      );
+      assert.equal(node.kernel.queue.timers.length, 0);
+    });
+
+  test("each owner's timers fire once and by their due time, while keys fall asleep and the node restarts", () => {
+    const timers = fc.array(
+      fc.tuple(
+        fc.constantFrom("a", "a", "a", "b", "c"),
+        fc.nat(15),
+        fc.array(fc.nat(4), { minLength: 1, maxLength: 3 }),
+      ),
+      { maxLength: 40, size: "max" },
+    );
+    fc.assert(
+      fc.property(timers, fc.boolean(), fc.integer({ min: 1, max: 30 }), fc.nat(60), (set, fair, period, restartAt) => {
+        const node = new Tenants(fair, { ...tinyWindows, turnsPerStep: 1 });
+        const due = node.now + 60_000;
+        for (const [of, id, delays] of set) node.ask(`${seat(of, id)}.ring`, [delays.map((ms) => due + ms)]);
+        node.sweep();
+        let asked = 0;
+        node.control.sleeps = () => ++asked % period === 0;
+        node.skip(70_000);
+        node.settleUntil(() => node.events.length >= restartAt);
+        node.restart();
+        node.pass(1_000);
+        for (const owner of fair ? ["a", "b", "c"] : [""]) {
+          const expected = set
+            .flatMap(([of, id, delays]) => delays.map((ms) => ({ ms, event: `${of}/${id} ${due + ms}` })))
+            .filter(({ event }) => event.startsWith(owner))
+            .sort((a, b) => a.ms - b.ms);
+          assert.deepEqual(
+            node.events.filter((event) => event.startsWith(owner)),
+            expected.map(({ event }) => event),
+          );
+        }
+      }),
+      { numRuns: 25 },
+    );
+  });
+});
+
+test("`fair` is a boolean", () => {
+  assert.throws(() => app({ version: 1, fair: "yes" as never }), { code: "MK_APP_INVALID" });
+});

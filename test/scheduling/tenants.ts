@@ -1,0 +1,123 @@
+/** An app with tenants whose handlers report what runs, and a kernel for it whose keys sleep when the test says so. */
+import { app, list, type Messages, ref, Service } from "#maceken/index.js";
+import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
+import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
+
+/** Called by handlers, so a turn that is undone shows too. */
+let report: (event: string) => void = () => {};
+
+const effects = { mail: async (_: unknown, text: string) => text };
+
+export class Seat extends Service<typeof effects> {
+  static readonly messages: Messages<Seat> = { ring: true, note: true, count: true };
+  static readonly lists = { all: list((seat: Seat) => ({ row: seat.name })) };
+  readonly name: string;
+  notes = 0;
+  constructor(org: string, id: string) {
+    super();
+    this.name = `${org}/${id}`;
+  }
+  ring(times: number[]) {
+    for (const at of times) this.turn.schedule(this.rung, at - this.turn.now(), at);
+  }
+  private rung(at: number) {
+    report(`${this.name} ${at}`);
+  }
+  note(text: string) {
+    this.notes++;
+    report(`${this.name} ${text}`);
+  }
+  count() {
+    report("try");
+    this.notes = Seat.lists.all().count();
+  }
+}
+
+export class Org extends Service {
+  static readonly messages: Messages<Org> = {
+    send: true,
+    book: true,
+    count: true,
+    erase: true,
+    seats: { readOnly: true },
+    ping: true,
+  };
+  readonly id: string;
+  pings = 0;
+  constructor(id: string) {
+    super();
+    this.id = id;
+  }
+  send(notes: [org: string, seat: string, text: string][]) {
+    for (const [org, seat, text] of notes) void ref(Seat, org, seat).note(text);
+  }
+  book(amounts: (number | null)[]) {
+    for (const amount of amounts) void ref<Desk>("node/desk").book(this.id, amount);
+  }
+  count(seats: number) {
+    for (let id = 0; id < seats; id++) void ref(Seat, this.id, String(id)).count();
+  }
+  seats() {
+    return Seat.lists.all().count();
+  }
+  ping() {
+    report(`${this.id} ping`);
+    return ++this.pings;
+  }
+  erase() {
+    this.turn.erase();
+  }
+}
+
+export class Desk extends Service<typeof effects> {
+  static readonly messages: Messages<Desk> = { book: true, mail: true, mailLater: true, sent: { readOnly: true } };
+  mails = 0;
+  book(org: string, amount: number | null) {
+    report(`${org} booked ${amount!.toFixed()}`);
+  }
+  mail(count: number) {
+    for (let at = 0; at < count; at++) void this.turn.outside("mail", "x".repeat(1_000));
+    this.mails += count;
+  }
+  mailLater(timers: number) {
+    for (let at = 0; at < timers; at++) this.turn.schedule(this.mail, 1_000, 1);
+  }
+  sent() {
+    return this.mails;
+  }
+}
+
+export const tenants = (fair: boolean, version = 1) =>
+  app({ version, fair })
+    .service("desk", () => new Desk())
+    .keyed("orgs/:org", Org)
+    .keyed("orgs/:org/seats/:id", Seat)
+    .outside(effects);
+
+export const org = (id: string): string => `orgs.--${id}`;
+export const seat = (of: string, id: number | string): string => `${org(of)}.--seats.--${id}`;
+export const range = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
+
+export class Tenants extends KernelOnFiles {
+  readonly events: string[] = [];
+  readonly control: { sleeps: () => boolean };
+
+  constructor(fair: boolean, limits: Partial<KernelLimits> = {}) {
+    const control = { sleeps: () => false };
+    super(tenants(fair), { sleepsNow: () => control.sleeps(), audit: "off", limits });
+    this.control = control;
+    report = (event) => this.events.push(event);
+  }
+
+  get now(): number {
+    return this.kernel.clock.now;
+  }
+
+  /** Puts all idle keys to sleep. */
+  sweep(): void {
+    this.control.sleeps = () => true;
+    this.call(`${org("sweeper")}.ping`);
+    this.control.sleeps = () => false;
+    this.events.length = 0;
+  }
+}
