@@ -22,6 +22,7 @@ export const tiers = [
       "programs/",
       "protocol/",
       "runner/",
+      "scheduling/",
       "sleep/",
     ],
     long: [],

@@ -31,6 +31,6 @@ export class Customer extends Service {
 }
 
 // "hold": after a bug, calls wait until you deploy a fix and retry them.
-export default app({ version: 1, failure: "hold" })
+export default app({ version: 1, failure: "hold", fair: true })
   .keyed("customers/:customer", Customer)
   .keyed("customers/:customer/orders/:id", Order, { needsOwner: true });

@@ -131,7 +131,7 @@ function rowOf({ id, title, priority, status, openedAt }: Ticket): TicketRow {
   return { id, title, priority, status, openedAt };
 }
 
-export default app({ version: 1 })
+export default app({ version: 1, fair: true })
   .keyed("orgs/:org", Org)
   .keyed("orgs/:org/tickets/:id", Ticket, { needsOwner: true })
   .outside(effects)

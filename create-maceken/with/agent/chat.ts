@@ -201,7 +201,7 @@ export class Chat extends Service<typeof effects> {
   }
 }
 
-export default app({ version: 1 })
+export default app({ version: 1, fair: true })
   .keyed("users/:user", User)
   .keyed("users/:user/chats/:id", Chat)
   .outside(effects)
