@@ -12,6 +12,7 @@ import {
   endRecord,
   appendingRecordFormat,
   kindsRecordFormat,
+  workRecordFormat,
   partRecordFormat,
   readRecord,
   recordFormat,
@@ -90,9 +91,16 @@ test("newer records, and those of before the first release: by the format that t
     endRecord(writer, beginRecord(writer), { ...head, format }, new RecordNames());
     return writer.copy();
   };
-  for (const format of [undefined, recordFormat, partRecordFormat, appendingRecordFormat, kindsRecordFormat])
+  for (const format of [
+    undefined,
+    recordFormat,
+    partRecordFormat,
+    appendingRecordFormat,
+    kindsRecordFormat,
+    workRecordFormat,
+  ])
     assert.deepEqual(readRecord(new Reader(encode(format)), new RecordNames()).head, { ...head, format });
-  for (const format of [kindsRecordFormat + 1, 1, 0])
+  for (const format of [workRecordFormat + 1, 1, 0])
     assert.equal(
       codeOf(() => void readRecord(new Reader(encode(format)), new RecordNames())),
       "MK_DIRECTORY_FORMAT",

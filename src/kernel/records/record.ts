@@ -32,7 +32,12 @@ export const appendingRecordFormat = 4;
  * format 4. Older versions would change keys without their rows, and could not reach the keys of kinds.
  */
 export const kindsRecordFormat = 5;
-const newestFormat = kindsRecordFormat;
+/**
+ * The format of a node in which a key has fallen asleep with waiting work (`sleep.hasHadWork` of the state). The bytes are those of
+ * format 4. Older versions would wake such a key without its work.
+ */
+export const workRecordFormat = 6;
+const newestFormat = workRecordFormat;
 /** The format of the first release. It never rises: what a release has written stays readable. */
 const oldestFormat = 2;
 

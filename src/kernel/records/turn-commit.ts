@@ -16,6 +16,7 @@ import type { RunEvent } from "./run-ledger.ts";
 import {
   appendingRecordFormat,
   kindsRecordFormat,
+  workRecordFormat,
   beginRecord,
   endRecord,
   type RecordHead,
@@ -69,7 +70,9 @@ export class TurnCommit {
 
   /** The format of the state as it is now. It rises with the turn that first needs a newer one. */
   get format(): number {
-    return (this.#heap.root as NodeState).minFormat === undefined ? this.#baseFormat : kindsRecordFormat;
+    const { minFormat, sleep } = this.#heap.root as NodeState;
+    if (sleep?.hasHadWork === true) return workRecordFormat;
+    return minFormat === undefined ? this.#baseFormat : kindsRecordFormat;
   }
 
   get recorded(): { readonly now: number; readonly skew: number; readonly lastId: number } {

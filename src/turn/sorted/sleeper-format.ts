@@ -28,6 +28,8 @@ export const sleeperTag = {
   unfinishedRequest: "unfinished request",
   /** A service waits for an answer of the key. Dividing into parts decodes only such keys, and those with `calls`. */
   callers: "callers",
+  /** The key has waiting work that kept it awake in releases before 0.5.0. The first such key raises the format of the records to 6. */
+  work: "work",
 } as const;
 
 /** A header has one of these tags for each timer and call of its key, so that the state counts them and not their keys. */

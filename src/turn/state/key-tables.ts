@@ -135,6 +135,8 @@ export interface SleepState {
   eras?: ReadonlyMap<number, Era>;
   /** Given while keys sleep that an upgrade has yet to wake (keys/upgrade-pass.ts). */
   pass?: UpgradePass;
+  /** A key with the tag `work` has fallen asleep, so releases before 0.5.0 must not open the data. Absent before. */
+  hasHadWork?: true;
 }
 
 /**
