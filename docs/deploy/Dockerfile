@@ -10,8 +10,9 @@
 #   docker stop bank && docker rm bank    # before you run a new image
 #
 # --init lets the node kill itself when native code hangs. With a memory
-# limit, set NODE_OPTIONS=--max-old-space-size=MIB to three quarters of it:
-# buffers and connections need memory outside the heap.
+# limit, set NODE_OPTIONS=--max-old-space-size=MIB to three quarters of what
+# is left of it after 200 MiB: threads, buffers and connections need memory
+# outside the heap.
 
 FROM node:22-slim
 WORKDIR /app

@@ -1,6 +1,6 @@
 # A node with its log in PostgreSQL, and the image of the Dockerfile. It has
-# no volume, so the new pod loads the data while the old one serves. Take the
-# Services from statefulset.yaml.
+# no persistent volume, so the new pod loads the data while the old one serves.
+# Take the Services from statefulset.yaml.
 #
 # - Raise the app's `version` in every release. Otherwise the new pod stays a
 #   standby, which is never ready, until you delete the old one.
@@ -19,7 +19,7 @@ metadata: { name: bank }
 spec:
   replicas: 1
   strategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } }
-  progressDeadlineSeconds: 1200
+  progressDeadlineSeconds: 7200
   selector: { matchLabels: { app: bank } }
   template:
     metadata: { labels: { app: bank } }
@@ -39,12 +39,16 @@ spec:
             - { name: NODE_OPTIONS, value: --max-old-space-size=1536 }
             - name: PGPASSWORD
               valueFrom: { secretKeyRef: { name: bank, key: password } }
-          resources: { limits: { memory: 3Gi } }
-          # The node has ten minutes to read its data.
+          resources:
+            limits: { memory: 3Gi }
+            # Three times the size of the node's sorted files, and 1 GiB.
+            requests: { ephemeral-storage: 10Gi }
+          # The node has an hour to download and read its data. After that,
+          # the next container continues the download.
           startupProbe:
             httpGet: { path: /livez, port: 8080 }
             periodSeconds: 5
-            failureThreshold: 120
+            failureThreshold: 720
           # Slower than --max-turn-ms, so that the node ends by itself and
           # names a handler that hangs.
           livenessProbe:
@@ -57,3 +61,9 @@ spec:
           # Keeps serving until every proxy knows that the pod will stop.
           # Needs Kubernetes 1.30 or later.
           lifecycle: { preStop: { sleep: { seconds: 10 } } }
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+          volumeMounts: [{ name: files, mountPath: /tmp }]
+      # The node's copy of its files outlasts a restart of the container.
+      volumes: [{ name: files, emptyDir: {} }]

@@ -47,7 +47,7 @@ spec:
             "0.0.0.0:7101", --peer, "auction=auction:7101", --http,
             "0.0.0.0:8080", --awake-memory, 256MB]
           env: [{ name: NODE_OPTIONS, value: --max-old-space-size=1536 }]
-          resources: { limits: { memory: 2Gi } }
+          resources: { limits: { memory: 2304Mi } }
           # The node has ten minutes to read its data.
           startupProbe:
             httpGet: { path: /livez, port: 8080 }

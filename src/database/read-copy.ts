@@ -10,6 +10,7 @@ import { hostName, processOf, withSession } from "./claim.ts";
 import { layOut, type OnFetched } from "./working-copy.ts";
 import { parseLogUrl } from "./log-url.ts";
 import { errorStateOf } from "./failures.ts";
+import type { DatabaseSession } from "./session.ts";
 import { workingNames } from "./working-directory.ts";
 import { allWorkingDirectories, workingDirectoriesOf } from "./working-directory-of.ts";
 
@@ -23,6 +24,8 @@ export interface ReadCopyOptions {
   readonly orStandby?: boolean | undefined;
   /** The caller reads no sorted files, so a copy need not have them. */
   readonly skipsSorted?: boolean | undefined;
+  /** Called at the beginning of the transaction in which a copy is made. */
+  readonly inSnapshot?: ((session: DatabaseSession) => Promise<void>) | undefined;
   readonly onFetched?: OnFetched | undefined;
 }
 
@@ -65,6 +68,7 @@ async function copyUnless(
     const remove = (): void => rmSync(directory, { recursive: true, force: true });
     try {
       await session.query(beginReading, [], queryTimeoutMs);
+      await options.inSnapshot?.(session);
       await layOut(session, node, directory, options);
       return { directory, remove };
     } catch (error) {

@@ -6,7 +6,7 @@
  */
 import { createHash } from "node:crypto";
 import { messageOf } from "../base/error.ts";
-import { type Disk, type DiskFile, pathIn, withFile } from "../log/disk/disk.ts";
+import { type Disk, type DiskFile, pathIn, sizeOfFile, withFile } from "../log/disk/disk.ts";
 import { isSortedFile } from "../log/disk/file-names.ts";
 import type { DatabaseSession, QueryAnswer, Row } from "./session.ts";
 import { unusable } from "./working-directory.ts";
@@ -201,21 +201,34 @@ interface ReusableFile {
   /** The id of its content in the database. */
   readonly file: string;
   readonly bytes: number;
-  /** The last commit that has written to it. */
+  /** The commit up to which it is complete. */
   readonly seq: number;
 }
 
-const piecesOfFile = "SELECT seq, position, bytes FROM maceken_pieces WHERE node = $1 AND file = named.file";
+/**
+ * An SQL expression for the last commit whose pieces of the sorted file `$2` begin at or before a position. Such a file is
+ * written from front to back, so a binary search over its commits finds that without an index of positions.
+ */
+export const commitAt = (position: string): string => `(WITH RECURSIVE search (low, high) AS (
+    SELECT min(seq), max(seq) FROM maceken_pieces WHERE node = $1 AND file = $2
+    UNION ALL
+    SELECT CASE WHEN is_before THEN middle ELSE low END, CASE WHEN is_before THEN high ELSE middle - 1 END
+    FROM search, LATERAL (SELECT (low + high + 1) / 2 AS middle) half, LATERAL (
+      SELECT position <= ${position} AS is_before FROM maceken_pieces
+      WHERE node = $1 AND file = $2 AND seq >= middle ORDER BY seq, part LIMIT 1
+    ) next WHERE low < high
+  ) SELECT max(low) FROM search)`;
+
+const piecesOfFile = "SELECT seq, position, bytes FROM maceken_pieces WHERE node = $1 AND file = $2 AND seq <= $3";
 /** A file begins with an empty piece if its creation was committed alone, and its very last piece may have only a few bytes. */
-const endsOfFiles = `SELECT name, named.file, seq, position, length(bytes) AS length, sha256(bytes) AS hash
-  FROM maceken_files named, LATERAL (
+const endsOfFile = `SELECT position, length(bytes) AS length, sha256(bytes) AS hash FROM (
     (${piecesOfFile} ORDER BY seq, part LIMIT 2) UNION ALL (${piecesOfFile} ORDER BY seq DESC, part DESC LIMIT 2)
-  ) ends WHERE named.node = $1 AND name = ANY($2::text[])`;
+  ) ends`;
 
 /**
- * Finds the sorted files that need not be fetched again, and removes the others. Each was written from its beginning to its end,
- * and the machine has not restarted since (working-directory.ts). So it is whole if it has the size, the first pieces and the last
- * pieces of the file in the database. These contain its salt. Errors: MK_DIRECTORY_UNUSABLE.
+ * Finds out how much of each sorted file need not be fetched again, and removes the rest. Each was written from its beginning
+ * on, and the machine has not restarted since (working-directory.ts). So it is whole up to a commit if it has the first pieces
+ * of the file in the database, which contain its salt, and the last pieces of that commit. Errors: MK_DIRECTORY_UNUSABLE.
  */
 async function findReusable(session: DatabaseSession, node: string, directory: string): Promise<ReusableFile[]> {
   const { disk } = session.ports;
@@ -223,30 +236,43 @@ async function findReusable(session: DatabaseSession, node: string, directory: s
     isSortedFile,
   );
   if (names.length === 0) return [];
-  const { rows } = await session.query(endsOfFiles, [node, names], queryTimeoutMs);
-  return inDirectory(directory, () =>
-    names.flatMap((name): ReusableFile[] => {
-      const path = pathIn(directory, name);
-      const ends = rows.filter((row) => row["name"] === name);
-      const bytes = Math.max(...ends.map((row) => Number(row["position"]) + Number(row["length"])));
-      if (ends.length > 0 && hasPieces(disk, path, bytes, ends))
-        return [
-          { name, file: ends[0]!["file"] as string, bytes, seq: Math.max(...ends.map(({ seq }) => Number(seq))) },
-        ];
-      disk.unlink(path);
-      return [];
-    }),
-  );
+  const ask = async (text: string, ...values: unknown[]): Promise<readonly Row[]> =>
+    (await session.query(text, [node, ...values], queryTimeoutMs)).rows;
+  const ids = await ask("SELECT name, file FROM maceken_files WHERE node = $1 AND name = ANY($2::text[])", names);
+  const reusablePart = async (name: string, file: string): Promise<ReusableFile | undefined> => {
+    const path = pathIn(directory, name);
+    const sizeBytes = inDirectory(directory, () => sizeOfFile(disk, path));
+    const [found] = await ask(`SELECT ${commitAt("$3::bigint")} AS seq`, file, sizeBytes);
+    // The download may have ended within that commit.
+    for (const seq of [Number(found!["seq"]), Number(found!["seq"]) - 1]) {
+      const ends = await ask(endsOfFile, file, seq);
+      const bytes = Math.max(0, ...ends.map((row) => Number(row["position"]) + Number(row["length"])));
+      if (bytes > 0 && bytes <= sizeBytes && inDirectory(directory, () => cutIfItHas(disk, path, bytes, ends)))
+        return { name, file, bytes, seq };
+    }
+    return undefined;
+  };
+  const reusable: ReusableFile[] = [];
+  for (const name of names) {
+    const file = ids.find((row) => row["name"] === name)?.["file"] as string | undefined;
+    const part = file === undefined ? undefined : await reusablePart(name, file);
+    if (part === undefined) inDirectory(directory, () => disk.unlink(pathIn(directory, name)));
+    else reusable.push(part);
+  }
+  return reusable;
 }
 
-function hasPieces(disk: Disk, path: string, sizeBytes: number, expected: readonly Row[]): boolean {
-  return withFile(disk, path, "read", (file) => {
+/** Cuts the file to this size if it has the expected pieces, and returns whether it has. */
+function cutIfItHas(disk: Disk, path: string, sizeBytes: number, expected: readonly Row[]): boolean {
+  return withFile(disk, path, "write", (file) => {
     const hasPiece = ({ position, length, hash }: Row): boolean => {
       const bytes = new Uint8Array(Number(length));
       disk.read(file, Number(position), bytes);
       return (hash as Buffer).equals(createHash("sha256").update(bytes).digest());
     };
-    return disk.size(file) === sizeBytes && expected.every(hasPiece);
+    if (!expected.every(hasPiece)) return false;
+    if (disk.size(file) > sizeBytes) disk.truncate(file, sizeBytes);
+    return true;
   });
 }
 

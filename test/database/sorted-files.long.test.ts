@@ -94,6 +94,39 @@ describe("sorted files in PostgreSQL", { skip: findPostgres() === undefined && !
     assert.equal(await isFetchedAgain("SIGTERM"), true);
   });
 
+  test("an interrupted download continues, and a command on another machine fetches what it reads", async () => {
+    const shop = new Shop();
+    shop.orderBytes = 100_000;
+    const log = await newLog("downloads");
+    const env = machine(shop, "machine");
+    const first = await shop.up(log, env);
+    await shop.writeSome(orderCount);
+    await until(
+      "all orders sleep",
+      async () => (await shop.json("status", "shop", ...log)).sleep?.asleep === orderCount,
+    );
+    await shop.text("compact", "shop", ...log);
+    await first.kill("SIGTERM");
+    const [path] = shop.sortedFiles("machine") as [string];
+    const content = readFileSync(path);
+    // The changed byte shows that the first half is not fetched again.
+    const at = Math.floor(content.length / 4);
+    const expected = Buffer.from(content).fill(content[at]! ^ 1, at, at + 1);
+    writeFileSync(path, expected.subarray(0, Math.floor(content.length / 2)));
+    await (await shop.up(log, { ...env, NODE_ENV: "production" })).kill("SIGTERM");
+    assert.ok(readFileSync(path).equals(expected));
+
+    // A command that fetched this piece of the file would fail, because it cannot be written at that position.
+    const spoil = `UPDATE downloads.maceken_pieces SET position = 2 ^ 62 WHERE (file, seq, part) = (
+      SELECT file, seq, part FROM downloads.maceken_pieces NATURAL JOIN downloads.maceken_files
+      WHERE name LIKE 'sorted-%' AND position > 0 ORDER BY seq, part LIMIT 1)`;
+    const sum = "[...services.values()].reduce((sum, { text }) => sum + text.length, 0)";
+    assert.equal(await shop.text("query", "shop", sum, ...log), `${orderCount * shop.orderBytes}\n`);
+    await server.run(spoil);
+    assert.match(await shop.text("inspect", "shop", "orders/7", ...log), /7:7 7:7/);
+    assert.notEqual((await shop.ask("verify", "shop", ...log)).code, 0);
+  });
+
   for (const parts of ["1", "2"])
     test(`${parts} part(s) are backed up while they run and when they have stopped, and restored into a database`, async () => {
       const shop = new Shop();

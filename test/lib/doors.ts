@@ -342,6 +342,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "read-copy",
     "session",
     "try-claim",
+    "working-copy",
     "working-directory",
   ],
   archive: [
@@ -352,6 +353,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "fetch-moment",
     "object-store",
     "periods",
+    "readable-objects",
     "restore-needs",
     "stretches",
   ],

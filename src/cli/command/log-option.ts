@@ -9,7 +9,10 @@ import type { NodeLogs } from "./each-part.ts";
 import type { LogLocation } from "../../node/stopped-node.ts";
 
 /** What a command needs of a log that is in a database. */
-export type CopyNeeds = Pick<ReadCopyOptions, "orStandby" | "skipsSorted">;
+export interface CopyNeeds extends Pick<ReadCopyOptions, "orStandby" | "skipsSorted"> {
+  /** The command reads sorted files only through a `PinningDisk`, so just the blocks that it reads are fetched. */
+  readonly fetchesOnDemand?: boolean | undefined;
+}
 
 /** For each directory that holds only a copy of a log, the location of the original in its database. */
 export const copiedLogs = new Map<string, Extract<LogLocation, { readonly url: string }>>();
@@ -68,17 +71,13 @@ export async function withDirectory<T>(
   needs: CopyNeeds = {},
 ): Promise<T> {
   if (log === undefined) return action(location);
-  const { readCopy } = await import("../../database/read-copy.ts");
-  const { ByteProgress } = await import("./byte-progress.ts");
-  const progress = new ByteProgress("fetched from the database");
-  const copy = await readCopy(log, location, { ...needs, onFetched: (bytes) => progress.set(bytes) }).finally(() =>
-    progress.end(),
-  );
-  copiedLogs.set(copy.directory, { url: log, node: location });
-  try {
-    return await action(copy.directory);
-  } finally {
-    copiedLogs.delete(copy.directory);
-    copy.remove();
-  }
+  const { withCopy } = await import("./database-files.ts");
+  return withCopy(log, location, needs, async (directory) => {
+    copiedLogs.set(directory, { url: log, node: location });
+    try {
+      return await action(directory);
+    } finally {
+      copiedLogs.delete(directory);
+    }
+  });
 }

@@ -325,7 +325,7 @@ function partAt({ index, place }: PartLog): AskedPart {
 /** Makes a command's `run` from a function that gets the node which DIR and --log name. */
 export function onNode(
   action: (input: CommandInput, node: AskedNode) => Promise<void>,
-  needs: CopyNeeds = {},
+  needs: CopyNeeds = { fetchesOnDemand: true },
 ): CommandSpec["run"] {
   const run = async (input: CommandInput, { parts, log, whole }: NodeLogs): Promise<number> => {
     const names = parts.map(({ place }) => place);

@@ -14,7 +14,7 @@ import type { AskedPart } from "./asked-node.ts";
 export async function partsWithLog(
   log: string,
   names: readonly string[],
-  { skipsSorted }: CopyNeeds = {},
+  { skipsSorted, fetchesOnDemand }: CopyNeeds = {},
 ): Promise<AskedPart[]> {
   const owners = await ownersOfLogs(log, names);
   const local = [...owners.values()].flatMap(({ directory }) => directory ?? []);
@@ -37,7 +37,10 @@ export async function partsWithLog(
           if (!hasCode(error, "MK_NODE_SILENT")) throw error;
         });
         if (answer !== undefined) return { answer: answer as T, running: true, unknownClasses: [] };
-        return withDirectory(name, log, (directory) => ask<T>(directory, request, app, timeoutMs), { skipsSorted });
+        return withDirectory(name, log, (directory) => ask<T>(directory, request, app, timeoutMs), {
+          skipsSorted,
+          fetchesOnDemand,
+        });
       },
       async operate<T>(action: (order: Order) => Promise<T>): Promise<Done<T>> {
         if ((await forward({ command: "status" })) === undefined)

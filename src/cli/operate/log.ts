@@ -54,7 +54,7 @@ export const command: CommandSpec = {
     json: { type: "boolean", help: "print one line of JSON for each turn or group" },
   },
   example: "maceken log ./bank-data --service bank --last 20",
-  run: (input) => withNode(input, (node) => run(input, node)),
+  run: (input) => withNode(input, (node) => run(input, node), { skipsSorted: true }),
 };
 
 /** A log may be long, so lines are printed while it is read, this many at a time. */
@@ -93,13 +93,14 @@ async function run(input: CommandInput, { parts, log, whole }: NodeLogs): Promis
     const part = wanted[logs.length];
     if (part === undefined) return printLogs(logs, whole?.name, input);
     const { index, place } = part;
-    return withDirectory(place, log, async (directory) => {
+    const open = async (directory: string): Promise<void> => {
       const opened = await openLog(directory, input).catch((error) => Promise.reject(inPart(index, error)));
       if (!json && opened.read.snapshotTurn >= Math.max(1, opened.first))
         await print(`${index === undefined ? "" : `part ${index}: `}${replacedText(opened.read)}`);
       logs.push({ index, ...opened });
       return openNext();
-    });
+    };
+    return withDirectory(place, log, open, { skipsSorted: true });
   };
   await openNext();
   return exitCode.ok;

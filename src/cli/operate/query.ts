@@ -59,12 +59,14 @@ export const command: CommandSpec = {
     json: { type: "boolean", help: "print JSON: dates, bigints and refs as strings" },
   },
   example: "maceken query ./bank-data 'bank.accounts.values().filter(({ balance }) => balance < 0)'",
-  run: (input) => withNode(input, (node) => run(input, node)),
+  run: (input) => withNode(input, (node) => run(input, node), { fetchesOnDemand: true }),
 };
 
 const tableRows = 100;
 const cellWidth = 60;
 const csvRowsInMemory = 5_000;
+/** Each part that is read on demand keeps a connection to the database. With more parts, their files are copied. */
+const maxConnections = 16;
 
 /** The state keeps its sorted files open, so they can be read after the node has replaced them, or the directory is gone. */
 async function stateIn(directory: string, at: TurnOrTime | undefined): Promise<KernelView> {
@@ -83,8 +85,9 @@ async function statesOf({ parts, log, whole }: NodeLogs, at: TurnOrTime | undefi
     });
   }
   const states: KernelView[] = [];
+  const needs = { fetchesOnDemand: parts.length <= maxConnections };
   for (const { index, place } of parts) {
-    const read = withDirectory(place, log, (directory) => stateIn(directory, at));
+    const read = withDirectory(place, log, (directory) => stateIn(directory, at), needs);
     states.push(await read.catch((error: unknown) => Promise.reject(inPart(index, error))));
   }
   return states;
