@@ -88,7 +88,11 @@ export function beforeGroup(group: number): string {
 }
 
 export function snapshotObjectName({ first, turn, ms }: Omit<SnapshotObject, "name" | "bytes">): string {
-  return `snapshot-${digits(turn)}-${digits(ms)}-${digits(first)}`;
+  return `${snapshotPrefix(turn)}${digits(ms)}-${digits(first)}`;
+}
+
+export function snapshotPrefix(turn: number): string {
+  return `snapshot-${digits(turn)}-`;
 }
 
 /**

@@ -18,11 +18,6 @@ import { listFiles, type NamedFiles, neededFiles, neededPieces } from "./restore
 import { readSnapshotObject } from "./snapshot-copy.ts";
 import type { Stretch, Wanted } from "./stretches.ts";
 
-export interface FetchedMoment extends Moment {
-  /** The last group in the directory. */
-  readonly group: number;
-}
-
 /** Objects are fetched concurrently, because latency dominates the time for small ones. */
 const fetchedAtOnce = 16;
 /** Chunks of sorted files are large, so fewer are in memory at a time. */
@@ -38,7 +33,7 @@ export async function fetchMoment(
   wanted: Wanted,
   disk: Disk,
   directory: string,
-): Promise<FetchedMoment> {
+): Promise<Moment> {
   const isReached = ({ turn, ms }: Moment): boolean =>
     wanted !== undefined && ("turn" in wanted ? turn >= wanted.turn : ms > wanted.ms);
   const isIn = ({ turn, ms }: Moment): boolean =>
@@ -68,7 +63,7 @@ export async function fetchMoment(
   log.end(at.turn);
   const { restoredAs: _, ...rest } = manifest;
   writeManifest(disk, directory, { ...rest, backup: { turn: at.turn, wallMs: at.ms } });
-  return { turn: at.turn, ms: at.ms, group: log.group };
+  return { turn: at.turn, ms: at.ms };
 }
 
 /**
@@ -109,6 +104,37 @@ export async function fetchFiles(
   const files = Array.from(sorted, ([label, { bytes }]) => ({ name: sortedName(sortedIdOf(label).number), bytes }));
   const chunks = [...sorted.values()].flatMap((file) => file.chunks);
   await writeFiles(disk, directory, files, inOrder(chunks, get, sortedAtOnce));
+}
+
+/**
+ * Like `fetchFiles`, but takes whatever the archive has of each file, without comparing the checksums in the names. The
+ * files' own checksums then show what is whole. Errors: MK_ARCHIVE_UNAVAILABLE.
+ */
+export async function fetchReadable(
+  store: ObjectStore,
+  folder: string,
+  named: NamedFiles,
+  disk: Disk,
+  directory: string,
+  onFetched: (bytes: number) => void,
+): Promise<void> {
+  const listing = await listFiles(store, folder);
+  const { answers, sorted } = neededFiles(listing, named);
+  const fetchFile = async (name: string, chunks: readonly { readonly name: string; readonly offset?: number }[]) => {
+    const file = disk.create(pathIn(directory, name));
+    try {
+      for (const { name, offset = 0 } of chunks) {
+        const bytes = (await store.get(folder, name)) ?? new Uint8Array(0);
+        disk.write(file, offset, bytes, 0, bytes.length);
+        onFetched(bytes.length);
+      }
+    } finally {
+      closeFile(disk, file);
+    }
+  };
+  for (const object of answers) await fetchFile(answersName(object.number), [object]);
+  for (const label of named.sorted)
+    await fetchFile(sortedName(sortedIdOf(label).number), sorted.get(label)?.chunks ?? listing.sorted.get(label) ?? []);
 }
 
 /** Fetches several items concurrently, and yields them in order. */

@@ -55,6 +55,7 @@ interface Upload extends ArchivedSorted {
     | undefined;
   /** Whether the check has read other bytes than the archive has. */
   differs?: boolean;
+  hasOtherSize?: boolean;
   damage?: MaceKenError | undefined;
 }
 
@@ -164,6 +165,9 @@ export class SortedUploads {
     if (next === undefined) return false;
     const [label, upload] = next;
     if (upload.check === undefined) {
+      // A file of another size is no repaired one. It may come from a backup, which has only some of the entries.
+      upload.hasOtherSize =
+        this.#withFile(sortedIdOf(label).number, (file) => this.#ports.disk.size(file)) !== upload.bytes;
       const steps = checkChunks(this.#ports.disk, label, upload);
       upload.check = { steps, step: steps.next() };
       upload.differs = false;
@@ -187,7 +191,7 @@ export class SortedUploads {
     // If the node's file is damaged and differs from the archive's, the damage came after the upload.
     if (upload.differs !== true) upload.damage = damage;
     // The node's file is whole, for instance after a repair, so it replaces the archive's.
-    else if (damage === undefined)
+    else if (damage === undefined && upload.hasOtherSize !== true)
       this.#uploads.set(label, { ...assembleSorted(), isNew: true, isChecked: false, differs: true });
   }
 

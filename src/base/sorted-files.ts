@@ -79,6 +79,30 @@ export function damagedFileOf({ details }: MaceKenError): number | undefined {
   return (details as { readonly sortedFile?: number } | null | undefined)?.sortedFile;
 }
 
+/**
+ * Entries that were damaged, and that an operator has given up. A file has a *mark* for each such range, as an entry behind
+ * all others. Scans do not notice it, but a lookup that finds no entry in the range fails, so that a lost key is never taken
+ * for a new one.
+ */
+export type LostRange = Pick<KeyRange, "from" | "below">;
+
+/** The keys of marks. No other entry may have a key from `from` on. */
+export const lostMarks: KeyRange = { from: "\uffff\uffff\uffff lost ", below: "\uffff\uffff\uffff lost!" };
+
+export function markKeyOf({ from, below }: LostRange): string {
+  return `${lostMarks.from}${JSON.stringify([from, below])}`;
+}
+
+export function rangeInMarkKey(key: string): LostRange {
+  const [from, below] = JSON.parse(key.slice(lostMarks.from.length)) as [string, string];
+  return { from, below };
+}
+
+/** The key, if the range has only one. Appending NUL gives the next possible key. */
+export function onlyKeyOf({ from, below }: LostRange): string | undefined {
+  return below === `${from}\0` ? from : undefined;
+}
+
 /** Merges files that are neighbours in the state's list into one. */
 export interface SortedMerge {
   /** The newest first. */
@@ -86,6 +110,8 @@ export interface SortedMerge {
   readonly into: SortedFileId;
   /** True if there is no older file, so that tombstones have nothing left to hide. */
   readonly dropsTombstones: boolean;
+  /** "skip" leaves damaged entries out, and marks them as lost. "unmark" removes the marks. Both need a merge of all files. */
+  readonly damage?: "skip" | "unmark" | undefined;
   /** An entry for which this returns true is treated as a tombstone. Of a longer value, it gets only the first MiB. */
   readonly isExpired?: (key: string, value: Uint8Array) => boolean;
 }

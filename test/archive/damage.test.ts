@@ -160,6 +160,27 @@ test("nothing expires, in any part, while an object of a successor is damaged or
   }
 });
 
+test("a file of answers that is lost is named, uploaded again, and reported if it is damaged on the node's disk", async () => {
+  const archived = await new Archived({ batchBytes: 8 * 2 ** 20 }).start();
+  await archived.archive();
+  for (const letter of "abcdefghij") {
+    await archived.node.client("echo", { idempotencyKey: letter }).repeat(letter, 1_000_000);
+    await archived.archive();
+  }
+  while (keysOf(archived, "answers").length === 0) await work(archived);
+  await work(archived);
+  for (const key of keysOf(archived, "answers")) archived.store.objects.delete(key);
+  assert.match((await problemsIn(archived.store)).join(), /answers-…-1 is missing/);
+  const path = join(archived.directory, "answers-0000000001");
+  const bytes = readFileSync(path);
+  bytes[99]! ^= 1;
+  writeFileSync(path, bytes);
+  await work(archived, 1);
+  await archived.node.stop();
+  assert.match(archived.damage!, /^answers-0+1 is damaged/);
+  assert.match((await problemsIn(archived.store)).join("\n"), /^.*answers-.* was damaged before its upload.*$/);
+});
+
 test("an earlier line stays until the later one is whole", async () => {
   const archived = await new Archived({ keepMs: 8 * day, batchBytes: 1_000 }).start();
   await work(archived);

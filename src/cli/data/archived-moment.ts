@@ -10,9 +10,11 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { openStore } from "../../archive/archive-location.ts";
 import { partMissing } from "../../archive/check-archive.ts";
-import { fetchFiles, fetchMoment } from "../../archive/fetch-moment.ts";
+import { fetchFiles, fetchMoment, fetchReadable } from "../../archive/fetch-moment.ts";
 import { type ObjectStore, problemOf } from "../../archive/object-store.ts";
 import { periodsOf } from "../../archive/periods.ts";
+import { ReadableObjects } from "../../archive/readable-objects.ts";
+import type { NamedFiles } from "../../archive/restore-needs.ts";
 import {
   type ArchiveSurvey,
   isSameIncarnation,
@@ -23,6 +25,7 @@ import {
   type Wanted,
   wholeNodeOf,
 } from "../../archive/stretches.ts";
+import { MaceKenError } from "../../base/error.ts";
 import { nameOfPart } from "../../base/part.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { readManifest } from "../../log/disk/data-directory.ts";
@@ -35,7 +38,6 @@ import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart } from "../command/each-part.ts";
 import { parseMoment } from "../command/moment-option.ts";
 import { usage } from "../command/parse.ts";
-import { namedByState } from "./named-files.ts";
 import { findCut } from "./parts-cut.ts";
 import { describeStranded, type StrandedTurns } from "./stranded-turns.ts";
 
@@ -48,8 +50,6 @@ export interface PeerMarks {
 
 export interface ArchivedMoment {
   readonly directory: string;
-  /** The last group of the log in the directory. */
-  readonly lastGroup: number;
   /** The last turn of this incarnation in the archive, and when it ran. Part 0 includes the turns of parts that the node got by growing later. */
   readonly last: { readonly turn: number; readonly ms: number };
   /** The time of the moment, if the archive of this log ends with it; otherwise Infinity. */
@@ -62,7 +62,7 @@ export interface ArchivedMoment {
    * Fetches the answer files (results kept for idempotency keys) and sorted files (keys moved to disk) that the state
    * refers to. Call this before the directory is copied.
    */
-  complete(kernel: KernelView): Promise<void>;
+  complete(named: NamedFiles): Promise<void>;
 }
 
 function marksOf({ channels }: KernelView): Map<string, PeerMarks> {
@@ -84,7 +84,7 @@ export async function isArchive(location: string, input: CommandInput): Promise<
 }
 
 /**
- * `action` gets one moment, or one for each part of a node in parts. The temporary directory is created beside
+ * `action` gets one moment, or one for each part of a node in parts, and why --skip-damaged has left objects out. The temporary directory is created beside
  * `target`, or without one in the system's temporary folder.
  */
 export async function withArchived<T>(
@@ -92,9 +92,35 @@ export async function withArchived<T>(
   input: CommandInput,
   location: string,
   target: string | undefined,
-  action: (moments: readonly ArchivedMoment[]) => Promise<T>,
+  action: (moments: readonly ArchivedMoment[], skipped?: readonly string[]) => Promise<T>,
 ): Promise<T> {
   const store = openStore(location);
+  if (input.flags["skip-damaged"] !== true) return withMoments(command, input, store, target, action);
+  const readable = new ReadableObjects(store);
+  const withSkipped = (moments: readonly ArchivedMoment[]): Promise<T> =>
+    action(
+      moments,
+      readable.problems.map(({ message }) => message),
+    );
+  for (;;)
+    try {
+      return await withMoments(command, input, readable.store, target, withSkipped);
+    } catch (error) {
+      if (readable.leaveOut(error)) continue;
+      // If too little is left, the damage is the reason.
+      const isUsage = error instanceof MaceKenError && error.code === "MK_USAGE";
+      throw (isUsage ? readable.problems.at(-1) : undefined) ?? error;
+    }
+}
+
+async function withMoments<T>(
+  command: CommandSpec,
+  input: CommandInput,
+  store: ObjectStore,
+  target: string | undefined,
+  action: (moments: readonly ArchivedMoment[]) => Promise<T>,
+): Promise<T> {
+  const skipsDamage = input.flags["skip-damaged"] === true;
   const survey = await surveyArchive(store);
   const name = nodeIn(command, survey, input.values["name"]);
   const wanted = parseMoment(command, input.values["at"]);
@@ -105,7 +131,11 @@ export async function withArchived<T>(
   // Only its owner may read the temporary directory, because it gets the node's key.
   const below = makeTemporaryDirectory(parent, "restore");
   const fetchPart = (index: number, isEarly: boolean): Promise<ArchivedMoment> =>
-    fetchOne(store, survey, nameOfPart(name, index), wanted, join(below, `part-${index}`), isEarly, index === 0);
+    fetchOne(store, survey, nameOfPart(name, index), wanted, join(below, `part-${index}`), {
+      isEarly,
+      hasPeers: index === 0,
+      skipsDamage,
+    });
   try {
     const moments = [await fetchPart(0, false)];
     const hasParts = survey.lines.some(({ node }) => node !== name && node.startsWith(`${name}.`));
@@ -148,8 +178,7 @@ async function fetchOne(
   node: string,
   wanted: Wanted,
   directory: string,
-  isEarly: boolean,
-  hasPeers: boolean,
+  { isEarly, hasPeers, skipsDamage }: Readonly<Record<"isEarly" | "hasPeers" | "skipsDamage", boolean>>,
 ): Promise<ArchivedMoment> {
   const stretch = stretchOf(store, survey, node, wanted);
   const newest = survey.stretches.findLast((each) => isSameIncarnation(each, stretch))!;
@@ -170,17 +199,21 @@ async function fetchOne(
     });
   return {
     directory,
-    lastGroup: fetched.group,
     last: withLaterParts(survey.stretches, stretch, last),
     stranded: stranded.map(describeStranded),
     completeUntilMs: stretch.to.turn === fetched.turn ? fetched.ms : Infinity,
     peers,
-    async complete({ state }) {
+    async complete(named) {
       const progress = new ByteProgress("fetched from the archive");
       const onFetched = (bytes: number): void => progress.add(bytes);
-      await fetchFiles(store, stretch.folder, namedByState(state), disk, directory, onFetched).finally(() =>
-        progress.end(),
-      );
+      await (skipsDamage ? fetchReadable : fetchFiles)(
+        store,
+        stretch.folder,
+        named,
+        disk,
+        directory,
+        onFetched,
+      ).finally(() => progress.end());
     },
   };
 }

@@ -29,7 +29,8 @@ import type { CommandSpec } from "../command/command.ts";
 import type { NodeLogs } from "../command/each-part.ts";
 import { usage } from "../command/parse.ts";
 import { removeNames } from "./backup-blanks.ts";
-import { atOneInstant, flushSorted, SortedBackup } from "./backup-sorted.ts";
+import { atOneInstant, type CopiedLog, flushSorted, SortedBackup } from "./backup-sorted.ts";
+import { inParts, type LostData, lossOfAnswers } from "./losses.ts";
 import { mapParts } from "./map-parts.ts";
 import { findCut } from "./parts-cut.ts";
 import { isOfParts, writePartsFile } from "./parts-files.ts";
@@ -43,6 +44,8 @@ export interface BackupCopy {
   readonly erasing: readonly string[];
   /** Whether the backup may have turns with data of keys whose erasure was over when it began. */
   readonly mayHaveErased: boolean;
+  /** The damaged data that were skipped. */
+  readonly lost: readonly LostData[];
 }
 
 export interface CopiedPart extends Copied {
@@ -58,7 +61,12 @@ const maxAttempts = 3;
 const maxAttemptsToPin = 10;
 
 /** Errors: MK_USAGE, MK_DIRECTORY_NOT_EMPTY, and those of reading and writing a log. */
-export async function backUp(command: CommandSpec, node: NodeLogs, target: string): Promise<BackupCopy> {
+export async function backUp(
+  command: CommandSpec,
+  node: NodeLogs,
+  target: string,
+  skipsDamage: boolean,
+): Promise<BackupCopy> {
   const disk = new PinningDisk();
   const { whole, log } = node;
   // If both the node and the target are wrong, the order of these checks decides the exit code, which scripts rely on.
@@ -74,7 +82,7 @@ export async function backUp(command: CommandSpec, node: NodeLogs, target: strin
   const tryOnce = async (source: NodeLogs, partial: string, attempt: number): Promise<BackupCopy | undefined> => {
     if (whole !== undefined) clearPartialParts(disk, partial);
     for (const directory of local) disk.pin(directory);
-    const { copies, mayHaveErased } = await copyParts(command, disk, source, snapshots, statuses, partial);
+    const { copies, mayHaveErased } = await copyParts(command, disk, source, snapshots, statuses, partial, skipsDamage);
     const directories = copies.map(({ to }) => to);
     const { fits, turns } =
       whole === undefined ? { fits: true, turns: [copies[0]!.part.turn] } : findCut(whole.name, directories);
@@ -82,7 +90,7 @@ export async function backUp(command: CommandSpec, node: NodeLogs, target: strin
     if (!fits && mayChange && attempt < maxAttempts) return undefined;
     const sorted = await SortedBackup.plan(
       disk,
-      copies.map(({ part, from, to }, index) => ({ from, to, lastTurn: part.turn, cutTurn: turns[index]! })),
+      copies.map(({ part, ...log }, index) => ({ ...log, lastTurn: part.turn, cutTurn: turns[index]! })),
     );
     if (!sorted.isPinned && mayChange && attempt < maxAttemptsToPin) return undefined;
     const sortedBytes = sorted.copy();
@@ -92,7 +100,8 @@ export async function backUp(command: CommandSpec, node: NodeLogs, target: strin
       turn: turns[index]!,
       bytes: part.bytes + sortedBytes[index]!,
     }));
-    return { parts, mayHaveErased: mayHaveErased || !isFlushed, fits, erasing };
+    const lost = inParts(copies.map((copy) => copy.lost ?? []));
+    return { parts, mayHaveErased: mayHaveErased || !isFlushed, fits, erasing, lost };
   };
   return withPartial(disk, target, async (partial) => {
     for (let attempt = 1; ; attempt++) {
@@ -106,10 +115,8 @@ export async function backUp(command: CommandSpec, node: NodeLogs, target: strin
 }
 
 /** The copy of one part's log, still without sorted files. */
-interface LogCopy {
+interface LogCopy extends Omit<CopiedLog, "lastTurn" | "cutTurn"> {
   readonly part: CopiedPart;
-  readonly from: string;
-  readonly to: string;
 }
 
 /** A part that is not running stays locked until all parts are copied, so that it cannot start in between. */
@@ -120,6 +127,7 @@ async function copyParts(
   snapshots: Snapshots,
   statuses: Statuses,
   partial: string,
+  skipsDamage: boolean,
 ): Promise<{ readonly copies: readonly LogCopy[]; readonly mayHaveErased: boolean }> {
   let mayHaveErased = false;
   const locks: (DirectoryLock | undefined)[] = [];
@@ -137,13 +145,14 @@ async function copyParts(
       const snapshot = snapshots.get(original.directory);
       const { name, salt } = original.manifest;
       const canErase = status !== undefined && hasKeys(status);
-      const { turn, bytes } = await copyLog(disk, original, to, running, canErase);
+      const lost: LostData[] | undefined = skipsDamage ? [] : undefined;
+      const { turn, bytes } = await copyLog(disk, original, to, running, canErase, lost);
       const removedBytes = snapshot?.searchesNames === true ? await removeNames(disk, original.directory, to, salt) : 0;
       if (canErase && removedBytes === undefined) mayHaveErased = true;
       if (!isPurged(disk, to, original.manifest, status)) mayHaveErased = true;
       const history = hasHistory(disk, original.directory, snapshot);
       const part = { name, turn, bytes: bytes - (removedBytes ?? 0), running, history };
-      return { part, from: original.directory, to };
+      return { part, from: original.directory, to, salt, lost };
     });
     return { copies, mayHaveErased };
   } finally {
@@ -343,6 +352,7 @@ function copyLog(
   to: string,
   isRunning: boolean,
   omitsReplaced: boolean,
+  lost: LostData[] | undefined,
 ): Promise<Copied> {
   // A part that a restore has made gets its key at its first start.
   const also = manifest.meta.length > 0 || existsSync(join(from, identityName)) ? [identityName] : [];
@@ -351,7 +361,10 @@ function copyLog(
     const made = (turn: number): Manifest => ({ ...manifest, backup: { turn, wallMs: Date.now() } });
     const onSegmentRead = (): void => disk.pin(from);
     disk.pin(from);
-    return copyDirectory(disk, { from, to, salt: manifest.salt, also, omitsReplaced, onSegmentRead, manifest: made });
+    lost?.splice(0);
+    const onLostAnswers = lost && ((number: number): number => lost.push(lossOfAnswers(number)));
+    const { salt } = manifest;
+    return copyDirectory(disk, { from, to, salt, also, omitsReplaced, onSegmentRead, onLostAnswers, manifest: made });
   };
   return whileRunning(from, copy, async () => isRunning);
 }

@@ -4,16 +4,20 @@
  * kept open, so that it stays readable after the node has replaced it.
  */
 import { MaceKenError } from "../../base/error.ts";
+import type { LostRange } from "../../base/sorted-files.ts";
 import type { Disk } from "../../log/disk/disk.ts";
 import { isSortedFile } from "../../log/disk/file-names.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
-import { copyLiveEntries, type SortedView } from "../../log/reading/live-entries.ts";
+import { emptyIfDamaged } from "../../log/reading/copy-directory.ts";
+import { copyLiveEntries } from "../../log/reading/live-entries.ts";
+import { requireAnswerFiles } from "../../log/writing/answer-files.ts";
 import { callControl } from "../../node/operators/control-socket.ts";
 import type { NodeStatus } from "../../node/operators/node-status.ts";
 import type { SortedAnswer } from "../../node/operators/sorted-commands.ts";
 import { ByteProgress } from "../command/byte-progress.ts";
 import { inPart, type NodeLogs } from "../command/each-part.ts";
-import { sortedViewOf } from "./listed-files.ts";
+import { type ListedFiles, listedFilesOf } from "./listed-files.ts";
+import { type LostData, lossOfAnswers, lossOfRange } from "./losses.ts";
 import type { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
 
 /**
@@ -73,10 +77,13 @@ export interface CopiedLog {
   readonly lastTurn: number;
   /** The turn at which the parts fit together. A restore uses this state, and other commands use the last one. */
   readonly cutTurn: number;
+  readonly salt: number;
+  /** Given if damage is skipped. What is lost is added to it. */
+  readonly lost: LostData[] | undefined;
 }
 
 interface PlannedLog extends CopiedLog {
-  readonly views: readonly SortedView[];
+  readonly views: readonly ListedFiles[];
   /** The size of each listed file, or undefined if it is not pinned. */
   readonly sizes: readonly (number | undefined)[];
 }
@@ -95,8 +102,9 @@ export class SortedBackup {
     const { installRuntime } = await import("../../async/install.ts");
     installRuntime();
     const planned = logs.map((log): PlannedLog => {
-      const views = [sortedViewOf(log.to)];
-      if (log.cutTurn !== log.lastTurn) views.push(sortedViewOf(log.to, log.cutTurn));
+      const alwaysLoads = log.lost !== undefined;
+      const views = [listedFilesOf(log.to, { alwaysLoads })];
+      if (log.cutTurn !== log.lastTurn) views.push(listedFilesOf(log.to, { upTo: log.cutTurn, alwaysLoads }));
       const numbers = new Set(views.flatMap(({ files }) => files.map(({ number }) => number)));
       return { ...log, views, sizes: Array.from(numbers, (number) => disk.pinnedBytes(log.from, number)) };
     });
@@ -115,9 +123,9 @@ export class SortedBackup {
     const progress = new ByteProgress("of sorted files read", totalBytes);
     const onRead = (bytes: number): void => progress.add(bytes);
     try {
-      return logs.map(({ from, to, views, sizes, lastTurn: turn }, index) => {
+      return logs.map((log, index) => {
         try {
-          return sizes.length === 0 ? 0 : copyLiveEntries(this.#disk, { from, to, views, turn, onRead });
+          return copyListed(this.#disk, log, log.views, onRead);
         } catch (error) {
           throw inPart(logs.length === 1 ? undefined : index, error);
         }
@@ -126,4 +134,21 @@ export class SortedBackup {
       progress.end();
     }
   }
+}
+
+/** Completes a copied log with the sorted files of these states, and returns their size. Errors: MK_LOG_DAMAGED, and those of a disk. */
+export function copyListed(
+  disk: Disk,
+  { from, to, salt, lastTurn: turn, lost }: Omit<CopiedLog, "cutTurn">,
+  views: readonly ListedFiles[],
+  onRead: (bytes: number) => void,
+): number {
+  const answers = new Set(views.flatMap((view) => view.answers));
+  if (lost === undefined) requireAnswerFiles(disk, to, answers);
+  else
+    for (const number of answers)
+      if (withLogErrors(() => emptyIfDamaged(disk, to, salt, number))) lost.push(lossOfAnswers(number));
+  if (views.every(({ files }) => files.length === 0)) return 0;
+  const onLost = lost && ((range: LostRange): number => lost.push(lossOfRange(range)));
+  return copyLiveEntries(disk, { from, to, views, turn, onRead, onLost });
 }

@@ -8,6 +8,7 @@ import { exitCode } from "../command/exit-codes.ts";
 import { withNode } from "../command/log-option.ts";
 import { print, printJson } from "../command/output.ts";
 import { type BackupCopy, backUp, type CopiedPart } from "./backup-copy.ts";
+import { formatLosses, skipDamagedOption } from "./losses.ts";
 
 export const command: CommandSpec = {
   name: "backup",
@@ -30,15 +31,15 @@ export const command: CommandSpec = {
     { name: "DIR", help: "the data directory" },
     { name: "BACKUP", help: "the directory to create" },
   ],
-  options: { json: { type: "boolean", help: "print JSON" } },
+  options: { "skip-damaged": skipDamagedOption, json: { type: "boolean", help: "print JSON" } },
   example: "maceken backup ./bank-data /backups/bank-monday",
   run: (input) => withNode(input, (node) => run(input, node)),
 };
 
 async function run(input: CommandInput, node: NodeLogs): Promise<number> {
   const target = resolve(input.arguments["BACKUP"]!);
-  const copy = await backUp(command, node, target);
-  const { parts, fits, erasing, mayHaveErased } = copy;
+  const copy = await backUp(command, node, target, input.flags["skip-damaged"] === true);
+  const { parts, fits, erasing, mayHaveErased, lost } = copy;
   const total: Total = {
     name: node.whole?.name ?? parts[0]!.name,
     turn: parts.reduce((sum, part) => sum + part.turn, 0),
@@ -53,6 +54,7 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
       ...(node.whole && { fits, parts }),
       ...(erasing.length > 0 && { erasing }),
       ...(mayHaveErased && { mayHaveErased }),
+      ...(lost.length > 0 && { lost }),
     });
   else await print(formatBackup(total, copy));
   return exitCode.ok;
@@ -90,5 +92,6 @@ function formatBackup({ name, turn, bytes, backup, history }: Total, copy: Backu
     lines.push(
       "WARNING: the parts do not fit together. `maceken restore BACKUP --dry-run` counts the messages between them that would be lost or repeated.",
     );
+  lines.push(...formatLosses(copy.lost));
   return `${lines.join("\n")}\n`;
 }

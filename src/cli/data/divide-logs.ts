@@ -9,6 +9,7 @@
 import { join } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { indexOfPart, nameOfPart } from "../../base/part.ts";
+import { lostMarks } from "../../base/sorted-files.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import { KernelLoader } from "../../kernel/kernel-loader.ts";
 import { StoppedKernel } from "../../kernel/stopped-kernel.ts";
@@ -32,8 +33,9 @@ import { requireSortedFiles } from "../../log/sorted/whole-file.ts";
 import { SortedFiles } from "../../log/sorted/sorted-files.ts";
 import { SortedSplitter } from "../../log/sorted/sorted-splitter.ts";
 import { SpillingMap } from "../../log/sorted/spilling-map.ts";
-import { OldEntries } from "../../turn/dividing-entries.ts";
+import { type NewFiles, OldEntries } from "../../turn/dividing-entries.ts";
 import { ByteProgress } from "../command/byte-progress.ts";
+import { namedByState } from "./named-files.ts";
 import { wrongPart, type RestoreSource } from "./restore-report.ts";
 import type { ReadyLog } from "./restore-target.ts";
 
@@ -133,7 +135,7 @@ export class LogDivider {
             remedy: "Take all parts from one backup. From an archive, take a time at which all parts were running.",
           },
         );
-      await log.archived?.complete(kernel.view);
+      await log.archived?.complete(namedByState(state));
       requireAnswerFiles(this.#disk, log.directory, state.answers?.files.keys() ?? []);
       const files = state.sorted?.files ?? [];
       requireSortedFiles(this.#disk, log.directory, files);
@@ -255,7 +257,19 @@ export class LogDivider {
     }));
     const stopped = new StoppedKernel(kernel, loader);
     const peers = Array.from(kernel.view.channels.all(), ({ peer }) => peer);
-    const divide = this.#division.divide({ heap: kernel.releaseHeap(), owners: this.#ownersOfLoaded(), peers }, files);
+    // Nobody knows to which part a lost entry would go, so each part gets all marks.
+    const marks = [...this.#readers[index]!.scan(sorted?.files ?? [], lostMarks, false)];
+    const withMarks: NewFiles = {
+      add: (part, key, value) => files.add(part, key, value),
+      finish(part) {
+        for (const [key, value] of marks) files.add(part, key, value);
+        return files.finish(part);
+      },
+    };
+    const divide = this.#division.divide(
+      { heap: kernel.releaseHeap(), owners: this.#ownersOfLoaded(), peers },
+      withMarks,
+    );
     try {
       for (let part = index; part < count; part += before) {
         stopped.run({

@@ -5,8 +5,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { ErrorCode } from "../../base/error-codes.ts";
-import { formatName } from "../../base/service-key.ts";
-import type { SortedFileId } from "../../base/sorted-files.ts";
+import { lostMarks, rangeInMarkKey, type SortedFileId } from "../../base/sorted-files.ts";
 import { mayListSorted } from "../../kernel/kernel-loader.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { sortedName } from "../../log/disk/file-names.ts";
@@ -14,29 +13,46 @@ import type { SortedView } from "../../log/reading/live-entries.ts";
 import { LogFollower } from "../../log/reading/log-follower.ts";
 import { checkSortedFile, type SortedDamage } from "../../log/reading/sorted-damage.ts";
 import type { FileReport } from "../../log/reading/verify.ts";
+import { SortedFiles } from "../../log/sorted/sorted-files.ts";
 import { readDirectory, requireDirectory } from "../../observe/log/read-directory.ts";
 import { findsExpired } from "../../turn/expired-entries.ts";
-import { nameInSleeperKey } from "../../turn/sorted/sleeper-format.ts";
 import { ByteProgress } from "../command/byte-progress.ts";
+import { formatEntries, type LostData, lossOfRange } from "./losses.ts";
 import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
 
+export interface ListedFiles extends SortedView {
+  /** The numbers of the files of long answers. */
+  readonly answers: readonly number[];
+}
+
+export interface ListingOptions {
+  readonly upTo?: number;
+  readonly pinning?: PinningDisk;
+  /** Also loads a state that can have no sorted files, for its files of answers. */
+  readonly alwaysLoads?: boolean;
+}
+
 /**
- * The sorted files of the state after turn `upTo`. The state is loaded only if its format allows any, because that needs as
+ * The files of the state after turn `upTo`. By default the state is loaded only if its format allows sorted files, because that needs as
  * much memory as the node. `pinning` gets the files pinned as soon as the log has been read. Errors: those of `readDirectory`.
  */
-export function sortedViewOf(path: string, upTo = Infinity, pinning?: PinningDisk): SortedView {
+export function listedFilesOf(
+  path: string,
+  { upTo = Infinity, pinning, alwaysLoads = false }: ListingOptions = {},
+): ListedFiles {
   const disk = new NodeDisk();
   const { directory, manifest } = requireDirectory(disk, path);
   const log = new LogFollower(disk, directory, manifest.salt);
   const [firstChunk] = log.chunks();
-  if (!mayListSorted(firstChunk, log.entries())) return { files: [], deleted: new Set() };
+  if (!alwaysLoads && !mayListSorted(firstChunk, log.entries())) return { files: [], deleted: new Set(), answers: [] };
   const read = readDirectory(path, upTo, pinning);
   if (pinning === undefined) read.sorted.close();
   const { state } = read.kernel.view;
   const { sorted } = state;
   // Copies, so that the loaded heap can be collected.
   const files = Array.from(sorted?.files ?? [], ({ number, salt }) => ({ number, salt }));
-  return { files, deleted: new Set(sorted?.deleted), isExpired: findsExpired(state) };
+  const answers = [...(state.answers?.files.keys() ?? [])];
+  return { files, answers, deleted: new Set(sorted?.deleted), isExpired: findsExpired(state) };
 }
 
 export interface CheckedFiles {
@@ -74,6 +90,16 @@ export function checkListedFiles(disk: PinningDisk, directory: string, files: re
   return { reports, problems };
 }
 
+/** What an operator has given up in these files, which must be whole. */
+export function lossesIn(disk: PinningDisk, directory: string, files: readonly SortedFileId[]): LostData[] {
+  const reader = new SortedFiles(disk, directory, { defers: () => false });
+  try {
+    return Array.from(reader.scan(files, lostMarks, false), ([key]) => lossOfRange(rangeInMarkKey(key)));
+  } finally {
+    reader.close();
+  }
+}
+
 /** For a directory in which no node runs. Errors: the first problem of `checkListedFiles`. */
 export function requireIntactFiles(directory: string, files: readonly SortedFileId[]): void {
   if (files.length === 0) return;
@@ -90,26 +116,8 @@ export function requireIntactFiles(directory: string, files: readonly SortedFile
 /** Adds to the error which entries the damage may concern. */
 function withKeyRange({ error, after, last }: SortedDamage): MaceKenError {
   if (last === "") return error;
-  const from = after === undefined ? "from the first" : `after ${formatEntryKey(after)}`;
-  const range = last === undefined ? "any sleeping key" : `the entries ${from}, up to ${formatEntryKey(last)}`;
-  return new MaceKenError(error.code as ErrorCode, `${error.message}. This may concern ${range}`, {
+  return new MaceKenError(error.code as ErrorCode, `${error.message}. This may concern ${formatEntries(after, last)}`, {
     details: { ...(error.details as object | undefined), after: after ?? null, last: last ?? null },
     remedy: error.remedy,
   });
-}
-
-/** By the first letter of an entry's key. The rest of such a key would mean nothing to an operator. */
-const entryKinds: Readonly<Record<string, string>> = {
-  a: "an idempotency key",
-  c: "a waiting call",
-  i: "an idempotency key",
-  o: "a row of a list",
-  p: "an idempotency key",
-  r: "a row of a list",
-  t: "a timer",
-};
-
-function formatEntryKey(key: string): string {
-  if (key.startsWith("k")) return `the key ${formatName(nameInSleeperKey(key))}`;
-  return entryKinds[key[0]!] ?? JSON.stringify(key);
 }

@@ -3,16 +3,11 @@
  * and makes the logs of the new parts in a temporary directory (divide-logs.ts). A node that gets more parts keeps its
  * incarnation, the ID by which peers know its data, if no turn is lost (growth.ts).
  */
-import { mkdirSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { dirname, resolve } from "node:path";
 import { minLagMs } from "../../archive/stretches.ts";
 import { isName } from "../../base/address.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { indexOfPart, nameOfPart } from "../../base/part.ts";
-import { NodeDisk, removeTree } from "../../log/disk/disk-node.ts";
-import { withLogErrors } from "../../log/disk/log-error.ts";
-import { makeTemporaryDirectory } from "../../log/disk/temporary-directory-node.ts";
+import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { requireIntactLog } from "../../observe/log/read-directory.ts";
 import type { CommandInput } from "../command/command.ts";
 import { LogDivider } from "./divide-logs.ts";
@@ -21,7 +16,7 @@ import { findCut, type PartsCut } from "./parts-cut.ts";
 import { inPart } from "../command/each-part.ts";
 import { assertComplete, type LostWithPeer, type Restored, type RestoreSource, whatIsLost } from "./restore-report.ts";
 import type { RestorePlan } from "./restore-plan.ts";
-import type { RestoreTarget } from "./restore-target.ts";
+import { type RestoreTarget, withTemporaryDirectory } from "./restore-target.ts";
 
 /** `sources`: all old parts, in order and locked. `count`: the number of new parts. A dry run may have no `target`. */
 export async function planDivision(
@@ -73,18 +68,6 @@ export async function planDivision(
       copiedObjects: copied,
     }),
   };
-}
-
-/** The directory is beside the target, where there is room for the state. Only its owner may read it, because it gets the node's key. */
-async function withTemporaryDirectory<T>(input: CommandInput, action: (directory: string) => Promise<T>): Promise<T> {
-  const parent = input.values["log"] === undefined ? dirname(resolve(input.arguments["DIR"]!)) : tmpdir();
-  mkdirSync(parent, { recursive: true });
-  const directory = makeTemporaryDirectory(parent, "restore");
-  try {
-    return await action(directory);
-  } finally {
-    withLogErrors(() => removeTree(directory));
-  }
 }
 
 /**

@@ -6,13 +6,14 @@
 import { partMissing } from "../../archive/check-archive.ts";
 import { StoppedKernel } from "../../kernel/stopped-kernel.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
-import { snapshotName } from "../../log/disk/file-names.ts";
-import { withLogErrors } from "../../log/disk/log-error.ts";
+import type { Disk } from "../../log/disk/disk.ts";
 import { newestSnapshot } from "../../log/reading/snapshot-reader.ts";
+import { requireAnswerFiles } from "../../log/writing/answer-files.ts";
 import { writeLoneSnapshot } from "../../log/writing/lone-snapshot.ts";
-import { type DirectoryState, readDirectory } from "../../observe/log/read-directory.ts";
+import { readDirectory } from "../../observe/log/read-directory.ts";
 import type { GrowthPlan } from "./growth.ts";
 import { requireIntactFiles } from "./listed-files.ts";
+import { namedByState } from "./named-files.ts";
 import { assertComplete, type Restored, type RestoreSource, whatIsLost, wrongPart } from "./restore-report.ts";
 import type { ReadyLog, WrittenLog } from "./restore-target.ts";
 
@@ -30,7 +31,11 @@ export interface RestorePlan {
 }
 
 /** `keyFiles`: the names of the files with the node's key. Errors: MK_PARTS_DIFFER, and those of reading a log. */
-export async function planCopy(source: RestoreSource, keyFiles: readonly string[]): Promise<RestorePlan> {
+export async function planCopy(
+  source: RestoreSource,
+  keyFiles: readonly string[],
+  pausesEffects: boolean,
+): Promise<RestorePlan> {
   const { directory, manifest, archived } = source;
   const loaded = readDirectory(directory);
   const { kernel, sorted: reader } = loaded;
@@ -40,7 +45,8 @@ export async function planCopy(source: RestoreSource, keyFiles: readonly string[
   if (part?.index === 0 && archived !== undefined) throw partMissing(manifest.name, 1);
   if (part !== undefined) throw wrongPart(source, part, true);
   assertComplete(manifest, view.executed);
-  await archived?.complete(view);
+  await archived?.complete(namedByState(view.state));
+  requireAnswerFiles(new NodeDisk(), directory, view.state.answers?.files.keys() ?? []);
   const sorted = view.state.sorted?.files ?? [];
   requireIntactFiles(directory, sorted);
   const peers = whatIsLost(view, archived);
@@ -50,31 +56,24 @@ export async function planCopy(source: RestoreSource, keyFiles: readonly string[
     time: { at: manifest.backup === undefined ? null : new Date(manifest.backup.wallMs).toISOString() },
     forPeers: { peers },
     withLogs(action) {
-      const replaced = withLogErrors(() => endWithSnapshot(source, loaded));
-      return action([{ directory, manifest, also: [...keyFiles, ...replaced], sorted }]);
+      const amend: ReadyLog["amend"] = (disk, copy, lastGroup) => {
+        const stopped = new StoppedKernel(kernel, loaded);
+        endWithSnapshot(disk, copy, manifest.salt, stopped, lastGroup);
+      };
+      // An archive has only some of a node's snapshots, and with sleeping keys the log between them is too long for a start in the node's heap.
+      const isLong = archived !== undefined && view.state.sorted !== undefined;
+      return action([{ directory, manifest, also: keyFiles, sorted, ...((isLong || pausesEffects) && { amend }) }]);
     },
   };
 }
 
-/**
- * An archive has only some of a node's snapshots, and with sleeping keys the log between them is too long for a start in
- * the node's heap. So a log that was fetched from an archive gets a snapshot of its last turn. Returns the name of the
- * replaced snapshot, if there is one, which `maceken log` needs to show the turns since then.
- */
-function endWithSnapshot({ directory, manifest, archived }: RestoreSource, loaded: DirectoryState): string[] {
-  const { state, executed: turn } = loaded.kernel.view;
-  if (archived === undefined || state.sorted === undefined) return [];
-  const disk = new NodeDisk();
-  const replaced = newestSnapshot(disk, directory, manifest.salt)!;
-  if (replaced.atTurn === turn) return [];
-  const snapshot = new StoppedKernel(loaded.kernel, loaded).beginSnapshot();
-  writeLoneSnapshot(disk, directory, manifest.salt, {
-    turn,
-    chunks: snapshot.chunks(),
-    blocks: snapshot.blocks,
-    sequence: replaced.sequence + 1,
-    lastGroup: archived.lastGroup,
-  });
+/** Adds a snapshot of the last turn. The replaced snapshot stays, because `maceken log` needs it to show the turns since then. */
+function endWithSnapshot(disk: Disk, directory: string, salt: number, stopped: StoppedKernel, lastGroup: number): void {
+  const replaced = newestSnapshot(disk, directory, salt);
+  const snapshot = stopped.beginSnapshot();
+  const { atTurn: turn, blocks } = snapshot;
+  const sequence = (replaced?.sequence ?? 0) + 1;
+  if (replaced?.atTurn !== turn)
+    writeLoneSnapshot(disk, directory, salt, { turn, chunks: snapshot.chunks(), blocks, sequence, lastGroup });
   snapshot.end();
-  return [snapshotName(replaced.sequence)];
 }

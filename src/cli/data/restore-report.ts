@@ -5,6 +5,7 @@ import { damaged } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import type { ArchivedMoment } from "./archived-moment.ts";
+import { formatLosses, type LostData } from "./losses.ts";
 import type { StrandedTurns } from "./stranded-turns.ts";
 
 /** The log of a node in one piece, or of one part. */
@@ -82,6 +83,11 @@ export interface Restored {
   readonly until?: string;
   /** Later turns that have reached the archive, and that it cannot restore. */
   readonly stranded?: readonly StrandedTurns[];
+  /** The damaged data that were skipped. */
+  readonly lost?: readonly LostData[];
+  /** Why objects of the archive were left out. */
+  readonly skipped?: readonly string[];
+  readonly pausesEffects?: true;
   readonly peers: readonly LostWithPeer[];
   /** The target, its size and its data id. A dry run has none of the three. */
   readonly directory?: string;
@@ -129,13 +135,15 @@ export function formatRestored(restored: Restored): string {
       ? `This is no restore: ${name} was stopped cleanly and has not run since, so it keeps its data id. Its peers see only a delay, and calls go on.`
       : `Everything that ${name} did after ${that} is lost${lostTurns === 0 ? "" : `: the archive has ${turns}, until ${until}`}.`,
   );
+  for (const message of restored.skipped ?? []) lines.push(`SKIPPED: ${message}`);
   for (const { message, isHole } of restored.stranded ?? [])
     lines.push(`WARNING: later turns are left behind${isHole ? " a hole" : ""}: ${message}.`);
   if (endsFirst !== undefined)
     lines.push(
       `WARNING: the archive of part ${endsFirst.part} ends at ${endsFirst.at}, and another part's goes on to ${endsFirst.others}. Unless part ${endsFirst.part} was idle, its later turns are lost too, and are not counted here.`,
     );
-  lines.push(...formatParts(restored));
+  lines.push(...formatLosses(restored.lost), ...formatParts(restored));
+  if (restored.pausesEffects === true) lines.push("All effects are paused until `maceken effects resume DIR --all`.");
   if (peers.length > 0)
     lines.push(
       "These peers notice it at the next contact. Calls without an answer fail with MK_PEER_LOST on both sides:",

@@ -9,8 +9,9 @@
  * An *incarnation* is the ID by which peers know a node's data. A restored node gets a new one, unless it only *grows*,
  * that is gets more parts without losing a turn (growth.ts).
  */
-import { existsSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { existsSync, mkdirSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { nameOfPart } from "../../base/part.ts";
 import { ensureDirectory, isLockFile, partsName, readManifest } from "../../log/disk/data-directory.ts";
@@ -20,6 +21,7 @@ import { NodeDisk, removeTree } from "../../log/disk/disk-node.ts";
 import { isLogFile, listLogFiles, sortedName } from "../../log/disk/file-names.ts";
 import { logFailure, withLogErrors } from "../../log/disk/log-error.ts";
 import { type Manifest, manifestName, unfinishedName } from "../../log/disk/manifest.ts";
+import { makeTemporaryDirectory } from "../../log/disk/temporary-directory-node.ts";
 import {
   clearUnfinished,
   copyDirectory,
@@ -60,6 +62,8 @@ export interface ReadyLog {
   readonly sorted?: readonly { readonly number: number }[];
   /** The incarnation in the log's state, if the node keeps it. Otherwise the first start applies a new one. */
   readonly incarnation?: string;
+  /** Adds files to the copy, before it becomes a node's directory. Throws DiskErrors. */
+  amend?(disk: Disk, copy: string, lastGroup: number): void;
 }
 
 export interface WrittenNode {
@@ -79,6 +83,22 @@ export interface WrittenLog {
 export function restoreTarget(input: CommandInput, name: string, count: number): RestoreTarget {
   const { log } = input.values;
   return log === undefined ? new DirectoryTarget(input, name, count) : new DatabaseTarget(input, log, name, count);
+}
+
+/** The directory is beside the target, where there is room for the state. Only its owner may read it, because it gets the node's key. */
+export async function withTemporaryDirectory<T>(
+  input: CommandInput,
+  action: (directory: string) => Promise<T>,
+): Promise<T> {
+  const isBeside = input.values["log"] === undefined && input.flags["dry-run"] !== true;
+  const parent = isBeside ? dirname(resolve(input.arguments["DIR"]!)) : tmpdir();
+  mkdirSync(parent, { recursive: true });
+  const directory = makeTemporaryDirectory(parent, "restore");
+  try {
+    return await action(directory);
+  } finally {
+    withLogErrors(() => removeTree(directory));
+  }
 }
 
 class DirectoryTarget implements RestoreTarget {
@@ -349,7 +369,10 @@ async function writeLog(target: LogTarget, log: ReadyLog): Promise<WrittenLog> {
   const { backup: _, ...kept } = manifest;
   const restoredAs = incarnation ?? newIncarnation();
   const restored = (): Manifest => ({ ...kept, born: true, restoredAs });
-  const { bytes } = withLogErrors(() => copyDirectory(disk, { from, to, salt: kept.salt, also, manifest: restored }));
+  const amend = ({ lastGroup }: { readonly lastGroup: number }): void => log.amend?.(disk, to, lastGroup);
+  const { bytes } = withLogErrors(() =>
+    copyDirectory(disk, { from, to, salt: kept.salt, also, amend, manifest: restored }),
+  );
   return { bytes: bytes + sortedBytes, incarnation: restoredAs };
 }
 

@@ -21,10 +21,11 @@ import { print, printJson } from "../command/output.ts";
 import { logOption } from "../command/log-option.ts";
 import { requireDirectory } from "../../observe/log/read-directory.ts";
 import { numberIn, usage } from "../command/parse.ts";
+import { skipDamagedOption } from "./losses.ts";
 import { checkedKeyFiles } from "./named-files.ts";
 import { planCopy } from "./restore-plan.ts";
 import { formatRestored, type Restored, type RestoreSource } from "./restore-report.ts";
-import { restoreTarget } from "./restore-target.ts";
+import { restoreTarget, withTemporaryDirectory } from "./restore-target.ts";
 
 export const command: CommandSpec = {
   name: "restore",
@@ -46,6 +47,10 @@ export const command: CommandSpec = {
     "",
     "After a database was restored to an earlier time, give only --log, without BACKUP and DIR. All nodes in that database then",
     "count as restored, and can start from the older data.",
+    "",
+    "--skip-damaged gives up damaged sleeping keys and long answers. From an archive, it also goes back to an earlier snapshot",
+    "in place of a damaged one, and ends before a damaged piece of the log. It needs free space for one more copy of the state.",
+    "If the archive has later turns that cannot be restored, the command says so (`stranded` with --json), and ends with 0.",
     "",
     "Restoring from an archive needs free space for twice the state, beside the new directory.",
     "Times are those of the node's own clock. If its machine's clock was ever wrong, they can be minutes off, even after the",
@@ -77,6 +82,7 @@ export const command: CommandSpec = {
       value: "DIR|URL",
       help: "to add parts in an empty target: where the node's old data are; they are marked as a backup",
     },
+    "skip-damaged": skipDamagedOption,
     "dry-run": {
       type: "boolean",
       help: "only say what would be lost, what peers would notice, and whether DIR would be refused",
@@ -98,6 +104,8 @@ async function run(input: CommandInput): Promise<number> {
   if (count !== undefined && backup === undefined) throw usage(command, "--parts needs BACKUP");
   if (input.values["retire"] !== undefined && (count === undefined || directory === undefined))
     throw usage(command, "--retire needs BACKUP, DIR and --parts");
+  for (const flag of ["skip-damaged", "pause-effects"])
+    if (input.flags[flag] === true && backup === undefined) throw usage(command, `--${flag} needs BACKUP`);
   if (backup === undefined && log !== undefined && !isDry) return runRenewal(log, input.flags["json"] === true);
   if (backup === undefined || (directory === undefined && !isDry))
     throw usage(command, `${backup === undefined ? "BACKUP" : "DIR"} is missing`);
@@ -112,11 +120,12 @@ async function run(input: CommandInput): Promise<number> {
   const { installRuntime } = await import("../../async/install.ts");
   installRuntime();
   const beside = isDry || log !== undefined ? undefined : resolve(directory!);
-  return withArchived(command, input, backup, beside, (moments) =>
+  return withArchived(command, input, backup, beside, (moments, skipped) =>
     restore(
       input,
       moments.map((archived) => ({ directory: archived.directory, archived })),
       count,
+      skipped,
     ),
   );
 }
@@ -170,7 +179,12 @@ async function renewAll(log: string): Promise<string[]> {
 }
 
 /** `found` has the log of each part. `count` is the number of parts that the node is to have. */
-async function restore(input: CommandInput, found: readonly Source[], count = found.length): Promise<number> {
+async function restore(
+  input: CommandInput,
+  found: readonly Source[],
+  count = found.length,
+  skipped: readonly string[] = [],
+): Promise<number> {
   const sources = found.map(({ directory, archived }) => ({
     ...requireDirectory(new NodeDisk(), directory),
     archived,
@@ -189,7 +203,12 @@ async function restore(input: CommandInput, found: readonly Source[], count = fo
     const { installRuntime } = await import("../../async/install.ts");
     installRuntime();
     const resolved = { ...input, arguments: target === undefined ? {} : { DIR: target } };
-    const restored = await restoreLogs(resolved, sources, count);
+    const report = await (input.flags["skip-damaged"] === true ? restoreReadable : restoreLogs)(
+      resolved,
+      sources,
+      count,
+    );
+    const restored: Restored = { ...report, ...(skipped.length > 0 && { skipped }) };
     if (input.flags["json"] === true) await printJson(restored);
     else await print(formatRestored(restored));
   } finally {
@@ -211,15 +230,24 @@ function assertNotAPart(directory: string): void {
     );
 }
 
+function restoreReadable(input: CommandInput, damaged: readonly RestoreSource[], count: number): Promise<Restored> {
+  return withTemporaryDirectory(input, async (directory) => {
+    const { salvage } = await import("./restore-salvage.ts");
+    const { sources, lost } = await salvage(damaged, directory);
+    return { ...(await restoreLogs(input, sources, count)), ...(lost.length > 0 && { lost }) };
+  });
+}
+
 /** Plans the restore and, unless this is a dry run, writes it to DIR. The `sources` are locked. */
 async function restoreLogs(input: CommandInput, sources: readonly RestoreSource[], count: number): Promise<Restored> {
   const first = sources[0]!;
   const { name } = first.manifest;
   const keyFiles = await checkedKeyFiles(first.directory, first.manifest);
+  const pausesEffects = input.flags["pause-effects"] === true;
   const target = input.arguments["DIR"] === undefined ? undefined : restoreTarget(input, name, count);
   const plan =
     sources.length === 1 && count === 1
-      ? await planCopy(first, keyFiles)
+      ? await planCopy(first, keyFiles, pausesEffects)
       : await (await import("./restore-division.ts")).planDivision(input, sources, count, target);
   const written =
     target === undefined || input.flags["dry-run"] === true
@@ -238,6 +266,7 @@ async function restoreLogs(input: CommandInput, sources: readonly RestoreSource[
       until: new Date(Math.max(...archiveEnds.map(({ ms }) => ms))).toISOString(),
     }),
     ...(stranded.length > 0 && { stranded }),
+    ...(pausesEffects && { pausesEffects }),
     ...plan.forPeers,
     ...(written && {
       directory: written.directory,

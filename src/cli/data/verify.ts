@@ -1,11 +1,12 @@
 /** `maceken verify`: reads everything in a data directory's log and reports any damage. Changes nothing. */
+import { problemOf } from "../../archive/object-store.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { nameOfPart } from "../../base/part.ts";
-import type { SortedFileId } from "../../base/sorted-files.ts";
 import { lockOwner } from "../../log/disk/directory-lock-node.ts";
 import { listLogFiles } from "../../log/disk/file-names.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { verifyLog, type FileReport, type LogReport } from "../../log/reading/verify.ts";
+import { requireAnswerFiles } from "../../log/writing/answer-files.ts";
 import { misplacedPart } from "../../node/discovery/parts-directory.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart, type NodeLogs, type PartLog } from "../command/each-part.ts";
@@ -13,7 +14,10 @@ import { withDirectory, withNode } from "../command/log-option.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { print, printError, printJson, table, errorAsJson } from "../command/output.ts";
 import { requireDirectory, whileRunning } from "../../observe/log/read-directory.ts";
-import { checkListedFiles, sortedViewOf } from "./listed-files.ts";
+import { checkListedFiles, type ListedFiles, listedFilesOf, lossesIn } from "./listed-files.ts";
+import { formatLosses, inParts, type LostData } from "./losses.ts";
+import { checkedKeyFiles } from "./named-files.ts";
+import { assertComplete } from "./restore-report.ts";
 import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
 
 export const command: CommandSpec = {
@@ -23,6 +27,7 @@ export const command: CommandSpec = {
     "Applies the same checks as the start of a node. While the node is running, the end of the log may look",
     "cut off: that is not damage.",
     "Unlike a start, the command also reads the sorted files of sleeping keys, and names the service keys that any damage affects.",
+    "It also lists the data that were given up with --skip-damaged (`lost` with --json), which no longer count as damage.",
   ].join("\n"),
   arguments: [{ name: "DIR", help: "the data directory" }],
   options: { json: { type: "boolean", help: "print JSON" } },
@@ -38,6 +43,7 @@ interface Verified extends LogReport {
   readonly name: string;
   /** The damaged ranges of sorted files that follow `problem`. */
   readonly moreProblems?: readonly MaceKenError[];
+  readonly lost?: readonly LostData[];
 }
 
 async function run(input: CommandInput, node: NodeLogs): Promise<number> {
@@ -49,6 +55,7 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
   else {
     await print(table(columns, total.files.map(row)));
     if (total.problem === null) await print(formatSuccess(total, parts.length));
+    for (const line of formatLosses(total.lost)) await print(`${line}\n`);
     for (const { problem, moreProblems = [] } of parts)
       for (const each of problem === null ? [] : [problem, ...moreProblems]) printError(each, false);
   }
@@ -75,7 +82,7 @@ async function verifyDirectory(path: string): Promise<Verified> {
   const report = { name: manifest.name, ...verifyLog(disk, directory, manifest.salt, manifest.born) };
   if (report.problem !== null || report.lastTurn === 0) return report;
   try {
-    const listed = await pinListedFiles(disk, directory);
+    const { files: listed, answers } = await pinListedFiles(disk, directory, manifest.backup !== undefined);
     const unlisted = withLogErrors(() => listLogFiles(disk, directory)).sorted.flatMap(({ name, number }) => {
       const sizeBytes = disk.pinnedBytes(directory, number);
       return sizeBytes === undefined || listed.some((id) => id.number === number)
@@ -83,9 +90,22 @@ async function verifyDirectory(path: string): Promise<Verified> {
         : [{ ...notListed, name, sizeBytes }];
     });
     const { reports, problems } = checkListedFiles(disk, directory, listed);
-    const [problem = null, ...moreProblems] = problems;
+    const other = await problemOf(async () => {
+      assertComplete(manifest, report.lastTurn);
+      await checkedKeyFiles(directory, manifest);
+      // A running node may have removed a file of answers since its state was read.
+      if ((await lockOwner(directory)) === undefined) requireAnswerFiles(disk, directory, answers);
+    });
+    const [problem = null, ...moreProblems] = other === undefined ? problems : [other, ...problems];
+    const lost = problems.length === 0 ? lossesIn(disk, directory, listed) : [];
     const files = [...report.files, ...reports.toReversed(), ...unlisted];
-    return { ...report, files, problem, ...(moreProblems.length > 0 && { moreProblems }) };
+    return {
+      ...report,
+      files,
+      problem,
+      ...(moreProblems.length > 0 && { moreProblems }),
+      ...(lost.length > 0 && { lost }),
+    };
   } finally {
     disk.unpin();
   }
@@ -105,25 +125,27 @@ const notListed: Omit<FileReport, "name" | "sizeBytes"> = {
  * Returns the sorted files that the state lists, and keeps them open. A running node may write and replace a file while
  * its state is being loaded. So a file counts as missing only if two states list it.
  */
-async function pinListedFiles(disk: PinningDisk, directory: string): Promise<readonly SortedFileId[]> {
+async function pinListedFiles(disk: PinningDisk, directory: string, alwaysLoads: boolean): Promise<ListedFiles> {
   const { installRuntime } = await import("../../async/install.ts");
   installRuntime();
   const missed = new Set<number>();
   for (let attempt = 1; ; attempt++) {
-    const { files } = await whileRunning(directory, () => sortedViewOf(directory, Infinity, disk));
-    const missing = files
+    const listed = await whileRunning(directory, () => listedFilesOf(directory, { pinning: disk, alwaysLoads }));
+    const missing = listed.files
       .map(({ number }) => number)
       .filter((number) => disk.pinnedBytes(directory, number) === undefined);
     const isCertain = missing.every((number) => missed.has(number)) || (await lockOwner(directory)) === undefined;
-    if (isCertain || attempt === maxAttempts) return files;
+    if (isCertain || attempt === maxAttempts) return listed;
     for (const number of missing) missed.add(number);
   }
 }
 
 /** Adds up the turns and groups of all parts. The problem is that of the first part that has one. */
 function sumOf(name: string, parts: readonly Verified[]): Verified {
+  const lost = inParts(parts.map((part) => part.lost ?? []));
   return {
     name,
+    ...(lost.length > 0 && { lost }),
     files: parts.flatMap(({ files }, index) => files.map((file) => ({ ...file, name: `part-${index}/${file.name}` }))),
     lastTurn: parts.reduce((sum, { lastTurn }) => sum + lastTurn, 0),
     lastGroup: parts.reduce((sum, { lastGroup }) => sum + lastGroup, 0),

@@ -8,17 +8,26 @@
  * decide. The caller also copies the sorted files, because only the state says which of them count.
  */
 import { MaceKenError } from "../../base/error.ts";
+import { isDamage } from "../../base/sorted-files.ts";
 import { readManifest, writeManifest } from "../disk/data-directory.ts";
 import { closeFile, pathIn, type Disk, type DiskFile, writeWholeFile } from "../disk/disk.ts";
-import { blockName, filteredName, isLogFile, listLogFiles, type NumberedFile } from "../disk/file-names.ts";
+import {
+  answersName,
+  blockName,
+  filteredName,
+  isLogFile,
+  listLogFiles,
+  type NumberedFile,
+} from "../disk/file-names.ts";
 import { frameHeaderBytes, sealFrame } from "../format/group-format.ts";
 import { damaged } from "../disk/log-error.ts";
 import { manifestName, unfinishedName, type Manifest } from "../disk/manifest.ts";
+import { readPiece, writePiece } from "../format/piece-file.ts";
 import { readSegment } from "../format/scan.ts";
 import { type Frame, SegmentWalk } from "../format/segment-walk.ts";
 import { anchorOf } from "./recover.ts";
 import { SnapshotReader } from "./snapshot-reader.ts";
-import { verifyLog } from "./verify.ts";
+import { type LogReport, verifyLog } from "./verify.ts";
 
 export interface CopyOptions {
   readonly from: string;
@@ -31,6 +40,10 @@ export interface CopyOptions {
   readonly omitsReplaced?: boolean;
   /** Called right after each segment has been read, while the files that its records list are still there. */
   onSegmentRead?(): void;
+  /** If this is given, a damaged file of answers becomes an empty one, and it gets the file's number. */
+  readonly onLostAnswers?: ((number: number) => void) | undefined;
+  /** Called when the copy has been checked, before it gets its manifest. It may add files. */
+  readonly amend?: ((log: Pick<LogReport, "lastTurn" | "lastGroup">) => void) | undefined;
   /** Makes the manifest of the copy, given its last turn. */
   manifest(turn: number): Manifest;
 }
@@ -63,13 +76,42 @@ export function copyDirectory(disk: Disk, options: CopyOptions): Copied {
   if (snapshot !== null) names.push(newest!.name, ...snapshot.blocks.map(blockName));
   if (disk.kind(pathIn(from, filteredName)) !== null) names.push(filteredName);
   for (const name of names) bytes += copyFile(disk, pathIn(from, name), pathIn(to, name));
-  const { problem, lastTurn } = verifyLog(disk, to, salt);
+  const { onLostAnswers } = options;
+  if (onLostAnswers !== undefined)
+    for (const { number } of listLogFiles(disk, to).answers)
+      if (emptyIfDamaged(disk, to, salt, number)) onLostAnswers(number);
+  const { problem, lastTurn, lastGroup } = verifyLog(disk, to, salt);
   if (problem !== null) throw problem;
   if (lastTurn === 0) throw damaged("log", 0, "there is no turn in it");
+  options.amend?.({ lastTurn, lastGroup });
   disk.syncDirectoryNow(to);
   writeManifest(disk, to, manifest(lastTurn));
   markFinished(disk, to);
   return { turn: lastTurn, bytes };
+}
+
+/**
+ * Replaces a file of answers that is damaged or missing by one without answers, and returns whether it has. A repeated
+ * request then gets MK_LOG_DAMAGED, and does not run again.
+ */
+export function emptyIfDamaged(disk: Disk, directory: string, salt: number, number: number): boolean {
+  try {
+    readPiece(disk, directory, salt, answersName(number), number);
+    return false;
+  } catch (error) {
+    if (!isDamage(error)) throw error;
+  }
+  const path = pathIn(directory, answersName(number));
+  if (disk.kind(path) !== null) disk.unlink(path);
+  const file = disk.create(path);
+  try {
+    writePiece(disk, salt, file, number, new Uint8Array(0));
+    disk.syncNow(file);
+  } finally {
+    closeFile(disk, file);
+  }
+  disk.syncDirectoryNow(directory);
+  return true;
 }
 
 /**

@@ -90,6 +90,17 @@ export function entryCount(block: Uint8Array): number {
   return getU32(block, 0);
 }
 
+/** The length that a block states, given a reader of its bytes. Undefined if they are not the beginning of a block. */
+export function lengthOfBlock(u32At: (offset: number) => number): number | undefined {
+  const count = u32At(0);
+  const offsets = headerBytes + u32At(4);
+  const first = u32At(offsets);
+  if (first === offsets + 4 * (count + 1)) return u32At(offsets + 4 * count);
+  return (first & maxNarrowBytes) === offsets + 2 * (count + 1)
+    ? u32At(offsets + 2 * count) & maxNarrowBytes
+    : undefined;
+}
+
 /** The position of one entry's fields in its block. It is reused, so that reading allocates nothing. */
 export class BlockEntry {
   kind: EntryKind = entryKinds.inline;

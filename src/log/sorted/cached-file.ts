@@ -7,6 +7,7 @@ import { DiskError, isExhausted, type Disk } from "../disk/disk.ts";
 import { BlockCache, type BlocksOfFile } from "./block-cache.ts";
 import type { BlockSource, FileCursor, BlockView } from "./file-cursor.ts";
 import { checksumBytes, readFooter, valueChunkBytes, type FilePointer } from "./file-format.ts";
+import { type LostMark, marksIn } from "./lost-marks.ts";
 import { SortedFile } from "./sorted-file.ts";
 
 const maxDescriptors = 64;
@@ -41,6 +42,7 @@ export class CachedFile extends SortedFile implements BlockSource {
   readonly #files: CachedFiles;
   #footer: FilePointer | undefined;
   #top: Uint8Array | undefined;
+  #marks: readonly LostMark[] | undefined;
 
   constructor(files: CachedFiles, disk: Disk, directory: string, id: SortedFileId) {
     super(disk, directory, id);
@@ -55,6 +57,11 @@ export class CachedFile extends SortedFile implements BlockSource {
     }
     this.#top = this.data(readFooter(this.data(this.#footer).bytes).top).bytes.slice();
     return this.#top;
+  }
+
+  get marks(): readonly LostMark[] {
+    this.#marks ??= marksIn(this, (pointer) => this.data(pointer).bytes.slice());
+    return this.#marks;
   }
 
   index(pointer: FilePointer): BlockView {

@@ -95,7 +95,7 @@ export function* chunksOf({ position, length }: FilePointer): Generator<FilePoin
 
 /** A backup's copy lacks the tombstones, so beside the node's own older files it would bring deleted keys back. */
 const remedy =
-  "Stop the node, and replace this file by the same one from a standby, or from a directory that `maceken restore` has made from the archive, but never from a backup. With --log, remove the file from its folder in TMPDIR, and start the node. Otherwise restore the node. `maceken verify` names the keys that are affected.";
+  "Stop the node, and replace this file by the same one from a standby, or from a directory that `maceken restore` has made from the archive, but never from a backup. With --log, remove the file from its folder in TMPDIR, and start the node. Otherwise restore the node, or give the damaged keys up with --skip-damaged of compact, backup or restore. `maceken verify` names the keys that are affected.";
 
 export function damagedSortedFile(number: number, offset: number, what: string): MaceKenError {
   const file = sortedName(number);

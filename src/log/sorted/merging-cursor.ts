@@ -14,8 +14,13 @@ export class MergingCursor<Source extends BlockSource> {
   readonly #passed = new KeyBytes();
 
   /** Begins at `start`; in reverse, below it. */
-  constructor(sources: readonly Source[], start: KeyBytes, reverse: boolean) {
-    this.#cursors = sources.map((source) => new FileCursor(source));
+  constructor(
+    sources: readonly Source[],
+    start: KeyBytes,
+    reverse: boolean,
+    cursorOf = (source: Source, _rank: number): FileCursor<Source> => new FileCursor(source),
+  ) {
+    this.#cursors = sources.map(cursorOf);
     this.#direction = reverse ? -1 : 1;
     for (const cursor of this.#cursors) this.#seek(cursor, start);
     this.#buildHeap();

@@ -21,6 +21,7 @@ import { DeadStretches } from "./dead-stretches.ts";
 import { FileCursor, pointerAt } from "./file-cursor.ts";
 import { type FilePointer, pointerBytes, valueChunkBytes } from "./file-format.ts";
 import { KeyBytes } from "./key-bytes.ts";
+import { covers, lostEntry } from "./lost-marks.ts";
 import { Prefetcher } from "./prefetcher.ts";
 import { RangeScan } from "./range-scan.ts";
 
@@ -62,10 +63,13 @@ export class SortedFiles implements SortedReader {
       const file = this.#files.fileOf(id, files);
       const top = file.top();
       const slot = lowerBound(top, key);
-      if (slot === entryCount(top) || !mayHave(file, pointerAt(top, slot, pointerBytes), hash)) continue;
-      const cursor = new FileCursor(file);
-      cursor.seek(key);
-      if (cursor.key.compare(key) === 0) return cursor.isTombstone ? undefined : cursor;
+      if (slot === entryCount(top)) continue;
+      if (mayHave(file, pointerAt(top, slot, pointerBytes), hash)) {
+        const cursor = new FileCursor(file);
+        cursor.seek(key);
+        if (cursor.key.compare(key) === 0) return cursor.isTombstone ? undefined : cursor;
+      }
+      for (const mark of file.marks) if (covers(mark, text)) throw lostEntry();
     }
     return undefined;
   }

@@ -25,12 +25,14 @@ export interface LoneSnapshot {
   readonly lastGroup?: number;
 }
 
-/** Throws DiskErrors. */
+/** The snapshot gets its name when it is whole. Throws DiskErrors. */
 export function writeLoneSnapshot(disk: Disk, directory: string, salt: number, snapshot: LoneSnapshot): void {
   const { turn, chunks, blocks, sequence = 1, lastGroup = 1 } = snapshot;
   const position = { atTurn: turn, group: lastGroup + 1, skip: 0 };
   const end = { durableGroup: lastGroup, durableTurn: turn };
-  writeSnapshotFile(disk, pathIn(directory, snapshotName(sequence)), salt, { sequence, position, chunks, blocks, end });
+  const path = pathIn(directory, snapshotName(sequence));
+  writeSnapshotFile(disk, `${path}.tmp`, salt, { sequence, position, chunks, blocks, end });
+  disk.rename(`${path}.tmp`, path);
 }
 
 interface SnapshotFile extends Pick<LoneSnapshot, "chunks" | "blocks"> {

@@ -1,0 +1,80 @@
+/**
+ * Goal: after any one damage to an archive or a backup, a restore gives exactly the state of its turn, or both the check and the
+ * restore name the damage. Method: drawn histories (drawn-history.ts), and every harm to every object (damage-trials.ts). Samples
+ * cover S3, parts, and what the last release has written. S3 is the small server of the tests, or the one in MACEKEN_S3.
+ */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { openStore } from "#maceken/archive/archive-location.js";
+import { Folder } from "../cli/harness.ts";
+import { Installation } from "../compatibility/installation.ts";
+import { releases } from "../fixtures/releases.ts";
+import { Random } from "../lib/random.ts";
+import { seed } from "../lib/seed.ts";
+import { DamageTrials, filesIn, type Victim } from "./damage-trials.ts";
+import { drawHistory, type HistoryOptions } from "./drawn-history.ts";
+import { S3Server, useS3 } from "./s3-server.ts";
+
+const sample = 20;
+
+interface Variant extends Partial<Pick<HistoryOptions, "directory" | "start" | "parts">> {
+  readonly victim?: Victim;
+  readonly sample?: number;
+}
+
+async function tryDamages(title: string, variant: Variant): Promise<void> {
+  const folder = new Folder();
+  const random = new Random(seed);
+  const { directory = folder.path, start = folder.start.bind(folder), parts = 1 } = variant;
+  const victim = variant.victim ?? filesIn(join(directory, "archive"));
+  const history = await drawHistory(random, { directory, start, folder, archive: victim.location, runs: 5, parts });
+  const trials = new DamageTrials(folder, history, random, parts > 1);
+  const victims = {
+    archive: victim,
+    ...(variant.victim === undefined && { backup: filesIn(join(directory, "backup")) }),
+  };
+  for (const [kind, each] of Object.entries(victims)) {
+    const { tried, named } = await trials.run(kind as "archive" | "backup", each, variant.sample);
+    console.log(
+      `# ${title}, ${kind}: ${tried} damages tried, ${named} named, ${tried - named} without harm to an offered turn`,
+    );
+    assert.ok(named > 0);
+  }
+}
+
+test("every object of an archive in a directory, and every file of a backup", () => tryDamages("one piece", {}));
+
+test("a node in parts", () => tryDamages("parts", { parts: 2, sample }));
+
+test("what 0.4.0 has written", () => {
+  const installation = new Installation(releases().find(({ version }) => version === "0.4.0")!, "0.4.0");
+  const start: HistoryOptions["start"] = (args, env) => {
+    for (const name of Object.keys(installation.env)) delete installation.env[name];
+    Object.assign(installation.env, env);
+    return installation.start(...args);
+  };
+  return tryDamages("0.4.0", { directory: installation.directory, start, sample });
+});
+
+test("an archive in S3", async () => {
+  const server = await S3Server.start();
+  after(() => server.stop());
+  useS3(process.env["MACEKEN_S3"] ?? server.url);
+  const location = `s3://bucket/damage-${process.pid}`;
+  const store = openStore(location);
+  const split = (path: string): [string, string] => path.split("/") as [string, string];
+  const victim: Victim = {
+    location,
+    async list() {
+      const paths: string[] = [];
+      for (const folder of await store.folders())
+        for (const { name } of await store.list(folder, "")) paths.push(`${folder}/${name}`);
+      return paths;
+    },
+    read: async (path) => (await store.get(...split(path)))!,
+    write: async (path, bytes) =>
+      void (await (bytes ? store.put(...split(path), bytes) : store.remove(...split(path)))),
+  };
+  await tryDamages("S3", { victim, sample });
+});

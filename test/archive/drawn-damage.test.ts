@@ -1,0 +1,26 @@
+/**
+ * Goal: after any one damage to an archive or a backup, a restore gives exactly the state of its turn, or both the check and the
+ * restore name the damage. Method: a small sample of drawn-damage.long.test.ts.
+ */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { test } from "node:test";
+import { Folder } from "../cli/harness.ts";
+import { Random } from "../lib/random.ts";
+import { seed } from "../lib/seed.ts";
+import { DamageTrials, filesIn } from "./damage-trials.ts";
+import { drawHistory } from "./drawn-history.ts";
+
+test("a restore is exact, or the check and the restore name the damage", async () => {
+  const folder = new Folder();
+  const random = new Random(seed);
+  const archive = join(folder.path, "archive");
+  const start = folder.start.bind(folder);
+  const history = await drawHistory(random, { directory: folder.path, start, folder, archive, runs: 1, parts: 1 });
+  const trials = new DamageTrials(folder, history, random);
+  const tallies = [
+    await trials.run("archive", filesIn(archive), 6),
+    await trials.run("backup", filesIn(join(folder.path, "backup")), 4),
+  ];
+  assert.ok(tallies.every(({ named }) => named > 0));
+});
