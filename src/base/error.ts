@@ -2,9 +2,9 @@
  * Errors that the user or the environment causes: MaceKenError with a code from the table in error-codes.ts. Bugs of
  * MaceKen itself are assertions (assert.ts), and the refusal of a handler is a Rejection (rejection.ts).
  */
-import { bigintText } from "./bigint-text.ts";
 import { errorCodes, type ErrorCode } from "./error-codes.ts";
 import { recogniseCopies } from "./other-copy.ts";
+import { bigintText } from "./visible-text.ts";
 
 export interface MaceKenErrorOptions {
   readonly details?: unknown;

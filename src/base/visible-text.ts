@@ -1,7 +1,8 @@
 /**
  * Escapes untrusted text for a terminal or a log. Characters that would control the terminal, break the line or reorder
  * the text are written as JSON escapes, so JSON text keeps its meaning. Also turns untrusted values into text, which
- * `String` and `JSON.stringify` cannot always do: parsed JSON may have its own `toString`, or be nested too deeply.
+ * `String` and `JSON.stringify` cannot always do: parsed JSON may have its own `toString`, or be nested too deeply,
+ * and a BigInt may be huge.
  */
 
 /** Matches control characters except tab and newline, line separators, and bidirectional overrides. */
@@ -35,4 +36,16 @@ export function formatGiven(value: unknown, maxLength = 1_000): string {
     return "an object";
   }
   return text.length > maxLength ? `${text.slice(0, maxLength)}…` : text;
+}
+
+const decimalBits = 32_768;
+
+/**
+ * Formats a BigInt in decimal. Converting a huge one would take V8 seconds, so only its first hexadecimal digits are
+ * shown.
+ */
+export function bigintText(value: bigint): string {
+  if (BigInt.asIntN(decimalBits, value) === value) return String(value);
+  const digits = value.toString(16);
+  return `${digits.slice(0, 40)}… (${digits.length} hexadecimal digits)`;
 }

@@ -2,7 +2,7 @@
  * Finds where a refused value is in a graph of values, and names the place as a person would write it: `pending[3].cb`.
  * Runs only after a refusal, so it may be slow. It does not decide what is refused.
  */
-import { bigintText } from "../base/bigint-text.ts";
+import { bigintText } from "../base/visible-text.ts";
 
 export interface NamedPath {
   readonly path: string;

@@ -127,6 +127,6 @@ export function rehearse(follower: KernelFollower, time: TimeOfStep, nowMs: () =
   const beganMs = nowMs();
   follower.loader.finish(time);
   const tookMs = nowMs() - beganMs;
-  follower.loader.sleeperTrials?.requireSampleWakes();
+  follower.loader.findings.sleeperTrials?.requireSampleWakes();
   return tookMs;
 }

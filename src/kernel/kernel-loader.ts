@@ -5,37 +5,17 @@
 import { assert } from "../base/assert.ts";
 import { Reader } from "../codec/reader.ts";
 import type { Channel } from "../protocol/channel.ts";
-import { touch } from "../heap/changes/barrier.ts";
 import { HeapLoader, type LastUses } from "../heap/heap-loader.ts";
-import type { LastCode } from "../heap/loading/field-risks.ts";
-import type { ClassChange } from "../heap/loading/outdated-objects.ts";
 import type { TurnClock } from "../turn/running/turn-ports.ts";
-import { countDueKeys } from "../turn/sorted/code-tags.ts";
 import type { LoaderWatch } from "../heap/loading/loader-watch.ts";
+import { StartCheck, type StartFindings } from "../turn/start-check.ts";
 import { type NodeState, ReplyState } from "../turn/state/node-state.ts";
-import { applyFates } from "../turn/failures/outdated-frames.ts";
-import { type ArgumentProblem, findOutdatedArguments, problemOfCall } from "../turn/failures/outdated-arguments.ts";
-import { liveRoots } from "../turn/keys/live-roots.ts";
-import { hasSameOutline, LastOutline, noteOutline } from "../turn/state/code-outline.ts";
 import { callOf } from "../turn/state/payload.ts";
-import { checkApp, describeFit, requireSamePart, requireCompatibleVersion } from "./start/check-app.ts";
 import type { Kernel } from "./kernel.ts";
 import { coreOf, type KernelCore } from "./kernel-core.ts";
-import type { KernelEffect, Note } from "./contract/kernel-effect.ts";
+import type { KernelEffect } from "./contract/kernel-effect.ts";
 import type { TimeOfStep } from "./contract/kernel-input.ts";
 import type { LoadGauge } from "./contract/kernel-options.ts";
-import { SleeperPlan } from "./start/sleeper-plan.ts";
-import { SleeperTrials } from "./start/sleeper-trials.ts";
-import { SleepingCode } from "./start/sleeping-code.ts";
-import { distinct, judgeHarm } from "./start/upgrade-harm.ts";
-import {
-  changedConstantNotes,
-  passNotes,
-  upgradeNotes,
-  type UpgradeFacts,
-  type UpgradeWarning,
-  warningNote,
-} from "./start/upgrade-facts.ts";
 import {
   kindsRecordFormat,
   requireKnownRecordFormat,
@@ -46,7 +26,7 @@ import {
   RecordNames,
 } from "./records/record.ts";
 
-export type { LastUses, RecordHead, SleeperPlan, SleeperTrials, UpgradeFacts, UpgradeWarning };
+export type { LastUses, RecordHead };
 
 /** Observes the turns of the log while they are loaded, for tools that describe them to people. */
 export interface LogWatch extends LoaderWatch {
@@ -98,16 +78,9 @@ export function* headsIn(records: Uint8Array): Generator<RecordHead, void> {
 const reportEveryBytes = 32 * 1024;
 
 export class KernelLoader {
-  /** What the new code changes in the data. `finish` sets it, also when it throws. */
-  upgrade: UpgradeFacts | undefined;
-  /** The notes among the effects of `finish` that report `upgrade.warnings`. */
-  warningNotes: readonly Note[] = [];
-  /** What the new code means for the sleeping keys. Set together with `upgrade`. */
-  sleeperPlan: SleeperPlan | undefined;
-  /** Tries the upgrade of sleeping keys. Set by a `finish` that succeeds, if any key sleeps. */
-  sleeperTrials: SleeperTrials | undefined;
   readonly #kernel: KernelCore;
   readonly #heap: HeapLoader;
+  readonly #check: StartCheck;
   #watch: LogWatch | undefined;
   #onState: ((state: NodeState) => void) | undefined;
   #now = 0;
@@ -133,6 +106,12 @@ export class KernelLoader {
     this.#skipsHeap = skipsHeap;
     this.#gauge = kernel.options.watchLoad?.();
     this.#heap = new HeapLoader(kernel.heap, this.#gauge?.beforeGrowth.bind(this.#gauge));
+    this.#check = new StartCheck(this.#heap, kernel.executor, kernel.options, (note) => kernel.note(note));
+  }
+
+  /** What the new code means for the data. `finish` finds that out, and what it has found stays if it throws. */
+  get findings(): Readonly<StartFindings> {
+    return this.#check.findings;
   }
 
   /** Observes all turns from now on. Returns the root of what is already loaded; undefined before the birth. */
@@ -260,8 +239,7 @@ export class KernelLoader {
 
   /** Throws MK_VERSION_LOWER if a later version of the app has written what is loaded so far. */
   checkVersion(): void {
-    const { app, takesBack } = this.#kernel.options;
-    requireCompatibleVersion(this.state, app, takesBack === true);
+    this.#check.requireVersion();
   }
 
   /**
@@ -302,48 +280,22 @@ export class KernelLoader {
    */
   finish(time: TimeOfStep): KernelEffect[] {
     const kernel = this.#kernel;
-    const { app } = kernel.options;
-    const outline = new LastOutline(this.state);
-    const last: LastCode = {
-      // In a rollback, the older program's constructors say nothing about what the newer one has stored.
-      constructed: this.state.version > app.version ? undefined : this.state.constructed,
-      kindOf: (className, field) => outline.kind(className, field),
-    };
+    const { app, memory, tracer, restoredAs } = kernel.options;
+    const check = this.#check;
+    const last = check.lastCode();
     const waiting: ReplyState[] = [];
     const outdated = this.#heap.finish((reply) => waiting.push(reply as ReplyState), {
       type: ReplyState,
       grows: true,
-      liveRoots: () => liveRoots(this.state, app.hasKeys ? app.kinds : undefined),
+      liveRoots: () => check.liveRoots(),
       skipsDroppedVolatiles: app.hasKeys,
       onProgress: () => this.#gauge?.loading(this.#readBytes),
-      onComplete: () => kernel.options.memory?.loaded(),
+      onComplete: () => memory?.loaded(),
       lastCode: () => last,
     });
-    const risks = this.#heap.risks!;
-    const asleep = new SleepingCode(kernel.state, kernel.executor.sleepers);
-    const sleepers = new SleeperPlan(kernel.state, asleep, app.version, last);
-    this.sleeperPlan = sleepers;
-    const constants = [...this.#heap.changedConstants, ...sleepers.changedConstants];
-    for (const note of changedConstantNotes(constants)) kernel.note(note);
-    const changes = outdated.changes();
-    this.upgrade = {
-      fromVersion: kernel.state.version,
-      services: [...kernel.state.services.keys()],
-      changes,
-      changesAsleep: sleepers.changes,
-      lost: [],
-      resumed: [],
-      moved: [],
-      stuck: [],
-      warnings: [],
-    };
+    check.compare(outdated);
     this.#onState?.(kernel.state);
-    requireSamePart(this.state, kernel.options.name, kernel.options.part);
-    const data = { state: kernel.state, missing: this.#heap.classes.missing, changes, sleepers };
-    const fit = checkApp(data, app, kernel.options.takesBack === true);
-    const { lost, resumed, fates } = fit;
-    this.upgrade = { ...this.upgrade, ...describeFit(fit) };
-    for (const note of upgradeNotes(this.upgrade, kernel.options.app)) kernel.note(note);
+    const work = check.requireFit(outdated);
     const { size: letters } = kernel.state.dead;
     if (letters > 0)
       kernel.note({
@@ -351,65 +303,14 @@ export class KernelLoader {
         message: `${letters === 1 ? "1 dead letter waits" : `${letters} dead letters wait`} for an operator: \`maceken dead ls DIR\``,
       });
     this.#noteReplies(waiting);
-    if (kernel.options.tracer !== undefined) restoreTraces(kernel);
-    const isSameOutline = hasSameOutline(kernel.state, app);
-    const work = isSameOutline ? [] : findOutdatedArguments(kernel.state, app, outline, asleep.services);
-    const problems = new Map<string, ArgumentProblem>();
-    for (const call of isSameOutline ? [] : asleep.calls) {
-      const problem = problemOfCall(call, app, outline);
-      if (problem !== undefined) problems.set(call.tag, problem);
-    }
-    const mayHaveChanged = sleepers.isNew || (!isSameOutline && kernel.state.outline !== undefined);
-    const effects = kernel.resume(
-      time,
-      { now: this.#now, skew: this.#skew },
-      {
-        lost,
-        resumed,
-        unset: unsetFields([...changes, ...sleepers.changes]),
-        sleepingServices: [...asleep.services.values()].flat(),
-        left: risks.left,
-        checkHarm: () => {
-          const warnings = judgeHarm(kernel.state, risks.find(), work);
-          this.upgrade = { ...this.upgrade!, warnings };
-          this.warningNotes = warnings.map(warningNote);
-          for (const note of this.warningNotes) kernel.note(note);
-          if (kernel.options.keepsOutline !== false) noteOutline(kernel.state, app);
-        },
-        bringUpToDate() {
-          sleepers.store();
-          applyFates(fates);
-          outdated.bringUpToDate();
-          risks.watch();
-          const { state } = kernel;
-          if (outdated.grown.length > 0) touch(state).grown = outdated.grown.map(({ stored }) => stored);
-          else if (state.grown !== undefined) delete touch(state).grown;
-        },
-        adoptIncarnation: () => {
-          const { restoredAs } = kernel.options;
-          if (restoredAs !== undefined) kernel.restarts.restoredAs(restoredAs);
-        },
-      },
-    );
-    if (asleep.services.size === 0) return effects;
-    const { executor } = kernel;
+    if (tracer !== undefined) restoreTraces(kernel);
+    const adoptIncarnation = (): void => {
+      if (restoredAs !== undefined) kernel.restarts.restoredAs(restoredAs);
+    };
+    const effects = kernel.resume(time, this.recorded, { ...work, adoptIncarnation });
     const clock = (): TurnClock => ({ now: kernel.clock.now, turnNumber: kernel.executed + 1, lastId: kernel.lastId });
-    const trials = new SleeperTrials(sleepers, { executor, last, problems, setFields: risks.setFields, clock });
-    if (mayHaveChanged) trials.tryExamples();
-    const notes = this.#judgeSleepers(trials);
+    const notes = check.judgeSleepers(clock);
     return [...effects, ...notes.map((note) => ({ kind: "note", note }) as const)];
-  }
-
-  /** Returns the notes about sleeping keys. The first turn has run, but its record is dropped if this throws. */
-  #judgeSleepers(trials: SleeperTrials): Note[] {
-    trials.requireNoHarm();
-    const known = this.upgrade!.warnings;
-    const warnings = distinct([...known, ...trials.warnings()]);
-    const notes = warnings.slice(known.length).map(warningNote);
-    this.upgrade = { ...this.upgrade!, warnings };
-    this.warningNotes = [...this.warningNotes, ...notes];
-    this.sleeperTrials = trials;
-    return [...notes, ...passNotes(countDueKeys(this.#kernel.state))];
   }
 
   /**
@@ -442,13 +343,6 @@ export class KernelLoader {
   get recorded(): { readonly now: number; readonly skew: number } {
     return { now: this.#now, skew: this.#skew };
   }
-}
-
-function unsetFields(changes: readonly ClassChange[]): Map<string, readonly string[]> {
-  const fields = new Map<string, readonly string[]>();
-  for (const { name, unset } of changes)
-    if (unset.length > 0) fields.set(name, [...(fields.get(name) ?? []), ...unset]);
-  return fields;
 }
 
 /** Gives each message in an outbox the trace of the call that sent it, if that call still waits for an answer. */

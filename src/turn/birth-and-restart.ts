@@ -19,7 +19,7 @@ import { messageInput } from "./running/turn-input.ts";
 import { noteOutline } from "./state/code-outline.ts";
 import type { NodeState, RestoredWith } from "./state/node-state.ts";
 import { readPayload } from "./state/payload.ts";
-import { allServices } from "./state/service-table.ts";
+import { allServices, namedServices } from "./state/service-table.ts";
 import { validateService } from "./running/service-check.ts";
 import type { KeyedServices } from "./keys/keyed-services.ts";
 import { beginKeys, isBelowErased, rebuildAfterChanges, runAsKey } from "./keys/keys-at-start.ts";
@@ -42,11 +42,6 @@ export function runBirth(turn: ActiveTurn, app: AppDefinition, keys: KeyedServic
     runStartStep("MK_START_FAILED", `born() of ${name}`, () => callNamedHook(turn, name, "born"));
   noteConstructed(turn.state, new Map(), new Map());
   if (turn.state.outline !== undefined) noteOutline(turn.state, app);
-}
-
-/** The services that the app names and that belong into this state: in a node in parts, part 0 has them. */
-export function namedServices({ part }: NodeState, app: AppDefinition): string[] {
-  return part === undefined || part.index === 0 ? [...app.factories.keys()] : [];
 }
 
 /** Stores the fields that the constructors made, so that the next start can compare its program with this one. */

@@ -27,6 +27,7 @@ import { AspectWatcher } from "./running/aspects.ts";
 import { causeOf, type LostCalls } from "./running/async-turn.ts";
 import { consume } from "./running/consume.ts";
 import { entryOf } from "./running/dispatch.ts";
+import type { WakingTrial } from "./start/sleeper-trials.ts";
 import { removeLetter } from "./state/dead-letters.ts";
 import {
   contextOfInput,
@@ -59,7 +60,6 @@ import { losePeer } from "./failures/lost-peer.ts";
 import { refusedLetter } from "./failures/refused-letters.ts";
 import { ActiveTurn, activeTurn, type TurnHost } from "./running/active-turn.ts";
 import { findService, isNamed } from "./state/service-table.ts";
-import type { TurnOutputs } from "./running/turn-outputs.ts";
 import { Routes } from "./running/routes.ts";
 import { WaitingReplies } from "./running/waiting-replies.ts";
 import type { TurnClock, TurnPorts } from "./running/turn-ports.ts";
@@ -69,7 +69,6 @@ import { Sleepers } from "./sorted/sleepers.ts";
 import { AssertionFailure } from "../base/assert.ts";
 import type { StoredGroup } from "../heap/loading/group-reader.ts";
 import { describeUnwoken } from "./failures/unwoken-inputs.ts";
-import type { WakingWatch } from "./running/entered-keys.ts";
 import { describeFailure } from "./keys/woken-upgrade.ts";
 import { keyToWake, isUpkeep } from "./running/upkeep-messages.ts";
 import { SortedStore } from "./sorted/sorted-store.ts";
@@ -91,11 +90,6 @@ export interface ParkOptions {
     /** The message was refused, and did not fail. */
     readonly refused?: RefusedShare;
   };
-}
-
-export interface WakingTrial extends WakingWatch {
-  /** Called before the turn is undone, unless it has failed or the key is being erased. */
-  done(group: StoredGroup, outputs: TurnOutputs): void;
 }
 
 export class TurnExecutor {

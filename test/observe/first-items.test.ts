@@ -1,7 +1,7 @@
 /** Goal: a page of a long table is the same as after sorting all of it. Method: shuffled numbers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { firstItems } from "#maceken/observe/state/first-items.js";
+import { firstItems } from "#maceken/base/first-items.js";
 
 test("the first items and their count are right for any size of a page", () => {
   const numbers = Array.from({ length: 10_007 }, (_, i) => (i * 7_919) % 10_007);

@@ -1,7 +1,7 @@
 /** `maceken timers`: lists the durable timers of a node. */
 import { formatNames } from "../../observe/format/format-names.ts";
 import type { InPart } from "../../node/operators/listing.ts";
-import { compareTexts } from "../../observe/state/first-items.ts";
+import { compareTexts } from "../../base/first-items.ts";
 import { rhythmOf, type TimerReport } from "../../observe/state/timers.ts";
 import { type AskedNode, idText, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";

@@ -3,9 +3,10 @@
  * refuse. Messages in flight are in the data of the other nodes, and are likely to be of the same kinds.
  */
 import { splitHandler } from "../../base/service-key.ts";
-import type { LogWatch, RecordHead, SleeperPlan } from "../../kernel/kernel-loader.ts";
+import type { LogWatch, RecordHead } from "../../kernel/kernel-loader.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { entryOf } from "../../turn/running/dispatch.ts";
+import type { SleeperPlan } from "../../turn/start/sleeper-plan.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { findService } from "../../turn/state/service-table.ts";
 

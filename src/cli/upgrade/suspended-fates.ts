@@ -12,10 +12,11 @@ import { describeFrame, framesBelow, isSuspended, isOutdated } from "../../async
 import { shortName } from "../../heap/classes/class-record.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import { isOfRetiredModule } from "../../heap/loading/retired-classes.ts";
-import type { SleeperPlan, UpgradeWarning } from "../../kernel/kernel-loader.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { findMethod } from "../../service/service-class.ts";
 import { outdatedHeldFrames } from "../../turn/failures/held-calls.ts";
+import type { SleeperPlan } from "../../turn/start/sleeper-plan.ts";
+import type { UpgradeWarning } from "../../turn/start/upgrade-facts.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { fateOf, keptArguments } from "../../turn/failures/outdated-frames.ts";
 import { entriesFor, functionOf, resumeEntriesOf } from "../../turn/failures/resume-entries.ts";

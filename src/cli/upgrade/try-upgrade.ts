@@ -11,22 +11,18 @@ import { indexOfPart, type NodePart } from "../../base/part.ts";
 import { Kernel } from "../../kernel/kernel.ts";
 import { noPeers } from "../../kernel/contract/kernel-options.ts";
 import type { KernelEffect, Note } from "../../kernel/contract/kernel-effect.ts";
-import {
-  headsIn,
-  KernelLoader,
-  type SleeperTrials,
-  type UpgradeFacts,
-  type UpgradeWarning,
-} from "../../kernel/kernel-loader.ts";
+import { headsIn, KernelLoader } from "../../kernel/kernel-loader.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { keyFigures } from "../../observe/state/key-figures.ts";
 import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
 import { StoredReader } from "../../observe/log/stored-reader.ts";
+import type { SleeperTrials } from "../../turn/start/sleeper-trials.ts";
+import type { UpgradeFacts, UpgradeWarning } from "../../turn/start/upgrade-facts.ts";
+import { namedServices } from "../../turn/state/service-table.ts";
 import { type HeldList, HeldLists } from "./held-lists.ts";
 import { mergeTrialFindings } from "./merge-trials.ts";
 import { SleeperFindings, type SleepersTried, type TrialProgress } from "./try-sleepers.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { namedServices } from "../../turn/birth-and-restart.ts";
 import { MessagesOfPeers, type RefusedMessages } from "./messages-of-peers.ts";
 import type { PendingReport } from "../../observe/state/pending.ts";
 import { pendingWithSleepers } from "../../observe/state/sleeper-pending.ts";
@@ -177,17 +173,17 @@ function tryWith(
     if (onProgress !== undefined) heldLists.addAwake(state);
     ({ takenBack } = state);
     waiting = pendingWithSleepers(kernel.view, maxWaiting, 0);
-    suspended = suspendedFates(state, app, loader.sleeperPlan!);
-    resume = resumeEntries(state, loader.sleeperPlan!);
+    suspended = suspendedFates(state, app, loader.findings.sleeperPlan!);
+    resume = resumeEntries(state, loader.findings.sleeperPlan!);
   });
   try {
     effects = loader.finish({ monotonicMs: performance.now(), wallMs: Date.now() });
-    if (onProgress === undefined) loader.sleeperTrials?.requireSampleWakes();
+    if (onProgress === undefined) loader.findings.sleeperTrials?.requireSampleWakes();
   } catch (thrown) {
     if (!(thrown instanceof MaceKenError)) throw thrown;
     error = thrown;
   }
-  const facts = loader.upgrade;
+  const facts = loader.findings.upgrade;
   assert(facts !== undefined, "a loader that has begun to finish knows what would change");
   const before = facts.services;
   const isRollback = facts.fromVersion > app.version;
@@ -201,7 +197,7 @@ function tryWith(
   const firstTurn = record && findTurn(readTurns(turn + 1, { turn: turn + 1, record }), turn + 1);
   const turnBefore = isRollback && turnNumber !== undefined ? findTurn(readTurns(turnNumber), turnNumber) : undefined;
   const names = namedServices(kernel.view.state, app);
-  const warned = new Set(loader.warningNotes.map(({ message }) => message));
+  const warned = new Set(loader.findings.warningNotes.map(({ message }) => message));
   const peerAt = (index: number): string => kernel.view.channels.at(index)!.peer;
   const ofHeap: UpgradeTrial = {
     node: manifest.name,
@@ -231,13 +227,13 @@ function tryWith(
     peers: Array.from(kernel.view.channels.all(), ({ peer }) => peer).filter(
       (peer) => indexOfPart(part, peer) === undefined,
     ),
-    refused: error === null ? messages.refusedBy(kernel.view.state, peerAt, loader.sleeperPlan) : [],
+    refused: error === null ? messages.refusedBy(kernel.view.state, peerAt, loader.findings.sleeperPlan) : [],
     warnings: facts.warnings,
     notes: effects.flatMap((effect) =>
       effect.kind === "note" && !warned.has(effect.note.message) ? [effect.note] : [],
     ),
   };
-  const trials = loader.sleeperTrials;
+  const trials = loader.findings.sleeperTrials;
   if (trials !== undefined && onProgress !== undefined)
     return mergeTrialFindings([ofHeap, trySleepers(kernel.view, app, trials, onProgress)]);
   // Without a trial, each key counts as one object.

@@ -1,5 +1,5 @@
 /** The rows of the command table (command-table.ts) for keys and lists. Their pages are ordered, so the pages of parts are merge-sorted. */
-import { compareTexts } from "../../observe/state/first-items.ts";
+import { compareTexts } from "../../base/first-items.ts";
 import { keyFigureRules, keyFigures } from "../../observe/state/key-figures.ts";
 import { keyPage } from "../../observe/state/key-pages.ts";
 import { merged } from "../../observe/state/merged.ts";

@@ -5,7 +5,7 @@
  * The entries of sleeping keys follow those of the table, in the order of the sorted files. Their cursor is the argument `afterKey`.
  */
 import { performance } from "node:perf_hooks";
-import { FirstItems } from "../../observe/state/first-items.ts";
+import { FirstItems } from "../../base/first-items.ts";
 import {
   type CheckedArgs,
   type Check,

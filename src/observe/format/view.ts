@@ -4,7 +4,7 @@
  * `encode` functions of values, and no getters or toString. It is not an encoding: the value cannot be restored from
  * it.
  */
-import { bigintText } from "../../base/bigint-text.ts";
+import { bigintText } from "../../base/visible-text.ts";
 import { builtInOf, typedArrays, viewLength } from "../../codec/built-in.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { shownAs } from "../../codec/value-codec.ts";

@@ -10,7 +10,7 @@ import { type KindDefinition, type Kinds, prefixBelow } from "../../service/kind
 import { erasureOf } from "../../turn/state/erasures.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { typedSegments, storedNamesOf } from "../format/typed-keys.ts";
-import { compareTexts, FirstItems, type Scan } from "./first-items.ts";
+import { compareTexts, FirstItems, type Scan } from "../../base/first-items.ts";
 import { indexesOf, storedKinds } from "./key-figures.ts";
 import { spacesOf } from "../../turn/sorted/all-key-names.ts";
 import { sleeperNamed } from "./sleeper-copies.ts";

@@ -16,7 +16,7 @@ import type { StoredList } from "../../turn/state/key-tables.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { afterAll } from "../../turn/state/sorted-texts.ts";
 import { plainOf } from "../format/plain-value.ts";
-import { compareTexts, FirstItems, type Scan } from "./first-items.ts";
+import { compareTexts, FirstItems, type Scan } from "../../base/first-items.ts";
 import { indexesOf, type ListFigures, listFigures, storedKinds } from "./key-figures.ts";
 import { scanRowsOnDisk } from "../../turn/lists/rows-on-disk.ts";
 

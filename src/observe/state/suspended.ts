@@ -12,7 +12,7 @@ import { EventState, ReplyState, TimerState, type NodeState } from "../../turn/s
 import { waitingCalls, type WaitingCall } from "../../turn/state/suspended-call.ts";
 import { callTitle, type JoinProgress, waitText } from "../format/phrase.ts";
 import { formatValue } from "../format/print-view.ts";
-import { firstItems } from "./first-items.ts";
+import { firstItems } from "../../base/first-items.ts";
 import { serviceOfCall } from "../../turn/work/key-of-work.ts";
 
 export interface SuspendedFunctionReport {

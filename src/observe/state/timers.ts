@@ -3,7 +3,7 @@ import { exactSpan } from "../../base/span.ts";
 import type { NodeState, TimerState } from "../../turn/state/node-state.ts";
 import { promiseOfTimer } from "../../turn/state/suspended-call.ts";
 import { formatValueList } from "../format/print-view.ts";
-import { firstItems } from "./first-items.ts";
+import { firstItems } from "../../base/first-items.ts";
 import { serviceName } from "../../turn/running/turn-input.ts";
 
 export interface TimerReport {

@@ -1,6 +1,6 @@
 /**
  * Wakes the sleeping keys that an upgrade has to change, in the background. The start says by their tags which keys are due
- * (kernel/start/sleeper-plan.ts). A *step* reads the next headers, and sends one message for each due key among them, followed by the next
+ * (turn/start/sleeper-plan.ts). A *step* reads the next headers, and sends one message for each due key among them, followed by the next
  * step (upkeep.ts). So each key has a turn of its own, and one that throws or ends the process stops no other.
  */
 import { AssertionFailure } from "../../base/assert.ts";

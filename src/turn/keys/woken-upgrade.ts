@@ -1,7 +1,7 @@
 /**
  * Does for one waking key what the starts that it has slept through have done for the awake ones, in the same order: frames in changed
  * code, new and renamed fields, work whose code is gone, `upgraded(from)`, and the methods of `static resume`. Those starts have checked
- * the key by its tags, and have noted in its era what it has missed (kernel/start/sleeper-plan.ts).
+ * the key by its tags, and have noted in its era what it has missed (turn/start/sleeper-plan.ts).
  */
 import { hasAsyncWork } from "../../async/ready-jobs.ts";
 import { isSuspended, isOutdated } from "../../async/suspended-calls.ts";

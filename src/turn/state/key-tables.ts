@@ -141,7 +141,7 @@ export interface SleepState {
 
 /**
  * The time between two starts that would have changed sleeping keys, had they been awake. The rest of the state describes only the last
- * start, so this keeps what the keys of that time have missed (kernel/start/sleeper-plan.ts).
+ * start, so this keeps what the keys of that time have missed (turn/start/sleeper-plan.ts).
  */
 export interface Era {
   /** What the state said about constructors, and how many shapes the log had, when the era ended. */

@@ -2,6 +2,7 @@
  * The services of a node, by name: those that the app lists, and those that it makes for keys. Finds a service, and the
  * name of one.
  */
+import type { AppDefinition } from "../../service/app.ts";
 
 /** The tables of a node's state that hold services. */
 interface ServiceTables {
@@ -57,4 +58,9 @@ export function isNamed({ services }: ServiceTables, service: object): boolean {
 export function* allServices({ services, keyed }: ServiceTables): Iterable<[name: string, service: object]> {
   yield* Map.prototype.entries.call(services) as Iterable<[string, object]>;
   if (keyed !== undefined) yield* Map.prototype.entries.call(keyed) as Iterable<[string, object]>;
+}
+
+/** The services that the app names and that belong into this state: in a node in parts, part 0 has them. */
+export function namedServices({ part }: { readonly part?: { readonly index: number } }, app: AppDefinition): string[] {
+  return part === undefined || part.index === 0 ? [...app.factories.keys()] : [];
 }

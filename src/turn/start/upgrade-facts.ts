@@ -5,7 +5,12 @@
 import type { Constant } from "../../heap/objects/shapes.ts";
 import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import type { Note } from "../contract/kernel-effect.ts";
+
+export interface StartNote {
+  readonly level: "info" | "warn";
+  readonly message: string;
+  readonly code?: string;
+}
 
 /** Harm that is likely, but no reason to refuse the start. `upgrade --dry-run --strict` fails on it. */
 export interface UpgradeWarning {
@@ -35,14 +40,14 @@ export interface UpgradeFacts {
   readonly warnings: readonly UpgradeWarning[];
 }
 
-export function warningNote({ message, remedy }: UpgradeWarning): Note {
+export function warningNote({ message, remedy }: UpgradeWarning): StartNote {
   return { level: "warn", message: `${message}. ${remedy}` };
 }
 
 export function* upgradeNotes(
   { fromVersion, services, changes, changesAsleep, lost, resumed, moved, stuck }: UpgradeFacts,
   app: AppDefinition,
-): Iterable<Note> {
+): Iterable<StartNote> {
   const { version } = app;
   if (fromVersion < version) yield { level: "info", message: `upgraded from version ${fromVersion} to ${version}` };
   if (fromVersion > version) {
@@ -59,7 +64,7 @@ export function* upgradeNotes(
     yield { level: "warn", code: "MK_METHOD_MISSING", message: `moved to the dead letters: ${what}` };
 }
 
-function* changeNotes(change: ClassChange, isAsleep: boolean): Iterable<Note> {
+function* changeNotes(change: ClassChange, isAsleep: boolean): Iterable<StartNote> {
   const { objects } = change;
   const noun = objects === 1 ? "object" : "objects";
   if (hasChanged(change)) {
@@ -74,7 +79,7 @@ function* changeNotes(change: ClassChange, isAsleep: boolean): Iterable<Note> {
 }
 
 /** `due`: how many sleeping keys the upgrade has to wake, at most. */
-export function passNotes(due: number): Note[] {
+export function passNotes(due: number): StartNote[] {
   return due === 0
     ? []
     : [{ level: "info", message: `the upgrade wakes up to ${formatSleepers(due)} in the background` }];
@@ -84,7 +89,7 @@ export function formatSleepers(count: number): string {
   return count === 1 ? "1 sleeping key" : `${count} sleeping keys`;
 }
 
-export function* changedConstantNotes(constants: readonly Constant[]): Iterable<Note> {
+export function* changedConstantNotes(constants: readonly Constant[]): Iterable<StartNote> {
   let last = "";
   for (const { name, isStatic } of constants.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
     // The components of a constant change with it.

@@ -11,23 +11,32 @@ import { type FieldRisk, FieldRisks, type LastCode } from "../../heap/loading/fi
 import type { StoredGroup } from "../../heap/loading/group-reader.ts";
 import { copyOfUniform } from "../../heap/loading/uniform-fields.ts";
 import { setOwn } from "../../heap/objects/own-properties.ts";
-import type { TurnExecutor, WakingTrial } from "../../turn/executor.ts";
-import type { ArgumentProblem } from "../../turn/failures/outdated-arguments.ts";
-import type { TurnClock } from "../../turn/running/turn-ports.ts";
-import { awaitsUpgrade, methodTagOf, serviceTagOf } from "../../turn/sorted/code-tags.ts";
-import type { Sleeper } from "../../turn/sorted/sleeper-format.ts";
-import { ReplyState, TimerState } from "../../turn/state/node-state.ts";
+import type { ArgumentProblem } from "../failures/outdated-arguments.ts";
+import type { WakingWatch } from "../running/entered-keys.ts";
+import type { TurnOutputs } from "../running/turn-outputs.ts";
+import type { TurnClock } from "../running/turn-ports.ts";
+import { awaitsUpgrade, methodTagOf, serviceTagOf } from "../sorted/code-tags.ts";
+import type { Sleeper } from "../sorted/sleeper-format.ts";
+import { type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
 import type { PlannedShape, SleeperPlan } from "./sleeper-plan.ts";
 import { specimenOf } from "./sleeping-code.ts";
-import { reachableFrom } from "../../turn/work/key-of-work.ts";
+import { reachableFrom } from "../work/key-of-work.ts";
 import type { UpgradeWarning } from "./upgrade-facts.ts";
 import { fieldWarning, requireNoCertainHarm, workWarning } from "./upgrade-harm.ts";
 
 /** A start tries this many keys for each shape, timer or callback that it may have to warn of. */
 const maxExamples = 20;
 
+export interface WakingTrial extends WakingWatch {
+  /** Called before the turn is undone, unless it has failed or the key is being erased. */
+  done(group: StoredGroup, outputs: TurnOutputs): void;
+}
+
 export interface TrialPorts {
-  readonly executor: TurnExecutor;
+  readonly executor: {
+    readonly state: NodeState;
+    tryWaking(name: string, clock: TurnClock, trial: WakingTrial): MaceKenError | undefined;
+  };
   readonly last: LastCode;
   /** The problems with the arguments of timers and callbacks, by their tags. */
   readonly problems: ReadonlyMap<string, ArgumentProblem>;

@@ -6,42 +6,42 @@
  * A *sleeping* key is stored on disk and not in the heap. A *frame* is the stored state of a suspended async function.
  * A *held* call has failed, and waits as a dead letter for an operator.
  */
-import { isSuspended } from "../../async/suspended-calls.ts";
-import { MaceKenError } from "../../base/error.ts";
-import { isFrameClass } from "../../base/frame-class.ts";
-import { type NodePart, partsDiffer } from "../../base/part.ts";
-import { isTemporalName, temporalRemedy } from "../../codec/temporal.ts";
-import { callOfContent, isContentName, shortTypeName } from "../../codec/value-codec.ts";
-import { findPaths } from "../../codec/value-path.ts";
-import { classOfInstance, requireProgramClasses, StandInRecord } from "../../heap/classes/class-registry.ts";
-import { childrenOfObject } from "../../heap/heap.ts";
-import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
-import type { AppDefinition } from "../../service/app.ts";
-import { namedServices } from "../../turn/birth-and-restart.ts";
-import { findLostWork, lostFrame, type LostWork } from "../../turn/failures/lost-work.ts";
-import { outdatedHeldFrames } from "../../turn/failures/held-calls.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
-import { lostAgain, lostFramesAgain } from "../../turn/returned-work.ts";
+import { isSuspended } from "../async/suspended-calls.ts";
+import { MaceKenError } from "../base/error.ts";
+import { isFrameClass } from "../base/frame-class.ts";
+import { type NodePart, partsDiffer } from "../base/part.ts";
+import { isTemporalName, temporalRemedy } from "../codec/temporal.ts";
+import { callOfContent, isContentName, shortTypeName } from "../codec/value-codec.ts";
+import { findPaths } from "../codec/value-path.ts";
+import { classOfInstance, requireProgramClasses, StandInRecord } from "../heap/classes/class-registry.ts";
+import { childrenOfObject } from "../heap/heap.ts";
+import type { ClassChange } from "../heap/loading/outdated-objects.ts";
+import type { AppDefinition } from "../service/app.ts";
+import { findLostWork, lostFrame, type LostWork } from "./failures/lost-work.ts";
+import { outdatedHeldFrames } from "./failures/held-calls.ts";
+import type { NodeState } from "./state/node-state.ts";
+import { lostAgain, lostFramesAgain } from "./returned-work.ts";
 import {
   fateOf,
   type FrameFate,
   formatCallFrame,
   formatFrameMove,
   type ResumedFrame,
-} from "../../turn/failures/outdated-frames.ts";
-import { allServices, indexServiceNames } from "../../turn/state/service-table.ts";
-import { promiseOfTimer } from "../../turn/state/suspended-call.ts";
-import { checkKeyed } from "./check-keys.ts";
+} from "./failures/outdated-frames.ts";
+import { allServices, indexServiceNames, namedServices } from "./state/service-table.ts";
+import { promiseOfTimer } from "./state/suspended-call.ts";
+import { checkKeyed } from "./start/check-keys.ts";
 import {
   findMissingClasses,
   findSleepingWork,
   formatSleepingWork,
   requireUpgradable,
   type SleepingWork,
-} from "./check-sleepers.ts";
-import type { SleeperPlan } from "./sleeper-plan.ts";
-import { serviceOfFrame } from "../../turn/work/key-of-work.ts";
-import { formatSleepers, type UpgradeFacts } from "./upgrade-facts.ts";
+} from "./start/check-sleepers.ts";
+import type { SleeperPlan } from "./start/sleeper-plan.ts";
+import type { KeyView } from "./view/key-view.ts";
+import { serviceOfFrame } from "./work/key-of-work.ts";
+import { formatSleepers, type UpgradeFacts } from "./start/upgrade-facts.ts";
 
 export interface AppFit {
   /** Pending work that the app can no longer do. The app says that this becomes dead letters. */
@@ -63,6 +63,7 @@ export interface StoredData {
   readonly missing: readonly StandInRecord[];
   /** How the classes of stored objects have changed. */
   readonly changes: readonly ClassChange[];
+  readonly keys: KeyView;
   readonly sleepers: SleeperPlan;
 }
 
@@ -74,7 +75,7 @@ export function checkApp(data: StoredData, app: AppDefinition, takesBack: boolea
   const { state, missing, changes, sleepers } = data;
   requireCompatibleVersion(state, app, takesBack);
   const isRollback = app.version < state.version;
-  checkKeyed(state, app, sleepers.code);
+  checkKeyed(state, app, data.keys, sleepers.code);
   checkServices(state, app, isRollback);
   if (isRollback) checkFields(state, app, changes, sleepers.changes);
   indexServiceNames(state);

@@ -2,14 +2,15 @@
 import { MaceKenError } from "../../base/error.ts";
 import { formatName, pathOfName } from "../../base/service-key.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
+import type { NodeState } from "../state/node-state.ts";
+import type { KeyView } from "../view/key-view.ts";
 import type { SleepingCode } from "./sleeping-code.ts";
 
 /** Another version of the app may add `keyed`, and may remove it as long as no key is stored. */
-export function checkKeyed(state: NodeState, app: AppDefinition, asleep: SleepingCode): void {
+export function checkKeyed(state: NodeState, app: AppDefinition, keys: KeyView, asleep: SleepingCode): void {
   const { keyed, kinds, version, services } = state;
   const isSameVersion = app.version === version;
-  if (!app.hasKeys && keyed !== undefined && (isSameVersion || keyed.size + asleep.services.size > 0))
+  if (!app.hasKeys && keyed !== undefined && (isSameVersion || keys.totals().keys > 0))
     throw new MaceKenError(
       "MK_APP_INVALID",
       "the data are of an app with a service for each key, and this app names its services",
@@ -25,8 +26,7 @@ export function checkKeyed(state: NodeState, app: AppDefinition, asleep: Sleepin
         remedy: "Raise the app's version, or give the new app a node of its own, with another name and data directory.",
       },
     );
-  const isTaken = (name: string): boolean => keyed?.has(name) === true || asleep.sleepers.find(name) !== undefined;
-  const taken = [...app.factories.keys()].filter((name) => !services.has(name) && isTaken(name));
+  const taken = [...app.factories.keys()].filter((name) => !services.has(name) && keys.has(name));
   if (taken.length > 0)
     throw new MaceKenError(
       "MK_APP_INVALID",

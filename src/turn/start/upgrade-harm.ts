@@ -8,8 +8,8 @@ import { shortName } from "../../heap/classes/class-record.ts";
 import { childrenOfObject } from "../../heap/heap.ts";
 import type { FieldRisk, FoundRisk } from "../../heap/loading/field-risks.ts";
 import { maxArguments, minArguments, type ParameterList } from "../../service/parameters.ts";
-import type { ArgumentProblem, OutdatedArguments } from "../../turn/failures/outdated-arguments.ts";
-import { labelsOfRoot, type NodeState } from "../../turn/state/node-state.ts";
+import type { ArgumentProblem, OutdatedArguments } from "../failures/outdated-arguments.ts";
+import { labelsOfRoot, type NodeState } from "../state/node-state.ts";
 import type { UpgradeWarning } from "./upgrade-facts.ts";
 
 /** Errors: MK_FIELD_HIDES_MEMBER. */

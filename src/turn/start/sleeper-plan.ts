@@ -18,8 +18,8 @@ import { type LastCode, newlyHidingFields } from "../../heap/loading/field-risks
 import { type ClassChange, OutdatedObjects } from "../../heap/loading/outdated-objects.ts";
 import { type Constant, Shape } from "../../heap/objects/shapes.ts";
 import { methodOf, findMethod } from "../../service/service-class.ts";
-import type { Era, MissedChanges } from "../../turn/state/key-tables.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
+import type { Era, MissedChanges } from "../state/key-tables.ts";
+import type { NodeState } from "../state/node-state.ts";
 import type { SleepingCode, SleepingShape } from "./sleeping-code.ts";
 import { formatSleepers } from "./upgrade-facts.ts";
 

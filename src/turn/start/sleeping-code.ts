@@ -11,11 +11,11 @@ import { makeBare } from "../../heap/classes/bare-instances.ts";
 import { setOwn } from "../../heap/objects/own-properties.ts";
 import type { Shape } from "../../heap/objects/shapes.ts";
 import { findMethod } from "../../service/service-class.ts";
-import type { StoredMethodCall } from "../../turn/failures/outdated-arguments.ts";
-import { type FrameTag, type MethodTag, parseCodeTag, serviceTagOf } from "../../turn/sorted/code-tags.ts";
-import { type Sleeper, sleeperRange, spaceOf } from "../../turn/sorted/sleeper-format.ts";
-import type { Sleepers } from "../../turn/sorted/sleepers.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
+import type { StoredMethodCall } from "../failures/outdated-arguments.ts";
+import { type FrameTag, type MethodTag, parseCodeTag, serviceTagOf } from "../sorted/code-tags.ts";
+import { type Sleeper, sleeperRange, spaceOf } from "../sorted/sleeper-format.ts";
+import type { Sleepers } from "../sorted/sleepers.ts";
+import type { NodeState } from "../state/node-state.ts";
 
 /** A search for examples reads this many keys of each kind, or this many bytes. */
 const maxSampled = { keys: 1_000, bytes: 8 * 1024 * 1024 } as const;

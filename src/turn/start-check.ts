@@ -1,0 +1,200 @@
+/**
+ * Checks at a start whether the app fits the stored data, awake or asleep, and plans the restart turn. The loader calls the methods in the
+ * order in which they stand here. It builds the heap after `lastCode`, and runs the restart turn after `requireFit`.
+ */
+import type { NodePart } from "../base/part.ts";
+import { touch } from "../heap/changes/barrier.ts";
+import type { HeapLoader } from "../heap/heap-loader.ts";
+import type { LastCode } from "../heap/loading/field-risks.ts";
+import type { ClassChange, OutdatedObjects } from "../heap/loading/outdated-objects.ts";
+import type { AppDefinition } from "../service/app.ts";
+import type { RestartWork } from "./birth-and-restart.ts";
+import { checkApp, describeFit, requireCompatibleVersion, requireSamePart } from "./check-app.ts";
+import type { TurnExecutor } from "./executor.ts";
+import { type ArgumentProblem, findOutdatedArguments, problemOfCall } from "./failures/outdated-arguments.ts";
+import { applyFates } from "./failures/outdated-frames.ts";
+import { liveRoots } from "./keys/live-roots.ts";
+import type { TurnClock } from "./running/turn-ports.ts";
+import { countDueKeys } from "./sorted/code-tags.ts";
+import { SleeperPlan } from "./start/sleeper-plan.ts";
+import { SleeperTrials } from "./start/sleeper-trials.ts";
+import { SleepingCode } from "./start/sleeping-code.ts";
+import {
+  changedConstantNotes,
+  passNotes,
+  type StartNote,
+  type UpgradeFacts,
+  upgradeNotes,
+  type UpgradeWarning,
+  warningNote,
+} from "./start/upgrade-facts.ts";
+import { distinct, judgeHarm } from "./start/upgrade-harm.ts";
+import { hasSameOutline, LastOutline, noteOutline } from "./state/code-outline.ts";
+import type { NodeState } from "./state/node-state.ts";
+import { KeyView } from "./view/key-view.ts";
+
+export interface StartCheckOptions {
+  readonly name: string;
+  readonly app: AppDefinition;
+  readonly part?: NodePart | undefined;
+  readonly takesBack?: boolean | undefined;
+  readonly keepsOutline?: boolean | undefined;
+}
+
+export interface StartFindings {
+  /** What the new code changes in the data. */
+  upgrade?: UpgradeFacts;
+  /** The notes that report `upgrade.warnings`. */
+  warningNotes: readonly StartNote[];
+  /** What the new code means for the sleeping keys. It is set together with `upgrade`. */
+  sleeperPlan?: SleeperPlan;
+  /** Tries the upgrade of sleeping keys. It is set at the end of a start that succeeds, if any key sleeps. */
+  sleeperTrials?: SleeperTrials;
+}
+
+export class StartCheck {
+  readonly findings: StartFindings = { warningNotes: [] };
+  readonly #loader: HeapLoader;
+  readonly #executor: TurnExecutor;
+  readonly #options: StartCheckOptions;
+  readonly #note: (note: StartNote) => void;
+  #outline: LastOutline | undefined;
+  #last: LastCode | undefined;
+  /** The stored calls of sleeping keys whose arguments may no longer fit, by their tags. */
+  readonly #problems = new Map<string, ArgumentProblem>();
+  #mayChangeSleepers = false;
+
+  constructor(loader: HeapLoader, executor: TurnExecutor, options: StartCheckOptions, note: (note: StartNote) => void) {
+    this.#loader = loader;
+    this.#executor = executor;
+    this.#options = options;
+    this.#note = note;
+  }
+
+  get #state(): NodeState {
+    return this.#loader.root as NodeState;
+  }
+
+  /** Throws MK_VERSION_LOWER if a later version of the app has written what is loaded so far. */
+  requireVersion(): void {
+    requireCompatibleVersion(this.#state, this.#options.app, this.#options.takesBack === true);
+  }
+
+  /** What the state says about the code that has written it. */
+  lastCode(): LastCode {
+    const state = this.#state;
+    const outline = new LastOutline(state);
+    this.#outline = outline;
+    this.#last = {
+      // In a rollback, the older program's constructors say nothing about what the newer one has stored.
+      constructed: state.version > this.#options.app.version ? undefined : state.constructed,
+      kindOf: (className, field) => outline.kind(className, field),
+    };
+    return this.#last;
+  }
+
+  /** The parts of the state that can still run code of the program. */
+  liveRoots(): Iterable<unknown> {
+    const { app } = this.#options;
+    return liveRoots(this.#state, app.hasKeys ? app.kinds : undefined);
+  }
+
+  /** Finds out how the classes and constants of the stored objects have changed. */
+  compare(outdated: OutdatedObjects): void {
+    const { state } = this.#executor;
+    const asleep = new SleepingCode(state, this.#executor.sleepers);
+    const sleepers = new SleeperPlan(state, asleep, this.#options.app.version, this.#last!);
+    this.findings.sleeperPlan = sleepers;
+    const constants = [...this.#loader.changedConstants, ...sleepers.changedConstants];
+    for (const note of changedConstantNotes(constants)) this.#note(note);
+    this.findings.upgrade = {
+      fromVersion: state.version,
+      services: [...state.services.keys()],
+      changes: outdated.changes(),
+      changesAsleep: sleepers.changes,
+      lost: [],
+      resumed: [],
+      moved: [],
+      stuck: [],
+      warnings: [],
+    };
+  }
+
+  /** Throws a MaceKenError if the app does not fit the data. Otherwise it returns what the restart turn has to do. */
+  requireFit(outdated: OutdatedObjects): Omit<RestartWork, "adoptIncarnation"> {
+    const { state } = this.#executor;
+    const { app, name, part, takesBack, keepsOutline } = this.#options;
+    const sleepers = this.findings.sleeperPlan!;
+    const { changes } = this.findings.upgrade!;
+    const risks = this.#loader.risks!;
+    requireSamePart(state, name, part);
+    const data = { state, missing: this.#loader.classes.missing, changes, keys: new KeyView(this.#executor), sleepers };
+    const fit = checkApp(data, app, takesBack === true);
+    this.findings.upgrade = { ...this.findings.upgrade!, ...describeFit(fit) };
+    for (const note of upgradeNotes(this.findings.upgrade, app)) this.#note(note);
+    const isSameOutline = hasSameOutline(state, app);
+    const work = isSameOutline ? [] : findOutdatedArguments(state, app, this.#outline!, sleepers.code.services);
+    for (const call of isSameOutline ? [] : sleepers.code.calls) {
+      const problem = problemOfCall(call, app, this.#outline!);
+      if (problem !== undefined) this.#problems.set(call.tag, problem);
+    }
+    this.#mayChangeSleepers = sleepers.isNew || (!isSameOutline && state.outline !== undefined);
+    return {
+      lost: fit.lost,
+      resumed: fit.resumed,
+      unset: unsetFields([...changes, ...sleepers.changes]),
+      sleepingServices: [...sleepers.code.services.values()].flat(),
+      left: risks.left,
+      checkHarm: () => {
+        for (const note of this.#addWarnings(judgeHarm(state, risks.find(), work))) this.#note(note);
+        if (keepsOutline !== false) noteOutline(state, app);
+      },
+      bringUpToDate() {
+        sleepers.store();
+        applyFates(fit.fates);
+        outdated.bringUpToDate();
+        risks.watch();
+        if (outdated.grown.length > 0) touch(state).grown = outdated.grown.map(({ stored }) => stored);
+        else if (state.grown !== undefined) delete touch(state).grown;
+      },
+    };
+  }
+
+  /** Returns the notes about sleeping keys. The restart turn has run, but its record is dropped if this throws. */
+  judgeSleepers(clock: () => TurnClock): StartNote[] {
+    const sleepers = this.findings.sleeperPlan!;
+    if (sleepers.code.services.size === 0) return [];
+    const executor = this.#executor;
+    const { setFields } = this.#loader.risks!;
+    const trials = new SleeperTrials(sleepers, {
+      executor,
+      last: this.#last!,
+      problems: this.#problems,
+      setFields,
+      clock,
+    });
+    if (this.#mayChangeSleepers) trials.tryExamples();
+    trials.requireNoHarm();
+    const notes = this.#addWarnings(trials.warnings());
+    this.findings.sleeperTrials = trials;
+    return [...notes, ...passNotes(countDueKeys(executor.state))];
+  }
+
+  /** Returns the notes for those of the warnings that are new. */
+  #addWarnings(more: readonly UpgradeWarning[]): StartNote[] {
+    const { findings } = this;
+    const known = findings.upgrade!.warnings;
+    const warnings = distinct([...known, ...more]);
+    const notes = warnings.slice(known.length).map(warningNote);
+    findings.upgrade = { ...findings.upgrade!, warnings };
+    findings.warningNotes = [...findings.warningNotes, ...notes];
+    return notes;
+  }
+}
+
+function unsetFields(changes: readonly ClassChange[]): Map<string, readonly string[]> {
+  const fields = new Map<string, readonly string[]>();
+  for (const { name, unset } of changes)
+    if (unset.length > 0) fields.set(name, [...(fields.get(name) ?? []), ...unset]);
+  return fields;
+}

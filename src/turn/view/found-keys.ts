@@ -1,0 +1,94 @@
+/** Reads one key for the view, from the heap or from its image. A copy of a sleeper is not added to the node's state, so no key wakes. */
+import { watchGroup } from "../../heap/loading/group-reader.ts";
+import { callsOfKey, findCallOfKey } from "../keys/sleeper-operations.ts";
+import { workTablesOf } from "../keys/sleeper-work.ts";
+import { type Sleeper, workTag } from "../sorted/sleeper-format.ts";
+import type { NodeState } from "../state/node-state.ts";
+import { noteKeyed } from "../state/service-table.ts";
+import { nameOfLetter, serviceOfWork } from "../work/key-of-work.ts";
+import type { FoundKey, FoundSleeper, KeyContent, KeySource, ReadOptions, WorkOfKey, WorkSort } from "./key-view.ts";
+
+export class AwakeKey implements FoundKey {
+  readonly name: string;
+  readonly storedBytes = 0;
+  readonly #state: NodeState;
+  readonly #service: object;
+
+  constructor(state: NodeState, name: string, service: object) {
+    this.#state = state;
+    this.name = name;
+    this.#service = service;
+  }
+
+  read(): KeyContent {
+    return contentOf(this.#state, this.name, this.#service, undefined);
+  }
+}
+
+const noEntries = new Map<never, never>();
+
+export class SleepingKey implements FoundSleeper {
+  readonly name: string;
+  readonly storedBytes: number;
+  readonly #source: KeySource;
+  readonly #sleeper: Sleeper;
+
+  constructor(source: KeySource, sleeper: Sleeper) {
+    this.#source = source;
+    this.#sleeper = sleeper;
+    this.name = sleeper.name;
+    this.storedBytes = sleeper.image.length;
+  }
+
+  hasWork(sorts: readonly WorkSort[]): boolean {
+    return sorts.some((sort) => this.#sleeper.tags.includes(workTag[sort]));
+  }
+
+  read({ isMeasured = false }: ReadOptions = {}): KeyContent {
+    const { state, sleepers } = this.#source;
+    const group = sleepers.load(this.#sleeper, { decodes: true });
+    const outdated = sleepers.findOutdated(this.#sleeper, group);
+    if (outdated?.areUniform === true) outdated.bringUpToDate();
+    if (isMeasured) watchGroup(group);
+    const service = group.roots[0]!;
+    noteKeyed(service, this.name);
+    const own: NodeState = {
+      ...state,
+      ...workTablesOf(group.roots, group.objects),
+      keyed: new Map([[this.name, service]]),
+      local: noEntries,
+      deferred: noEntries,
+      effects: noEntries,
+    };
+    return contentOf(own, this.name, service, this.#sleeper.version);
+  }
+}
+
+function contentOf(state: NodeState, name: string, service: object, storedVersion: number | undefined): KeyContent {
+  return {
+    name,
+    service,
+    state,
+    storedVersion,
+    calls: () => callsOfKey(state, name),
+    findCall: (token) => findCallOfKey(state, name, token),
+  };
+}
+
+/** `node` is the node's own state, which has the messages and dead letters of sleepers too. */
+export function workOfKey(node: NodeState, { name, service, state }: KeyContent): WorkOfKey {
+  return {
+    timers: only(state.timers, (timer) => serviceOfWork(state, timer) === service),
+    calls: only(state.calls, (reply) => serviceOfWork(state, reply) === service),
+    local: only(node.local, (message) => "request" in message && message.request.service === name),
+    deferred: only(node.deferred, (request) => request.service === name),
+    effects: only(node.effects, (effect) => effect.service === name),
+    dead: only(node.dead, (letter) => nameOfLetter(letter) === name),
+  };
+}
+
+function only<K, V>(table: ReadonlyMap<K, V>, isOwn: (value: V) => boolean): Map<K, V> {
+  const own = new Map<K, V>();
+  for (const [key, value] of table) if (isOwn(value)) own.set(key, value);
+  return own;
+}

@@ -1,0 +1,261 @@
+/**
+ * The one read-only view of a node's keys, for everything outside of turns. A key is either awake in the heap, or a *sleeper* in the sorted
+ * files, and the view gives the same answers for both. It wakes no key and needs no app, so it also serves standbys and stopped nodes.
+ * Counting reads no file. All other methods may wait for the disk, and throw MK_LOG_DAMAGED.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import type { Scan } from "../../base/first-items.ts";
+import { type KindDefinition, Kinds } from "../../service/kinds.ts";
+import type { Sortable } from "../../service/list.ts";
+import type { KeyIndexes } from "../keys/key-indexes.ts";
+import { countSleepers, countTags, totalsOf } from "../keys/sleeper-work.ts";
+import { spacesOf } from "../sorted/all-key-names.ts";
+import { sleeperTag, spaceOf, type workTag } from "../sorted/sleeper-format.ts";
+import type { Sleepers } from "../sorted/sleepers.ts";
+import { erasureOf } from "../state/erasures.ts";
+import type { NodeState } from "../state/node-state.ts";
+import type { WaitingCall } from "../state/suspended-call.ts";
+import { AwakeKey, SleepingKey, workOfKey } from "./found-keys.ts";
+import { firstNames } from "./name-pages.ts";
+import { countRows, firstRows } from "./row-pages.ts";
+import { SleeperScans } from "./sleeper-scans.ts";
+
+/** What the view reads. The executor has all of it. */
+export interface KeySource {
+  readonly state: NodeState;
+  readonly keyIndexes: KeyIndexes | undefined;
+  readonly sleepers: Sleepers;
+}
+
+export interface KeyCount {
+  readonly awake: number;
+  readonly asleep: number;
+}
+
+/** A key that a scan has found, and has not decoded yet. */
+export interface FoundKey {
+  readonly name: string;
+  /** How many bytes `read` has to decode; 0 for a key that is awake. */
+  readonly storedBytes: number;
+  read(options?: ReadOptions): KeyContent;
+}
+
+/** The sorts of timers and calls by which the state counts the work of sleepers. */
+export type WorkSort = keyof typeof workTag;
+
+export interface FoundSleeper extends FoundKey {
+  /** Whether the key has work of one of these sorts. It decodes nothing. */
+  hasWork(sorts: readonly WorkSort[]): boolean;
+}
+
+export interface ReadOptions {
+  /** Prepares a copy so that `ImageMeter` can measure its size. */
+  readonly isMeasured?: boolean;
+}
+
+/** The objects of a key. Those of a sleeper are a new copy, without volatile fields and without upgrades that need code of the program. */
+export interface KeyContent {
+  readonly name: string;
+  readonly service: object;
+  /** A state that has the key, for making reports. That of a sleeper has no other key, and only this key's timers and calls. */
+  readonly state: NodeState;
+  /** Only for a sleeper: the version of the app that has stored it. */
+  readonly storedVersion: number | undefined;
+  /** The key's suspended calls. Their tokens stay valid when it wakes or falls asleep. */
+  calls(): { readonly token: string; readonly waiting: WaitingCall }[];
+  findCall(token: string): WaitingCall | undefined;
+}
+
+/** The work that waits for one key, as the entries that the node's tables would have if the key were awake. */
+export type WorkOfKey = Pick<NodeState, "timers" | "calls" | "local" | "deferred" | "effects" | "dead">;
+
+export interface NameQuery {
+  /** The keys of the kinds with these names whose stored names begin with `prefix`. */
+  readonly ranges: readonly { readonly kind: string; readonly prefix: string }[];
+  /** Adds the keys of `keyed(make)`, which have no kind. */
+  readonly hasUnnamed?: boolean;
+  /** Adds the key with this name, if it exists. */
+  readonly name?: string;
+  /** The last name of the previous page. */
+  readonly after?: string;
+  readonly limit: number;
+}
+
+export interface RowQuery {
+  readonly list: string;
+  /** The first parameter of the keys, for a list that is not global. */
+  readonly owner?: string | undefined;
+  /** The first values of the group. */
+  readonly group?: readonly Sortable[] | undefined;
+  readonly reverse?: true | undefined;
+  /** The cursor of the last row of the previous page. */
+  readonly after?: string | undefined;
+  readonly limit: number;
+}
+
+export interface FoundRow {
+  /** The stored name of the row's key, and the parameters of its path. */
+  readonly service: string;
+  readonly params: readonly string[];
+  readonly group: readonly Sortable[];
+  readonly order: Sortable;
+  readonly cursor: string;
+  /** Throws if only the program can decode the row. */
+  value(): unknown;
+}
+
+export interface ViewPage<T> {
+  readonly items: readonly T[];
+  readonly more: boolean;
+}
+
+/** How many awake keys `anyWithoutKind` looks at. */
+const maxSampledKeys = 100;
+
+export class KeyView {
+  /** For readers that bound their work on the disk, or that report on it. */
+  readonly asleep: SleeperScans;
+  readonly #source: KeySource;
+
+  constructor(source: KeySource) {
+    this.#source = source;
+    this.asleep = new SleeperScans(source);
+  }
+
+  /** A state that turns do not change has no indexes, and its tables are scanned. */
+  get #indexes(): KeyIndexes | undefined {
+    const { keyIndexes } = this.#source;
+    return keyIndexes?.isLive === true ? keyIndexes : undefined;
+  }
+
+  /** The app's kinds in a running node, and otherwise the stored ones. */
+  get kinds(): Kinds {
+    return this.#indexes?.kinds ?? storedKinds(this.#source.state);
+  }
+
+  /** A key exists until its erasure has removed it. */
+  has(name: string): boolean {
+    return this.#find(name) !== undefined;
+  }
+
+  /** Whether the key or its owner was erased, so that it is about to be removed. */
+  isErasing(name: string): boolean {
+    const { state } = this.#source;
+    return state.erasing !== undefined && erasureOf(state, this.kinds, name) !== undefined;
+  }
+
+  count(): KeyCount {
+    const { state } = this.#source;
+    return { awake: state.keyed?.size ?? 0, asleep: countSleepers(state) };
+  }
+
+  countByKind(): Map<KindDefinition, KeyCount> {
+    const { state } = this.#source;
+    const { kinds } = this;
+    const indexes = this.#indexes;
+    const counts = new Map<KindDefinition, { awake: number; asleep: number }>();
+    for (const kind of kinds.all.values()) {
+      const asleep = countTags(state, ...spacesOf(kind).map(sleeperTag.space));
+      counts.set(kind, { awake: indexes?.names.count(kind) ?? 0, asleep });
+    }
+    if (indexes !== undefined || counts.size === 0) return counts;
+    for (const name of state.keyed?.keys() ?? []) {
+      const kind = kinds.keyOf(name)?.kind;
+      if (kind !== undefined) counts.get(kind)!.awake++;
+    }
+    return counts;
+  }
+
+  /** The sizes of the node's tables as they would be if all keys were awake. */
+  totals(): Readonly<Record<"keys" | "timers" | "calls" | "suspended", number>> {
+    return totalsOf(this.#source.state);
+  }
+
+  /** A page of stored names, in their order. `scan` visits a table that has no index, and may let turns run in between. */
+  names(query: NameQuery, scan: Scan): Promise<ViewPage<string>> {
+    return firstNames(this.#source, this.#indexes?.names, this.kinds, query, scan);
+  }
+
+  /** All keys: first the awake ones, then the sleepers in the order of the files. */
+  *all(): Generator<FoundKey, void> {
+    const { state } = this.#source;
+    for (const [name, service] of state.keyed ?? []) yield new AwakeKey(state, name, service);
+    yield* this.asleep.after("");
+  }
+
+  read(name: string, options?: ReadOptions): KeyContent | undefined {
+    return this.#find(name)?.read(options);
+  }
+
+  #find(name: string): FoundKey | undefined {
+    const { state, sleepers } = this.#source;
+    const service = state.keyed?.get(name);
+    if (service !== undefined) return new AwakeKey(state, name, service);
+    const sleeper = sleepers.find(name);
+    return sleeper && new SleepingKey(this.#source, sleeper);
+  }
+
+  /** Some key of `keyed(make)`, if one is quick to find and can be read. It never throws. */
+  anyWithoutKind(kinds: Kinds): KeyContent | undefined {
+    const { state, sleepers } = this.#source;
+    let sampled = 0;
+    for (const name of state.keyed?.keys() ?? []) {
+      if (kinds.keyOf(name) === undefined) return this.read(name);
+      sampled++;
+      if (sampled === maxSampledKeys) break;
+    }
+    if (!sleepers.store.isAvailable) return undefined;
+    try {
+      const [name] = sleepers.names("");
+      return name === undefined ? undefined : this.read(name);
+    } catch (error) {
+      // The turn of a request for that key reports the damage.
+      if (error instanceof MaceKenError) return undefined;
+      throw error;
+    }
+  }
+
+  /** Scans the node's tables. The suspended calls are in `key.calls()`. */
+  workOf(key: KeyContent): WorkOfKey {
+    return workOfKey(this.#source.state, key);
+  }
+
+  /** A page of the rows that this part's own keys have in a stored list, across owners and groups. Errors: MK_USAGE. */
+  rows(query: RowQuery, scan: Scan): Promise<ViewPage<FoundRow>> {
+    return firstRows(this.#source, this.#indexes?.lists.stored, this.kinds, query, scan);
+  }
+
+  /** The number of those rows. */
+  countRows(list: string): number {
+    return countRows(this.#source.state.lists!.get(list)!, this.#indexes?.lists.stored);
+  }
+}
+
+class UnknownClass {}
+
+/** The kinds that the app declared at its last start. They translate names, and have neither classes nor lists. */
+export function storedKinds({ kinds, services }: Pick<NodeState, "kinds" | "services">): Kinds {
+  let all = new Kinds([], services.keys());
+  for (const { path, wasUnnamed } of kinds?.values() ?? [])
+    all = all.with(path, UnknownClass, wasUnnamed ? { wasUnnamed } : {});
+  return all;
+}
+
+/** For readers of a log, which have no sorted files: whether any key of this name's kind sleeps. */
+export function maySleep(state: Pick<NodeState, "sleep">, name: string): boolean {
+  return countTags(state, sleeperTag.space(spaceOf(name))) > 0;
+}
+
+/** In the limit of `firstKeys`, a large sleeper counts as one more key for each multiple of this size. */
+const bytesPerKey = 4_096;
+
+/** The first of these keys, up to about `maxKeys` small ones. */
+export function* firstKeys<Key extends FoundKey>(keys: Iterable<Key>, maxKeys: number): Generator<Key, void> {
+  let remaining = maxKeys;
+  if (remaining <= 0) return;
+  for (const key of keys) {
+    yield key;
+    remaining -= 1 + Math.floor(key.storedBytes / bytesPerKey);
+    if (remaining <= 0) return;
+  }
+}

@@ -1,0 +1,93 @@
+/**
+ * The part of the view of keys that only concerns sleepers. A listing of timers or calls takes the heap's tables as they are, but cannot
+ * decode a million keys at once, so it reads sleepers in one of these orders for as long as it can afford. Counting reads no file.
+ */
+import { countSleepers, countTags } from "../keys/sleeper-work.ts";
+import { countDueKeys } from "../sorted/code-tags.ts";
+import { allCalls, allSleepers, decodeTexts, sleeperKey, sleeperTag, workTag } from "../sorted/sleeper-format.ts";
+import { SleepingTimers } from "../sorted/sleeping-timers.ts";
+import type { SortedFailures } from "../sorted/sorted-failures.ts";
+import { SleepingKey } from "./found-keys.ts";
+import type { FoundSleeper, KeySource, WorkSort } from "./key-view.ts";
+
+export class SleeperScans {
+  readonly #source: KeySource;
+
+  constructor(source: KeySource) {
+    this.#source = source;
+  }
+
+  /** How many timers or calls of these sorts the sleepers have. */
+  countWork(sorts: readonly WorkSort[]): number {
+    return countTags(this.#source.state, ...sorts.map((sort) => workTag[sort]));
+  }
+
+  /** How many sleepers an earlier version of the app has stored. */
+  countOutdated(): number {
+    const { state } = this.#source;
+    return countSleepers(state) - countTags(state, sleeperTag.version(state.version));
+  }
+
+  /** How many sleepers an upgrade has yet to wake, at most. */
+  countDue(): number {
+    return countDueKeys(this.#source.state);
+  }
+
+  /** The reads, sweeps and merges of sorted files that have failed in this process. */
+  get failures(): Readonly<Pick<SortedFailures, "counts" | "last">> {
+    return this.#source.sleepers.store.failures;
+  }
+
+  /**
+   * The sleepers behind the one with this name, in the order of the files; all of them for the empty name. Turns may run between
+   * two of them, although a merge then removes the files that were being read.
+   */
+  *after(name: string): Generator<FoundSleeper, void> {
+    const { state, sleepers } = this.#source;
+    let last = name;
+    let files: unknown;
+    while (state.sleep !== undefined && files !== state.sorted!.files) {
+      files = state.sorted!.files;
+      const range = last === "" ? allSleepers : { ...allSleepers, from: `${sleeperKey(last)}\0` };
+      for (const sleeper of sleepers.all(range)) {
+        last = sleeper.name;
+        yield new SleepingKey(this.#source, sleeper);
+        if (files !== state.sorted!.files) break;
+      }
+    }
+  }
+
+  /** The sleepers in the order of their first timers, for as long as `isWanted` accepts the time at which that timer is due. */
+  *byFirstTimer(isWanted: (dueAt: number) => boolean): Generator<FoundSleeper, void> {
+    const { state, sleepers } = this.#source;
+    if (state.sleep === undefined) return;
+    for (const { name, dueAt } of SleepingTimers.all(sleepers.store, state)) {
+      if (!isWanted(dueAt)) return;
+      yield* this.#named(name);
+    }
+  }
+
+  /** The sleepers that wait for the outcomes of the oldest `maxCalls` calls. */
+  *byOldestCall(maxCalls: number): Generator<FoundSleeper, void> {
+    const { state, sleepers } = this.#source;
+    if (state.sleep === undefined) return;
+    const names: string[] = [];
+    for (const [, bytes] of sleepers.store.scan(allCalls)) {
+      names.push(decodeTexts(bytes)[0]!);
+      if (names.length === maxCalls) break;
+    }
+    for (const name of new Set(names)) yield* this.#named(name);
+  }
+
+  /** How many answers of this node the sleepers wait for. It reads an entry for each of their calls. */
+  countCallsTo(peer: string): number {
+    let count = 0;
+    for (const { node } of this.#source.sleepers.calls()) if (node === peer) count++;
+    return count;
+  }
+
+  #named(name: string): FoundSleeper[] {
+    const sleeper = this.#source.sleepers.find(name);
+    return sleeper === undefined ? [] : [new SleepingKey(this.#source, sleeper)];
+  }
+}
