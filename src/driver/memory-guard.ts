@@ -40,7 +40,7 @@ export interface MemoryGuardPorts {
   /** False for a node without a log, whose start loads nothing. */
   readonly isDurable: boolean;
   /** Returns the kernel. The guard is created before the kernel, and calls this only later. */
-  kernel(): Pick<KernelView, "memory" | "heap" | "sleep" | "executor">;
+  kernel(): Pick<KernelView, "memory" | "heap" | "sleep" | "keys">;
   onNote(note: Note): void;
 }
 
@@ -234,7 +234,7 @@ export class MemoryGuard implements MemoryGauge {
   /** Why the last sweep has failed. That is then the cause of a shortage, and not the size of the heap. */
   get #sweepFailure(): MaceKenError | undefined {
     const kernel = this.#ports.kernel();
-    return kernel.sleep && kernel.executor.sleepers.store.failures.last.get("sweep");
+    return kernel.sleep && kernel.keys.asleep.failures.last.get("sweep");
   }
 
   #cause(waitsForSnapshot: boolean): string | undefined {

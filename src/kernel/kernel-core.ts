@@ -11,6 +11,7 @@ import { TurnExecutor } from "../turn/executor.ts";
 import type { RestartWork } from "../turn/birth-and-restart.ts";
 import { declareTables, labelsOfRoot, NodeState } from "../turn/state/node-state.ts";
 import type { TurnOutputs } from "../turn/running/turn-outputs.ts";
+import { KeyView } from "../turn/view/key-view.ts";
 import { AnswerStorage } from "./requests/answer-storage.ts";
 import { ChannelRestarts, incarnationTowards } from "./peers/channel-restarts.ts";
 import { ChannelTable } from "./records/channel-table.ts";
@@ -78,6 +79,7 @@ export class KernelCore implements KernelView {
   readonly #strictAudit: StrictAudit | undefined;
   readonly counters = newCounters();
   readonly executor: TurnExecutor;
+  readonly keys: KeyView;
   readonly queue: TurnQueue;
   readonly backlog: WaitingInputs;
   readonly turns = new TurnRunner(this);
@@ -120,6 +122,7 @@ export class KernelCore implements KernelView {
     );
     this.#strictAudit = StrictAudit.open(this.heap, options.audit, (note) => this.note(note));
     this.executor = new TurnExecutor(this.heap, options.app, turnPortsOf(this));
+    this.keys = new KeyView(this.executor);
     this.#answers = new AnswerStorage(options.durable ? this.limits : { ...this.limits, answerMemoryBytes: Infinity }, {
       state: () => this.state,
       now: () => this.clock.now,

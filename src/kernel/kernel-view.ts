@@ -3,13 +3,8 @@ import type { HeapView } from "../heap/heap.ts";
 import type { Channel } from "../protocol/channel.ts";
 import type { Outbox } from "../protocol/outbox.ts";
 import type { StuckKeys } from "../turn/keys/falling-asleep.ts";
-import type { KeyIndexes } from "../turn/keys/key-indexes.ts";
-import type { RowIndex } from "../turn/lists/row-index.ts";
-import type { Sleepers } from "../turn/sorted/sleepers.ts";
-import type { SortedFailures } from "../turn/sorted/sorted-failures.ts";
-import type { SortedStore } from "../turn/sorted/sorted-store.ts";
-import type { RowTable } from "../turn/state/key-tables.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
+import type { KeyView } from "../turn/view/key-view.ts";
 import type { KernelCounters, KernelLimits, KernelOptions } from "./contract/kernel-options.ts";
 import type { EffectBacklog, EffectProgress, EffectQueues } from "./effects/effect-queues.ts";
 import type { Reach } from "./peers/peers.ts";
@@ -77,28 +72,16 @@ export interface KernelView {
   /** The inputs that wait for their turns. Only for a kernel that runs. */
   readonly backlog: WaitingInputs;
   readonly heap: HeapView;
-  /** `keyIndexes` is undefined if the app has no keys. */
-  readonly executor: { readonly keyIndexes: KeyIndexesView | undefined; readonly sleepers: SleepersView };
+  /** The keys, awake or asleep. `state.keyed` has only those that are awake. */
+  readonly keys: KeyView;
   /** Undefined unless the kernel runs, and may have sorted files. */
   readonly sleep: SleepView | undefined;
-}
-
-export interface SleepersView
-  extends Pick<Sleepers, "count" | "find" | "calls" | "names" | "all" | "load" | "findOutdated"> {
-  readonly store: Pick<SortedStore, "isAvailable" | "get" | "scan"> & {
-    readonly failures: Pick<SortedFailures, "counts" | "last">;
-  };
 }
 
 export interface SleepView {
   readonly wokenCount: number;
   readonly sweeper: Readonly<Pick<HeapSweeper, "sleptCount" | "stuck" | "hasMeasuredKeys">>;
   pathOfShared(stuck: StuckKeys): string;
-}
-
-export interface KeyIndexesView extends Pick<KeyIndexes, "kinds" | "isLive"> {
-  readonly names: Pick<KeyIndexes["names"], "count" | "page">;
-  readonly lists: { readonly stored: { indexOf(rows: RowTable): Pick<RowIndex, "size" | "first" | "last"> } };
 }
 
 export type LedgerView = Readonly<Pick<RunLedger, "ended" | "uncleanStops" | "beganAt" | "attempt">> & {

@@ -25,7 +25,7 @@ function node(fields: string, born = ""): TestNode {
 }
 
 const look = (a: TestNode, path: string, bounds = {}, mostObjects = Number.POSITIVE_INFINITY) =>
-  inspectState(a.kernel.state, path, bounds, { heap: a.kernel.heap, maxObjects: mostObjects });
+  inspectState(a.kernel, path, bounds, { heap: a.kernel.heap, maxObjects: mostObjects });
 
 test("each object counts once, where it is reached first; the parts sum up", () => {
   const a = node(

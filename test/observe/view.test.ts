@@ -5,7 +5,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ref } from "#maceken/index.js";
-import { inspectState } from "#maceken/observe/state/inspect.js";
+import { type Inspected, inspectState } from "#maceken/observe/state/inspect.js";
+import type { Sleepers } from "#maceken/turn/sorted/sleepers.js";
+import { KeyView } from "#maceken/turn/view/key-view.js";
 import { printView } from "#maceken/observe/format/print-view.js";
 import { viewOf } from "#maceken/observe/format/view.js";
 import { NodeState } from "#maceken/turn/state/node-state.js";
@@ -108,10 +110,12 @@ test("the JSON form is JSON, and plain values stand for themselves", () => {
   });
 });
 
-function stateWith(services: Record<string, object>): NodeState {
+function nodeWith(services: Record<string, object>): Inspected {
   const state = new NodeState(1, "incarnation");
   for (const [name, service] of Object.entries(services)) state.services.set(name, service);
-  return state;
+  // No key sleeps, so nothing reads the sorted files.
+  const sleepers = { find: () => undefined } as unknown as Sleepers;
+  return { state, keys: new KeyView({ state, keyIndexes: undefined, sleepers }) };
 }
 
 test("paths lead through fields, private ones, Maps by key, arrays and Sets by position", () => {
@@ -120,11 +124,11 @@ test("paths lead through fields, private ones, Maps by key, arrays and Sets by p
     [7, "seven"],
     ["a.b", 1],
   ]);
-  const state = stateWith({
+  const node = nodeWith({
     auction: { lots, tags: new Set(["p", "q"]), account: new Account() },
     "a.b": { inner: 1 },
   });
-  const at = (path: string): string => printView(inspectState(state, path).view);
+  const at = (path: string): string => printView(inspectState(node, path).view);
   for (const [path, shown] of [
     ['auction.lots["x"].bids[0].by', '"ann"'],
     ["auction.lots['x'].bids", '[ { by: "ann" } ]'],
@@ -139,15 +143,15 @@ test("paths lead through fields, private ones, Maps by key, arrays and Sets by p
 });
 
 test("a text that is no number does not lead to a Map's key 0, 0n or NaN", () => {
-  const state = stateWith({ odd: { map: new Map([0, 0n, NaN, 2n ** 60n].map((key) => [key, "found"])) } });
+  const node = nodeWith({ odd: { map: new Map([0, 0n, NaN, 2n ** 60n].map((key) => [key, "found"])) } });
   for (const key of ["typo", "", "1.5"])
-    assert.throws(() => inspectState(state, `odd.map["${key}"]`), { code: "MK_PATH_UNKNOWN" }, key);
+    assert.throws(() => inspectState(node, `odd.map["${key}"]`), { code: "MK_PATH_UNKNOWN" }, key);
   for (const key of ["NaN", `${2n ** 60n}`])
-    assert.equal(printView(inspectState(state, `odd.map["${key}"]`).view), '"found"');
+    assert.equal(printView(inspectState(node, `odd.map["${key}"]`).view), '"found"');
 });
 
 test("paths that lead nowhere say how far they came and what is there", () => {
-  const state = stateWith({ bank: { accounts: new Map([["a", 1]]), limit: 5, total: 7n } });
+  const node = nodeWith({ bank: { accounts: new Map([["a", 1]]), limit: 5, total: 7n } });
   const cases: [string, RegExp][] = [
     ["bank.total.x", /bank\.total has no \.x; it is 7n/],
     ["nobody", /no service "nobody"; there is bank/],
@@ -165,7 +169,7 @@ test("paths that lead nowhere say how far they came and what is there", () => {
   ];
   for (const [path, message] of cases)
     assert.throws(
-      () => inspectState(state, path),
+      () => inspectState(node, path),
       (error) => (error as { code: string }).code === "MK_PATH_UNKNOWN" && message.test((error as Error).message),
       path,
     );

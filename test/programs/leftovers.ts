@@ -2,6 +2,7 @@
  * Searches a node for what its work has left behind. The search knows no table and no index: it follows every field, also private ones,
  * from the kernel, and reports each collection that is not empty. So a new index is covered without a change here.
  */
+import { coreOf } from "#maceken/kernel/kernel-core.js";
 import { Session } from "node:inspector";
 import { Queue } from "#maceken/base/queue.js";
 import type { SimulatedMachine } from "#maceken/sim/machines/simulated-machine.js";
@@ -49,7 +50,7 @@ const skippedFields = new Set([
 const fixedCollections = /^state\.(services|lists|lists\.\*\.copies)$|\.(names\.byKind|work\.all|effects\.queues)$/;
 
 export function findOpenWork({ name, kernel }: SimulatedMachine): string[] {
-  const { state, executor } = kernel!.view;
+  const { state, executor } = coreOf(kernel!);
   const open = tablesOfWork.filter((table) => (state[table]?.size ?? 0) > 0).map((table) => `${name} has ${table}`);
   const sleepers = state.sleep === undefined ? [] : [...executor.sleepers.all()];
   const waiting = sleepers.filter(({ entries }) => entries.length > 0);
@@ -59,7 +60,7 @@ export function findOpenWork({ name, kernel }: SimulatedMachine): string[] {
 /** Call it when all keys have been erased, all idempotency keys have expired, and the node has compacted its files. */
 export function findLeftovers({ name, kernel, disk }: SimulatedMachine, secret: string): Violation[] {
   const found: Violation[] = [];
-  const { state, executor } = kernel!.view;
+  const { state, executor } = coreOf(kernel!);
   for (const path of new Set(filledCollections(kernel!, state)))
     found.push({ rule: `13: something is left in ${path}`, detail: name });
   for (const [key] of state.sorted === undefined ? [] : executor.sleepers.store.scan({ from: "", below: "\uffff" }))

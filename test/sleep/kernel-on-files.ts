@@ -64,7 +64,24 @@ export class KernelOnFiles {
     this.#waitingForDisk = [];
     this.#alarmAt = Infinity;
     this.#files = new SortedFiles(this.disk, directory);
-    this.kernel = new KernelCore({
+    this.kernel = this.#newKernel(app);
+    const loader = this.#records.length === 0 ? undefined : new KernelLoader(this.kernel);
+    for (const bytes of this.#records) loader!.records(bytes);
+    this.#perform(loader?.finish(this.#time) ?? this.kernel.birth(this.#time));
+    if (settles) this.settle();
+  }
+
+  /** Loads the records into a second kernel, which runs no turns. `finish` makes its state readable. */
+  load(app: unknown, finish: (loader: KernelLoader) => unknown): KernelCore {
+    const kernel = this.#newKernel(app);
+    const loader = new KernelLoader(kernel);
+    for (const bytes of this.#records) loader.records(bytes);
+    finish(loader);
+    return kernel;
+  }
+
+  #newKernel(app: unknown): KernelCore {
+    return new KernelCore({
       name: "node",
       app: app as AppDefinition,
       peering: noPeers,
@@ -75,10 +92,6 @@ export class KernelOnFiles {
       sorted: this.#reader(),
       ...this.#setting,
     });
-    const loader = this.#records.length === 0 ? undefined : new KernelLoader(this.kernel);
-    for (const bytes of this.#records) loader!.records(bytes);
-    this.#perform(loader?.finish(this.#time) ?? this.kernel.birth(this.#time));
-    if (settles) this.settle();
   }
 
   #reader(): SortedReader {

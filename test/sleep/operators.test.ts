@@ -10,7 +10,7 @@ import { after, before, test } from "node:test";
 import { Spool } from "#maceken/cli/operate/spool.js";
 import { startNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import type { KeyIndexes } from "#maceken/turn/keys/key-indexes.js";
+import { coreOf } from "#maceken/kernel/kernel-core.js";
 import { attentionOf, sleepTroubles } from "#maceken/node/operators/attention.js";
 import { findAsleep } from "#maceken/node/operators/find-stored.js";
 import { Hits } from "#maceken/observe/state/hits.js";
@@ -151,7 +151,7 @@ test("keys that share a buffer are reported with its path, and so is a disk with
 });
 
 test("a live query does not count as a use of an awake key, which could otherwise never sleep", async (t) => {
-  const use = t.mock.method((kernel().executor.keyIndexes as KeyIndexes).recent, "use");
+  const use = t.mock.method(coreOf(nodeInternals(node).kernel).executor.keyIndexes!.recent, "use");
   const response = await fetch(`${urlOf("http")}/orders/5/read`, { headers: { accept: "text/event-stream" } });
   for await (const text of response.body!.pipeThrough(new TextDecoderStream())) if (text.includes("washer")) break;
   assert.equal(use.mock.callCount(), 0);
@@ -161,7 +161,7 @@ test("a live query does not count as a use of an awake key, which could otherwis
 
 test("a call that has long waited for a reply needs attention although its key sleeps", async () => {
   await post("/orders/4/askLater");
-  await until("the key waits and sleeps", () => kernel().executor.sleepers.count("calls") === 2);
+  await until("the key waits and sleeps", () => kernel().state.sleep?.counts.get("calls") === 2);
   const watched = {
     kernel: kernel(),
     effects: nodeInternals(node).effects,

@@ -47,11 +47,6 @@ export interface LostWithPeer {
 
 export function whatIsLost(kernel: KernelView, archived: ArchivedMoment | undefined): LostWithPeer[] {
   const { state, channels } = kernel;
-  const sleepingCalls = (peer: string): number => {
-    let count = 0;
-    for (const { node } of kernel.executor.sleepers.calls()) if (node === peer) count++;
-    return count;
-  };
   const peers = [...channels.all()].map(({ peer, incarnation, sent, executed, outbox }) => {
     const later = archived?.peers.get(peer);
     // If the channel was reset in the meantime, its sequence numbers began again at zero.
@@ -60,7 +55,7 @@ export function whatIsLost(kernel: KernelView, archived: ArchivedMoment | undefi
       name: peer,
       calls:
         [...state.calls.values()].filter(({ node, outcome }) => node === peer && outcome === null).length +
-        sleepingCalls(peer),
+        kernel.keys.asleep.countCallsTo(peer),
       messages: outbox.length,
       ...(later && {
         since: { sent: later.sent - (isSame ? sent : 0), received: later.received - (isSame ? executed : 0) },

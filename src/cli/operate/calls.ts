@@ -13,7 +13,7 @@ import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { compareTexts } from "../../base/first-items.ts";
-import { callIdSeparator } from "../../observe/state/sleeper-pending.ts";
+import { callIdSeparator } from "../../observe/state/key-reports.ts";
 import { batchesOf, printJsonItems } from "./long-output.ts";
 import { Spool } from "./spool.ts";
 

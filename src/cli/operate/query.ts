@@ -11,7 +11,6 @@ import { plainOf } from "../../observe/format/plain-value.ts";
 import { csvCell, csvLine, itemsOf, rowOfItem, rowsOf } from "./query-rows.ts";
 import { viewOf } from "../../observe/format/view.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import { countOutdated } from "../../observe/state/sleep-figures.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart, type NodeLogs, onlyForOnePart } from "../command/each-part.ts";
 import { withDirectory, withNode } from "../command/log-option.ts";
@@ -94,7 +93,7 @@ async function statesOf({ parts, log, whole }: NodeLogs, at: TurnOrTime | undefi
 }
 
 function warnOfOutdated(states: readonly KernelView[]): void {
-  const count = states.reduce((sum, { state }) => sum + countOutdated(state), 0);
+  const count = states.reduce((sum, { keys }) => sum + keys.asleep.countOutdated(), 0);
   if (count === 0) return;
   process.stderr.write(
     `sleeping keys that are read as an earlier version has stored them: ${count.toLocaleString("en")}\n`,

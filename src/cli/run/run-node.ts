@@ -12,7 +12,6 @@ import { programFrames } from "../../observe/format/program-frames.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { loadApp } from "../command/load-app.ts";
 import { printError } from "../command/output.ts";
-import { totalsOf } from "../../turn/keys/sleeper-work.ts";
 
 /** How long a standby may need to remove its copy of the data. */
 const standbyEndTimeoutMs = 5_000;
@@ -100,8 +99,8 @@ export async function runNode({ file, json, options }: RunSettings, caller: Node
   return code;
 }
 
-async function drain({ state }: KernelView, caller: NodeCaller): Promise<void> {
-  while (totalsOf(state).suspended > 0) await delay(drainPollMs);
+async function drain({ keys }: KernelView, caller: NodeCaller): Promise<void> {
+  while (keys.totals().suspended > 0) await delay(drainPollMs);
   await caller.onDrained();
 }
 

@@ -25,7 +25,7 @@ import { SleeperFindings, type SleepersTried, type TrialProgress } from "./try-s
 import type { AppDefinition } from "../../service/app.ts";
 import { MessagesOfPeers, type RefusedMessages } from "./messages-of-peers.ts";
 import type { PendingReport } from "../../observe/state/pending.ts";
-import { pendingWithSleepers } from "../../observe/state/sleeper-pending.ts";
+import { pendingOfNode } from "../../observe/state/key-reports.ts";
 import { describeTurns, type TurnsRead } from "../../observe/log/read-turns.ts";
 import {
   changesByClass,
@@ -172,7 +172,7 @@ function tryWith(
   loader.beforeCheck((state) => {
     if (onProgress !== undefined) heldLists.addAwake(state);
     ({ takenBack } = state);
-    waiting = pendingWithSleepers(kernel.view, maxWaiting, 0);
+    waiting = pendingOfNode(kernel.view, maxWaiting, 0);
     suspended = suspendedFates(state, app, loader.findings.sleeperPlan!);
     resume = resumeEntries(state, loader.findings.sleeperPlan!);
   });

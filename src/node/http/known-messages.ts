@@ -9,10 +9,6 @@ import { classOfService } from "../../service/service-class.ts";
 import { entryOf, requireEntry, requireMessageEntry } from "../../turn/running/dispatch.ts";
 import type { MessageKind } from "./http-edge.ts";
 import { asksForKey, type Route } from "./router.ts";
-import { copyOfSleeper, sleeperNamed } from "../../observe/state/sleeper-copies.ts";
-
-/** How many keys are searched for an *unnamed* one: a key that `keyed(make)` has made, and that belongs to no kind. */
-const maxSampledKeys = 100;
 
 export class KnownMessages {
   readonly #kernel: KernelView;
@@ -76,29 +72,9 @@ export class KnownMessages {
 }
 
 /** The class of some service that `keyed(make)` has made. Undefined if there is none among the first keys. */
-export function sampleUnnamedType(kernel: KernelView): ServiceClass | undefined {
-  const { state } = kernel;
-  const { app } = kernel.options;
-  if (app.perKey === undefined) return undefined;
-  let sampled = 0;
-  for (const [name, service] of state.keyed ?? []) {
-    if (app.kinds.keyOf(name) === undefined) return classOfService(service);
-    if (++sampled === maxSampledKeys) break;
-  }
-  return state.sleep === undefined ? undefined : sampleSleeperType(kernel);
-}
-
-function sampleSleeperType(kernel: KernelView): ServiceClass | undefined {
-  const { sleepers } = kernel.executor;
-  if (!sleepers.store.isAvailable) return undefined;
-  try {
-    const [name] = sleepers.names("");
-    return name === undefined ? undefined : classOfService(copyOfSleeper(kernel, sleeperNamed(kernel, name)!).service);
-  } catch (error) {
-    // The turn of a request for that key reports the damage.
-    if (error instanceof MaceKenError) return undefined;
-    throw error;
-  }
+export function sampleUnnamedType({ keys, options: { app } }: KernelView): ServiceClass | undefined {
+  const key = app.perKey === undefined ? undefined : keys.anyWithoutKind(app.kinds);
+  return key && classOfService(key.service);
 }
 
 /** The messages of a class that callers over HTTP may send. */

@@ -17,6 +17,7 @@ import { waitText } from "../../observe/format/phrase.ts";
 import { suspendedCallReport, waitsForOthers } from "../../observe/state/suspended.ts";
 import { sharingRemedy } from "../../turn/keys/falling-asleep.ts";
 import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
+import { firstKeys } from "../../turn/view/key-view.ts";
 import type { Attention } from "./dashboard-data.ts";
 import { absentServiceOf } from "../../turn/work/letter-view.ts";
 import type { FailingHandlers, TurnStopwatch, SlowTurn } from "../watching/turn-stopwatch.ts";
@@ -24,10 +25,8 @@ import { pausesOf } from "../../observe/state/effects.ts";
 import { inSlices } from "../process/slices.ts";
 import { formatStuck } from "../../observe/format/sleep-lines.ts";
 import { hasSleepFigures, sleepFigures } from "../../observe/state/sleep-figures.ts";
-import type { SortedWork } from "../../turn/sorted/sorted-failures.ts";
 import type { DeadLetter, NodeState } from "../../turn/state/node-state.ts";
 import { canRetryLetter } from "./dead-letters.ts";
-import { copyOfSleeper, firstSleepers, oldestWaiters } from "../../observe/state/sleeper-copies.ts";
 
 export interface Watched {
   readonly kernel: KernelView;
@@ -161,7 +160,7 @@ export function shortDisk(freeBytes: number, snapshotBytes: number, directory: s
   ];
 }
 
-const sortedTroubles: Readonly<Record<SortedWork, Pick<Attention, "level" | "what">>> = {
+const sortedTroubles: Readonly<Record<"read" | "sweep" | "merge", Pick<Attention, "level" | "what">>> = {
   read: { level: "bad", what: "Sorted files could not be read" },
   sweep: { level: "bad", what: "Data cannot move to disk" },
   merge: { level: "warn", what: "Sorted files cannot be merged" },
@@ -170,7 +169,7 @@ const sortedTroubles: Readonly<Record<SortedWork, Pick<Attention, "level" | "wha
 export function sleepTroubles(kernel: KernelView, freeBytes: number): Attention[] {
   const { stuck = [], bytes, peakBytes, upgradeFailed } = sleepFigures(kernel);
   const found = Array.from(
-    kernel.executor.sleepers.store.failures.last,
+    kernel.keys.asleep.failures.last,
     ([work, { message, remedy }]): Attention => ({ ...sortedTroubles[work], why: message, remedy }),
   );
   const isShort = kernel.memory.verdict.shortage !== undefined;
@@ -332,8 +331,8 @@ function slowHandlers(slowTurns: readonly SlowTurn[], nowMs: number): Attention[
 function* suspendedCalls(kernel: KernelView): Iterable<readonly [SuspendedCall, NodeState]> {
   let sleeping: NodeState[] = [];
   try {
-    const waiters = firstSleepers(oldestWaiters(kernel, maxSleepingCalls), 5 * maxSleepingCalls);
-    sleeping = Array.from(waiters, (sleeper) => copyOfSleeper(kernel, sleeper).state);
+    const waiters = firstKeys(kernel.keys.asleep.byOldestCall(maxSleepingCalls), 5 * maxSleepingCalls);
+    sleeping = Array.from(waiters, (key) => key.read().state);
   } catch (error) {
     // A failed read is reported by itself.
     if (!(error instanceof MaceKenError)) throw error;

@@ -51,8 +51,7 @@ import { mergeStatus, statusOf } from "./node-status.ts";
 import { sortedCommands } from "./sorted-commands.ts";
 import type { PartCommands } from "../parts/part-commands.ts";
 import { hasSleepFigures, sleepFigures } from "../../observe/state/sleep-figures.ts";
-import { callReportsOfKey, callTags, findCallById } from "../../observe/state/sleeper-pending.ts";
-import { workTag } from "../../turn/sorted/sleeper-format.ts";
+import { callReportsOfKey, callSorts, findCallById } from "../../observe/state/key-reports.ts";
 
 const after = optional(naturalNumber);
 
@@ -77,10 +76,9 @@ export const commandTable = {
     answer({ kernel, limits, process }, { path, service, depth, items, skip = 0, pending = true }) {
       const bounds = { ...(depth === undefined ? {} : { depth }), ...(items === undefined ? {} : { items }), skip };
       const measuring = { heap: kernel.heap, maxObjects: limits.maxMeasured };
-      const sleepers = { source: kernel, maxKeys: limits.maxSleepers };
       const isLive = process !== undefined;
       const asked = service === undefined ? path : { service, path };
-      const inspection = inspectState(kernel.state, asked, { ...bounds, isLive }, measuring, pending, sleepers);
+      const inspection = inspectState(kernel, asked, { ...bounds, isLive }, measuring, pending, limits.maxSleepers);
       return path === "" && hasSleepFigures(kernel) ? { ...inspection, sleep: sleepFigures(kernel) } : inspection;
     },
     merge: (answers, { items }) => mergeInspections(answers, items),
@@ -104,7 +102,7 @@ export const commandTable = {
     idOf: (timer) => (isOfProgram(timer) ? timer.id : undefined),
     report: (timer, { kernel: { state } }) => (state.timers.has(timer.id) ? timerReport(timer, state) : undefined),
     sleeping: {
-      tags: [workTag.timer],
+      sorts: ["timer"],
       reports: ({ state }) => [...state.timers.values()].filter(isOfProgram).map((timer) => timerReport(timer, state)),
     },
   }),
@@ -125,7 +123,7 @@ export const commandTable = {
     idOf: ({ promise }) => idOf(promise),
     report: (call, { kernel }): SuspendedCallReport<number | string> | undefined =>
       call.promise.state === pending ? suspendedCallReport(call, kernel.state) : undefined,
-    sleeping: { tags: callTags, reports: ({ state, name }) => callReportsOfKey(state, name) },
+    sleeping: { sorts: callSorts, reports: callReportsOfKey },
     extra: (_, count) => ({ count }),
   }),
 
@@ -134,7 +132,7 @@ export const commandTable = {
     arguments: { ids: listOf(text) },
     answer: ({ kernel }, { ids }) =>
       ids.flatMap((id): InPart<SuspendedCallReport<string>>[] => {
-        const found = findCallById(kernel, id);
+        const found = findCallById(kernel.keys, id);
         return found === undefined ? [] : [{ ...found.report, id }];
       }),
     merge: (answers) => answers.flatMap(({ part, answer }) => answer.map((call) => ({ ...call, part }))),
@@ -147,7 +145,7 @@ export const commandTable = {
         if (findWaitingCall(kernel.state, id) === undefined) throw noSuchCall(kernel, id);
         await operate({ kind: "cancelCall", id });
       } else {
-        const found = findCallById(kernel, id);
+        const found = findCallById(kernel.keys, id);
         if (found === undefined) throw noSuchCall(kernel, id);
         await operate({ kind: "cancelCallOfKey", name: found.name, token: found.token });
       }

@@ -18,8 +18,6 @@ import type { NodeFindings } from "./find-client.ts";
 import { Finder } from "./find.ts";
 import { Past, type PastQuestion } from "./past.ts";
 import { inSlices } from "../process/slices.ts";
-import { countTags, totalsOf } from "../../turn/keys/sleeper-work.ts";
-import { workTag } from "../../turn/sorted/sleeper-format.ts";
 import { waitingCallsByStep } from "../../turn/state/suspended-call.ts";
 
 export interface DashboardOptions extends Watched {
@@ -104,16 +102,17 @@ class UnawaitedCalls {
   #last = 0;
   #nextSearchAtMs = 0;
 
-  async count({ state }: KernelView): Promise<number> {
-    if (state.timers.size + state.calls.size <= maxSearchedAtOnce) await this.#search(state);
-    else if (wallMs() >= this.#nextSearchAtMs) void this.#search(state);
+  async count(kernel: KernelView): Promise<number> {
+    const { state } = kernel;
+    if (state.timers.size + state.calls.size <= maxSearchedAtOnce) await this.#search(kernel);
+    else if (wallMs() >= this.#nextSearchAtMs) void this.#search(kernel);
     return this.#last;
   }
 
-  async #search(state: KernelView["state"]): Promise<void> {
+  async #search({ state, keys }: KernelView): Promise<void> {
     const beginMs = wallMs();
     this.#nextSearchAtMs = Infinity;
-    let count = countTags(state, workTag.unawaitedCall);
+    let count = keys.asleep.countWork(["unawaitedCall"]);
     await inSlices(waitingCallsByStep(state), (found) => {
       if (found !== undefined && found.call === undefined) count++;
     });
@@ -133,7 +132,7 @@ async function overviewOf(options: DashboardOptions, unawaited: UnawaitedCalls):
     messages += length;
   });
   const unawaitedCalls = await unawaited.count(kernel);
-  const totals = totalsOf(state);
+  const totals = kernel.keys.totals();
   return {
     name: kernel.options.name,
     version: state.version,

@@ -4,13 +4,13 @@
  * kernel decides what a letter contains and whether it can run again.
  */
 import { callsOf, firstLine, MaceKenError } from "../../base/error.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 import { formatValueList } from "../../observe/format/print-view.ts";
 import { describePayload } from "../../observe/state/describe-payload.ts";
 import { type ContainerView, viewOf, type View, type ViewBounds } from "../../observe/format/view.ts";
 import type { DeadLetter, NodeState } from "../../turn/state/node-state.ts";
 import { readPayload, type Payload } from "../../turn/state/payload.ts";
 import type { NodeWriter } from "./command-row.ts";
-import { type SleeperSource, stateWithKey } from "../../observe/state/sleeper-copies.ts";
 import { inSlices } from "../process/slices.ts";
 import { canRetry, absentServiceOf, type LetterSummary, summarizeLetter } from "../../turn/work/letter-view.ts";
 
@@ -87,16 +87,16 @@ function summaryOf(state: NodeState, id: number): LetterSummary | undefined {
 }
 
 /** With `whole`, the arguments of the message are not shortened unless they are very large. */
-export function deadLetterReport(id: number, kernel: SleeperSource, whole = false): DeadLetterReport {
+export function deadLetterReport(id: number, kernel: KernelView, whole = false): DeadLetterReport {
   const letter = kernel.state.dead.get(id)!;
   return { ...describeLetter(id, letter, whole), canRetry: canRetryLetter(kernel, letter) };
 }
 
 /** Also for a letter whose key sleeps. If that key cannot be read, the retry reports it. */
-export function canRetryLetter(kernel: SleeperSource, letter: DeadLetter): boolean {
+export function canRetryLetter(kernel: KernelView, letter: DeadLetter): boolean {
   const name = absentServiceOf(kernel.state, letter);
   try {
-    return canRetry((name === undefined ? undefined : stateWithKey(kernel, name)) ?? kernel.state, letter);
+    return canRetry((name === undefined ? undefined : kernel.keys.read(name)?.state) ?? kernel.state, letter);
   } catch (error) {
     if (!(error instanceof MaceKenError)) throw error;
     return true;

@@ -6,7 +6,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
 import { effectsByStep, type FoundEffect } from "../../observe/state/effects.ts";
 import { storedOwnersOf } from "../../observe/format/typed-keys.ts";
-import { storedKinds } from "../../observe/state/key-figures.ts";
+import { storedKinds } from "../../turn/view/key-view.ts";
 import type { NodeWriter } from "./command-row.ts";
 import { canRetry } from "../../turn/work/letter-view.ts";
 

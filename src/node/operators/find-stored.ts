@@ -4,6 +4,7 @@
  */
 import { performance } from "node:perf_hooks";
 import { MaceKenError } from "../../base/error.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { readBlock } from "../../log/writing/outbox-blocks.ts";
 import { requireDirectory, type DirectoryState } from "../../observe/log/read-directory.ts";
@@ -13,9 +14,8 @@ import { Hits, maxPerKind, valueHit, type Hit } from "../../observe/state/hits.t
 import { searchKey, searchState } from "../../observe/state/search-state.ts";
 import { matchingWord, type Matches } from "../../observe/format/word-match.ts";
 import { LoadedBlock, type StoredBlock } from "../../protocol/outbox-block.ts";
+import type { KeyView } from "../../turn/view/key-view.ts";
 import { contains, findWaitingInKey, messageHit, valuesOfPayload } from "./find-waiting.ts";
-import { copyOfSleeper, sleepersAfter, type SleeperSource } from "../../observe/state/sleeper-copies.ts";
-import { countSleepers } from "../../turn/keys/sleeper-work.ts";
 
 export interface StoredQuestion {
   readonly command: "find";
@@ -59,18 +59,18 @@ export function continuesSearch(word: string): boolean {
 }
 
 /** Searches further sleeping keys for `maxMs`, and adds all that the search has found so far. */
-export function findAsleep(kernel: SleeperSource, word: string, hits: Hits, maxMs = timeoutMs): void {
+export function findAsleep({ keys }: KernelView, word: string, hits: Hits, maxMs = timeoutMs): void {
   const isContinued = continuesSearch(word);
   const search = isContinued
     ? searches.get(word)!
     : { hits: new Hits(), after: "", searched: 0, isDone: false, askedAtMs: 0 };
-  if (!search.isDone) search.isDone = searchOn(kernel, search, matchingWord(word), performance.now() + maxMs);
+  if (!search.isDone) search.isDone = searchOn(keys, search, matchingWord(word), performance.now() + maxMs);
   search.askedAtMs = performance.now();
   searches.delete(word);
   if (isContinued || !search.isDone) searches.set(word, search);
   if (searches.size > maxSearches) searches.delete(searches.keys().next().value!);
   const { searched, isDone } = search;
-  const total = isDone ? searched : Math.max(searched + 1, countSleepers(kernel.state));
+  const total = isDone ? searched : Math.max(searched + 1, keys.count().asleep);
   const gap = `Only ${searched} of ${total} sleeping keys were searched so far. Search again to go on.`;
   // A key may have woken since it was searched.
   const news = search.hits.hits.filter(
@@ -81,11 +81,11 @@ export function findAsleep(kernel: SleeperSource, word: string, hits: Hits, maxM
 }
 
 /** Continues the search until `endMs`. Returns true if no sleeping key is left to search. */
-function searchOn(kernel: SleeperSource, search: SleeperSearch, matches: Matches, endMs: number): boolean {
+function searchOn(keys: KeyView, search: SleeperSearch, matches: Matches, endMs: number): boolean {
   const { hits } = search;
   try {
-    for (const sleeper of sleepersAfter(kernel, search.after)) {
-      const copy = copyOfSleeper(kernel, sleeper);
+    for (const sleeper of keys.asleep.after(search.after)) {
+      const copy = sleeper.read();
       if (!hits.isFull("state"))
         for (const value of searchKey(copy, matches, maxPerKind + 1)) hits.add(valueHit(value));
       findWaitingInKey(copy, matches, hits);

@@ -11,8 +11,7 @@ import { deferredReport } from "../../observe/state/deferred.ts";
 import { effectReport } from "../../observe/state/effects.ts";
 import { callHit, effectHit, Hits, letterHit, timerHit, type Hit, type HitKind } from "../../observe/state/hits.ts";
 import { outcomeText, describePayload, requestText } from "../../observe/state/describe-payload.ts";
-import type { KeyCopy } from "../../observe/state/sleeper-copies.ts";
-import { callReportOfKey } from "../../observe/state/sleeper-pending.ts";
+import { callReportOfKey } from "../../observe/state/key-reports.ts";
 import { type SuspendedCallReport, suspendedCallReport } from "../../observe/state/suspended.ts";
 import { timerReport } from "../../observe/state/timers.ts";
 import { formatValueList } from "../../observe/format/print-view.ts";
@@ -29,6 +28,7 @@ import {
 } from "../../turn/state/node-state.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 import { type WaitingCall, waitingCallsByStep, promiseOfTimer } from "../../turn/state/suspended-call.ts";
+import type { KeyContent } from "../../turn/view/key-view.ts";
 import { deadLetterReport } from "./dead-letters.ts";
 import { inSlices } from "../process/slices.ts";
 import { effectOf, summarizeLetter } from "../../turn/work/letter-view.ts";
@@ -77,9 +77,10 @@ export async function findWaiting(node: Searched, matches: Matches, timeoutMs: n
 }
 
 /** Searches the calls and timers of a sleeping key, without a pause. */
-export function findWaitingInKey({ name, state }: KeyCopy, matches: Matches, hits: Hits): void {
+export function findWaitingInKey(key: KeyContent, matches: Matches, hits: Hits): void {
+  const { state } = key;
   const lists: readonly (readonly [HitKind, Candidates])[] = [
-    ["call", calls(state, (waiting) => callReportOfKey(state, name, waiting))],
+    ["call", calls(state, (waiting) => callReportOfKey(key, waiting))],
     ["reply", replies(state)],
     ["timer", timers(state)],
   ];

@@ -6,6 +6,7 @@
  */
 import { performance } from "node:perf_hooks";
 import { FirstItems } from "../../base/first-items.ts";
+import type { KeyContent, WorkSort } from "../../turn/view/key-view.ts";
 import {
   type CheckedArgs,
   type Check,
@@ -17,8 +18,6 @@ import {
   text,
 } from "./command-row.ts";
 import { inSlices } from "../process/slices.ts";
-import { copyOfSleeper, hasAnyTag, type KeyCopy, sleepersAfter } from "../../observe/state/sleeper-copies.ts";
-import { countSleepers, countTags } from "../../turn/keys/sleeper-work.ts";
 
 export type EntryId = number | string;
 
@@ -44,9 +43,9 @@ export interface SleeperCursor {
 export const sleeperArguments = { afterKey: optional(text), awake: optional(exactly(true)) };
 
 export interface SleeperListing<Report> {
-  /** A sleeping key is stored with tags that say which work it has, such as timers. Only keys with one of these tags have entries. */
-  readonly tags: readonly string[];
-  reports(copy: KeyCopy): readonly Report[];
+  /** Only keys that have work of one of these sorts have entries, so the others are not decoded. */
+  readonly sorts: readonly WorkSort[];
+  reports(key: KeyContent): readonly Report[];
 }
 
 const maxSleeperEntries = 1_000;
@@ -83,8 +82,8 @@ export function listing<
   async function answer(node: NodeReader, args: CheckedArgs<C>): Promise<Answer> {
     const { maxEntries, yieldsToTurns } = node.limits;
     const { after, afterKey, awake } = args as { readonly after?: EntryId } & CheckedArgs<typeof sleeperArguments>;
-    const { state } = node.kernel;
-    const sleeping = awake || countTags(state, ...(spec.sleeping?.tags ?? [])) === 0 ? undefined : spec.sleeping;
+    const { state, keys } = node.kernel;
+    const sleeping = awake || keys.asleep.countWork(spec.sleeping?.sorts ?? []) === 0 ? undefined : spec.sleeping;
     const lowest = new FirstItems<readonly [EntryId, Entry]>(maxEntries, ([a], [b]) => compareIds(a, b));
     const visit = (entry: Entry | undefined): void => {
       if (entry === undefined) return;
@@ -137,13 +136,12 @@ async function addSleepers<Report>(
   let cursor: SleeperCursor | undefined;
   let count = 0;
   await inSlices(
-    sleepersAfter(kernel, after),
+    kernel.keys.asleep.after(after ?? ""),
     (sleeper) => {
       count++;
-      if (hasAnyTag(sleeper, sleeping.tags))
-        for (const report of sleeping.reports(copyOfSleeper(kernel, sleeper))) reports.push(report);
+      if (sleeper.hasWork(sleeping.sorts)) for (const report of sleeping.reports(sleeper.read())) reports.push(report);
       if (reports.length < maxEntries && performance.now() < endMs) return true;
-      cursor = { afterKey: sleeper.name, count, total: countSleepers(kernel.state) };
+      cursor = { afterKey: sleeper.name, count, total: kernel.keys.count().asleep };
       return false;
     },
     1,

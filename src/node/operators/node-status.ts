@@ -7,7 +7,6 @@ import { isOwnPart } from "../../observe/state/own-parts.ts";
 import { peerReports } from "../../observe/state/peers.ts";
 import { countIdempotencyKeys } from "../../turn/sorted/idempotency-counts.ts";
 import type { MergedNode, PartAnswer, NodeReader } from "./command-row.ts";
-import { totalsOf } from "../../turn/keys/sleeper-work.ts";
 
 /** The fields of the answer that code reads; the others are only printed. A stopped node or an older one lacks some. */
 export interface NodeStatus extends Partial<PartView>, KeyFigures {
@@ -69,7 +68,7 @@ export function mergeStatus(
 function storedFigures(kernel: KernelView): object {
   const { state, channels } = kernel;
   const idempotency = countIdempotencyKeys(state);
-  const totals = totalsOf(state);
+  const totals = kernel.keys.totals();
   return {
     name: kernel.options.name,
     ...(state.part === undefined ? {} : { part: state.part.index }),

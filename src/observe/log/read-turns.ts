@@ -9,11 +9,9 @@ import { followFrom } from "../../log/reading/history-start.ts";
 import type { LogFollower } from "../../log/reading/log-follower.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import type { Kinds } from "../../service/kinds.ts";
-import { storedKinds } from "../state/key-figures.ts";
+import { maySleep, storedKinds } from "../../turn/view/key-view.ts";
 import { TurnDescriber, type TurnDescription } from "./describe-turn.ts";
 import { kernelWithoutApp, scanIfLong } from "./read-directory.ts";
-import { countTags } from "../../turn/keys/sleeper-work.ts";
-import { sleeperTag, spaceOf } from "../../turn/sorted/sleeper-format.ts";
 
 export interface TurnsRead {
   readonly kernel: Kernel;
@@ -90,7 +88,7 @@ export function describeTurns(
     turns: turns(),
     services: () => describer.services,
     kinds: () => describer.state && storedKinds(describer.state),
-    maySleep: (name) => countTags(describer.state ?? {}, sleeperTag.space(spaceOf(name))) > 0,
+    maySleep: (name) => maySleep(describer.state ?? {}, name),
     hasService: (name) => describer.paths.hasName(name),
   };
 }

@@ -9,12 +9,11 @@ import { nearestName } from "../../base/near-names.ts";
 import { heapToMeasure } from "../../heap/heap.ts";
 import { keyCountOf } from "../../heap/objects/key-counts.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
+import { firstKeys, type KeyContent, type KeyView } from "../../turn/view/key-view.ts";
 import { fieldText } from "../format/field-text.ts";
 import { formatName } from "../../base/service-key.ts";
 import { serviceTextsIn, storedNamesOf } from "../format/typed-keys.ts";
-import { storedKinds } from "./key-figures.ts";
-import { pendingOf, type PendingReport } from "./pending.ts";
+import type { PendingReport } from "./pending.ts";
 import { formatValue } from "../format/print-view.ts";
 import {
   classNameOf,
@@ -25,19 +24,9 @@ import {
   type View,
   type ViewBounds,
 } from "../format/view.ts";
-import { allServices, findService } from "../../turn/state/service-table.ts";
 import { ImageMeter } from "../../heap/images/image-meter.ts";
-import { countSleepers } from "../../turn/keys/sleeper-work.ts";
 import type { SleepFigures } from "../format/sleep-lines.ts";
-import {
-  copyOfSleeper,
-  sleeperNamed,
-  firstSleepers,
-  type KeyCopy,
-  sleepersAfter,
-  type SleeperSource,
-} from "./sleeper-copies.ts";
-import { pendingOfKey, pendingWithSleepers } from "./sleeper-pending.ts";
+import { pendingOfKey, pendingOfNode } from "./key-reports.ts";
 
 export interface Inspection {
   /** The path as requested; empty for the list of services. */
@@ -58,11 +47,7 @@ export interface Inspection {
   readonly sleep?: SleepFigures;
 }
 
-export interface SleeperAccess {
-  readonly source: SleeperSource;
-  /** About how many sleeping keys may be read for one list. */
-  readonly maxKeys: number;
-}
+export type Inspected = Pick<KernelView, "state" | "keys">;
 
 export interface Measuring {
   readonly heap: KernelView["heap"];
@@ -76,35 +61,36 @@ export interface ExactPath {
   readonly path: string;
 }
 
-/** Without a path: the services, one level deep, and what is pending if that is wanted. Errors: MK_PATH_UNKNOWN. */
+/**
+ * Without a path: the services, one level deep, and what is pending if that is wanted. About `maxKeys` sleeping keys may be read for one list.
+ * Errors: MK_PATH_UNKNOWN.
+ */
 export function inspectState(
-  state: NodeState,
+  node: Inspected,
   asked: string | ExactPath,
   bounds: Partial<ViewBounds> = {},
   measuring?: Measuring,
   withPending = true,
-  sleepers?: SleeperAccess,
+  maxKeys = 0,
 ): Inspection {
+  const { state, keys } = node;
   const path = typeof asked === "string" ? asked : asked.path;
   const all = { ...defaultBounds, ...bounds };
   if (path === "") {
-    const listed = listServices(state, { ...all, depth: bounds.depth ?? 1 }, measuring, sleepers);
-    if (!withPending) return listed;
-    const pending = sleepers
-      ? pendingWithSleepers(sleepers.source, all.items, sleepers.maxKeys)
-      : pendingOf(state, all.items);
-    return { ...listed, pending };
+    const listed = listServices(node, { ...all, depth: bounds.depth ?? 1 }, measuring, maxKeys);
+    return withPending ? { ...listed, pending: pendingOfNode(node, all.items, maxKeys) } : listed;
   }
-  const start = typeof asked === "string" ? serviceIn(path, state, sleepers) : exactStart(asked, state, sleepers);
+  const start = typeof asked === "string" ? serviceIn(path, node) : exactStart(asked, node);
   const inspect = (): Inspection => {
-    const { service: name, length } = start;
-    const sleeper = sleepers && sleeperNamed(sleepers.source, name);
-    const own = sleeper === undefined ? state : copyOfSleeper(sleepers!.source, sleeper, true).state;
-    const canSleep = own.keyed?.has(name) === true && (state.kinds !== undefined || state.sleep !== undefined);
+    const key = keys.read(start.service, { isMeasured: true });
+    const inspection = inspectService(key?.service ?? state.services.get(start.service), start, path, all, measuring);
+    if (key === undefined) return inspection;
+    const version = key.storedVersion;
+    const canSleep = state.kinds !== undefined || state.sleep !== undefined;
     return {
-      ...inspectService(own, start, path, all, measuring),
-      ...(withPending && canSleep && length === path.length && { pending: pendingOfKey(own, state, name, all.items) }),
-      ...(sleeper && { asleep: sleeper.version === state.version ? {} : { version: sleeper.version } }),
+      ...inspection,
+      ...(withPending && canSleep && start.length === path.length && { pending: pendingOfKey(keys, key, all.items) }),
+      ...(version !== undefined && { asleep: version === state.version ? {} : { version } }),
     };
   };
   if (state.part === undefined) return inspect();
@@ -118,47 +104,43 @@ export function inspectState(
   }
 }
 
-/** The named services come first, then the awake keys, then the sleeping ones. */
+/** The named services come first, then the keys. */
 function listServices(
-  state: NodeState,
+  { state, keys }: Inspected,
   bounds: ViewBounds,
   measuring: Measuring | undefined,
-  sleepers: SleeperAccess | undefined,
+  maxKeys: number,
 ): Inspection {
   const sizes = new Map<object, Sized>();
   const { items, skip = 0 } = bounds;
   const { keyed = new Map<string, object>(), services } = state;
-  const fields: [string, View][] = [];
-  const show = (name: string, service: object): void => {
-    fields.push([name, viewOf(service, { ...bounds, skip: 0 }, name, sizes)]);
-  };
-  let seen = 0;
-  for (const [name, service] of allServices(state)) {
-    if (seen >= services.size && fields.length >= items) break;
-    if (seen++ >= skip) show(name, service);
-  }
-  const skipped = Math.max(0, skip - seen);
-  const copies = sleepers === undefined ? [] : copiesOfPage(sleepers, skipped, items - fields.length);
-  for (const { name, service } of copies) show(name, service);
-  const size = services.size + keyed.size + countSleepers(state);
-  const more = size - seen - skipped - copies.length;
+  const named = [...services].slice(skip);
+  const page = pageOfKeys(keys, Math.max(0, skip - services.size), items - named.length, maxKeys);
+  const shown = [...named, ...page.map(({ name, service }) => [name, service] as const)];
+  const fields = shown.map(([name, service]): [string, View] => [
+    name,
+    viewOf(service, { ...bounds, skip: 0 }, name, sizes),
+  ]);
+  const size = services.size + keys.totals().keys;
+  const more = size - skip - fields.length;
   const view: View = { $: "object", size, fields, ...(more > 0 ? { more } : {}) };
+  const copies = page.filter(({ storedVersion }) => storedVersion !== undefined);
   const roots = [...[services, keyed].filter((table) => table.size > 0), ...copies.map(({ service }) => service)];
   return { path: "", view, ...measured(measuring, roots, sizes) };
 }
 
-function copiesOfPage({ source, maxKeys }: SleeperAccess, skip: number, count: number): KeyCopy[] {
-  const copies: KeyCopy[] = [];
-  if (count <= 0) return copies;
-  const all = sleepersAfter(source);
+function pageOfKeys(keys: KeyView, skip: number, count: number, maxKeys: number): KeyContent[] {
+  const page: KeyContent[] = [];
+  if (count <= 0) return page;
+  const all = keys.all();
   let skipped = 0;
   while (skipped < skip && all.next().done !== true) skipped++;
-  // `count` small keys always fit this limit, so it only ends a page of large keys.
-  for (const sleeper of firstSleepers(all, count + maxKeys)) {
-    copies.push(copyOfSleeper(source, sleeper, true));
-    if (copies.length === count) break;
+  // `count` small keys always fit this limit, so it only ends a page of large sleeping keys.
+  for (const key of firstKeys(all, count + maxKeys)) {
+    page.push(key.read({ isMeasured: true }));
+    if (page.length === count) break;
   }
-  return copies;
+  return page;
 }
 
 /** The beginning of a path: the stored name of a service, and the length of the text that names it. */
@@ -168,14 +150,14 @@ interface PathStart {
 }
 
 function inspectService(
-  state: NodeState,
+  root: object | undefined,
   { service, length }: PathStart,
   path: string,
   bounds: ViewBounds,
   measuring: Measuring | undefined,
 ): Inspection {
   const sizes = new Map<object, Sized>();
-  let value: unknown = findService(state, service);
+  let value: unknown = root;
   let at = service;
   for (const step of parseSteps(path, length)) {
     const found = child(value, step.key);
@@ -209,36 +191,30 @@ const stepPattern = /\.(#?[\p{ID_Start}$_][\p{ID_Continue}$]*)|\[(\d+)\]|\[("(?:
 const maxNamed = 1_000;
 const maxListed = 50;
 
-function hasService(name: string, state: NodeState, sleepers: SleeperAccess | undefined): boolean {
-  if (findService(state, name) !== undefined) return true;
-  return sleepers !== undefined && sleeperNamed(sleepers.source, name) !== undefined;
+function hasService(name: string, { state, keys }: Inspected): boolean {
+  return state.services.has(name) || keys.has(name);
 }
 
-function exactStart({ service, path }: ExactPath, state: NodeState, sleepers: SleeperAccess | undefined): PathStart {
-  if (path.startsWith(service) && hasService(service, state, sleepers)) return { service, length: service.length };
+function exactStart({ service, path }: ExactPath, node: Inspected): PathStart {
+  if (path.startsWith(service) && hasService(service, node)) return { service, length: service.length };
   const message = `there is no service ${JSON.stringify(formatName(service))} with this path`;
   throw new MaceKenError("MK_PATH_UNKNOWN", message, { details: { near: null } });
 }
 
 /** The service that a typed path begins with. Names of services may contain dots, so the longest one that fits is meant. */
-function serviceIn(path: string, state: NodeState, sleepers: SleeperAccess | undefined): PathStart {
-  const kinds = storedKinds(state);
+function serviceIn(path: string, node: Inspected): PathStart {
+  const { state, keys } = node;
+  const { kinds } = keys;
   for (const text of serviceTextsIn(path)) {
-    const service = storedNamesOf(text, kinds).find((name) => hasService(name, state, sleepers));
+    const service = storedNamesOf(text, kinds).find((name) => hasService(name, node));
     if (service !== undefined) return { service, length: text.length };
   }
-  const names: string[] = [];
-  for (const [name] of allServices(state)) {
-    if (names.length === maxNamed) break;
-    names.push(formatName(name));
-  }
-  if (sleepers !== undefined)
-    for (const { name } of firstSleepers(sleepersAfter(sleepers.source), maxNamed - names.length))
-      names.push(formatName(name));
+  const names = [...state.services.keys()].slice(0, maxNamed).map((name) => formatName(name));
+  for (const { name } of firstKeys(keys.all(), maxNamed - names.length)) names.push(formatName(name));
   const asked = path.split(/\.(?!-)|\[/, 1)[0]!;
   const near = nearestName(asked, names);
   const known =
-    names.length > maxListed || countSleepers(state) > names.length
+    names.length > maxListed || keys.count().asleep > names.length
       ? "`maceken keys DIR` lists the keys"
       : `there ${names.length === 1 ? "is" : "are"} ${names.join(", ") || "none"}`;
   throw new MaceKenError(

@@ -1,20 +1,10 @@
-/**
- * Counts the keys of each kind and the rows of each list, for `status`, the dashboard and the metrics. A running node reads the sizes of its
- * indexes. A state that was loaded from its log has no indexes, and is scanned.
- */
-import type { KernelView, KeyIndexesView } from "../../kernel/kernel-view.ts";
-import { Kinds } from "../../service/kinds.ts";
+/** The numbers of the keys of each kind and of the rows of each list, for `status`, the dashboard and the metrics. */
+import type { KernelView } from "../../kernel/kernel-view.ts";
 import { incompleteParts } from "../../turn/lists/global-rows.ts";
-import { rowsIn } from "../../turn/lists/row-format.ts";
-import type { RowTable } from "../../turn/state/key-tables.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
 import type { ListState } from "../format/list-state.ts";
 import { joinedBy } from "./merged.ts";
 import type { SleepFigures } from "../format/sleep-lines.ts";
 import { hasSleepFigures, mergeSleepFigures, sleepFigures } from "./sleep-figures.ts";
-import { countTags } from "../../turn/keys/sleeper-work.ts";
-import { spacesOf } from "../../turn/sorted/all-key-names.ts";
-import { sleeperTag } from "../../turn/sorted/sleeper-format.ts";
 
 export interface KindFigures {
   readonly name: string;
@@ -50,21 +40,6 @@ export const keyFigureRules = {
   sleep: mergeSleepFigures,
 };
 
-/** Undefined unless the kernel runs turns on its state. */
-export function indexesOf({ executor: { keyIndexes } }: KernelView): KeyIndexesView | undefined {
-  return keyIndexes?.isLive === true ? keyIndexes : undefined;
-}
-
-class UnknownClass {}
-
-/** The kinds that the app declared at its last start. They translate names, and have neither classes nor lists. */
-export function storedKinds({ kinds, services }: Pick<NodeState, "kinds" | "services">): Kinds {
-  let all = new Kinds([], services.keys());
-  for (const { path, wasUnnamed } of kinds?.values() ?? [])
-    all = all.with(path, UnknownClass, wasUnnamed ? { wasUnnamed } : {});
-  return all;
-}
-
 export function keyFigures(kernel: KernelView): KeyFigures {
   if (!kernel.hasState) return {};
   const sleep = hasSleepFigures(kernel) ? { sleep: sleepFigures(kernel) } : {};
@@ -79,19 +54,13 @@ export function keyFigures(kernel: KernelView): KeyFigures {
   };
 }
 
-function kindFigures(kernel: KernelView): KindFigures[] {
-  const indexes = indexesOf(kernel);
-  const kinds = indexes?.kinds ?? storedKinds(kernel.state);
-  const counts = new Map(Array.from(kinds.all.values(), (kind) => [kind, indexes?.names.count(kind) ?? 0]));
-  if (indexes === undefined && counts.size > 0)
-    for (const name of kernel.state.keyed?.keys() ?? []) {
-      const kind = kinds.keyOf(name)?.kind;
-      if (kind !== undefined) counts.set(kind, counts.get(kind)! + 1);
-    }
-  return Array.from(counts, ([kind, awake]) => {
-    const asleep = countTags(kernel.state, ...spacesOf(kind).map(sleeperTag.space));
-    return { name: kind.name, path: kind.path, keys: awake + asleep, ...(asleep > 0 && { asleep }) };
-  });
+function kindFigures({ keys }: KernelView): KindFigures[] {
+  return Array.from(keys.countByKind(), ([{ name, path }, { awake, asleep }]) => ({
+    name,
+    path,
+    keys: awake + asleep,
+    ...(asleep > 0 && { asleep }),
+  }));
 }
 
 export function listFigures(kernel: KernelView, name: string): ListFigures {
@@ -100,15 +69,9 @@ export function listFigures(kernel: KernelView, name: string): ListFigures {
   return {
     name,
     global: list.isGlobal,
-    rows: (indexesOf(kernel)?.lists.stored.indexOf(list.rows).size ?? countRows(list.rows)) + (list.rowsOnDisk ?? 0),
+    rows: kernel.keys.countRows(name),
     ...(list.rebuild !== undefined && { rebuilding: list.rebuild.reason }),
     ...(waitsForPart !== undefined && { waitsForPart }),
     ...(list.hasFailed === true && { failed: true }),
   };
-}
-
-function countRows(table: RowTable): number {
-  let count = 0;
-  for (const rows of table.values()) count += rowsIn(rows).length;
-  return count;
 }

@@ -17,8 +17,6 @@ import { findService } from "../../turn/state/service-table.ts";
 import { programStack } from "../format/program-frames.ts";
 import { type KeyFigures, keyFigures, type ListFigures } from "./key-figures.ts";
 import { causeTexts, type PartView } from "./missing-parts.ts";
-import { countTags, totalsOf } from "../../turn/keys/sleeper-work.ts";
-import { workTag } from "../../turn/sorted/sleeper-format.ts";
 import { awakeReasonTexts, type SleepFigures } from "../format/sleep-lines.ts";
 import { hasSleepFigures, sleepFigures } from "./sleep-figures.ts";
 
@@ -152,7 +150,7 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
   gauge(
     "suspended_calls",
     "Handlers that are suspended at an await. Calls that no code awaits are not counted.",
-    kernel.hasState ? totalsOf(kernel.state).suspended : 0,
+    kernel.hasState ? kernel.keys.totals().suspended : 0,
   );
   gauge(
     "deferred_messages",
@@ -166,8 +164,7 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
   );
   const paused = (driver.pausedEffects ?? []).map((name) => [`{effect=${quoted(name)}}`, 1] as const);
   gauge("effects_paused", "1 while an operator has paused the effect.", paused);
-  const sleepingTimers = kernel.hasState ? countTags(kernel.state, workTag.timer, workTag.awaitedTimer) : 0;
-  gauge("timers", "Durable timers that are set.", kernel.hasState ? kernel.state.timers.size + sleepingTimers : 0);
+  gauge("timers", "Durable timers that are set.", kernel.hasState ? kernel.keys.totals().timers : 0);
   gauge(
     "outbox_messages",
     "Messages that the peer has not acknowledged.",
@@ -184,7 +181,7 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
     perPeer(kernel, (channel) => channel.inbox.length),
   );
   if (kernel.hasState && kernel.state.keyed !== undefined)
-    text += keyMetricsText(keyFigures(kernel), totalsOf(kernel.state).keys);
+    text += keyMetricsText(keyFigures(kernel), kernel.keys.totals().keys);
   if (kernel.hasState && (kernel.options.app.hasSleepingKeys || hasSleepFigures(kernel)))
     text += sleepMetricsText(sleepFigures(kernel), kernel.memory.verdict.shortage !== undefined);
   if (driver.log) logMetrics(counter, gauge, driver.log);

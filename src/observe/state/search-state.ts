@@ -2,14 +2,15 @@
  * Finds a text in a node's state: in names, keys and values. Visits every object once, breadth first from the services. That
  * takes a second or two for a million objects, so it is for a copy of the state and not for a running node.
  */
+import type { KernelView } from "../../kernel/kernel-view.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
+import type { KeyContent } from "../../turn/view/key-view.ts";
 import { fieldText } from "../format/field-text.ts";
 import { brief, printView } from "../format/print-view.ts";
 import { keyText, containerContents, viewOf, type ContainerContents } from "../format/view.ts";
 import type { Matches } from "../format/word-match.ts";
 import { performance } from "node:perf_hooks";
-import { copyOfSleeper, type KeyCopy, sleepersAfter, type SleeperSource } from "./sleeper-copies.ts";
 
 export interface FoundValue {
   /** The path as `inspect` takes it, such as `bank.accounts["anna"]`. */
@@ -65,23 +66,23 @@ export function searchState(
   return { found: found.slice(0, max), more: found.length > max };
 }
 
-export function searchKey({ name, service }: KeyCopy, matches: Matches, max: number): readonly FoundValue[] {
+export function searchKey({ name, service }: KeyContent, matches: Matches, max: number): readonly FoundValue[] {
   return searchState({ services: new Map([[name, service]]) }, matches, max).found;
 }
 
 /** Like `searchState`, and then searches sleeping keys for up to `maxMs`. `more` is also true if some of them are left. */
 export function searchWithSleepers(
-  source: SleeperSource,
+  { state, keys }: KernelView,
   matches: Matches,
   max: number,
   maxMs: number,
 ): ReturnType<typeof searchState> {
-  const awake = searchState(source.state, matches, max);
+  const awake = searchState(state, matches, max);
   if (awake.more) return awake;
   const found = [...awake.found];
   const endMs = performance.now() + maxMs;
-  for (const sleeper of sleepersAfter(source)) {
-    found.push(...searchKey(copyOfSleeper(source, sleeper), matches, max + 1));
+  for (const key of keys.asleep.after("")) {
+    found.push(...searchKey(key.read(), matches, max + 1));
     if (found.length > max || performance.now() > endMs) return { found: found.slice(0, max), more: true };
   }
   return { found, more: false };

@@ -4,10 +4,6 @@
  */
 import type { KernelView, SleepView } from "../../kernel/kernel-view.ts";
 import type { AwakeReason, StuckKeys } from "../../turn/keys/falling-asleep.ts";
-import { countSleepers, countTags } from "../../turn/keys/sleeper-work.ts";
-import { countDueKeys } from "../../turn/sorted/code-tags.ts";
-import { sleeperTag } from "../../turn/sorted/sleeper-format.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
 import type { SleepFigures, StuckFigures } from "../format/sleep-lines.ts";
 import { joinedBy, merged } from "./merged.ts";
 import { countIdempotencyKeys } from "../../turn/sorted/idempotency-counts.ts";
@@ -17,14 +13,13 @@ export function hasSleepFigures({ state, sleep }: KernelView): boolean {
   return state.sorted !== undefined || (sleep?.sweeper.stuck.size ?? 0) > 0;
 }
 
-export function sleepFigures({ state, sleep, executor }: KernelView): SleepFigures {
+export function sleepFigures({ state, sleep, keys }: KernelView): SleepFigures {
   const files = state.sorted?.files ?? [];
   const bytes = files.reduce((sum, file) => sum + file.bytes, 0);
-  const upgradeDue = countDueKeys(state);
+  const upgradeDue = keys.asleep.countDue();
   const stored: SleepFigures = {
-    awake: state.keyed?.size ?? 0,
-    asleep: countSleepers(state),
-    outdated: countOutdated(state),
+    ...keys.count(),
+    outdated: keys.asleep.countOutdated(),
     upgradeDue,
     upgradeFailed: Math.min(upgradeDue, state.sleep?.pass?.failed ?? 0),
     ...(state.sorted?.stalledErasures && { stalledErasures: state.sorted.stalledErasures.size }),
@@ -36,15 +31,11 @@ export function sleepFigures({ state, sleep, executor }: KernelView): SleepFigur
   if (sleep === undefined) return stored;
   return {
     ...stored,
-    stuck: Array.from(sleep.sweeper.stuck, ([reason, keys]) => stuckFigures(sleep, reason, keys)),
+    stuck: Array.from(sleep.sweeper.stuck, ([reason, stuck]) => stuckFigures(sleep, reason, stuck)),
     wakings: sleep.wokenCount,
     sleeps: sleep.sweeper.sleptCount,
-    failures: { ...executor.sleepers.store.failures.counts },
+    failures: { ...keys.asleep.failures.counts },
   };
-}
-
-export function countOutdated(state: NodeState): number {
-  return countSleepers(state) - countTags(state, sleeperTag.version(state.version));
 }
 
 /**

@@ -25,7 +25,7 @@ export interface SuspendedFunctionReport {
 }
 
 export interface SuspendedCallReport<Id = number> {
-  /** For a call of a sleeping key it is a text (sleeper-pending.ts). */
+  /** For a call of a sleeping key it is a text (key-reports.ts). */
   readonly id: Id;
   /** `bank.transfer`; empty for a call that nobody awaits. */
   readonly what: string;
