@@ -159,13 +159,13 @@ describe("rooms and imports", () => {
     finds(rule, { "src/log/a.ts": 'import "./writing/turn-log.ts";' }, /no other room uses the door turn-log of log/);
   });
 
-  test("the kernel has at most ten doors, and only the simulator's tap looks inside it", () => {
+  test("the kernel has at most ten doors, and no other room looks inside it", () => {
     assert.ok(Array.isArray(doors["kernel"]) && doors["kernel"].length <= 10);
     const importers = readdirSync(join(repository, "src"), { recursive: true, encoding: "utf8" })
       .map((path) => path.replaceAll("\\", "/"))
       .filter((path) => path.endsWith(".ts") && !path.startsWith("kernel/"))
       .filter((path) => readFileSync(join(repository, "src", path), "utf8").includes('/kernel-core.ts"'));
-    assert.deepEqual(importers, ["sim/machines/kernel-tap.ts"]);
+    assert.deepEqual(importers, []);
   });
 
   test("no import goes up, types included", () => {

@@ -12,6 +12,7 @@ import type { RestartWork } from "../turn/birth-and-restart.ts";
 import { declareTables, labelsOfRoot, NodeState } from "../turn/state/node-state.ts";
 import type { TurnOutputs } from "../turn/running/turn-outputs.ts";
 import { KeyView } from "../turn/view/key-view.ts";
+import type { TurnMethods } from "./contract/kernel-observer.ts";
 import { AnswerStorage } from "./requests/answer-storage.ts";
 import { ChannelRestarts, incarnationTowards } from "./peers/channel-restarts.ts";
 import { ChannelTable } from "./records/channel-table.ts";
@@ -79,6 +80,8 @@ export class KernelCore implements KernelView {
   readonly #strictAudit: StrictAudit | undefined;
   readonly counters = newCounters();
   readonly executor: TurnExecutor;
+  /** The executor, or what the observer has wrapped around it. */
+  readonly turnMethods: TurnMethods;
   readonly keys: KeyView;
   readonly queue: TurnQueue;
   readonly backlog: WaitingInputs;
@@ -114,7 +117,7 @@ export class KernelCore implements KernelView {
     if (options.givesHints === true) this.heap.watchReplacedCollections();
     this.memory = new MemoryUse(this.heap, this.counters, options.memory);
     this.outboxes = new OutboxWatch(outboxLimits(this.limits, options.durable));
-    this.channels = new ChannelTable(this.outboxes);
+    this.channels = new ChannelTable(this.outboxes, options.observer);
     this.storage = new OutboxStorage(
       this.outboxes,
       (effect) => this.emit(effect),
@@ -122,6 +125,7 @@ export class KernelCore implements KernelView {
     );
     this.#strictAudit = StrictAudit.open(this.heap, options.audit, (note) => this.note(note));
     this.executor = new TurnExecutor(this.heap, options.app, turnPortsOf(this));
+    this.turnMethods = options.observer?.aroundTurns(this.executor) ?? this.executor;
     this.keys = new KeyView(this.executor);
     this.#answers = new AnswerStorage(options.durable ? this.limits : { ...this.limits, answerMemoryBytes: Infinity }, {
       state: () => this.state,
@@ -152,6 +156,7 @@ export class KernelCore implements KernelView {
       requests: this.#requests,
       part: options.part,
       watch: options.watch,
+      observer: options.observer,
       memory: this.memory,
       isPutOff: (method) => this.executor.isPutOff(method),
       sleep: () => this.sleep,
@@ -204,7 +209,7 @@ export class KernelCore implements KernelView {
     if (this.options.keepsOutline !== false) root.outline = new Map();
     this.executed = 1;
     this.recorder.begin();
-    const result = this.executor.birth(root, this.recorder.writer, this.turnClock());
+    const result = this.turnMethods.birth(root, this.recorder.writer, this.turnClock());
     this.turns.record(result, undefined);
     declareTables(this.heap, this.state);
     this.executor.watchFromHere();
@@ -235,7 +240,7 @@ export class KernelCore implements KernelView {
       keepTime();
       work.adoptIncarnation();
     };
-    const result = this.executor.restart(this.recorder.writer, this.turnClock(), { ...work, adoptIncarnation });
+    const result = this.turnMethods.restart(this.recorder.writer, this.turnClock(), { ...work, adoptIncarnation });
     this.turns.record(result, undefined, began);
     // An upgrade may have added a table.
     declareTables(this.heap, this.state);
@@ -295,7 +300,9 @@ export class KernelCore implements KernelView {
     this.clock.advance(time);
     if (this.clock.isToBeSet) this.#clockKeeper.follow();
     this.#take(input);
-    return this.#endStep();
+    const effects = this.#endStep();
+    this.options.observer?.stepped(input, effects);
+    return effects;
   }
 
   #take(input: KernelInput): void {
@@ -411,6 +418,7 @@ export class KernelCore implements KernelView {
 
   addRequest(input: ExternalRequest | OperatorRequest): void {
     if (input.kind === "operate") return this.#addOperation(input);
+    this.options.observer?.requested(input);
     // Requests that wait take memory too.
     if (this.memory.verdict.isPaused) this.#setMemory(this.memory.check());
     const why = this.heldBack ?? this.#refusalOfOwner(input);

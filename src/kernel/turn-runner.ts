@@ -58,7 +58,7 @@ export class TurnRunner {
     kernel.recorder.begin(input);
     kernel.executed++;
     kernel.counters.turns++;
-    return kernel.executor.run(input, kernel.recorder.writer, kernel.turnClock(), { mustRecord });
+    return kernel.turnMethods.run(input, kernel.recorder.writer, kernel.turnClock(), { mustRecord });
   }
 
   #consume(next: NextTurn, result: DoneTurn, event: RunEvent | undefined): void {
@@ -147,7 +147,7 @@ export class TurnRunner {
   /** Consumes an input without running it, so that an input that always fails never blocks a channel. */
   #park(next: NextTurn, { outcome, options }: Parking, event: RunEvent | undefined): void {
     const kernel = this.#kernel;
-    const result = kernel.executor.park(next.input, outcome, kernel.recorder.writer, kernel.turnClock(), options);
+    const result = kernel.turnMethods.park(next.input, outcome, kernel.recorder.writer, kernel.turnClock(), options);
     this.#consume(next, result, event);
   }
 

@@ -186,10 +186,10 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
   kernel: [
     "crash-note",
     "kernel",
-    "kernel-core",
     "kernel-effect",
     "kernel-input",
     "kernel-loader",
+    "kernel-observer",
     "kernel-options",
     "kernel-view",
     "standby-reads",

@@ -8,6 +8,7 @@ import type { OutboxLimits } from "../../protocol/outbox-watch.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { CrashNote } from "./crash-note.ts";
 import type { TurnTracer, TurnWatch } from "../../turn/running/turn-ports.ts";
+import type { KernelObserver } from "./kernel-observer.ts";
 
 export interface KernelOptions {
   /**
@@ -63,6 +64,8 @@ export interface KernelOptions {
    * Tests and development use it, so that mistakes show early. `isIdle`: no input is ready to run.
    */
   readonly sleepsNow?: ((isIdle: boolean) => boolean) | undefined;
+  /** Only the simulator gives one. */
+  readonly observer?: KernelObserver | undefined;
 }
 
 export interface MemoryVerdict {

@@ -4,9 +4,11 @@ import { appended, none } from "../../base/short-list.ts";
 import { Channel, type InboxShare } from "../../protocol/channel.ts";
 import type { Outbox } from "../../protocol/outbox.ts";
 import type { OutboxWatch } from "../../protocol/outbox-watch.ts";
+import type { KernelObserver } from "../contract/kernel-observer.ts";
 import type { RecordHead } from "./record.ts";
 
 export class ChannelTable {
+  readonly #observer: KernelObserver | undefined;
   readonly #byPeer = new Map<string, Channel>();
   readonly #byKey = new Map<string, Channel>();
   readonly #byIndex: Channel[] = [];
@@ -20,7 +22,8 @@ export class ChannelTable {
   /** Channels whose acknowledgements go into the next record. peers.ts says why this is not a Set. */
   #acknowledged: readonly Channel[] = none;
 
-  constructor(watch: OutboxWatch) {
+  constructor(watch: OutboxWatch, observer?: KernelObserver) {
+    this.#observer = observer;
     this.#watch = watch;
   }
 
@@ -100,10 +103,12 @@ export class ChannelTable {
    * message: no honest peer acknowledges it.
    */
   acknowledge(channel: Channel, number: number): boolean {
-    if (number <= channel.acknowledged) return true;
-    if (!channel.outbox.acknowledge(number)) return false;
-    channel.traces.sent.forget(number);
-    this.noteAcknowledged(channel);
+    if (number > channel.acknowledged) {
+      if (!channel.outbox.acknowledge(number)) return false;
+      channel.traces.sent.forget(number);
+      this.noteAcknowledged(channel);
+    }
+    this.#observer?.acknowledged(channel.peer, channel.acknowledged);
     return true;
   }
 

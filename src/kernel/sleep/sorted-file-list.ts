@@ -74,6 +74,7 @@ export class SortedFileList {
       },
       committed: () => batch.committed?.(),
     });
+    this.#ports.options.observer?.writesSorted(file.number, entries);
     this.#ports.emit({ kind: "writeSorted", file, entries });
   }
 

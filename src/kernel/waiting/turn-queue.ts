@@ -19,6 +19,7 @@ import { LiveRead } from "../../turn/state/live-reads.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import { backpressureOutcome, type ExternalRequest } from "../contract/kernel-input.ts";
+import type { KernelObserver } from "../contract/kernel-observer.ts";
 import type { KernelLimits } from "../contract/kernel-options.ts";
 import type { ClientRequests } from "../requests/client-requests.ts";
 import { Backlog, type PinnedBytes } from "./backlog.ts";
@@ -56,6 +57,7 @@ export interface TurnQueuePorts {
   readonly requests: ClientRequests;
   readonly part: NodePart | undefined;
   readonly watch: TurnWatch | undefined;
+  readonly observer?: KernelObserver | undefined;
   readonly memory: MemoryUse;
   readonly limits: KernelLimits;
   /** Whether owners take turns with their messages and timers. */
@@ -261,6 +263,11 @@ export class TurnQueue {
   // ---- what goes out
 
   next(): NextTurn | undefined {
+    const { observer } = this.#ports;
+    return observer === undefined ? this.#choose() : observer.aroundChoice(this.#choose.bind(this));
+  }
+
+  #choose(): NextTurn | undefined {
     const { verdict } = this.#ports.memory;
     if (verdict.shortage !== undefined) this.#refuseRequests();
     if (verdict.isPaused) return this.#nextInPause();
@@ -380,6 +387,11 @@ export class TurnQueue {
 
   /** The head of the lane after a key has woken for it. The input may now have to stay behind one that has failed. */
   peekAgain(next: NextTurn): NextTurn | undefined {
+    const { observer } = this.#ports;
+    return observer === undefined ? this.#chooseAgain(next) : observer.aroundChoice(() => this.#chooseAgain(next));
+  }
+
+  #chooseAgain(next: NextTurn): NextTurn | undefined {
     if (next.input.kind === "system") return next;
     this.#current = next.lane;
     const input = next.lane.peek();

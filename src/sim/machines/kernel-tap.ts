@@ -1,14 +1,15 @@
 /**
  * Observes a kernel from outside: which turn consumed which input, with which clock and random numbers, and with which
- * result. The tap wraps the kernel's own methods, so the kernel need not know about it. The tap changes nothing. It also tells
+ * result. The tap is the kernel's observer (kernel/contract/kernel-observer.ts), and changes nothing. It also tells
  * the traps (turn-traps.ts) when a turn runs.
  */
 import { assert } from "../../base/assert.ts";
-import type { ExternalRequest, KernelInput, TimeOfStep } from "../../kernel/contract/kernel-input.ts";
+import type { SortedEntry } from "../../base/sorted-files.ts";
+import type { ExternalRequest, KernelInput } from "../../kernel/contract/kernel-input.ts";
 import type { KernelEffect } from "../../kernel/contract/kernel-effect.ts";
+import type { ChosenInput, KernelObserver, TurnMethods } from "../../kernel/contract/kernel-observer.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
-import { coreOf, type KernelCore } from "../../kernel/kernel-core.ts";
-import type { ParkOptions } from "../../turn/executor.ts";
+import type { ParkOptions, TurnExecutor } from "../../turn/executor.ts";
 import type { SystemInput, TurnInput } from "../../turn/running/turn-input.ts";
 import { copyOfOutcome } from "../world/message-copies.ts";
 import { type TrappedTurn, runTrapped } from "../time/turn-traps.ts";
@@ -17,8 +18,6 @@ import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import type { TurnClock } from "../../turn/running/turn-ports.ts";
 import type { DoneTurn, Need, TurnResult } from "../../turn/running/turn-result.ts";
 import { SleeperMirror } from "../world/sleeper-mirror.ts";
-
-type NextTurn = NonNullable<ReturnType<KernelCore["queue"]["next"]>>;
 
 /** The input that a turn has consumed. */
 export type Consumed =
@@ -74,7 +73,8 @@ export interface TapListener {
 }
 
 export interface TapPorts {
-  readonly kernel: Kernel;
+  /** The kernel is made after its tap. */
+  kernel(): Kernel;
   wallMs(): number;
   /** The world's source of random numbers. */
   random(): number;
@@ -85,12 +85,15 @@ export interface TapPorts {
 const maxIdleTicks = 1_000;
 
 /** For checks that run code of the program between two turns. */
-export function executorOf(kernel: Kernel): KernelCore["executor"] {
-  return coreOf(kernel).executor;
+export function executorOf(kernel: Kernel): TurnExecutor {
+  const { observer } = kernel.view.options;
+  assert(observer instanceof KernelTap, "a simulated kernel has a tap");
+  return observer.executor;
 }
 
-export class KernelTap {
-  readonly #kernel: KernelCore;
+export class KernelTap implements KernelObserver {
+  executor!: TurnExecutor;
+  readonly #kernel: () => Kernel;
   readonly #listener: TapListener;
   readonly #wallMs: () => number;
   readonly #trapped: TrappedTurn;
@@ -100,7 +103,9 @@ export class KernelTap {
   #loaded: readonly string[] = [];
   #mirror: SleeperMirror | undefined;
   #turnWallMs = 0;
-  #next: NextTurn | undefined;
+  #next: ChosenInput | undefined;
+  #turnsAtLastStep = 0;
+  #idleTicks = 0;
   /** A turn has run and the kernel may not have recorded it yet. */
   #unsettled = false;
   #isRunning = false;
@@ -108,7 +113,7 @@ export class KernelTap {
   readonly #acknowledged = new Map<number, number>();
 
   constructor({ kernel, wallMs, random, listener }: TapPorts) {
-    this.#kernel = coreOf(kernel);
+    this.#kernel = kernel;
     this.#listener = listener;
     this.#wallMs = wallMs;
     this.#random = random;
@@ -119,10 +124,6 @@ export class KernelTap {
       },
       random: () => tap.random(),
     };
-    this.#tapStep();
-    this.#tapChannels();
-    this.#tapQueue();
-    this.#tapExecutor();
   }
 
   /** The source of random numbers to pass in the kernel's options. */
@@ -132,65 +133,35 @@ export class KernelTap {
     return drawn;
   }
 
-  #tapStep(): void {
-    const kernel = this.#kernel;
-    const step = kernel.step.bind(kernel);
-    const addRequest = kernel.addRequest.bind(kernel);
-    const note = ({ request, session }: ExternalRequest): void => {
-      if (session !== undefined) this.#acknowledged.set(request, session.acknowledged);
-    };
-    kernel.addRequest = (request) => {
-      if (request.kind === "request") note(request);
-      addRequest(request);
-    };
-    let idleTicks = 0;
-    kernel.step = (input: KernelInput, time: TimeOfStep): KernelEffect[] => {
-      if (input.kind === "request") note(input);
-      const { turns } = kernel.counters;
-      const effects = step(input, time);
-      if (kernel.counters.turns > turns) idleTicks = 0;
-      else if (input.kind === "tick" && effects.some(({ kind }) => kind === "again"))
-        assert(++idleTicks < maxIdleTicks, "a kernel that asks for one step after another runs a turn");
-      this.#settle();
-      return effects;
-    };
-    const emit = kernel.emit.bind(kernel);
-    kernel.emit = (effect) => {
-      if (effect.kind === "writeSorted") this.#mirror?.writes(effect.file.number, effect.entries);
-      emit(effect);
-    };
+  requested({ request, session }: ExternalRequest): void {
+    if (session !== undefined) this.#acknowledged.set(request, session.acknowledged);
   }
 
-  #tapChannels(): void {
-    const { channels } = this.#kernel;
-    const acknowledge = channels.acknowledge.bind(channels);
-    channels.acknowledge = (channel, number) => {
-      const isPossible = acknowledge(channel, number);
-      if (isPossible) this.#listener.acknowledged(channel.peer, channel.acknowledged);
-      return isPossible;
-    };
+  stepped(input: KernelInput, effects: readonly KernelEffect[]): void {
+    const { turns } = this.#kernel().view.counters;
+    if (turns > this.#turnsAtLastStep) this.#idleTicks = 0;
+    else if (input.kind === "tick" && effects.some(({ kind }) => kind === "again")) this.#idleTicks++;
+    assert(this.#idleTicks < maxIdleTicks, "a kernel that asks for one step after another runs a turn");
+    this.#turnsAtLastStep = turns;
+    this.#settle();
   }
 
-  #tapQueue(): void {
-    const { queue } = this.#kernel;
-    const next = queue.next.bind(queue);
-    queue.next = () => {
-      this.#next = this.#nextTrapped(next);
-      return this.#next;
-    };
-    const peekAgain = queue.peekAgain.bind(queue);
-    queue.peekAgain = (first) => {
-      this.#next = this.#nextTrapped(() => peekAgain(first));
-      return this.#next;
-    };
+  writesSorted(file: number, entries: readonly SortedEntry[]): void {
+    this.#mirror?.writes(file, entries);
   }
 
-  #nextTrapped(queue: () => NextTurn | undefined): NextTurn | undefined {
+  acknowledged(peer: string, number: number): void {
+    this.#listener.acknowledged(peer, number);
+  }
+
+  aroundChoice<Chosen extends ChosenInput>(choose: () => Chosen | undefined): Chosen | undefined {
     this.#settle();
     // Guards of deferred messages are evaluated here. Guards are code of the program, so they get the same protection as
     // turns.
     this.#turnWallMs = this.#wallMs();
-    return runTrapped(this.#trapped, queue);
+    const chosen = runTrapped(this.#trapped, choose);
+    this.#next = chosen;
+    return chosen;
   }
 
   /** Notifies the listener, once after each committed turn, that the kernel has recorded it. */
@@ -200,43 +171,41 @@ export class KernelTap {
     this.#listener.settled();
   }
 
-  #tapExecutor(): void {
-    const { executor } = this.#kernel;
-    const run = executor.run.bind(executor);
-    const park = executor.park.bind(executor);
-    const birth = executor.birth.bind(executor);
-    const restart = executor.restart.bind(executor);
-    executor.run = (input, writer, clock, options) => {
-      const consumed = this.#consumed(input);
-      this.#listener.begins(input, consumed, clock);
-      const result = this.#turn(() => run(input, writer, clock, options));
-      if (result.kind === "waiting") this.#waits(input, this.#tapped(consumed, clock, result, undefined), result.need);
-      else if (result.kind === "failed") this.#listener.failed(input, result.error);
-      else {
-        if (result.kind === "committed" && result.threw !== undefined) this.#listener.failed(input, result.threw);
-        this.#ran(consumed, clock, result, undefined);
-      }
-      return result;
-    };
-    executor.park = (input, outcome, writer, clock, options) => {
-      // Within a turn, the executor itself parks an input that was refused. That is part of the turn and not another
-      // one.
-      if (this.#isRunning) return park(input, outcome, writer, clock, options);
-      const consumed = this.#consumed(input);
-      const result = this.#turn(() => park(input, outcome, writer, clock, options));
-      this.#ran(consumed, clock, result, { outcome, options });
-      return result;
-    };
-    executor.birth = (root, writer, clock) => {
-      // A process before may have died with a birth that was not durable.
-      this.#listener.recovered(0);
-      return this.#firstTurn({ kind: "birth", incarnation: root.incarnation }, clock, () => birth(root, writer, clock));
-    };
-    executor.restart = (writer, clock, work) => {
-      // The last recovered turn is taken from the kernel, not from the clock: a record about how the last process ended
-      // may come before the restart turn.
-      this.#listener.recovered(this.#kernel.durable);
-      return this.#firstTurn({ kind: "restart" }, clock, () => restart(writer, clock, work));
+  aroundTurns(executor: TurnExecutor): TurnMethods {
+    this.executor = executor;
+    return {
+      run: (input, writer, clock, options) => {
+        const consumed = this.#consumed(input);
+        this.#listener.begins(input, consumed, clock);
+        const result = this.#turn(() => executor.run(input, writer, clock, options));
+        if (result.kind === "waiting")
+          this.#waits(input, this.#tapped(consumed, clock, result, undefined), result.need);
+        else if (result.kind === "failed") this.#listener.failed(input, result.error);
+        else {
+          if (result.kind === "committed" && result.threw !== undefined) this.#listener.failed(input, result.threw);
+          this.#ran(consumed, clock, result, undefined);
+        }
+        return result;
+      },
+      park: (input, outcome, writer, clock, options) => {
+        const consumed = this.#consumed(input);
+        const result = this.#turn(() => executor.park(input, outcome, writer, clock, options));
+        this.#ran(consumed, clock, result, { outcome, options });
+        return result;
+      },
+      birth: (root, writer, clock) => {
+        // A process before may have died with a birth that was not durable.
+        this.#listener.recovered(0);
+        return this.#firstTurn({ kind: "birth", incarnation: root.incarnation }, clock, () =>
+          executor.birth(root, writer, clock),
+        );
+      },
+      restart: (writer, clock, work) => {
+        // The last recovered turn is taken from the kernel, not from the clock: a record about how the last process ended
+        // may come before the restart turn.
+        this.#listener.recovered(this.#kernel().view.durable);
+        return this.#firstTurn({ kind: "restart" }, clock, () => executor.restart(writer, clock, work));
+      },
     };
   }
 
@@ -250,21 +219,19 @@ export class KernelTap {
   #firstTurn(consumed: Consumed, clock: TurnClock, run: () => DoneTurn): DoneTurn {
     const result = this.#turn(run);
     this.#tapSleepers();
-    this.#listener.started(this.#kernel);
+    this.#listener.started(this.#kernel());
     this.#ran(consumed, clock, result, undefined);
     return result;
   }
 
   /** Mirrors the keys that sleep on disk for the judges, and records which of them each turn loads. */
   #tapSleepers(): void {
-    const { executor, state } = this.#kernel;
-    const sleepers = executor.keyIndexes?.sleepers;
+    const { state, keyIndexes } = this.executor;
+    const sleepers = keyIndexes?.sleepers;
     if (sleepers === undefined) return;
     this.#mirror = new SleeperMirror(state, sleepers);
-    const load = sleepers.load.bind(sleepers);
-    sleepers.load = (sleeper, options) => {
-      if (this.#isRunning && options.decodes) this.#loaded = [...this.#loaded, sleeper.name];
-      return load(sleeper, options);
+    sleepers.onDecode = (name) => {
+      if (this.#isRunning) this.#loaded = [...this.#loaded, name];
     };
   }
 

@@ -320,9 +320,10 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
 
   #makeKernel(restoredAs: string | undefined): Kernel {
     const { name, app, part, peering, limits, audit, listener, clock, timeline, newIncarnation, watch } = this.#ports;
-    let tap: KernelTap | undefined;
     const draw = (): number => timeline.choices.choose(1 << 30, "random") / (1 << 30);
-    const kernel = new Kernel({
+    const tap = new KernelTap({ kernel: () => kernel, listener, wallMs: () => clock.wallMs(), random: draw });
+    const kernel: Kernel = new Kernel({
+      observer: tap,
       keepsOutline: false,
       name,
       app,
@@ -331,7 +332,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
       limits: { answerMemoryBytes: Infinity, ...limits },
       audit,
       newIncarnation,
-      random: () => tap?.random() ?? draw(),
+      random: () => tap.random(),
       durable: this.#ports.hasDisk,
       crashNote: this.#ports.crashNote,
       sorted: this.#sorted,
@@ -340,7 +341,6 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
       ...(watch === undefined ? {} : { watch }),
       ...(restoredAs === undefined ? {} : { restoredAs }),
     });
-    tap = new KernelTap({ kernel, listener, wallMs: () => clock.wallMs(), random: draw });
     this.#ports.tampering?.kernel?.(kernel);
     return kernel;
   }

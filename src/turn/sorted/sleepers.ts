@@ -41,6 +41,8 @@ export class Sleepers {
   readonly store: SortedStore;
   readonly groups: GroupReader;
   readonly heap: Heap;
+  /** For the simulator: learns the name of each key for which new objects are decoded. */
+  onDecode: ((name: string) => void) | undefined;
   /** The past of the keys whose era goes on. */
   #present: PastCode = { constructed: undefined };
 
@@ -120,6 +122,7 @@ export class Sleepers {
 
   /** New objects for a sleeper, whose first root is its service. Without `decodes`, no code of the program runs. */
   load(sleeper: Sleeper, { decodes }: { readonly decodes: boolean }): StoredGroup {
+    if (decodes) this.onDecode?.(sleeper.name);
     const group = this.groups.read(new Reader(sleeper.image), decodes ? formatName(sleeper.name) : undefined);
     const shifts = this.#state!.shifts.slice(sleeper.shifts);
     if (shifts.length > 0) for (const root of group.roots) if (root instanceof TimerState) followShifts(root, shifts);
