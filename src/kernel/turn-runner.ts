@@ -126,7 +126,8 @@ export class TurnRunner {
     throwIfVital(next.input, error);
     const kernel = this.#kernel;
     const { state, limits, counters } = kernel;
-    const retry = retryOf(next.lane, limits, state, error);
+    const service = kernel.executor.receiverOf(next.input) ?? "";
+    const retry = retryOf(next.lane, limits, state, service, error);
     counters.failures++;
     kernel.note(retry?.note ?? failureNote(next, state, error));
     kernel.noteOutputs(outputs);
@@ -135,7 +136,7 @@ export class TurnRunner {
       return kernel.queue.retry(next, retry.condition, kernel.clock.now + retry.delayMs);
     }
     const holds = kernel.executor.holdsFailure(next.input);
-    const parking = parkingOf(next.lane, error, holds, hasRoomForLetter(state, limits));
+    const parking = parkingOf(next.lane, error, holds, hasRoomForLetter(state, limits, service));
     const { letter } = parking.options;
     if (letter !== undefined) {
       counters.parked++;

@@ -39,6 +39,7 @@ import {
 } from "./state/node-state.ts";
 import { isFinalCall } from "./state/final-calls.ts";
 import { LiveRead } from "./state/live-reads.ts";
+import { hasShare } from "./state/owner-shares.ts";
 import { mayHaveRun } from "./state/outcome-bytes.ts";
 import { getOrCreateSuspended, SuspendedCall } from "./state/suspended-call.ts";
 import { TimedPromise } from "./state/timed-promises.ts";
@@ -236,8 +237,10 @@ export class InputRunner {
       deferredId === undefined || isNewKey,
       "a deferred message is tried when its guard holds, or its key has ended",
     );
-    if (turn.state.deferred.size >= this.#ports.maxDeferred)
-      return new MaceKenError("MK_DEFER_FULL", `${turn.state.deferred.size} messages are deferred`);
+    const { deferred } = turn.state;
+    const limit = { entries: this.#ports.maxDeferred, bytes: Infinity };
+    if (deferredId === undefined && !hasShare(deferred, 0, limit, request.service, ({ service }) => [service, 0]))
+      return new MaceKenError("MK_DEFER_FULL", `${deferred.size} messages are deferred`);
     turn.defer(request, deferredId);
     return undefined;
   }

@@ -5,6 +5,7 @@
  */
 import { callsIn, firstLine, MaceKenError, messageOf, nameAndMessageOf, stackOf } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
+import { topOfName } from "../../base/service-key.ts";
 import { hasRoomForLetter } from "../../turn/state/dead-letters.ts";
 import type { Parking } from "../../turn/parked-inputs.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
@@ -25,12 +26,13 @@ interface Retry {
 
 /**
  * Returns when to retry an input whose handler threw, or undefined if it is given up. A `note` in the result is
- * reported instead of the failure, which was already reported at earlier tries.
+ * reported instead of the failure, which was already reported at earlier tries. `service`: the input's receiver.
  */
 export function retryOf(
   lane: Pick<Lane, "name" | "retries" | "attempts">,
   limits: KernelLimits,
   state: NodeState,
+  service: string,
   error: unknown,
 ): Retry | undefined {
   if (!lane.retries) return undefined;
@@ -38,10 +40,10 @@ export function retryOf(
   const lacksOnlyRoom = error instanceof MaceKenError && error.code === "MK_DEAD_LETTERS_FULL";
   if (lane.attempts < retryAttempts && !lacksOnlyRoom)
     return { delayMs: retryDelaysMs[Math.min(lane.attempts, retryDelaysMs.length - 1)]! };
-  if (hasRoomForLetter(state, limits)) return undefined;
+  if (hasRoomForLetter(state, limits, service)) return undefined;
   return {
     delayMs: Infinity,
-    condition: { kind: "letters", topic: "" },
+    condition: { kind: "letters", topic: topOfName(service) },
     note: {
       level: "error",
       code: "MK_DEAD_LETTERS_FULL",

@@ -18,7 +18,7 @@ export function hasFailed(outcome: Outcome<unknown>): boolean {
 
 /** Makes a dead letter of a failed effect for which nobody waits. Errors: MK_DEAD_LETTERS_FULL; then the outcome must come again. */
 export function keepFailedEffect(turn: ActiveTurn, effect: EffectState, error: Error): void {
-  requireRoomForLetter(turn.state, turn.ports, error);
+  requireRoomForLetter(turn.state, turn.ports, effect.service ?? "", error);
   turn.addLetter(
     { kind: "effect", what: `outside ${effect.name}`, effect },
     `${withoutFalseCalls(String(error))}${callsIn(ownStackOf(error) ?? "")}`,

@@ -32,7 +32,7 @@ export function refusedLetter(
   const share = peer === "" || isListed === undefined || isListed(peer) ? peer : "?";
   const bytes = (unread?.length ?? lengthOfArguments(args)) + service.length + method.length;
   const total = turn.state.refused?.get(share);
-  if (!hasRoomForLetter(turn.state, turn.ports) || (total?.letters ?? 0) >= max.letters) return undefined;
+  if (!hasRoomForLetter(turn.state, turn.ports, service) || (total?.letters ?? 0) >= max.letters) return undefined;
   if ((total?.bytes ?? 0) + bytes > max.bytes) return undefined;
   return { error: String(failure), attempts: 1, refused: { share, bytes } };
 }

@@ -277,7 +277,8 @@ export class TurnWork {
     if (this.#lost?.hasLetter === true || isCancellation(error) || this.#reported?.has(promise) === true) return;
     this.#reported ??= new Set();
     this.#reported.add(promise);
-    if (this.#turn.comesAgain) requireRoomForLetter(this.#turn.state, this.#turn.ports, error);
+    const { comesAgain, state, ports, entered } = this.#turn;
+    if (comesAgain) requireRoomForLetter(state, ports, entered.currentName ?? splitHandler(what).service, error);
     const letter: EndedCall = {
       kind: "call",
       what,

@@ -1,17 +1,19 @@
 /**
  * The table of dead letters: adds and removes them, and says whether there is room for more. Their number and their total
- * size are limited. An input that cannot become a letter because of that is not lost: it stays where it is, and
+ * size are limited, with a reserve for owners that have few (owner-shares.ts). An input that cannot become a letter because of that is not lost: it stays where it is, and
  * is tried again later (kernel/waiting/parking.ts).
  */
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import { type DeadInput, readLetter, type RefusedShare } from "./letter-inputs.ts";
+import { type DeadInput, nameOfLetter, readLetter, type RefusedShare } from "./letter-inputs.ts";
+import { hasShare } from "./owner-shares.ts";
 import { lengthOfArguments } from "./payload.ts";
 
 interface Letter {
   readonly input: DeadInput;
   readonly error: string;
+  readonly key?: string;
   bytes?: number;
 }
 
@@ -34,16 +36,19 @@ export interface LetterLimits {
   readonly maxDeadLetterBytes: number;
 }
 
+/** `service`: the one whose work has failed; empty if that is not known. */
 export function hasRoomForLetter(
   { dead, letterBytes = 0 }: LetterTable,
   { maxDeadLetters, maxDeadLetterBytes }: LetterLimits,
+  service: string,
 ): boolean {
-  return dead.size < maxDeadLetters && letterBytes < maxDeadLetterBytes;
+  const limit = { entries: maxDeadLetters, bytes: maxDeadLetterBytes };
+  return hasShare(dead, letterBytes, limit, service, (letter) => [nameOfLetter(letter) ?? "", letter.bytes ?? 0]);
 }
 
 /** Errors: MK_DEAD_LETTERS_FULL; then the input keeps its place, and the turn runs again later. */
-export function requireRoomForLetter(state: LetterTable, limits: LetterLimits, error: unknown): void {
-  if (!hasRoomForLetter(state, limits))
+export function requireRoomForLetter(state: LetterTable, limits: LetterLimits, service: string, error: unknown): void {
+  if (!hasRoomForLetter(state, limits, service))
     throw new MaceKenError("MK_DEAD_LETTERS_FULL", `there is no room for one more dead letter: ${messageOf(error)}`);
 }
 

@@ -5,6 +5,7 @@
 import type { DurablePromise } from "../../async/durable-promise.ts";
 import type { SuspendedFunction } from "../../async/suspended-calls.ts";
 import type { Outcome } from "../../base/rejection.ts";
+import { splitHandler } from "../../base/service-key.ts";
 import type { Sender } from "../../service/turn-context.ts";
 import type { EffectState, Origin } from "./node-state.ts";
 import type { Timetable } from "./timetable.ts";
@@ -175,5 +176,31 @@ export function readLetter({ input }: { readonly input: DeadInput }): LetterCase
     default:
       // After a rollback, this includes the kinds of a later version. Such a letter can be listed and dropped.
       return { kind: "bare", input: input satisfies BareInput };
+  }
+}
+
+/** The name of the service that a dead letter belongs to, if the letter says so. It may be a named service. */
+export function nameOfLetter(letter: { readonly input: DeadInput; readonly key?: string }): string | undefined {
+  if (letter.key !== undefined) return letter.key;
+  const { kind, input } = readLetter(letter);
+  switch (kind) {
+    case "request":
+    case "heldRequest":
+    case "timer":
+    case "callback":
+      return input.service;
+    case "effect":
+      return input.effect.service;
+    case "heldCall":
+      return input.effect?.service ?? splitHandler(input.what).service;
+    case "endedCall":
+      return splitHandler(input.what).service;
+    case "lostTimer":
+    case "lostCallback":
+    case "lostFrame":
+    case "unwokenOutcome":
+    case "undelivered":
+    case "bare":
+      return undefined;
   }
 }

@@ -18,7 +18,7 @@ import { keyToWake } from "../running/upkeep-messages.ts";
 import { whoWaitsFor } from "../running/who-waits.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import { Service } from "../../service/service.ts";
-import { readLetter } from "../state/letter-inputs.ts";
+import { nameOfLetter } from "../state/letter-inputs.ts";
 import {
   type NodeState,
   DeadLetter,
@@ -29,6 +29,8 @@ import {
 } from "../state/node-state.ts";
 import { allServices, findService, isNamed, lastNameOf, nameOfService } from "../state/service-table.ts";
 import { SuspendedCall } from "../state/suspended-call.ts";
+
+export { nameOfLetter };
 
 /** An entry of one of the node's tables. */
 export type Work = TimerState | ReplyState | SuspendedCall | EffectState | RequestMessage | DeadLetter;
@@ -110,32 +112,6 @@ export function keyNamed({ services, keyed }: NodeState, kinds: Kinds, name: str
   if (keyed?.has(name) === true) return name;
   // A message in part 0 may be on its way to another node.
   return name === upkeepService || name.includes("/") ? undefined : kinds.storedName(name);
-}
-
-/** The name of the service that a dead letter belongs to, if the letter says so. It may be a named service. */
-export function nameOfLetter(letter: DeadLetter): string | undefined {
-  if (letter.key !== undefined) return letter.key;
-  const { kind, input } = readLetter(letter);
-  switch (kind) {
-    case "request":
-    case "heldRequest":
-    case "timer":
-    case "callback":
-      return input.service;
-    case "effect":
-      return input.effect.service;
-    case "heldCall":
-      return input.effect?.service ?? splitHandler(input.what).service;
-    case "endedCall":
-      return splitHandler(input.what).service;
-    case "lostTimer":
-    case "lostCallback":
-    case "lostFrame":
-    case "unwokenOutcome":
-    case "undelivered":
-    case "bare":
-      return undefined;
-  }
 }
 
 /** The service whose method a timer or a reply calls, or else the keyed service whose call waits for the timer, the reply or the letter. */
