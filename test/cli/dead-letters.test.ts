@@ -8,6 +8,7 @@ import { listText } from "#maceken/cli/operate/dead.js";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import type { DeadLetterReport } from "#maceken/node/operators/dead-letters.js";
 import { firstScript } from "../lib/services.ts";
+import { until } from "../lib/until.ts";
 import { call, Folder, servicesModule, type Started } from "./harness.ts";
 
 const shop = `import { appOf, Relay, script, Scripted } from "./services.ts";
@@ -126,7 +127,7 @@ test("retry and drop take several IDs, all of a peer, or all; what cannot run ag
     ],
     [["retry", "data", ids[0], ids[5]], exitCode.usage, /^MK_USAGE: dead letter \d+ cannot run again/],
     [["drop", "data", ids[0], "--all"], exitCode.usage, /exclude each other/],
-    [["drop", "data"], exitCode.usage, /needs the ID of a letter, --peer NAME or --all/],
+    [["drop", "data"], exitCode.usage, /needs the ID of a letter, --owner OWNER, --peer NAME or --all/],
     [
       ["ls", "data", "424242"],
       exitCode.usage,
@@ -197,4 +198,38 @@ test("the arguments take the room that a terminal has beside the other columns",
     [40, 40, 60, 120],
   );
   assert.equal(widthOf('"order-17"', 80), 'orders.ship("order-17")'.length);
+});
+
+const tenants = `import { app, ref, Service } from "maceken";
+class Plan extends Service {
+  static messages = { renew: true };
+  renew() { if (!process.env["MENDED"]) throw new Error("no price"); }
+}
+class Org extends Plan {
+  static messages = { renew: true, renewAll: true };
+  renewAll() {
+    const { org } = this.turn.self.params;
+    for (const each of [ref(Org, org), ref(Plan, org, "1"), ref(Plan, org, "2")]) void each.renew();
+  }
+}
+export default app({ version: 1 }).keyed("orgs/:org", Org).keyed("orgs/:org/plans/:id", Plan);
+`;
+
+test("--owner chooses the letters of an owner and of the keys below it, running or not", async () => {
+  const folder = new Folder();
+  folder.write("shop.ts", tenants);
+  const node = folder.start(run);
+  const url = await node.url();
+  for (const org of ["acme", "acme.com", "a%20b"]) await call(url, `/orgs/${org}/renewAll`);
+  await until("all letters", async () => (await letters(folder)).length === 9);
+  const dead = async (action: string, owner: string): Promise<string> => {
+    const { stdout, stderr } = await folder.run("dead", action, "data", "--owner", owner);
+    return stdout + stderr;
+  };
+  assert.equal(await dead("drop", "orgs/acme"), "3 dead letters of orgs/acme are dropped\n");
+  assert.match(await dead("drop", "orgs/acme.com/plans/1"), /MK_USAGE: .* is no owner/);
+  await node.kill("SIGTERM");
+  assert.match(await dead("retry", 'orgs/"a b"'), /^3 dead letters of .* run again when the node starts/);
+  assert.equal((await letters(folder, "--owner", "orgs/acme.com")).length, 3);
+  assert.equal((await letters(folder)).length, 3);
 });

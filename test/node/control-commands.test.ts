@@ -47,7 +47,7 @@ test("a part of the wrong type is refused, whatever it is", async () => {
   await refused({ command: "dead ls", ids: [7] });
 });
 
-test("more letters than one request does are done by several, without those that come meanwhile", async () => {
+test("more letters than one request does are done by several, without those that come meanwhile", async (t) => {
   const world = new TestWorld();
   const a = world.node("a", appOf({ talker: Talker }), ["b"]);
   world.pass(50);
@@ -59,11 +59,21 @@ test("more letters than one request does are done by several, without those that
   lose(10_050);
   assert.equal(a.kernel.state.dead.size, 10_050);
   let lateLetters = 3;
+  let underWay = 0;
+  let maxUnderWay = 0;
+  // Each operation seems to take a millisecond.
+  let slowMs = 0;
+  const now = performance.now.bind(performance);
+  t.mock.method(performance, "now", () => now() + slowMs);
   const handle = controlHandler({
     kernel: a.kernel,
     operate: async (operation) => {
       world.world.operate(a.node, operation);
+      slowMs++;
+      underWay++;
+      maxUnderWay = Math.max(maxUnderWay, underWay);
       await null;
+      underWay--;
       world.pass(1);
       if (lateLetters > 0) lose(lateLetters);
       lateLetters = 0;
@@ -87,14 +97,15 @@ test("more letters than one request does are done by several, without those that
     [...a.kernel.state.dead.keys()].sort((one, other) => one - other),
   );
   assert.deepEqual(await handle({ command: "dead ls", peer: "c" }), { letters: [], more: false });
-  const first = (await handle({ command: "dead drop", peer: "b" })) as { done: number; more: boolean; upTo: number };
-  assert.deepEqual([first.done, first.more], [10_000, true]);
-  assert.deepEqual(await handle({ command: "dead drop", peer: "b", upTo: first.upTo }), {
-    done: 50,
-    cannotRun: 0,
-    more: false,
-    upTo: first.upTo,
-  });
+  type Dropped = { done: number; more: boolean; upTo: number };
+  const answers = [(await handle({ command: "dead drop", peer: "b" })) as Dropped];
+  const [{ upTo }] = answers as [Dropped];
+  while (answers.at(-1)!.more) answers.push((await handle({ command: "dead drop", peer: "b", upTo })) as Dropped);
+  assert.ok(answers.length > 1 && maxUnderWay <= 256);
+  assert.equal(
+    answers.reduce((sum, { done }) => sum + done, 0),
+    10_050,
+  );
   assert.equal(a.kernel.state.dead.size, 3);
   assert.deepEqual(await handle({ command: "dead retry", all: true }), {
     done: 0,

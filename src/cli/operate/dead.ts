@@ -22,7 +22,7 @@ export const command: CommandSpec = {
     "A dead letter is a message whose handler failed at every try, or that may not have reached a peer that was lost.",
     "`ls` shortens the arguments of a message; with an ID it shows the whole letter.",
     "`retry` runs the message again, after all messages that have arrived by now. `drop` deletes letters. Both need either IDs,",
-    "--peer or --all. Letters that cannot run again, because the peer or the method is gone, remain.",
+    "--peer, --owner or --all. Letters that cannot run again, because the peer or the method is gone, remain.",
     "A caller that has already received the error does not get a second answer. A caller that is still waiting gets the answer,",
     "or an error if the letter is dropped.",
     "All this also works when the node is not running: messages then run, and callers get their answers, when the node starts.",
@@ -44,6 +44,11 @@ export const command: CommandSpec = {
       value: "NAME",
       help: "all letters that hold a message from or to this peer, or an answer from it",
     },
+    owner: {
+      type: "string",
+      value: "OWNER",
+      help: "all letters of this owner and the keys below it, such as orgs/acme",
+    },
     all: { type: "boolean", help: "all letters" },
     json: { type: "boolean", help: "print JSON" },
   },
@@ -57,17 +62,19 @@ const idsAtOnce = 1_000;
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const action = input.arguments["ACTION"] as "ls" | "retry" | "drop";
   const ids = node.ids(command, input.lists["ID"]!, 0);
-  const peer = input.values["peer"];
-  const isAll = input.flags["all"] === true;
-  const given = [ids.all.length > 0, peer !== undefined, isAll].filter(Boolean).length;
-  if (given > 1) throw usage(command, "IDs, --peer and --all exclude each other");
+  const { peer, owner } = input.values;
+  const whose = peer ?? owner;
+  // `--owner X --all` can only mean all letters of that owner.
+  const isAll = input.flags["all"] === true && owner === undefined;
+  const given = [ids.all.length > 0, peer !== undefined, owner !== undefined, isAll].filter(Boolean).length;
+  if (given > 1) throw usage(command, "IDs, --peer, --owner and --all exclude each other");
   if (given === 0 && action !== "ls")
-    throw usage(command, `dead ${action} needs the ID of a letter, --peer NAME or --all`);
-  if (action === "ls") await list(node, ids, peer, input.flags["json"] === true);
+    throw usage(command, `dead ${action} needs the ID of a letter, --owner OWNER, --peer NAME or --all`);
+  if (action === "ls") await list(node, ids, { peer, owner }, input.flags["json"] === true);
   else {
-    const request = { command: `dead ${action}`, peer, all: isAll ? true : undefined } as const;
+    const request = { command: `dead ${action}`, peer, owner, all: isAll ? true : undefined } as const;
     if (ids.all.length > 0 && ids.parts.length > 1) {
-      const letters = await lettersOf(node, ids, undefined);
+      const letters = await lettersOf(node, ids, {});
       const fit = letters.filter(({ canRetry }) => action === "drop" || canRetry !== false);
       node.assertListed(ids, fit, action === "drop" ? "dead letter" : "dead letter that can run again with the ID");
     }
@@ -81,7 +88,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
       await printJson({ action, done, ...(action === "retry" ? { told } : {}), cannotRun, ...runningField(running) });
     else {
       const remain = `${count(cannotRun)} cannot run again and remain: \`dead drop\` deletes them`;
-      const parts = [doneText(action, done, node.inAnswered(ids.all), peer), ...(cannotRun === 0 ? [] : [remain])];
+      const parts = [doneText(action, done, node.inAnswered(ids.all), whose), ...(cannotRun === 0 ? [] : [remain])];
       if (!running && done > 0) parts[0] += action === "retry" ? atStart : `; callers that wait get an error${atStart}`;
       await print(`${parts.join("; ")}\n`);
       if (action === "retry" && told > 0) await print(warning(told, done));
@@ -91,22 +98,20 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   }
 }
 
-async function lettersOf(
-  node: AskedNode,
-  ids: ChosenIds,
-  peer: string | undefined,
-): Promise<InPart<DeadLetterReport>[]> {
-  const choose = (part: AskedPart) => (ids.all.length === 0 ? { peer } : { ids: ids.of(part), whole: true });
+type Whose = Pick<LetterChoice, "peer" | "owner">;
+
+async function lettersOf(node: AskedNode, ids: ChosenIds, whose: Whose): Promise<InPart<DeadLetterReport>[]> {
+  const choose = (part: AskedPart) => (ids.all.length === 0 ? whose : { ids: ids.of(part), whole: true });
   const { answer } = await node.read("dead ls", choose, { parts: ids.parts });
   return [...answer.letters];
 }
 
-async function list(node: AskedNode, ids: ChosenIds, peer: string | undefined, json: boolean): Promise<void> {
-  const letters = await lettersOf(node, ids, peer);
+async function list(node: AskedNode, ids: ChosenIds, whose: Whose, json: boolean): Promise<void> {
+  const letters = await lettersOf(node, ids, whose);
   if (node.whole !== undefined) letters.sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
   if (json) await printJson(letters);
   else if (ids.all.length > 0) await print(letters.map(formatLetter).join("\n"));
-  else if (letters.length === 0) await print(`no dead letters${peer === undefined ? "" : ` of ${peer}`}\n`);
+  else if (letters.length === 0) await print(`no dead letters${ofText(whose.peer ?? whose.owner)}\n`);
   else await print(listText(letters, process.stdout.columns));
   const final = letters.filter(({ canRetry }) => canRetry === false).length;
   if (!json && final > 0)
@@ -139,7 +144,7 @@ async function operateOn(
   let sum: DeadAnswer = { done: 0, told: 0, cannotRun: 0, more: false, upTo: 0 };
   const send = async (batch: LetterChoice): Promise<void> => {
     const answer = await order<DeadAnswer>({ ...request, ...batch });
-    // Each answer counts all the letters that cannot run, so `cannotRun` is not added.
+    // The last answer counts all the letters that cannot run, so `cannotRun` is not added.
     sum = { ...answer, done: sum.done + answer.done, told: (sum.told ?? 0) + (answer.told ?? 0) };
   };
   if (ids.length === 0) await send({});
@@ -156,14 +161,18 @@ function warning(told: number, done: number): string {
   return `warning: ${whose} got an error already, may have asked again, and will not learn of this\n`;
 }
 
-function doneText(action: "retry" | "drop", done: number, ids: readonly Numbered[], peer: string | undefined): string {
+function doneText(action: "retry" | "drop", done: number, ids: readonly Numbered[], name: string | undefined): string {
   const verb =
     action === "retry" ? (done === 1 ? "runs again" : "run again") : done === 1 ? "is dropped" : "are dropped";
   if (ids.length > 0) return `dead ${ids.length === 1 ? "letter" : "letters"} ${ids.map(idText).join(", ")} ${verb}`;
-  const whose = peer === undefined ? "" : ` of ${peer}`;
+  const whose = ofText(name);
   return done === 0
     ? `no dead letter${whose} ${action === "retry" ? "runs again" : "is dropped"}`
     : `${count(done)}${whose} ${verb}`;
+}
+
+function ofText(name: string | undefined): string {
+  return name === undefined ? "" : ` of ${visibleLine(name)}`;
 }
 
 const atStart = " when the node starts";

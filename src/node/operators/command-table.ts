@@ -28,14 +28,7 @@ import {
   type WriteRow,
   writes,
 } from "./command-row.ts";
-import {
-  type DeadAnswer,
-  deadLetterReport,
-  isLetterOf,
-  type LetterChoice,
-  letterIds,
-  operateOnLetters,
-} from "./dead-letters.ts";
+import { type DeadAnswer, deadLetterReport, type LetterChoice, letterIds, operateOnLetters } from "./dead-letters.ts";
 import {
   type EffectAnswer,
   type EffectChoice,
@@ -159,11 +152,12 @@ export const commandTable = {
       after,
       ids: optional(listOf(naturalNumber)),
       peer: optional(text),
+      owner: optional(text),
       /** True leaves the arguments of a message unshortened, unless they are very large. */
       whole: unchecked<boolean | undefined>(),
     },
-    entries: ({ kernel }, { ids }) => letterIds(kernel.state, ids),
-    idOf: (id, { kernel }, { peer }) => (peer === undefined || isLetterOf(kernel.state, id, peer) ? id : undefined),
+    entries: ({ kernel }, choice) => letterIds(kernel.state, choice),
+    idOf: (id) => id,
     report: (id, { kernel }, { whole }) =>
       kernel.state.dead.has(id) ? deadLetterReport(id, kernel, whole) : undefined,
   }),
@@ -237,11 +231,12 @@ function letterCommand(action: "retry" | "drop"): WriteRow<LetterChoice, Promise
     arguments: {
       ids: optional(listOf(naturalNumber)),
       peer: optional(text),
+      owner: optional(text),
       all: optional(exactly(true)),
       upTo: optional(naturalNumber),
     },
     // A request that names no letters must not mean all of them.
-    isValid: ({ ids, peer, all }) => [ids, peer, all].filter((given) => given !== undefined).length === 1,
+    isValid: ({ ids, peer, owner, all }) => [ids, peer, owner, all].filter((given) => given !== undefined).length === 1,
     answer: (node, choice) => operateOnLetters(node, action, choice),
     merge: (answers) => addUp(answers, { upTo: minOf }),
   });

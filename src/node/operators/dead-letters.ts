@@ -1,9 +1,11 @@
 /**
- * Dead letters for an operator: describes them, and retries or drops some of them, those of a peer,
+ * Dead letters for an operator: describes them, and retries or drops some of them, those of a peer or an owner,
  * or all. Each letter is handled in its own system turn and counts as done when that is durable; many share a sync. The
  * kernel decides what a letter contains and whether it can run again.
  */
+import { performance } from "node:perf_hooks";
 import { callsOf, firstLine, MaceKenError } from "../../base/error.ts";
+import { topOfName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { formatValueList } from "../../observe/format/print-view.ts";
 import { describePayload } from "../../observe/state/describe-payload.ts";
@@ -11,8 +13,10 @@ import { type ContainerView, viewOf, type View, type ViewBounds } from "../../ob
 import type { DeadLetter, NodeState } from "../../turn/state/node-state.ts";
 import { readPayload, type Payload } from "../../turn/state/payload.ts";
 import type { NodeWriter } from "./command-row.ts";
-import { inSlices } from "../process/slices.ts";
-import { canRetry, absentServiceOf, type LetterSummary, summarizeLetter } from "../../turn/work/letter-view.ts";
+import { inBatches, inSlices } from "../process/slices.ts";
+import { nameOfLetter } from "../../turn/work/key-of-work.ts";
+import { requireOwners } from "./effect-commands.ts";
+import { canRetry, absentServiceOf, summarizeLetter } from "../../turn/work/letter-view.ts";
 
 export interface DeadLetterReport {
   readonly id: number;
@@ -44,13 +48,15 @@ export interface DeadLetterReports {
 }
 
 /**
- * Which letters to retry or drop: those in `ids`, all, or all of a peer. `upTo` leaves out letters that were added
+ * Which letters to retry or drop: those in `ids`, all, or all of a peer or an owner. `upTo` leaves out letters that were added
  * after the first of several requests.
  */
 export interface LetterChoice {
   readonly ids?: readonly number[] | undefined;
   readonly all?: true | undefined;
   readonly peer?: string | undefined;
+  /** As an operator types it: `orgs/acme`. */
+  readonly owner?: string | undefined;
   readonly upTo?: number | undefined;
 }
 
@@ -65,25 +71,30 @@ export interface DeadAnswer {
   readonly upTo: number;
 }
 
-/** A batch of this size is durable long before the caller's timeout. */
-const maxBatch = 10_000;
+/** A request for all letters is answered after this time, long before its caller's timeout. */
+const answerAfterMs = 2_000;
+/** Other system turns, such as those of a sweep, wait behind a batch. */
+const batches = { goalMs: 100, maxCount: 256 };
 
-/** Returns `ids` without repetitions, or the IDs of all letters. Errors: MK_USAGE for an ID in `ids` that does not exist. */
-export function letterIds(state: NodeState, ids: readonly number[] | undefined): Iterable<number> {
-  if (ids === undefined) return state.dead.keys();
-  const missing = ids.find((id) => !state.dead.has(id));
+/**
+ * The IDs of the chosen letters, without repetitions. Yields undefined for each other letter, for a caller that scans in slices.
+ * Errors: MK_USAGE for an ID in `ids` that does not exist, and for a text that names no owner.
+ */
+export function* letterIds(state: NodeState, { ids, peer, owner }: LetterChoice): Iterable<number | undefined> {
+  const missing = ids?.find((id) => !state.dead.has(id));
   if (missing !== undefined) throw noSuchLetter(missing);
-  return new Set(ids);
+  const owners = owner === undefined ? undefined : requireOwners(state, owner);
+  const isChosen = (letter: DeadLetter | undefined): boolean =>
+    letter !== undefined &&
+    (peer === undefined || summarizeLetter(letter).peer === peer) &&
+    (owners === undefined || owners.includes(ownerOfLetter(letter)));
+  for (const id of ids === undefined ? state.dead.keys() : new Set(ids))
+    yield isChosen(state.dead.get(id)) ? id : undefined;
 }
 
-export function isLetterOf(state: NodeState, id: number, peer: string): boolean {
-  return summaryOf(state, id)?.peer === peer;
-}
-
-/** Undefined if the letter is gone. */
-function summaryOf(state: NodeState, id: number): LetterSummary | undefined {
-  const letter = state.dead.get(id);
-  return letter && summarizeLetter(letter);
+/** Empty for a letter that belongs to no service of this node. */
+function ownerOfLetter(letter: DeadLetter): string {
+  return topOfName(nameOfLetter(letter) ?? "");
 }
 
 /** With `whole`, the arguments of the message are not shortened unless they are very large. */
@@ -112,28 +123,36 @@ export async function operateOnLetters(
   action: "retry" | "drop",
   request: LetterChoice,
 ): Promise<DeadAnswer> {
-  const { state } = kernel;
+  const { dead } = kernel.state;
   const isRetry = action === "retry";
+  const hasIds = request.ids !== undefined;
   const upTo = request.upTo ?? kernel.lastId;
   const chosen: number[] = [];
-  let cannotRun = 0;
-  const choose = (id: number): void => {
-    const letter = state.dead.get(id);
-    if (letter === undefined) throw noSuchLetter(id);
-    if (request.ids === undefined && id > upTo) return;
-    if (request.peer !== undefined && summarizeLetter(letter).peer !== request.peer) return;
-    if (!isRetry || canRetryLetter(kernel, letter)) chosen.push(id);
-    else if (request.ids === undefined) cannotRun++;
-    else throw cannotRetry(id, letter);
+  // The check may need a read of the letter's sleeping key.
+  const isPossible = (letter: DeadLetter): boolean => !isRetry || canRetryLetter(kernel, letter);
+  await inSlices(letterIds(kernel.state, request), (id) => {
+    if (id === undefined) return;
+    if (hasIds && !isPossible(dead.get(id)!)) throw cannotRetry(id, dead.get(id)!);
+    if (hasIds || id <= upTo) chosen.push(id);
+  });
+  const counts = { done: 0, told: 0, cannotRun: 0 };
+  const operateOn = async (id: number): Promise<void> => {
+    const letter = dead.get(id);
+    if (letter === undefined) return;
+    if (!hasIds && !isPossible(letter)) counts.cannotRun++;
+    else {
+      counts.done++;
+      if (summarizeLetter(letter).caller === "told") counts.told++;
+      await operate({ kind: isRetry ? "retryDeadLetter" : "dropDeadLetter", id });
+    }
   };
-  const ids = request.ids === undefined ? state.dead.keys() : new Set(request.ids);
-  // Each letter may need a read of its sleeping key.
-  if (isRetry && state.sleep !== undefined) await inSlices(ids, choose);
-  else for (const id of ids) choose(id);
-  const now = chosen.slice(0, request.ids === undefined ? maxBatch : undefined);
-  const told = now.filter((id) => summaryOf(state, id)?.caller === "told").length;
-  await Promise.all(now.map((id) => operate({ kind: isRetry ? "retryDeadLetter" : "dropDeadLetter", id })));
-  return { done: now.length, ...(told === 0 ? {} : { told }), cannotRun, more: now.length < chosen.length, upTo };
+  const endMs = performance.now() + answerAfterMs;
+  const isComplete = await inBatches(chosen, batches, async (batch) => {
+    await Promise.all(batch.map(operateOn));
+    return hasIds || counts.done === 0 || performance.now() < endMs;
+  });
+  const { done, told, cannotRun } = counts;
+  return { done, ...(told === 0 ? {} : { told }), cannotRun, more: !isComplete, upTo };
 }
 
 function noSuchLetter(id: number): MaceKenError {

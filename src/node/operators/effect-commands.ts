@@ -6,6 +6,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
 import { effectsByStep, type FoundEffect } from "../../observe/state/effects.ts";
 import { storedOwnersOf } from "../../observe/format/typed-keys.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
 import { storedKinds } from "../../turn/view/key-view.ts";
 import type { NodeWriter } from "./command-row.ts";
 import { canRetry } from "../../turn/work/letter-view.ts";
@@ -81,8 +82,7 @@ export async function pauseEffects(
   const isPause = action === "pause";
   const known = Object.keys(options.app.effects);
   const waiting = new Set(Array.from(state.effects.values(), ({ name }) => name));
-  const owners = typed === undefined ? [undefined] : storedOwnersOf(typed, storedKinds(state));
-  if (owners.length === 0) throw unknownOwner(typed!);
+  const owners = typed === undefined ? [undefined] : requireOwners(state, typed);
   const paused = (typed === undefined ? state.paused : state.pausedOwners?.get(owners[0]!)) ?? new Set<string>();
   // A node that does not run has no app.
   const unknown = names.find(
@@ -97,8 +97,11 @@ export async function pauseEffects(
   return { changed };
 }
 
-function unknownOwner(typed: string): MaceKenError {
-  return new MaceKenError("MK_USAGE", `${JSON.stringify(typed.slice(0, 200))} is no owner in this node`, {
+/** The stored names of the owner that an operator has typed. Errors: MK_USAGE. */
+export function requireOwners(state: NodeState, typed: string): string[] {
+  const owners = storedOwnersOf(typed, storedKinds(state));
+  if (owners.length > 0) return owners;
+  throw new MaceKenError("MK_USAGE", `${JSON.stringify(typed.slice(0, 200))} is no owner in this node`, {
     remedy: "An owner is a kind of keys with its parameter, such as orgs/acme, or the name of a service.",
   });
 }
