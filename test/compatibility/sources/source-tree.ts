@@ -10,6 +10,7 @@ import { brotliDecompressSync } from "node:zlib";
 import { type Ended, Started } from "../../cli/harness.ts";
 import type { Plan, Release, Verdict } from "../../fixtures/releases.ts";
 import { repository } from "../../lib/consumer-project.ts";
+import { seed } from "../../lib/seed.ts";
 
 const preload = new URL("preload.mjs", import.meta.url).href;
 const entry = fileURLToPath(new URL("entry.mjs", import.meta.url));
@@ -82,7 +83,8 @@ export class SourceTree {
         entry,
         file,
       ],
-      { MACEKEN_KEPT_TEST: JSON.stringify({ places: tolerated, log }) },
+      // Without MACEKEN_DAY, the date chooses among the cases of some kept tests.
+      { MACEKEN_KEPT_TEST: JSON.stringify({ places: tolerated, log, seed }), MACEKEN_DAY: String(seed) },
     );
     const reported = linesOf(report).map((line) => JSON.parse(line) as TestResult);
     const results = reported.filter(({ title, failure }) => title !== "loads" || failure !== undefined);
