@@ -20,12 +20,7 @@ export function operationTurn(kernel: OperationPorts, operation: Operation): Ext
         run: () => kernel.restarts.forgetPeer(operation.peer),
       };
     case "hurryEffect":
-      return {
-        kind: "system",
-        what: "retry an effect",
-        run: () => {},
-        committed: () => kernel.effects.hurry(operation.key),
-      };
+      return { ...operatorTurn(kernel.executor, operation), committed: () => kernel.effects.hurry(operation.key) };
     case "resumeEffect":
       return { ...operatorTurn(kernel.executor, operation), committed: () => kernel.effects.resumed() };
     case "flushSorted":

@@ -1,6 +1,6 @@
 /** Says what an idle system waits for, for the messages of tests that wait in vain. */
 import { span } from "../base/span.ts";
-import { everyTimer } from "../sim/world/whole-state.ts";
+import { everyEffect, everyTimer } from "../sim/world/whole-state.ts";
 import type { PartUnderTest } from "./part-under-test.ts";
 import { formatTarget } from "../sim/world/format-values.ts";
 
@@ -45,12 +45,12 @@ export function whatIsNext(nodes: ReadonlyMap<string, PartUnderTest>, nowMs: num
       const handler = formatTarget(each.handler());
       timer = { inMs, words: `next is a timer of ${node}, ${handler}, in ${span(inMs)}` };
     }
-    for (const { key, name: effect } of state.effects.values()) {
-      const { nextTryAt, error } = machine.kernel.view.effects.progressOf(key) ?? {};
+    for (const each of everyEffect(state)) {
+      const { nextTryAt, error } = machine.kernel.view.effects.progressOf(each.key, each.call) ?? {};
       const inMs = nextTryAt === undefined ? undefined : nextTryAt - nowMs;
       const how = inMs === undefined ? "is under way" : `is tried again in ${span(inMs)}`;
       const why = error === undefined ? "" : `, after the error: ${error.split("\n", 1)[0]}`;
-      const words = `the effect ${effect} of ${node} ${how}${why}`;
+      const words = `the effect ${each.name} of ${node} ${how}${why}`;
       if (inMs === undefined) other.push(words);
       else tries.push({ inMs, words });
     }

@@ -31,10 +31,12 @@ import {
   nameInSleeperKey,
   type Sleeper,
   sleeperTag,
+  workTag,
 } from "./sorted/sleeper-format.ts";
 import { type NodeState, type Origin, ReplyState } from "./state/node-state.ts";
 import { afterAll } from "./state/sorted-texts.ts";
 import { type DivisionPlan, heirOf, type Server } from "./work-owners.ts";
+import { effectEntryKey } from "./sorted/effect-entries.ts";
 
 /** The live entries of an old part. It refers to no object of that part's heap, so it can be kept while another part is loaded. */
 export class OldEntries {
@@ -74,12 +76,15 @@ export class OldEntries {
     }
   }
 
-  /** The new part of the sleeping key that waits for this call; undefined if none does. */
+  /** The new part of the sleeping key that waits for this call, or has asked for the effect with this number; undefined if there is none. */
   waiterOf(call: number): number | undefined {
-    const key = callEntryKey(call);
-    if (!this.#counts.has(sleeperTag.calls) || this.#deleted.has(key)) return undefined;
-    const value = this.#reader.get(this.#files, key, false);
+    const value = this.#get(sleeperTag.calls, callEntryKey(call)) ?? this.#get(workTag.effect, effectEntryKey(call));
     return value && this.heirOf(decodeTexts(value)[0]);
+  }
+
+  /** Only sleepers with this tag have such an entry. */
+  #get(tag: string, key: string): Uint8Array | undefined {
+    return this.#counts.has(tag) && !this.#deleted.has(key) ? this.#reader.get(this.#files, key, false) : undefined;
   }
 
   /** Adds the sleeping keys to `keys`, which has a number for each new part. */
@@ -165,17 +170,21 @@ export class EntryDivider {
   /** Writes the entries of all heirs. Call it once, before `list`. */
   run(routes: CallRoutes): void {
     const divideRequest = (key: string, value: Uint8Array): void => this.#divideRequest(key, value);
+    const followKey = (key: string, value: Uint8Array): void =>
+      this.#files.add(this.#old.heirOf(decodeTexts(value)[0]), key, value);
     // There is one rule for each kind of entry, by the first character of its key.
     const rules: Readonly<Record<string, (key: string, value: Uint8Array) => void>> = {
       a: divideRequest,
       c: (key, value) => this.#divideCall(key, value, routes),
+      e: followKey,
       i: divideRequest,
       k: (key, value) => this.#divideSleeper(key, value, routes),
       // Part 0 asks the new parts for their rows (lists/global-rows.ts).
       o: () => {},
       p: divideRequest,
+      q: followKey,
       r: (key, value) => (isRowKey(key) ? this.#divideRow(key, value) : this.#endGroup(key)),
-      t: (key, value) => this.#files.add(this.#old.heirOf(decodeTexts(value)[0]), key, value),
+      t: followKey,
     };
     for (const [key, value] of this.#old.scan(allEntries)) {
       const rule = rules[key[0]!];

@@ -15,12 +15,14 @@ import { beginRebuild, cancelLater, retryLater } from "./keys/upkeep.ts";
 import { activeTurn, type ActiveTurn } from "./running/active-turn.ts";
 import { findWaitingCall } from "./state/suspended-call.ts";
 import { absentServiceOf } from "./work/letter-view.ts";
+import { effectEntryKey, type EffectOfSleeper, findEffectOfSleeper } from "./sorted/effect-entries.ts";
+import { sendUpkeep } from "./running/upkeep-messages.ts";
 
 export type StateOperation =
   | { readonly kind: "retryDeadLetter"; readonly id: number }
   | { readonly kind: "dropDeadLetter"; readonly id: number }
-  /** `key` is the key that the node has given to an effect that is under way. */
-  | { readonly kind: "dropEffect"; readonly key: string }
+  /** `key` is the key that the node has given to an effect that is under way. With its `id`, the effect is also found if it sleeps. To hurry it is to end its backoff. */
+  | { readonly kind: "dropEffect" | "hurryEffect"; readonly key: string; readonly id?: number }
   /** With `owner`, it is only about the effects of that owner, and an empty `name` stands for all of them. */
   | { readonly kind: "pauseEffect" | "resumeEffect"; readonly name: string; readonly owner?: string | undefined }
   | { readonly kind: "rebuildList"; readonly id: string }
@@ -54,7 +56,13 @@ export function operatorTurn(node: OperatedState, operation: StateOperation): Ex
       return {
         kind: "system",
         what: "drop an effect",
-        run: () => dropEffect(activeTurn("effects drop"), operation.key),
+        run: () => drop(activeTurn("effects drop"), node.sleepers, operation),
+      };
+    case "hurryEffect":
+      return {
+        kind: "system",
+        what: "retry an effect",
+        run: () => wakeEffect(activeTurn("effects retry"), node.sleepers, operation),
       };
     case "pauseEffect":
     case "resumeEffect": {
@@ -104,6 +112,29 @@ function retry(turn: ActiveTurn, sleepers: Sleepers, id: number): void {
   const name = letter && absentServiceOf(turn.state, letter);
   if (name === undefined || !sleepers.mayHave(name)) retryLetter(turn, id);
   else retryLater(turn, name, id, removeLetter(turn.state, id)!);
+}
+
+interface MeantEffect {
+  readonly key: string;
+  readonly id?: number;
+}
+
+function findAsleep({ state }: ActiveTurn, { store }: Sleepers, { key, id }: MeantEffect): EffectOfSleeper | undefined {
+  return id === undefined || state.effects.has(key) ? undefined : findEffectOfSleeper(store, id);
+}
+
+/** An effect that sleeps leaves its queue now. A later turn wakes its key, and tells whoever waits for it. */
+function drop(turn: ActiveTurn, sleepers: Sleepers, meant: MeantEffect): void {
+  const found = findAsleep(turn, sleepers, meant);
+  if (found === undefined) return dropEffect(turn, meant.key);
+  sleepers.store.delete(found.entry);
+  sleepers.store.delete(effectEntryKey(found.call));
+  sendUpkeep(turn, "dropEffect", [found.name, found.key]);
+}
+
+function wakeEffect(turn: ActiveTurn, sleepers: Sleepers, meant: MeantEffect): void {
+  const found = findAsleep(turn, sleepers, meant);
+  if (found !== undefined) turn.keys?.wake(turn, found.name);
 }
 
 function cancelOfKey(turn: ActiveTurn, { name, token }: { readonly name: string; readonly token: string }): void {

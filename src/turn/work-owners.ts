@@ -150,7 +150,9 @@ export class WorkOwners {
       const { service, forward, what, call } = reply;
       // The answer to `this.turn.send` must not cross parts: only the service itself may call its private methods.
       const asker = askers.get(call) ?? (what.includes("/") ? undefined : splitHandler(what).service);
-      this.#place(reply, what, service === null ? this.#ofOrigin(forward) : this.#get(service), asker);
+      // A handler may have returned the reply of an effect, which now sleeps with its key.
+      const ofSleeper = forward !== null && what.startsWith("outside ") ? this.#sleepingWaiterOf(call) : undefined;
+      this.#place(reply, what, ofSleeper ?? (service === null ? this.#ofOrigin(forward) : this.#get(service)), asker);
       if (forward !== null) this.origins.set(forward, { part: this.of(reply), what });
     }
     for (const letter of state.dead.values()) {

@@ -3,7 +3,19 @@
  * meet each other often. No program waits for ever or runs for ever: every wait ends by a time limit or by `release`.
  */
 import { Random } from "../lib/random.ts";
-import type { Action, Client, Event, Message, Method, Program, Return, Script, Step, Wait } from "./program.ts";
+import type {
+  Action,
+  Client,
+  EffectSetup,
+  Event,
+  Message,
+  Method,
+  Program,
+  Return,
+  Script,
+  Step,
+  Wait,
+} from "./program.ts";
 
 type Operation = Step["op"];
 
@@ -87,6 +99,7 @@ const tinyLimits: Readonly<Record<string, readonly number[]>> = {
   maxMessageBytes: [4_000],
   unsyncedBytes: [1, 2_000],
   unsentAnswerBytes: [1],
+  sleepingEffectLanes: [1, 2],
 };
 
 export function drawProgram(seed: number): Program {
@@ -143,6 +156,19 @@ class Drawing {
         const event = this.#event(random.chance(60) ? "request" : random.from(happenings));
         return random.chance(50) ? { ...event, gap: random.below(random.from([3, 12, 60])) } : event;
       }),
+      ...(random.chance(60) && { effects: this.#effectSetup() }),
+    };
+  }
+
+  #effectSetup(): EffectSetup {
+    const random = this.#random;
+    return {
+      ...(random.chance(60) && { concurrency: random.from([1, 2]) }),
+      ...(random.chance(40) && { rate: { count: random.from([2, 4]), per: random.from([10, 300]) } }),
+      ...(random.chance(50) && { markStarts: true }),
+      ...(random.chance(30) && { lanes: random.from([1, 3]) }),
+      ...(random.chance(50) && { throttles: random.from(["effect", "key"] as const) }),
+      ...(random.chance(50) && { pausesOwner: true }),
     };
   }
 

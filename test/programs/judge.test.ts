@@ -14,6 +14,7 @@ const item = "orgs/a/items/1";
 const tell = { op: "tell", to: "hub", via: "plain", body: [] } as const;
 const program: Program = {
   ...{ seed: 1, parts: 1, sleep: "never", holds: false, nightMs: 15_000, limits: {}, born: [] },
+  effects: { rate: { count: 2, per: 10 } },
   history: [
     { op: "request", client: "key", to: "orgs/a", via: "plain", body: [tell, tell, { op: "effect" }] },
     { op: "request", client: "key", to: "orgs/a/tasks/1", via: "plain", body: [{ op: "timer", ms: 5, body: [] }] },
@@ -50,7 +51,7 @@ const plants: Readonly<Record<string, Plant>> = {
     set(entry("fire", "r1.0"), { count: 1 }),
   "1: a service's last state differs from its committed turns": (entry) => set(entry("fire", "r1.0"), { commits: 0 }),
   "2: an effect of an undone turn has run": (_, { effectStarts }) =>
-    effectStarts.push({ id: "r9", idempotencyKey: "9" }),
+    effectStarts.push({ ...effectStarts[0]!, id: "r9", idempotencyKey: "9" }),
   "3: a message was handled twice": (entry) => set(entry("begin", "r0.0"), { commits: 2 }),
   "3: a message was lost": (entry) => set(entry("begin", "r0.1"), { what: "other" }),
   "3: a message has overtaken an earlier one": (entry) => set(entry("begin", "r0.0"), { at: 999 }),
@@ -66,7 +67,12 @@ const plants: Readonly<Record<string, Plant>> = {
     requests[0]!.answers.push({ value: "r0.9", askedAfter: 2 }),
   "7: an effect has never run": (_, { effectsDone }) => effectsDone.delete("r4.1"),
   "7: an effect has no idempotency key of its own": (_, { effectStarts }) =>
-    effectStarts.push({ id: "r0.2", idempotencyKey: "9" }),
+    effectStarts.push({ ...effectStarts[0]!, id: "r0.2", idempotencyKey: "9" }),
+  "7: an effect that has begun before is told that it has not": (_, { effectStarts }) =>
+    effectStarts.push(effectStarts[0]!),
+  "7: a paused effect has started": (_, { effectStarts }) => Object.assign(effectStarts[0]!, { isPaused: true }),
+  "7: an effect has exceeded its rate": (_, { effectStarts }) =>
+    effectStarts.unshift(effectStarts[0]!, effectStarts[0]!),
   "7: yielded values have come out of order": (entry) => set(entry("value", "r2.0.0 2"), { value: 3 }),
   "8: a message has failed unnoticed": (entry) => set(entry("begin", "r0.1"), { commits: 0 }),
   "12: a handler has read rows that differ from the keys": (entry) => set(entry("read", "r4.0"), { value: [] }),

@@ -44,20 +44,24 @@ function groupBy<K>(entries: readonly Entry[], keyOf: (entry: Entry) => K): Map<
   return groups;
 }
 
-export function judge(ledger: Ledger, settings: Pick<Program, "parts" | "limits">, final: FinalState): Violation[] {
+export function judge(
+  ledger: Ledger,
+  settings: Pick<Program, "parts" | "limits" | "effects">,
+  final: FinalState,
+): Violation[] {
   return new Judge(ledger, settings).violations(final);
 }
 
 class Judge {
   readonly #ledger: Ledger;
-  readonly #settings: Pick<Program, "parts" | "limits">;
+  readonly #settings: Pick<Program, "parts" | "limits" | "effects">;
   readonly #committed: readonly Entry[];
   readonly #byStep: ReadonlyMap<string, Entry[]>;
   readonly #byAttempt: ReadonlyMap<number, Entry[]>;
   readonly #lives = new Map<number, Life>();
   readonly #found: Violation[] = [];
 
-  constructor(ledger: Ledger, settings: Pick<Program, "parts" | "limits">) {
+  constructor(ledger: Ledger, settings: Pick<Program, "parts" | "limits" | "effects">) {
     this.#ledger = ledger;
     this.#settings = settings;
     this.#committed = ledger.entries.filter(({ commits }) => commits > 0);
@@ -75,6 +79,7 @@ class Judge {
     this.#checkCalls();
     this.#checkTimers();
     this.#checkEffects();
+    this.#checkEffectLimits();
     this.#checkRequests();
     this.#checkFinal(final);
     return this.#found;
@@ -325,11 +330,26 @@ class Judge {
     }
   }
 
+  #checkEffectLimits(): void {
+    const { rate, markStarts } = this.#settings.effects ?? {};
+    const recent = new Map<string, number[]>();
+    for (const { id, name, process, atMs, isPaused, isOfShop } of this.#ledger.effectStarts) {
+      const hasOptions = isOfShop && name === "work";
+      // A try whose mark waits for the disk is under way.
+      this.#expect(!isPaused || (hasOptions && markStarts === true), "7: a paused effect has started", id);
+      if (!hasOptions || rate === undefined) continue;
+      const starts = [...(recent.get(process) ?? []).filter((at) => at > atMs - rate.per), atMs];
+      recent.set(process, starts);
+      this.#expect(starts.length <= rate.count / this.#settings.parts, "7: an effect has exceeded its rate", id);
+    }
+  }
+
   #checkEffects(): void {
     const { effectStarts, effectsDone, dropped } = this.#ledger;
     const keys = new Map<string, string>();
     const ids = new Map<string, string>();
-    for (const { id, idempotencyKey } of effectStarts) {
+    for (const { id, idempotencyKey, mayHaveRun } of effectStarts) {
+      this.#expect(mayHaveRun || !keys.has(id), "7: an effect that has begun before is told that it has not", id);
       const asked = this.#commit("effect", id) ?? this.#commit("askEffect", id);
       this.#expect(asked !== undefined, "2: an effect of an undone turn has run", id);
       const isStable = (keys.get(id) ?? idempotencyKey) === idempotencyKey && (ids.get(idempotencyKey) ?? id) === id;

@@ -59,6 +59,14 @@ export interface Request {
 }
 
 export interface EffectRun {
+  readonly name: string;
+  readonly isOfShop: boolean;
+  readonly mayHaveRun: boolean;
+  /** The process that has started the try, and its node time. */
+  readonly process: string;
+  readonly atMs: number;
+  /** An operator has paused the effect, for all owners or for this one. */
+  readonly isPaused: boolean;
   readonly id: string;
   readonly idempotencyKey: string;
 }

@@ -1,6 +1,8 @@
 /** The simulated machines of a generated program, and what an operator or a fault can do to them. */
-import { formatName } from "#maceken/base/service-key.js";
+import { formatName, topOfName } from "#maceken/base/service-key.js";
 import type { Operation } from "#maceken/kernel/contract/kernel-input.js";
+import { everyEffect } from "#maceken/sim/world/whole-state.js";
+import { isPausedFor } from "#maceken/turn/state/node-state.js";
 import { TurnStopwatch } from "#maceken/node/watching/turn-stopwatch.js";
 import type { Watchdog } from "#maceken/node/watching/watchdog.js";
 import type { MachinePorts, SimulatedMachine } from "#maceken/sim/machines/simulated-machine.js";
@@ -79,7 +81,19 @@ export class Machines {
         return listener(machine);
       },
       runEffect: (process, request) => {
-        this.#ledger.effectStarts.push({ id: request.args[0] as string, idempotencyKey: request.key });
+        const { args, key: idempotencyKey, name: effect, mayHaveRun = false } = request;
+        const { state, clock, ledger } = this.all.find((machine) => machine.name === name)!.kernel!.view;
+        const service = state.effects.get(idempotencyKey)?.service ?? "";
+        const isPaused = state.paused?.has(effect) === true || isPausedFor(state, effect, topOfName(service));
+        const run = {
+          id: args[0] as string,
+          idempotencyKey,
+          name: effect,
+          mayHaveRun,
+          isPaused,
+          isOfShop: name !== "peer",
+        };
+        this.#ledger.effectStarts.push({ ...run, process: `${name} ${ledger.beganAt}`, atMs: clock.now });
         runEffect(process, request);
       },
       onNote: (note) => {
@@ -160,9 +174,9 @@ export class Machines {
 
   dropEffects(): void {
     this.operate(this.all, ({ kernel }) =>
-      Array.from(kernel!.view.state.effects.values(), ({ key, args }) => {
+      Array.from(everyEffect(kernel!.view.state), ({ key, call, args }) => {
         this.#ledger.dropped.add(args[0] as string);
-        return { kind: "dropEffect", key };
+        return { kind: "dropEffect", key, id: call };
       }),
     );
   }

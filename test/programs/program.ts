@@ -122,6 +122,19 @@ export type Event =
   | { readonly op: "night" | "outage" | "shortage" | "partition" | "repair" | "snapshot" | "compact" | "rebuild" }
   | { readonly op: "retryLetters" | "dropLetters" | "cancelCalls" | "dropEffects" | "pauseEffects" | "resumeEffects" };
 
+/** The options of the shop's plain effect, and how its provider and its operator behave. */
+export interface EffectSetup {
+  readonly concurrency?: number;
+  readonly rate?: { readonly count: number; readonly per: number };
+  readonly markStarts?: true;
+  /** The calls are spread over this many `perKey` keys, which owners share. */
+  readonly lanes?: number;
+  /** During an outage the provider throttles the whole effect or one key, instead of failing. */
+  readonly throttles?: "effect" | "key";
+  /** A pause is only for the owner orgs/a. */
+  readonly pausesOwner?: true;
+}
+
 export interface Program {
   readonly seed: number;
   readonly parts: number;
@@ -131,6 +144,7 @@ export interface Program {
   readonly nightMs: number;
   /** The limits of the kernel that differ from the usual ones. */
   readonly limits: Readonly<Record<string, number>>;
+  readonly effects?: EffectSetup;
   /** What `born()` does in each new key. */
   readonly born: Script;
   /** `gap`: the next event comes after this many events of the simulator, instead of when the nodes are idle. */

@@ -2,6 +2,8 @@
  * Runs a generated program on simulated machines, and has it judged. After the program's history everything is repaired, and time passes
  * until all work has ended. Then the state is read, all keys are erased, and the nodes are searched for what is left.
  */
+import { nameOfPath } from "#maceken/base/service-key.js";
+import { Throttled } from "#maceken/index.js";
 import { setImmediate } from "node:timers/promises";
 import { partOf } from "#maceken/index.js";
 import { closeTurn, turnCount } from "#maceken/heap/changes/barrier.js";
@@ -115,7 +117,10 @@ class Run {
     const program = this.#program;
     const { effectsDone } = this.#ledger;
     const requireUp = () => {
-      if (this.#system.now() < this.#outageUntil) throw new Error("the provider is down");
+      if (this.#system.now() >= this.#outageUntil) return;
+      const { throttles } = program.effects ?? {};
+      if (throttles === undefined) throw new Error("the provider is down");
+      throw new Throttled(700, { only: throttles === "key" ? "key" : undefined });
     };
     const fakes = {
       work(id: unknown) {
@@ -237,7 +242,8 @@ class Run {
   }
 
   #switchEffects(kind: "pauseEffect" | "resumeEffect"): void {
-    this.#machines.operate(this.#machines.all, () => ["work", "values"].map((name) => ({ kind, name })));
+    const owner = this.#program.effects?.pausesOwner && nameOfPath(["orgs", "a"]);
+    this.#machines.operate(this.#machines.all, () => ["work", "values"].map((name) => ({ kind, name, owner })));
   }
 
   #endPartition(): void {

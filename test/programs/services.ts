@@ -639,7 +639,10 @@ const lists = rowFunctions.map((row) => ({
 }));
 const listsOf = (version: number) => lists[version % 2]!;
 
-export function shopOf(version: number, { sleep: when, holds }: Program) {
+export function shopOf(version: number, { sleep: when, holds, effects: setup = {} }: Program) {
+  const { concurrency, rate, markStarts, lanes } = setup;
+  const perKey = lanes === undefined ? undefined : { key: (id: string) => `${id.length % lanes}`, concurrency: 1 };
+  const work = effect(async (_, _id: string) => {}, { tries: 3, concurrency, rate, markStarts, perKey });
   const sleep = when !== "never";
   Org.lists = listsOf(version).orgs;
   Item.lists = listsOf(version).items;
@@ -652,7 +655,7 @@ export function shopOf(version: number, { sleep: when, holds }: Program) {
     .keyed("orgs/:org/fillers/:id", Filler, { sleep })
     .keyed("orgs/:org/cells/:id", Cell, { sleep })
     .keyed((key) => new Hub(key), { sleep })
-    .outside(effects);
+    .outside({ ...effects, work });
 }
 
 export const peerApp = app({ version: 1 })

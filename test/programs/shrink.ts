@@ -19,6 +19,7 @@ function* simplerPrograms(program: Program): Iterable<Program> {
   if (program.sleep !== "never") yield { ...program, sleep: "never" };
   if (program.holds) yield { ...program, holds: false };
   for (const name of Object.keys(program.limits)) yield { ...program, limits: without(program.limits, name) };
+  for (const name of Object.keys(program.effects ?? {})) yield { ...program, effects: without(program.effects!, name) };
   for (const born of simplerScripts(program.born)) yield { ...program, born };
   for (const [index, event] of program.history.entries())
     for (const simpler of simplerSteps(event)) yield { ...program, history: program.history.with(index, simpler) };

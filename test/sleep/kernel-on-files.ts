@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { MaceKenError } from "#maceken/base/error.js";
 import type { Outcome } from "#maceken/base/rejection.js";
 import { NotCached, type SortedFileSize, type SortedRead, type SortedReader } from "#maceken/base/sorted-files.js";
-import type { KernelEffect, Note } from "#maceken/kernel/contract/kernel-effect.js";
+import type { EffectRequest, KernelEffect, Note } from "#maceken/kernel/contract/kernel-effect.js";
 import type { ExternalRequest, KernelInput, Operation } from "#maceken/kernel/contract/kernel-input.js";
 import { type KernelLimits, type MemoryVerdict, noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { KernelCore } from "#maceken/kernel/kernel-core.js";
@@ -25,6 +25,8 @@ export type RequestOptions = Partial<Pick<ExternalRequest, "key" | "caller" | "s
 export class KernelOnFiles {
   readonly disk = newDisk();
   readonly notes: Note[] = [];
+  /** The tries of effects that have started. A test may empty it. */
+  readonly tries: EffectRequest[] = [];
   kernel!: KernelCore;
   /** While this is set, new sorted files and prefetches are not completed. */
   isDiskBusy = false;
@@ -62,6 +64,7 @@ export class KernelOnFiles {
     this.#app = app;
     this.#inputs = [];
     this.#waitingForDisk = [];
+    this.#started.length = 0;
     this.#alarmAt = Infinity;
     this.#files = new SortedFiles(this.disk, directory);
     this.kernel = this.#newKernel(app);
@@ -187,6 +190,20 @@ export class KernelOnFiles {
     }
   }
 
+  /** Lets the first try fail that is under way. */
+  failEffect(afterMs: number): void {
+    const event = {
+      kind: "failed",
+      cause: "error",
+      afterMs,
+      error: "down",
+      stack: undefined,
+      keepsValues: false,
+    } as const;
+    this.#inputs.push({ kind: "effectEvent", key: this.#started.shift()!, event });
+    this.settle();
+  }
+
   /** The kernel gets no input but its own alarms. */
   pass(ms: number): void {
     const until = this.#nowMs + ms;
@@ -237,8 +254,10 @@ export class KernelOnFiles {
       this.#listedAt.set(effect.turn, this.kernel.state.sorted?.files.map(({ number }) => number) ?? []);
       this.#inputs.push({ kind: "durable", turn: effect.turn });
     } else if (effect.kind === "answer") this.#answers.set(effect.request, effect.outcome);
-    else if (effect.kind === "outside") this.#started.push(effect.key);
-    else if (effect.kind === "note") this.notes.push(effect.note);
+    else if (effect.kind === "outside") {
+      this.#started.push(effect.key);
+      this.tries.push(effect);
+    } else if (effect.kind === "note") this.notes.push(effect.note);
     else if (effect.kind === "alarm") this.#alarmAt = this.#nowMs + effect.afterMs;
     else if (effect.kind === "again") {
       if (!this.#inputs.some(({ kind }) => kind === "tick")) this.#inputs.push({ kind: "tick" });

@@ -150,8 +150,6 @@ export interface Caller {
 export type Operation =
   | StateOperation
   | { readonly kind: "forgetPeer"; readonly peer: string }
-  /** Ends the backoff or the throttling of an effect that is under way. */
-  | { readonly kind: "hurryEffect"; readonly key: string }
   /** Writes the tombstones of all deleted entries of the sorted files. "compact" then merges all files into one. */
   | { readonly kind: "flushSorted" | "compact" };
 

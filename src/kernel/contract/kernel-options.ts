@@ -216,6 +216,8 @@ export interface KernelLimits {
   readonly unsentAnswerBytes: number;
   /** Limit for requests from outside that wait for their turns. When it is reached, new ones are refused. */
   readonly maxWaitingRequests: number;
+  /** For each effect: how many of the lanes that sleep in the sorted files are in memory too (effects/sleeping-lanes.ts). */
+  readonly sleepingEffectLanes: number;
   /** False in a simulated world, where effects have no tries and may end in any order: each starts at once, whatever its options. */
   readonly limitsEffects: boolean;
 }
@@ -251,6 +253,7 @@ export const defaultLimits: KernelLimits = {
   unsyncedBytes: 64 * 1024 * 1024,
   unsentAnswerBytes: 64 * 1024 * 1024,
   maxWaitingRequests: 100_000,
+  sleepingEffectLanes: 4_096,
   limitsEffects: true,
 };
 

@@ -3,6 +3,7 @@
  * waits: that of its `perKey` key, or else of its owner. A backlog may have a million of both, so they are small.
  */
 import { topOfName } from "../../base/service-key.ts";
+import type { LastTry, SleepingEffect } from "../../turn/keys/sleeper-work.ts";
 import type { EffectState } from "../../turn/state/node-state.ts";
 import type { Due } from "./due-heap.ts";
 import { type Linked, LinkedList } from "./linked-list.ts";
@@ -26,11 +27,7 @@ export type RunPhase =
   | "ended";
 
 /** The earlier tries of a run, in this process. */
-export interface TryHistory {
-  /** How many have failed, without those that do not count. */
-  readonly tries: number;
-  readonly error: string | undefined;
-  readonly stack?: string | undefined;
+export interface TryHistory extends LastTry {
   /** Only if the last try has met an outage: how many in a row have, and when. */
   readonly outages?: { readonly count: number; readonly at: number } | undefined;
 }
@@ -79,6 +76,20 @@ export function ownerOfEffect({ service = "" }: Pick<EffectState, "service">): s
   return topOfName(service);
 }
 
+/** What a lane knows of its effects that sleep with their keys (sleeping-lanes.ts). */
+export interface LaneWindow {
+  /** The entry from which reading goes on. */
+  from: string;
+  /** The effects that were read, the next one last. They may have woken since. */
+  ahead: SleepingEffect[];
+  /** None of them is due before this time. */
+  dueAt: number;
+  /** Node time at which the first of them was asked for. */
+  oldestAt: number;
+  /** It has passed the effects of a paused owner. */
+  hasSkipped: boolean;
+}
+
 /** The list has its queued runs. The lane is itself an item of its queue's rotation. */
 export class EffectLane extends LinkedList<Run> implements Due, Linked<EffectLane> {
   readonly id: string;
@@ -87,6 +98,7 @@ export class EffectLane extends LinkedList<Run> implements Due, Linked<EffectLan
   takenSlots = 0;
   /** Undefined unless it has a rate, or was throttled. */
   gate: StartGate | undefined;
+  window: LaneWindow | undefined = undefined;
   previous: EffectLane | undefined = undefined;
   next: EffectLane | undefined = undefined;
   /** When it has to be looked at again. */

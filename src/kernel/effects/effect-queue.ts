@@ -9,29 +9,26 @@ import { messageOf } from "../../base/error.ts";
 import type { NodePart } from "../../base/part.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import type { EffectPolicy, Rate } from "../../service/effect.ts";
+import { laneOfKey, laneOfOwner, ownerOfLane, type QueuePlace, queueEntryKey } from "../../turn/keys/sleeper-work.ts";
 import type { EffectState } from "../../turn/state/node-state.ts";
 import { DueHeap } from "./due-heap.ts";
 import { EffectLane, ownerOfEffect, Run } from "./effect-lane.ts";
 import { LinkedList } from "./linked-list.ts";
+import { type SleepingLanePorts, SleepingLanes } from "./sleeping-lanes.ts";
 import { shareOfRate, StartGate } from "./start-gate.ts";
 
-export interface QueuePorts {
+export interface QueuePorts extends SleepingLanePorts {
   readonly part: NodePart | undefined;
-  now(): number;
-  isOwnerPaused(name: string, owner: string): boolean;
 }
-
-/** The first character of a lane's ID says whether an owner or a `perKey` key follows. */
-const ownerPrefix = "o";
-const keyPrefix = "k";
 
 export class EffectQueue {
   readonly name: string;
   readonly policy: EffectPolicy;
   readonly gate: StartGate;
+  readonly sleeping: SleepingLanes;
   /** The runs that have a slot. */
   readonly slots = new Set<Run>();
-  /** How many runs wait for a slot, for their time or for an operator. */
+  /** How many runs wait for a slot, for their time or for an operator, without those that sleep. */
   waitingCount = 0;
   readonly #ports: QueuePorts;
   readonly #lanes = new Map<string, EffectLane>();
@@ -48,6 +45,7 @@ export class EffectQueue {
     const rates: Rate[] = policy.rate === undefined ? [] : [shareOfRate(policy.rate, ports.part)];
     if (policy.spacingMs > 0) rates.push({ count: 1, perMs: policy.spacingMs });
     this.gate = new StartGate(rates);
+    this.sleeping = new SleepingLanes(name, ports);
   }
 
   // ---- runs come and go
@@ -55,14 +53,14 @@ export class EffectQueue {
   /** The run is in no lane's queue yet. If `perKey` fails, it gets the lane of its owner, and `mistakeOf` says why. */
   newRun(effect: EffectState): Run {
     const key = this.#keyOf(effect);
-    const lane = this.#laneOf(typeof key === "string" ? keyPrefix + key : ownerPrefix + ownerOfEffect(effect));
+    const lane = this.#laneOf(typeof key === "string" ? laneOfKey(key) : laneOfOwner(ownerOfEffect(effect)));
     lane.runCount++;
     return new Run(effect, lane, this.#ports.now());
   }
 
   /** Why the run must fail without a try; undefined if it may run. */
   mistakeOf({ effect, lane }: Run): string | undefined {
-    const key = lane.id.startsWith(keyPrefix) ? undefined : this.#keyOf(effect);
+    const key = ownerOfLane(lane.id) === undefined ? undefined : this.#keyOf(effect);
     return typeof key === "object" ? key.mistake : undefined;
   }
 
@@ -157,6 +155,28 @@ export class EffectQueue {
     this.#review(run.lane);
   }
 
+  // ---- sleep
+
+  /** Where the run would wait if its key fell asleep. Undefined unless it waits. */
+  placeOf({ phase, lane, dueAt, history }: Run): QueuePlace | undefined {
+    if (phase !== "queued" && phase !== "delayed" && phase !== "paused") return undefined;
+    return { lane: lane.id, process: this.#ports.process(), dueAt, lastTry: history };
+  }
+
+  /** Call it before the run is removed. */
+  fellAsleep(run: Run): void {
+    const place = this.placeOf(run)!;
+    this.sleeping.add(run.lane, { ...place, entry: queueEntryKey(run.effect, place), at: run.effect.at ?? 0 });
+  }
+
+  /** Moves the cursor through the sleeping lanes by one. */
+  seek(): void {
+    this.sleeping.seek(
+      (id) => this.#laneOf(id),
+      (lane) => this.#review(lane),
+    );
+  }
+
   // ---- gates
 
   /** Starts no try before `until`: in the whole effect, or only in this lane. */
@@ -171,8 +191,11 @@ export class EffectQueue {
 
   /** When a waiting run is tried next, if a failed try or a throttling provider has set a time for that. */
   nextTryAt({ phase, dueAt, lane }: Run): number | undefined {
-    if (phase !== "queued" && phase !== "delayed") return undefined;
-    const at = Math.max(dueAt, this.gate.throttledUntil, lane.gate?.throttledUntil ?? 0);
+    return phase === "queued" || phase === "delayed" ? this.nextTryIn(lane.id, dueAt) : undefined;
+  }
+
+  nextTryIn(lane: string, dueAt: number): number | undefined {
+    const at = Math.max(dueAt, this.gate.throttledUntil, this.#lanes.get(lane)?.gate?.throttledUntil ?? 0);
     return at > this.#ports.now() ? at : undefined;
   }
 
@@ -180,12 +203,14 @@ export class EffectQueue {
   hurry(run: Run): void {
     this.gate.open();
     run.lane.gate?.open();
+    if (this.sleeping.isCrowded) this.sleeping.searchAgain(false);
     this.detach(run);
     this.enqueue(run, Math.min(run.dueAt, this.#ports.now()));
   }
 
   /** Call it when an operator has resumed the effects of an owner. */
-  resumeOwners(): void {
+  resumeOwners(hasSleepers: boolean): void {
+    if (hasSleepers) this.sleeping.searchAgain(true);
     for (const run of [...this.#paused]) {
       this.detach(run);
       this.enqueue(run);
@@ -195,9 +220,9 @@ export class EffectQueue {
 
   // ---- what starts next
 
-  /** When `takeDue` has to be called. */
+  /** When `takeDue` or `seek` has to be called. */
   get dueAt(): number {
-    return Math.min(this.#timedRuns.dueAt, this.#timedLanes.dueAt);
+    return Math.min(this.#timedRuns.dueAt, this.#timedLanes.dueAt, this.sleeping.dueAt);
   }
 
   /** Queues the runs whose backoff is over, and stops at a resting one, which it returns. Call it until it returns none. */
@@ -218,23 +243,25 @@ export class EffectQueue {
     return this.#rotation.first !== undefined;
   }
 
-  /** The first run of the lane whose turn it is, which then goes to the end of the rotation. */
-  next(): Run | undefined {
+  /** The lane whose turn it is, which then goes to the end of the rotation. */
+  nextLane(): EffectLane | undefined {
     for (let lane = this.#rotation.first; lane !== undefined; lane = this.#rotation.first) {
       this.#rotation.remove(lane);
-      if (this.#opensAt(lane) <= this.#ports.now()) this.#skipPaused(lane);
       this.#review(lane);
-      if (this.#rotation.has(lane)) return lane.first;
+      if (this.#rotation.has(lane)) return lane;
     }
     return undefined;
   }
 
-  #skipPaused(lane: EffectLane): void {
+  /** The first run of the lane that is awake, and whose owner is not paused. */
+  firstOf(lane: EffectLane): Run | undefined {
     for (let run = lane.first; run !== undefined && this.#isPaused(run); run = lane.first) {
       lane.remove(run);
       run.phase = "paused";
       this.#paused.add(run);
     }
+    this.#review(lane);
+    return lane.first;
   }
 
   #isPaused({ effect }: Run): boolean {
@@ -253,30 +280,34 @@ export class EffectQueue {
   /** Infinity while the lane waits for a slot of its own, or for an operator. */
   #opensAt(lane: EffectLane): number {
     if (!this.hasRoomIn(lane)) return Infinity;
-    const { id, gate } = lane;
-    if (id.startsWith(ownerPrefix) && this.#ports.isOwnerPaused(this.name, id.slice(1))) return Infinity;
-    return gate?.opensAt(this.#ports.now()) ?? 0;
+    const owner = ownerOfLane(lane.id);
+    if (owner !== undefined && this.#ports.isOwnerPaused(this.name, owner)) return Infinity;
+    return lane.gate?.opensAt(this.#ports.now()) ?? 0;
   }
 
   /** Lets the lane take its turn if it can, or wait for its time, or forgets it. */
   #review(lane: EffectLane): void {
+    const now = this.#ports.now();
+    const workAt = lane.first === undefined ? (lane.window?.dueAt ?? Infinity) : 0;
     if (this.#rotation.has(lane)) {
-      if (lane.first !== undefined) return;
+      if (workAt <= now) return;
       this.#rotation.remove(lane);
     }
     this.#timedLanes.remove(lane);
-    const isUnused = lane.runCount === 0;
-    if (lane.first === undefined && !isUnused) return;
-    lane.dueAt = isUnused ? (lane.gate?.idleAt ?? 0) : this.#opensAt(lane);
+    const readyAt = workAt === Infinity ? Infinity : Math.max(workAt, this.#opensAt(lane));
+    if (readyAt > now && lane.window !== undefined && lane.takenSlots === 0 && this.sleeping.isCrowded)
+      this.sleeping.close(lane, readyAt);
+    const isUnused = lane.runCount === 0 && lane.window === undefined;
+    lane.dueAt = isUnused ? (lane.gate?.idleAt ?? 0) : readyAt;
     if (lane.dueAt === Infinity) return;
-    if (lane.dueAt > this.#ports.now()) this.#timedLanes.add(lane);
-    else if (isUnused) this.#lanes.delete(lane.id);
-    else this.#rotation.push(lane);
+    if (lane.dueAt > now) this.#timedLanes.add(lane);
+    else if (!isUnused) this.#rotation.push(lane);
+    else if (this.#lanes.get(lane.id) === lane) this.#lanes.delete(lane.id);
   }
 
   // ---- for operators
 
-  /** Node time at which the oldest effect was asked for that has not ended. Of each lane, only the front is looked at. */
+  /** Node time at which the oldest effect that is awake was asked for. Of each lane, only the front is looked at. */
   get oldestAt(): number {
     let oldest = Infinity;
     const visit = (run: Run | undefined): void => {

@@ -3,13 +3,19 @@
  * (effect-queue.ts), and has the driver start one try at a time for each free slot, never before the turn that asked for
  * the effect is durable (K2). A failed try returns to its queue. Tries, backoffs and rates are those of this process:
  * after a restart, every effect of the table is tried again at once.
+ *
+ * A run that only waits may fall asleep with its key, and then leaves memory. When its turn comes, its key is woken.
  */
 import { contextOf } from "../../base/async-context.ts";
+import { MaceKenError } from "../../base/error.ts";
 import { Queue } from "../../base/queue.ts";
+import { topOfName } from "../../base/service-key.ts";
 import { type EffectPolicy, policyOf, withoutLimits } from "../../service/effect.ts";
 import type { SystemInput } from "../../turn/running/turn-input.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import { effectsAbove } from "../../turn/running/who-waits.ts";
+import { type QueuePlace, type SleepingEffect, sleepingEffectGroups } from "../../turn/keys/sleeper-work.ts";
+import type { SortedStore } from "../../turn/sorted/sorted-store.ts";
 import { type EffectState, isPausedFor, type NodeState } from "../../turn/state/node-state.ts";
 import { yieldPositionOf } from "../../turn/state/yielded-values.ts";
 import { runOf } from "../contract/crash-note.ts";
@@ -19,8 +25,9 @@ import type { KernelCounters, KernelLimits, KernelOptions } from "../contract/ke
 import type { RunLedger } from "../records/run-ledger.ts";
 import { poisonEffect, poisonNote } from "../waiting/parking.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";
-import { ownerOfEffect, type Run } from "./effect-lane.ts";
+import { type EffectLane, ownerOfEffect, type Run } from "./effect-lane.ts";
 import { EffectQueue, type QueuePorts } from "./effect-queue.ts";
+import { EffectFigures, type EffectsView } from "./effect-figures.ts";
 import { SlotLending } from "./slot-lending.ts";
 import { beginningOfMarks, type LogAtStart, markingOf, mayHaveRunBefore } from "./start-marks.ts";
 
@@ -29,35 +36,20 @@ import { beginningOfMarks, type LogAtStart, markingOf, mayHaveRunBefore } from "
  * queue is empty, and an effect without a limit may have more runs than their descriptions leave room for.
  */
 const maxReleasesInRow = 256;
-/** While memory allows one run at a time, a step looks at this many lanes for an owner that has none. */
+/** What reading a lane, and waking a key, count as in that limit. */
+const readCost = 4;
+const wakingCost = 8;
+/** As many steps of the cursor through the sleeping lanes come before a round of the event loop. */
+const maxSeeksInRow = 64;
+/** After an error of the disk, sleeping effects are left alone for this long. */
+const diskBackoffMs = 1_000;
+/** While memory keeps some lanes from starting a run, a step looks at this many for one that can. */
 const maxSkippedLanes = 64;
 /** The backoff during an outage can be short, because only effects that have a slot retry. */
 const maxOutageBackoffMs = 1_000;
-/** An outage counts as over when a later try has run for this long. A try that waits for rows may run for days. */
-const outageOverMs = 30_000;
 
 /** How many runs memory allows. "one": one for each effect at a time, and only for an owner that has no other. */
 export type ReleaseLimit = "all" | "one" | "none";
-
-/** What the running process knows of an effect that is under way. */
-export interface EffectProgress {
-  readonly isRunning: boolean;
-  readonly tries: number;
-  readonly error?: string;
-  /** The stack of the error, with only the program's own frames. */
-  readonly stack?: string;
-  /** Node time. */
-  readonly nextTryAt?: number;
-}
-
-export interface EffectBacklog {
-  readonly name: string;
-  /** How many runs wait for a slot, for their time or for an operator, and how many have a slot. */
-  readonly waiting: number;
-  readonly running: number;
-  /** Node time at which the oldest of them was asked for; undefined if there is none. */
-  readonly oldestAt: number | undefined;
-}
 
 export interface EffectQueuePorts {
   readonly state: NodeState;
@@ -70,6 +62,13 @@ export interface EffectQueuePorts {
   readonly counters: KernelCounters;
   readonly ledger: RunLedger;
   readonly queue: Pick<TurnQueue, "addEffectOutcome" | "keepEffectOutcome">;
+  readonly executor: { readonly sorted: SortedStore };
+  readonly sleep:
+    | {
+        readonly sweeper: { isBehind(isForRequest: boolean): boolean };
+        wakingFor(effect: Pick<SleepingEffect, "entry" | "name">): SystemInput;
+      }
+    | undefined;
   /** False while turns wait for the disk, and after the last record. */
   readonly mayRunTurns: boolean;
   readonly turns: { runNow(input: SystemInput): boolean };
@@ -88,13 +87,14 @@ type Unsynced =
       readonly isConsumed: boolean;
     };
 
-export class EffectQueues {
+export class EffectQueues implements EffectsView {
   readonly #kernel: EffectQueuePorts;
   readonly #queuePorts: QueuePorts;
   readonly #queues = new Map<string, EffectQueue>();
   /** By the key of the effect. */
   readonly #runs = new Map<string, Run>();
   readonly #lending: SlotLending;
+  readonly #figures: EffectFigures;
   readonly #unsynced = new Queue<Unsynced>();
   /** The runs of this step that need a mark. */
   #unmarked: Run[] = [];
@@ -110,6 +110,9 @@ export class EffectQueues {
   /** Whether something has happened that may let a run start. */
   #hasChanged = false;
   #releasesLeft = maxReleasesInRow;
+  #seeksLeft = maxSeeksInRow;
+  #noReadBefore = 0;
+  #lastReadError: string | undefined;
   /** Whether the input of this step has come from an effect. */
   #isReport = false;
   /** When `advance` has to be called although nothing happens, in ms since the start of the process. */
@@ -119,7 +122,16 @@ export class EffectQueues {
     this.#kernel = kernel;
     const now = (): number => kernel.clock.processMs;
     const isOwnerPaused = (name: string, owner: string): boolean => isPausedFor(kernel.state, name, owner);
-    this.#queuePorts = { part: kernel.options.part, now, isOwnerPaused };
+    this.#queuePorts = {
+      part: kernel.options.part,
+      store: kernel.executor.sorted,
+      maxLanes: kernel.limits.sleepingEffectLanes,
+      process: () => this.#firstTurn,
+      now,
+      isOwnerPaused,
+      damaged: (error) => this.#noteReadError(error),
+    };
+    this.#figures = new EffectFigures(kernel, this.#runs, this.#queues, (name) => this.#queueOf(name));
     this.#lending = new SlotLending({ find: (key) => this.#runs.get(key), now, note: (note) => kernel.note(note) });
   }
 
@@ -134,11 +146,14 @@ export class EffectQueues {
     this.#firstTurn = turn;
     this.#found = { beganAt: ledger.beganAt, lastId };
     for (const effect of state.effects.values()) this.#queueOf(effect.name).enqueue(this.#add(effect));
+    for (const { name } of sleepingEffectGroups(state)) this.#queueOf(name).sleeping.searchAgain(false);
+    this.#hasChanged = true;
   }
 
   /** Call it after each record that says that the process has begun. */
   began(): void {
     const { state, options, ledger } = this.#kernel;
+    this.#figures.isRunning = true;
     const names = Object.keys(options.app.effects).filter((name) => this.#marksStarts(this.#policyOf(name)));
     const turn = beginningOfMarks(state, names, this.#found, ledger.beganAt);
     this.#found = { ...this.#found, beganAt: ledger.beganAt };
@@ -167,7 +182,7 @@ export class EffectQueues {
   // ---- turns
 
   /** Call it after a turn has committed. */
-  committed({ effectKeys, abandonedKeys, consumedEffect }: TurnOutputs): void {
+  committed({ effectKeys, abandonedKeys, consumedEffect, wokenEffects, sleptEffects }: TurnOutputs): void {
     const { state, executed: turn } = this.#kernel;
     for (const key of abandonedKeys) {
       const run = this.#runs.get(key);
@@ -181,6 +196,35 @@ export class EffectQueues {
     const looping = consumedEffect === undefined ? undefined : this.#runs.get(consumedEffect);
     if (looping !== undefined) this.#tookBatch(looping);
     for (const key of effectKeys) this.#asked(state.effects.get(key)!, turn);
+    for (const key of sleptEffects) this.#fellAsleep(this.#runs.get(key)!);
+    // Each goes to the front of its lane if it is older than the run there.
+    for (const { effect, place } of wokenEffects.toSorted(
+      (a, b) => b.place.dueAt - a.place.dueAt || b.effect.call - a.effect.call,
+    ))
+      if (state.effects.get(effect.key) === effect) this.#woke(effect, place);
+  }
+
+  /** Undefined if the effect keeps its key awake. */
+  placeOf({ key, name }: EffectState): QueuePlace | undefined {
+    const run = this.#runs.get(key);
+    if (run === undefined || run.activity !== undefined || this.#lending.isAwaited(run)) return undefined;
+    return this.#queueOf(name).placeOf(run);
+  }
+
+  #fellAsleep(run: Run): void {
+    this.#queueOf(run.effect.name).fellAsleep(run);
+    this.#figures.countFailedAsleep(run, 1);
+    this.#drop(run);
+    this.#hasChanged = true;
+  }
+
+  /** An effect falls asleep only when the turn that has asked for it is durable, or with `markStarts`, whose mark comes later. */
+  #woke(effect: EffectState, place: QueuePlace): void {
+    const run = this.#add(effect);
+    const queue = this.#queueOf(effect.name);
+    run.history = queue.sleeping.lastTryOf(place);
+    this.#figures.countFailedAsleep(run, -1);
+    queue.enqueue(run, queue.sleeping.dueAtOf(place));
   }
 
   #tookBatch(run: Run): void {
@@ -313,8 +357,11 @@ export class EffectQueues {
 
   /** Call it after the turns of each step. It may run further turns. */
   advance(): void {
-    if (this.#isReport) this.#isReport = false;
-    else this.#releasesLeft = maxReleasesInRow;
+    if (!this.#isReport) {
+      this.#releasesLeft = maxReleasesInRow;
+      this.#seeksLeft = maxSeeksInRow;
+    }
+    this.#isReport = false;
     if (this.#unsynced.length > 0) this.#passDurable();
     if (!this.#hasChanged && this.#dueAt > this.#kernel.clock.processMs) return;
     this.#dueAt = Infinity;
@@ -334,7 +381,7 @@ export class EffectQueues {
 
   /** Whether another step would start more runs. */
   get hasReady(): boolean {
-    return this.#hasChanged && this.#releasesLeft <= 0;
+    return this.#hasChanged && (this.#releasesLeft <= 0 || this.#seeksLeft <= 0);
   }
 
   /** When a step is needed although nothing happens, in node time. */
@@ -377,14 +424,19 @@ export class EffectQueues {
       this.#settle(rested);
       if (isOpen() && queue.mayJump(rested)) this.#release(queue, rested, false);
     }
-    while (queue.hasReadyLanes && isOpen()) {
-      if (this.#releasesLeft <= 0) return false;
-      if (!this.#releaseNext(queue)) break;
-    }
+    while (this.#seeksLeft > 0 && queue.sleeping.dueAt <= clock.processMs && this.#read(() => queue.seek()))
+      this.#seeksLeft--;
+    while (this.#releasesLeft > 0 && queue.hasReadyLanes && isOpen()) if (!this.#releaseNext(queue)) break;
     if (this.#lending.hasLenders) this.#lending.noteDeadlock(queue);
     const opensAt = queue.hasReadyLanes && !isPaused ? queue.gate.opensAt(clock.processMs) : 0;
-    this.#dueAt = Math.min(this.#dueAt, queue.dueAt, opensAt > clock.processMs ? opensAt : Infinity);
-    return true;
+    for (const at of [queue.dueAt, opensAt, this.#noReadBefore])
+      if (at > clock.processMs) this.#dueAt = Math.min(this.#dueAt, at);
+    if (queue.sleeping.dueAt <= clock.processMs) {
+      // Lanes that have closed make room for the cursor.
+      if (this.#mayRead) this.#seeksLeft = 0;
+      return false;
+    }
+    return this.#releasesLeft > 0 && (this.#mayWake || !queue.sleeping.hasOpenLanes);
   }
 
   /** Returns false if no run can have a slot. */
@@ -397,11 +449,66 @@ export class EffectQueues {
   }
 
   #nextOf(queue: EffectQueue): Run | undefined {
-    for (let skipped = 0; skipped < maxSkippedLanes; skipped++) {
-      const run = queue.next();
-      if (run === undefined || this.#limit === "all" || !this.hasReleased(ownerOfEffect(run.effect))) return run;
+    const mayStart = (owner: string): boolean => this.#limit === "all" || !this.hasReleased(owner);
+    for (let skipped = 0; skipped < maxSkippedLanes && this.#releasesLeft > 0; ) {
+      const lane = queue.nextLane();
+      if (lane === undefined) break;
+      const isBlocked = lane.window !== undefined && !this.#wakeFirst(queue, lane, mayStart);
+      const run = queue.firstOf(lane);
+      if (run !== undefined && mayStart(ownerOfEffect(run.effect))) return run;
+      if (run !== undefined || isBlocked) skipped++;
     }
     return undefined;
+  }
+
+  get #mayRead(): boolean {
+    return this.#kernel.clock.processMs >= this.#noReadBefore;
+  }
+
+  get #mayWake(): boolean {
+    const { mayRunTurns, sleep } = this.#kernel;
+    return mayRunTurns && sleep?.sweeper.isBehind(false) === false && this.#mayRead;
+  }
+
+  /** Wakes the key of the lane's first effect, if that sleeps. Returns false if memory or the disk does not allow that now. */
+  #wakeFirst(queue: EffectQueue, lane: EffectLane, mayStart: (owner: string) => boolean): boolean {
+    const { state, sleep, turns, clock } = this.#kernel;
+    let first: SleepingEffect | undefined;
+    const read = (): void => {
+      first = queue.sleeping.first(lane);
+    };
+    if (!this.#mayWake || !this.#read(read)) return false;
+    if (first !== undefined && !mayStart(topOfName(first.name))) return false;
+    this.#releasesLeft -= first === undefined ? readCost : wakingCost;
+    if (first === undefined) return true;
+    queue.sleeping.take(lane);
+    if (state.keyed!.has(first.name)) return true;
+    // After a failure, the second turn leaves the waking to a message. Both fail only if the disk does.
+    if (turns.runNow(sleep!.wakingFor(first)) || turns.runNow(sleep!.wakingFor(first))) return true;
+    queue.sleeping.add(lane, first);
+    this.#noReadBefore = clock.processMs + diskBackoffMs;
+    return false;
+  }
+
+  /** Returns false if the files cannot be read at the moment. */
+  #read(read: () => void): boolean {
+    if (!this.#mayRead) return false;
+    try {
+      read();
+      return true;
+    } catch (error) {
+      if (!(error instanceof MaceKenError)) throw error;
+      this.#noReadBefore = this.#kernel.clock.processMs + diskBackoffMs;
+      this.#noteReadError(error);
+      return false;
+    }
+  }
+
+  #noteReadError({ code, message, remedy }: MaceKenError): void {
+    if (message === this.#lastReadError) return;
+    this.#lastReadError = message;
+    const what = `some effects of sleeping keys cannot be read, and wait: ${message}`;
+    this.#kernel.note({ level: "error", code, message: what, fields: { remedy } });
   }
 
   #release(queue: EffectQueue, run: Run, isBorrower: boolean): void {
@@ -498,7 +605,8 @@ export class EffectQueues {
 
   /** Call it after a turn that has resumed effects. */
   resumed(): void {
-    for (const queue of this.#queues.values()) queue.resumeOwners();
+    const asleep = new Set(sleepingEffectGroups(this.#kernel.state).map(({ name }) => name));
+    for (const queue of this.#queues.values()) queue.resumeOwners(asleep.has(queue.name));
     this.#hasChanged = true;
   }
 
@@ -512,33 +620,6 @@ export class EffectQueues {
     this.#hasChanged = true;
   }
 
-  /** Undefined for an effect that has ended, and in a node that does not run. */
-  progressOf(key: string): EffectProgress | undefined {
-    const run = this.#runs.get(key);
-    if (run === undefined || (run.phase === "ended" && run.activity?.hasSender !== true)) return undefined;
-    const { now, processMs } = this.#kernel.clock;
-    const { tries: failed = 0, error, stack, outages } = run.history ?? {};
-    const isRunning = run.phase === "running";
-    const tries = failed + (isRunning || run.phase === "ended" ? 1 : 0);
-    if (isRunning && outages !== undefined && processMs - outages.at > outageOverMs) return { isRunning, tries };
-    const nextTryAt = this.#queueOf(run.effect.name).nextTryAt(run);
-    return {
-      isRunning,
-      tries,
-      ...(error === undefined ? {} : { error }),
-      ...(stack === undefined ? {} : { stack }),
-      ...(nextTryAt === undefined ? {} : { nextTryAt: now + nextTryAt - processMs }),
-    };
-  }
-
-  /** One entry for each effect of the app, and for each other that has had runs in this process. */
-  backlog(): EffectBacklog[] {
-    for (const name of Object.keys(this.#kernel.options.app.effects)) this.#queueOf(name);
-    return Array.from(this.#queues.values(), ({ name, waitingCount, slots, oldestAt }) => ({
-      name,
-      waiting: waitingCount,
-      running: slots.size,
-      oldestAt: oldestAt === Infinity ? undefined : oldestAt,
-    }));
-  }
+  progressOf: EffectsView["progressOf"] = (key, call) => this.#figures.progressOf(key, call);
+  backlog: EffectsView["backlog"] = () => this.#figures.backlog();
 }

@@ -164,10 +164,10 @@ export class KernelSleep {
   }
 
   /**
-   * The turn that wakes the key of a timer that is due. If that turn fails, the next one replaces the timer's entry by a message, which is
-   * tried again and parked like any other.
+   * The turn that wakes the key of a timer or an effect that is due. If that turn fails, the next one replaces its entry by a message, which
+   * is tried again and parked like any other.
    */
-  wakingFor({ entry, name }: SleepingTimer): SystemInput {
+  wakingFor({ entry, name }: Pick<SleepingTimer, "entry" | "name">): SystemInput {
     const waking = this.wakingOf(name);
     const run = (): void => {
       const hasFailed = this.#triedEntry === entry;

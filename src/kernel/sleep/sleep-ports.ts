@@ -7,6 +7,7 @@ import type { KernelLimits, KernelOptions } from "../contract/kernel-options.ts"
 import type { KeyMemory } from "../requests/key-memory.ts";
 import type { MemoryUse } from "../waiting/memory-use.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";
+import type { EffectQueues } from "../effects/effect-queues.ts";
 
 export interface SleepPorts {
   readonly options: KernelOptions;
@@ -18,6 +19,7 @@ export interface SleepPorts {
   readonly durable: number;
   readonly executor: TurnExecutor;
   readonly queue: TurnQueue;
+  readonly effects: Pick<EffectQueues, "placeOf">;
   readonly memory: MemoryUse;
   readonly keyMemory: KeyMemory;
   readonly ledger: { readonly uncleanStops: number };

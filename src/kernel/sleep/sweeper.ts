@@ -185,6 +185,7 @@ export class HeapSweeper {
       dueBytes: memory.verdict.shortage === undefined ? this.#maxBytes / 4 : 0,
       isTimerAside: (id) => queue.isTimerAside(id),
       fellAsleep: (timers) => queue.timers.fellAsleep(timers),
+      placeOf: () => undefined,
       firstTimerEntry: this.#firstTimerEntry,
     });
   }

@@ -436,6 +436,8 @@ function pausedEffects({ state }: KernelView): Attention[] {
 
 async function failingEffects({ state, effects }: KernelView): Promise<Attention[]> {
   const failing = new Map<string, { count: number; error: string }>();
+  for (const { name, failedAsleep } of effects.backlog())
+    if (failedAsleep !== undefined) failing.set(name, failedAsleep);
   await inSlices(state.effects.values(), ({ key, name }) => {
     const error = effects.progressOf(key)?.error;
     if (error === undefined) return;

@@ -6,7 +6,7 @@ import { handlerOf } from "../../turn/running/turn-input.ts";
 import type { SimulatedClient } from "./simulated-client.ts";
 import type { SimulatedMachine } from "../machines/simulated-machine.ts";
 import { formatTarget } from "../world/format-values.ts";
-import { everySuspendedCall, everyTimer } from "../world/whole-state.ts";
+import { everyEffect, everySuspendedCall, everyTimer } from "../world/whole-state.ts";
 
 /** Maps a name, which stays the same while the work is pending, to a description. */
 export type Pending = ReadonlyMap<string, string>;
@@ -75,8 +75,8 @@ function addNode(
       `local ${name} ${id}`,
       `a message of ${name} to itself: ${formatTarget(handlerOf({ kind: "local", id }, state))}`,
     );
-  for (const [key, effect] of state.effects)
-    pending.set(`effect ${name} ${key}`, `an effect of ${name}: ${effect.name}`);
+  for (const effect of everyEffect(state))
+    pending.set(`effect ${name} ${effect.key}`, `an effect of ${name}: ${effect.name}`);
   const until = kernel.view.clock.now + timersWithinMs;
   for (const { timer, handler } of everyTimer(state))
     if (timer.dueAt <= (timer.periodMs === 0 ? until : kernel.view.clock.now - timer.periodMs))

@@ -110,14 +110,13 @@ export function referenceDifference(
  */
 function differenceWithSleepers(state: NodeState, reference: NodeState, name: string): string | undefined {
   const comparable = (each: NodeState): Record<string, unknown> => {
-    const { services, local, deferred, effects, sessions, dead, holds, ended, erasing } = each;
+    const { services, local, deferred, sessions, dead, holds, ended, erasing } = each;
     const suspended = Array.from(everySuspendedCall(each), ({ what }) => what).sort();
     return {
       services,
       ...wholeTables(each),
       local,
       deferred,
-      effects,
       sessions,
       dead,
       holds,
@@ -127,8 +126,13 @@ function differenceWithSleepers(state: NodeState, reference: NodeState, name: st
     };
   };
   const whole = comparable(state);
-  const { keyed, timers, calls } = whole as ReturnType<typeof wholeTables>;
-  return graphDifference(whole, comparable(reference), name, new Set([keyed, timers, calls, ...tablesOf(state)]));
+  const { keyed, timers, calls, effects } = whole as ReturnType<typeof wholeTables>;
+  return graphDifference(
+    whole,
+    comparable(reference),
+    name,
+    new Set([keyed, timers, calls, effects, ...tablesOf(state)]),
+  );
 }
 
 /** Tables that are only read by key. Their order does not count: an undone delete may have moved an entry. */

@@ -18,7 +18,7 @@ import {
   sleeperKey,
 } from "../../turn/sorted/sleeper-format.ts";
 import type { Sleepers } from "../../turn/sorted/sleepers.ts";
-import type { NodeState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
+import type { EffectState, NodeState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
 import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
 
 export interface MirroredKey {
@@ -28,6 +28,7 @@ export interface MirroredKey {
   readonly timers: readonly TimerState[];
   readonly calls: readonly ReplyState[];
   readonly suspended: readonly SuspendedCall[];
+  readonly effects: readonly EffectState[];
 }
 
 const mirrors = new WeakMap<object, SleeperMirror>();
@@ -121,6 +122,7 @@ export class SleeperMirror {
       timers: [...work.timers.values()],
       calls: [...work.calls.values()],
       suspended: [...work.suspended],
+      effects: [...work.effects.values()],
     };
   }
 }

@@ -1,9 +1,9 @@
 /**
  * Reads the tables of a simulated node as if all keys were in memory. A key that sleeps on disk takes its service,
- * timers and calls out of these tables, so they are added from sleeper-mirror.ts.
+ * timers, calls and queued effects out of these tables, so they are added from sleeper-mirror.ts.
  */
 import { handlerOf } from "../../turn/running/turn-input.ts";
-import type { NodeState, TimerState } from "../../turn/state/node-state.ts";
+import type { EffectState, NodeState, TimerState } from "../../turn/state/node-state.ts";
 import { allServices, findService } from "../../turn/state/service-table.ts";
 import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import { findSleeper, sleepersOf } from "./sleeper-mirror.ts";
@@ -38,8 +38,13 @@ export function* everySuspendedCall(state: NodeState): Iterable<SuspendedCall> {
   for (const { suspended } of sleepersOf(state)) yield* suspended;
 }
 
+export function* everyEffect(state: NodeState): Iterable<EffectState> {
+  yield* state.effects.values();
+  for (const { effects } of sleepersOf(state)) yield* effects;
+}
+
 /** The tables of keys and their work, as they would be if no key slept. */
-export function wholeTables(state: NodeState): Pick<Required<NodeState>, "keyed" | "timers" | "calls"> {
+export function wholeTables(state: NodeState): Pick<Required<NodeState>, "keyed" | "timers" | "calls" | "effects"> {
   const keyed = new Map(state.keyed);
   const timers = new Map(state.timers);
   const calls = new Map(state.calls);
@@ -48,5 +53,6 @@ export function wholeTables(state: NodeState): Pick<Required<NodeState>, "keyed"
     for (const timer of sleeper.timers) timers.set(timer.id, timer);
     for (const reply of sleeper.calls) calls.set(reply.call, reply);
   }
-  return { keyed, timers, calls };
+  const effects = new Map(Array.from(everyEffect(state), (effect) => [effect.key, effect]));
+  return { keyed, timers, calls, effects };
 }

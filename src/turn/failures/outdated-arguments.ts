@@ -24,6 +24,7 @@ import { readLetter } from "../state/letter-inputs.ts";
 import type { EffectState, NodeState } from "../state/node-state.ts";
 import { findService } from "../state/service-table.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
+import type { SleepingEffectGroup } from "../sorted/effect-entries.ts";
 
 export interface ArgumentProblem {
   /** For people: `a timer`. */
@@ -71,6 +72,18 @@ export function problemOfCall(
   last: LastOutline,
 ): ArgumentProblem | undefined {
   return examine({ work: `a ${kind}`, service, name, args, ...(kind === "callback" && { how: kind }) }, app, last);
+}
+
+export function problemOfEffects(
+  { name, args, yields }: SleepingEffectGroup,
+  app: AppDefinition,
+  last: LastOutline,
+): ArgumentProblem | undefined {
+  return examine(
+    { work: "a waiting effect", service: undefined, name, args, ...(yields && { how: "loop" }) },
+    app,
+    last,
+  );
 }
 
 /**

@@ -235,7 +235,7 @@ class KeyErasure {
   #abortEffects(): void {
     const { outputs } = this.#turn;
     const { work } = this.#indexes;
-    markLastEffects(work, this.#name);
+    markLastEffects(work, this.#name, this.#turn.effects);
     const earlier = work.effects.of(this.#name);
     for (const [key, { call }] of this.#counted(earlier).sort(([, a], [, b]) => a.call - b.call)) {
       this.#state.effects.delete(key);

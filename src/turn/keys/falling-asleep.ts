@@ -1,5 +1,5 @@
 /**
- * Moves idle keys from the heap into sorted files, with their timers and suspended calls, in slices between turns. It measures the awake
+ * Moves idle keys from the heap into sorted files, with their timers, suspended calls and queued effects, in slices between turns. It measures the awake
  * keys, finds the objects that they share with the rest of the state, and makes batches of their entries. kernel/sleep/sweeper.ts writes each
  * batch as a file. A key that is used before that file is listed stays awake, and its entries are deleted again.
  */
@@ -16,7 +16,7 @@ import {
   rowsOfKey,
   stillHasRows,
 } from "../lists/sleeper-rows.ts";
-import { activeTurn } from "../running/active-turn.ts";
+import { type ActiveTurn, activeTurn } from "../running/active-turn.ts";
 import type { WaitingReplies } from "../running/waiting-replies.ts";
 import { codeTagsOf } from "../sorted/code-tags.ts";
 import {
@@ -34,12 +34,14 @@ import { SharedNumbers, sharedTag } from "../sorted/shared-objects.ts";
 import { firstTimerOf, type SleepingTimer } from "../sorted/sleeping-timers.ts";
 import { maxBatch, type SortedBatch } from "../sorted/sorted-store.ts";
 import { erasureOf } from "../state/erasures.ts";
-import { EventState, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
+import { EffectState, EventState, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
 import { SuspendedCall } from "../state/suspended-call.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { callingServiceOf, isForwardedEvent, waitingOriginOf } from "./open-answers.ts";
 import { workTagsOf } from "./sleeper-work.ts";
 import { isHeldLetter } from "../work/letter-view.ts";
+import { packEffect, type QueuePlace, queueEntryKey } from "../sorted/effect-entries.ts";
+import { appended } from "../../base/short-list.ts";
 
 /** About how many objects and slots a slice visits. That takes a few milliseconds. */
 const sliceWork = 30_000;
@@ -77,6 +79,8 @@ export interface SleepPlan {
   isTimerAside(id: number): boolean;
   /** Gets the first timers of the keys that have left the heap. */
   fellAsleep(timers: readonly SleepingTimer[]): void;
+  /** Where the effect waits in its queue. Undefined if it keeps its key awake, as a try does. */
+  placeOf(effect: EffectState): QueuePlace | undefined;
   /** The key of the first entry of a timer, as far as it is known; `afterAllTimers` if there is none. */
   firstTimerEntry(): string;
 }
@@ -96,6 +100,11 @@ interface PackedKey extends Candidate {
   readonly timer: SleepingTimer | undefined;
   /** The idempotency keys of the requests that wait in it. */
   readonly requests: readonly PackedRequest[];
+}
+
+function effectFallsAsleep({ state, outputs }: ActiveTurn, { key }: EffectState): void {
+  state.effects.delete(key);
+  outputs.sleptEffects = appended(outputs.sleptEffects, key);
 }
 
 export class FallingAsleep {
@@ -129,7 +138,13 @@ export class FallingAsleep {
     this.#images = new GroupImageWriter(this.#image, heap, (object) =>
       this.#sharing.isExclusive(object) ? undefined : numbers.getOrCreate(object),
     );
-    const tables = [state.keyed!, state.timers, state.calls, ...(state.suspended ? [state.suspended] : [])];
+    const tables = [
+      state.keyed!,
+      state.timers,
+      state.calls,
+      state.effects,
+      ...(state.suspended ? [state.suspended] : []),
+    ];
     this.#sharing = new SharingCheck(heap, tables, isForwardedEvent);
     // A key that refers to a named service then claims none of that service's objects.
     for (const service of state.services.values()) this.#sharing.keep(service);
@@ -176,8 +191,8 @@ export class FallingAsleep {
 
   /** The service, and the key's entries in the node's tables. */
   #rootsOf(name: string): object[] {
-    const { timers, calls, suspended } = this.#indexes.work;
-    const entries = [...timers.of(name), ...calls.of(name), ...suspended.of(name)];
+    const { timers, calls, suspended, effects } = this.#indexes.work;
+    const entries = [...timers.of(name), ...calls.of(name), ...suspended.of(name), ...effects.of(name)];
     return [this.#state.keyed!.get(name)!, ...entries.map(([, work]) => work)];
   }
 
@@ -225,6 +240,7 @@ export class FallingAsleep {
     if (timer !== undefined) own.set(timer.entry, encodeTexts([name]));
     const calls = objects.filter((object) => this.#awaitsOutcome(object));
     for (const { call, node, what } of calls) own.set(callEntryKey(call), encodeTexts([name, node, what]));
+    for (const root of roots) if (root instanceof EffectState) packEffect(own, name, root, this.#plan.placeOf(root)!);
     const { version } = this.#state;
     const tags = [sleeperTag.space(spaceOf(name)), sleeperTag.version(version)];
     if (timers.length > 0) tags.push(sleeperTag.timers);
@@ -277,7 +293,7 @@ export class FallingAsleep {
 
   #whyAwake(name: string): AwakeReason | undefined {
     const { work, kinds } = this.#indexes;
-    if (work.effects.has(name)) return "effect";
+    if (work.effects.of(name).some(([, effect]) => this.#plan.placeOf(effect) === undefined)) return "effect";
     if (work.deferred.has(name)) return "deferred";
     if (this.#state.holds?.has(name) === true) return "exclusive";
     if (work.dead.of(name).some(([, letter]) => isHeldLetter(letter))) return "held";
@@ -318,6 +334,7 @@ export class FallingAsleep {
       for (const root of roots) {
         if (root instanceof TimerState) state.timers.delete(root.id);
         else if (root instanceof SuspendedCall) state.suspended!.delete(root);
+        else if (root instanceof EffectState) effectFallsAsleep(turn, root);
       }
       for (const object of objects) if (object instanceof ReplyState) turn.dropReply(object.call);
     }
@@ -331,7 +348,15 @@ export class FallingAsleep {
     if (!stillHasRows(this.#state, name, header.rows)) return false;
     const now = this.#rootsOf(name);
     if (now.length !== roots.length || now.some((root, at) => root !== roots[at])) return false;
-    return objects.every((object) => this.#sharing.isExclusive(object));
+    return this.#keepPlaces(roots, header) && objects.every((object) => this.#sharing.isExclusive(object));
+  }
+
+  /** A try may have failed while the file was written. */
+  #keepPlaces(roots: readonly object[], header: SleeperHeader): boolean {
+    const effects = roots.filter((root) => root instanceof EffectState);
+    if (effects.length === 0) return true;
+    const entries = new Set(header.entries);
+    return effects.every((effect) => entries.has(queueEntryKey(effect, this.#plan.placeOf(effect)!)));
   }
 
   #forget(left: readonly PackedKey[]): void {

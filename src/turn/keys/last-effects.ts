@@ -4,14 +4,17 @@
  */
 import { touch } from "../../heap/changes/barrier.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
-import type { EffectState, NodeState } from "../state/node-state.ts";
+import type { EffectState, NodeState, PendingEffect } from "../state/node-state.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import type { KeyWork } from "./key-work.ts";
 import { unawaitedEffectOf } from "../work/letter-view.ts";
 
-/** In the turn that erases the key. The effects of that turn are not stored yet. */
-export function markLastEffects(work: KeyWork, name: string): void {
-  for (const [, effect] of work.effects.of(name)) if (!isPersistent(effect)) effect.isLast = true;
+/** In the turn that erases the key. The effects that it has `asked` for are not stored yet, but neither are those of a key that has slept. */
+export function markLastEffects(work: KeyWork, name: string, asked: readonly PendingEffect[]): void {
+  const unstored = work.effects.of(name).filter(([, effect]) => !isPersistent(effect));
+  if (unstored.length === 0) return;
+  const ofTurn = new Set(asked.map(({ state }) => state));
+  for (const [, effect] of unstored) if (ofTurn.has(effect)) effect.isLast = true;
 }
 
 /** When nothing else is left of an ended key. Its effects stay with its name, and must not be taken for last effects at the next start. */

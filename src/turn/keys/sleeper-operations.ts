@@ -1,5 +1,5 @@
 /**
- * What an operator can do to a key that sleeps: cancel one of its calls, or retry one of its dead letters. The operation only sends a message
+ * What an operator can do to a key that sleeps: cancel one of its calls, drop one of its effects, or retry one of its dead letters. The operation only sends a message
  * of the node to itself (upkeep.ts), whose turn wakes the key. So it also works on a stopped node, which has no code to wake a key with.
  */
 import { framesBelow } from "../../async/suspended-calls.ts";
@@ -14,6 +14,7 @@ import { putLetter } from "../state/dead-letters.ts";
 import { type NodeState, ReplyState, TimerState, type DeadLetter } from "../state/node-state.ts";
 import { type WaitingCall, waitingCalls } from "../state/suspended-call.ts";
 import { serviceOfCall } from "../work/key-of-work.ts";
+import { dropEffect } from "../failures/failed-effects.ts";
 
 /**
  * The suspended calls of a key that is in `state`, each with a *token*. The heap's IDs do not survive a sleep, so the token is a hash of facts
@@ -77,6 +78,11 @@ export function cancelWaiting(turn: ActiveTurn, found: WaitingCall | undefined):
   if (turn.keys?.resumeCall(turn, promise) === false) return;
   if (call !== undefined) turn.cleanCalls.continues(call);
   turn.work.cancel(promise, new MaceKenError("MK_CANCELLED", `${call?.what ?? "a call"} was cancelled by an operator`));
+}
+
+export function dropEffectOfKey(turn: ActiveTurn, name: string, key: string): void {
+  turn.keys!.requireAwake(turn, name);
+  dropEffect(turn, key);
 }
 
 export function cancelCallOfKey(turn: ActiveTurn, name: string, token: string): void {

@@ -1,24 +1,43 @@
-/** The timers and calls of keys that are not in the heap: their tables, and the tags by which the state counts them. */
+/** The timers, calls and effects of keys that are not in the heap: their tables, and the tags by which the state counts them. */
 import { sleeperTag, workTag } from "../sorted/sleeper-format.ts";
-import { type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
+import { EffectState, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
 import { SuspendedCall, waitingCalls } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { isForwardedEvent } from "./open-answers.ts";
+import { effectTagOf } from "../sorted/effect-entries.ts";
 
-export type WorkTables = Required<Pick<NodeState, "timers" | "calls" | "suspended">>;
+// The kernel's queues read the entries of sleeping effects.
+export {
+  findEffectOfSleeper,
+  laneOfKey,
+  laneOfOwner,
+  laneRange,
+  type LastTry,
+  ownerOfLane,
+  placeOfEffect,
+  queueEntryKey,
+  type QueuePlace,
+  queueRange,
+  type SleepingEffect,
+  sleepingEffectGroups,
+  sleepingEffectsIn,
+} from "../sorted/effect-entries.ts";
+
+export type WorkTables = Required<Pick<NodeState, "timers" | "calls" | "suspended" | "effects">>;
 
 /** The entries that the node's tables have for a key, given the roots and objects of its image. */
 export function workTablesOf(roots: readonly object[], objects: readonly object[]): WorkTables {
-  const tables: WorkTables = { timers: new Map(), calls: new Map(), suspended: new Set() };
+  const tables: WorkTables = { timers: new Map(), calls: new Map(), suspended: new Set(), effects: new Map() };
   for (const work of [...roots, ...objects.filter(isForwardedEvent)]) {
     if (work instanceof TimerState) tables.timers.set(work.id, work);
     else if (work instanceof ReplyState) tables.calls.set(work.call, work);
     else if (work instanceof SuspendedCall) tables.suspended.add(work);
+    else if (work instanceof EffectState) tables.effects.set(work.key, work);
   }
   return tables;
 }
 
-/** One tag for each timer and call of a key. */
+/** The tags for each timer, call and effect of a key. */
 export function workTagsOf(roots: readonly object[], objects: readonly object[]): string[] {
   if (roots.length === 1 && !objects.some(isForwardedEvent)) return [];
   const tables = workTablesOf(roots, objects);
@@ -28,16 +47,21 @@ export function workTagsOf(roots: readonly object[], objects: readonly object[])
   for (const { promise } of tables.calls.values())
     tags.push(promise === undefined ? workTag.continuation : workTag.awaitedReply);
   for (const { call } of waitingCalls(tables)) tags.push(call === undefined ? workTag.unawaitedCall : workTag.handler);
+  for (const effect of tables.effects.values()) tags.push(workTag.effect, effectTagOf(effect));
+  if (tables.effects.size > 0) tags.push(sleeperTag.work);
   return tags;
 }
 
 /** The sizes of the node's tables as they would be if all keys were awake. */
-export function totalsOf(state: NodeState): Readonly<Record<"keys" | "timers" | "calls" | "suspended", number>> {
+export function totalsOf(
+  state: NodeState,
+): Readonly<Record<"keys" | "timers" | "calls" | "suspended" | "effects", number>> {
   return {
     keys: (state.keyed?.size ?? 0) + countSleepers(state),
     timers: state.timers.size + countTags(state, workTag.timer, workTag.awaitedTimer),
     calls: state.calls.size + countTags(state, workTag.continuation, workTag.awaitedReply),
     suspended: (state.suspended?.size ?? 0) + countTags(state, workTag.handler),
+    effects: state.effects.size + countTags(state, workTag.effect),
   };
 }
 

@@ -17,7 +17,7 @@ import type { WaitingReplies } from "../running/waiting-replies.ts";
 import type { DeadLetter, RequestMessage } from "../state/node-state.ts";
 import { continueErasure } from "./erasing.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
-import { cancelCallOfKey, retryLetterOfKey } from "./sleeper-operations.ts";
+import { cancelCallOfKey, dropEffectOfKey, retryLetterOfKey } from "./sleeper-operations.ts";
 
 export function runUpkeep(
   turn: ActiveTurn,
@@ -41,6 +41,7 @@ export function runUpkeep(
     if (!isPoison(indexes, args[0] as string)) indexes.pass.upgradeKey(turn, args[0] as string);
   } else if (method === "wake") turn.keys!.wake(turn, args[0] as string);
   else if (method === "cancel") cancelCallOfKey(turn, ...(args as [string, string]));
+  else if (method === "dropEffect") dropEffectOfKey(turn, ...(args as [string, string]));
   else if (method === "retry") retryLetterOfKey(turn, ...(args as [string, number, DeadLetter]));
   else if (method === "losePeer") failNextCalls(turn, replies, indexes.sleepers, args as PeerLoss);
   else if (method === "resend") beginRebuild(turn, indexes, args[0] as string, "part 0 needs its rows");

@@ -13,11 +13,12 @@ import type { ActiveTurn } from "../running/active-turn.ts";
 import { keyInRequestEntry } from "../sorted/idempotency-format.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
-import { type NodeState, TimerState } from "../state/node-state.ts";
+import { EffectState, type NodeState, TimerState } from "../state/node-state.ts";
 import { noteKeyed } from "../state/service-table.ts";
 import { getOrCreateSuspended } from "../state/suspended-call.ts";
 import { workTablesOf } from "./sleeper-work.ts";
 import { upgradeWoken } from "./woken-upgrade.ts";
+import { placesOfSleeper } from "../sorted/effect-entries.ts";
 
 export interface WakingPorts {
   readonly heap: Heap;
@@ -30,9 +31,14 @@ export interface WakingPorts {
 /** The key's handlers must not run in this turn, because the barrier ignores new objects. */
 export function wakeKey(turn: ActiveTurn, ports: WakingPorts, sleeper: Sleeper): void {
   assert(!turn.state.keyed!.has(sleeper.name), "a key is either asleep or awake");
+  const places = placesOfSleeper(turn.state, ports.sleepers.store, sleeper.entries);
   const group = restoreKey(turn, ports.sleepers, sleeper, { decodes: true });
   const { outputs } = turn;
   for (const root of group.roots) if (root instanceof TimerState) outputs.timers = appended(outputs.timers, root);
+  for (const effect of places.size === 0 ? [] : group.roots.filter((root) => root instanceof EffectState)) {
+    const place = places.get(effect.call);
+    if (place !== undefined) outputs.wokenEffects = appended(outputs.wokenEffects, { effect, place });
+  }
   turn.entered.trial?.loaded(group);
   upgradeWoken(turn, ports, sleeper, group);
 }
@@ -66,12 +72,13 @@ function restoreWork(state: NodeState, heap: Heap, { roots, objects }: StoredGro
     // A promise of a release before 0.4.0 stores no owner, and the one that the start has found is lost with the object.
     if (promise instanceof DurablePromise && promise.owner === undefined) promise.owner = service;
   };
-  const { timers, suspended, calls } = workTablesOf(roots, objects);
+  const { timers, suspended, calls, effects } = workTablesOf(roots, objects);
   for (const timer of timers.values()) {
     state.timers.set(timer.id, timer);
     adopt(timer.service);
   }
   for (const call of suspended) getOrCreateSuspended(state, heap).add(call);
+  for (const effect of effects.values()) state.effects.set(effect.key, effect);
   for (const reply of calls.values()) {
     state.calls.set(reply.call, reply);
     adopt(reply.promise);

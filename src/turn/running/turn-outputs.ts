@@ -5,6 +5,7 @@
 import type { Outcome } from "../../base/rejection.ts";
 import { appended, none } from "../../base/short-list.ts";
 import type { EffectState, NodeState, TimerState } from "../state/node-state.ts";
+import type { QueuePlace } from "../state/queue-place.ts";
 
 export interface OutgoingMessage {
   readonly node: string;
@@ -45,6 +46,9 @@ export class TurnOutputs {
   abandonedKeys: readonly string[] = none;
   /** The one among them whose outcome this turn has consumed. */
   consumedEffect: string | undefined;
+  /** The keys of the effects that have left the table with their sleeping keys, and the effects that have come back. */
+  sleptEffects: readonly string[] = none;
+  wokenEffects: readonly { readonly effect: EffectState; readonly place: QueuePlace }[] = none;
   /** The calls whose replies have left the table without an outcome. */
   droppedCalls: readonly number[] = none;
   notes: readonly TurnNote[] = none;
@@ -83,6 +87,7 @@ export class TurnOutputs {
     return (
       forQueue + effectKeys.length + abandonedKeys.length + notes.length > 0 ||
       this.consumedEffect !== undefined ||
+      this.sleptEffects.length + this.wokenEffects.length > 0 ||
       this.signals.length > 0
     );
   }

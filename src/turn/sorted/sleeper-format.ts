@@ -4,6 +4,7 @@
  *   k SPACE " " NAME   a header, then the image of the key's objects (heap/images/group-image.ts)
  *   t DUE ID           for the key's first timer: NAME
  *   c CALL             for each call whose outcome the key waits for: NAME, the node that was called, and what the call was
+ *   q, e               for each effect that waits in its queue (effect-entries.ts)
  *
  * SPACE is the kind in a path, and empty for other names, so the keys of a kind are neighbours. Numbers have a fixed width.
  */
@@ -32,7 +33,7 @@ export const sleeperTag = {
   work: "work",
 } as const;
 
-/** A header has one of these tags for each timer and call of its key, so that the state counts them and not their keys. */
+/** A header has one of these tags for each timer, call and effect of its key, so that the state counts them and not their keys. */
 export const workTag = {
   /** Set by `schedule` or `every`. */
   timer: "+timer",
@@ -43,6 +44,7 @@ export const workTag = {
   handler: "+handler",
   /** A suspended function that no handler awaits. */
   unawaitedCall: "+loose",
+  effect: "+effect",
 } as const;
 
 export function spaceOf(name: string): string {
@@ -100,9 +102,9 @@ export function decodeSleeper(name: string, bytes: Uint8Array): Sleeper {
 // ---- timers and calls
 
 /** Any safe integer fits into this many digits of base 36. */
-const numberWidth = 11;
+export const numberWidth = 11;
 
-function fixedWidth(value: number): string {
+export function fixedWidth(value: number): string {
   return value.toString(36).padStart(numberWidth, "0");
 }
 
