@@ -164,3 +164,11 @@ export function topOfName(name: string): string {
   const end = name.indexOf(pathSeparator, name.indexOf(pathSeparator) + pathSeparator.length);
   return end < 0 ? name : name.slice(0, end);
 }
+
+/**
+ * The owner to whom a message of a node to itself belongs. What the node sends for its own work, such as a retried letter, counts for the
+ * receiver. So does upkeep: one message drives the erasures of all owners, and must not wait behind the messages of one.
+ */
+export function ownerOfMessage(sender: string | undefined, receiver: string | undefined): string {
+  return receiver === upkeepService ? receiver : topOfName(sender ?? receiver ?? upkeepService);
+}

@@ -74,6 +74,34 @@ test("until memory is short, a heavy owner begins a few inputs a second", () => 
   assert.ok(begun >= 15 && begun <= 30, `${begun} timers have fired`);
 });
 
+test("a heavy owner gets no more inputs when its work is counted more often", () => {
+  const node = withBacklog(true, { backlogBytes: 8_000, turnsPerStep: 1 });
+  node.pass(2_000);
+  const begun = (node.call("desk.sent") as number) - 200;
+  assert.ok(begun <= 30, `${begun} timers have fired`);
+});
+
+test("each firing of a heavy owner's periodic timer has to be admitted", () => {
+  const node = new Tenants(true, { backlogBytes: budgetBytes });
+  node.call("desk.mail", [200]);
+  node.call("desk.mailOften");
+  node.pass(30);
+  node.setMemory(shortage);
+  const sent = node.call("desk.sent");
+  node.pass(1_000);
+  assert.equal(node.call("desk.sent"), sent);
+});
+
+test("in a pause, no message overtakes a deferred one", () => {
+  const node = new Tenants(false, { backlogBytes: 8_000, turnsPerStep: 1 });
+  node.call("desk.queue", [["early"]]);
+  node.call("desk.openAfterMail", [30]);
+  node.setMemory({ ...shortage, isPaused: true, mayFinish: true });
+  node.finishEffects();
+  node.pass(1_000);
+  assert.deepEqual(node.events.slice(0, 2), ["early", "late 0"]);
+});
+
 test("a paused node consumes outcomes only while the guard allows it, and begins nothing", () => {
   const node = withBacklog(true, {});
   node.setMemory({ ...shortage, isPaused: true });

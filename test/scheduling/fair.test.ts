@@ -59,6 +59,17 @@ describe("messages", () => {
     );
   });
 
+  test("an erasure does not wait behind the messages of a tenant that has begun another one", () => {
+    const node = new Tenants(true, { turnsPerStep: 1 });
+    for (const of of ["big", "small"]) node.call(`${org(of)}.send`, [flood(of, 300)]);
+    node.events.length = 0;
+    node.ask(`${org("big")}.floodAndErase`, [500]);
+    node.ask(`${org("small")}.erase`);
+    node.settleUntil(() => node.kernel.state.erasing?.has(org("small")) === true);
+    node.settleUntil(() => node.kernel.state.erasing === undefined);
+    assert.ok(node.events.length < 20, `it ended after ${node.events.length} messages`);
+  });
+
   test("a failing message holds up only its owner's messages to that service", () => {
     for (const fair of [true, false]) {
       const node = new Tenants(fair);
@@ -91,6 +102,57 @@ describe("timers", () => {
       );
       assert.equal(node.kernel.queue.timers.length, 0);
     });
+
+  for (const fair of [true, false])
+    test(`not all keys wake at once whose timers are due within one millisecond, ${fair ? "with" : "without"} \`fair\``, () => {
+      const node = new Tenants(fair, { turnsPerStep: 1 });
+      const due = node.now + 60_000;
+      for (const id of range(300)) node.ask(`${seat("big", id)}.ring`, [[due + 0.75, due + 0.5]]);
+      node.sweep();
+      node.skip(70_000);
+      node.settleUntil(() => node.events.length > 0);
+      assert.ok(node.kernel.state.keyed!.size < 110, `${node.kernel.state.keyed!.size} keys are awake`);
+      node.settle();
+      for (const id of range(300))
+        assert.deepEqual(
+          node.events.filter((event) => event.startsWith(`big/${id} `)),
+          [`big/${id} ${due + 0.5}`, `big/${id} ${due + 0.75}`],
+        );
+    });
+
+  test("a few sleeping timers within one millisecond fire by their fractions", () => {
+    const node = new Tenants(false);
+    const times = [0.75, 0.25, 0.5].map((fraction) => node.now + 60_000 + fraction);
+    for (const [id, at] of times.entries()) node.ask(`${seat("big", id)}.ring`, [[at]]);
+    node.sweep();
+    node.pass(70_000);
+    assert.deepEqual(
+      node.events,
+      [1, 2, 0].map((id) => `big/${id} ${times[id]}`),
+    );
+  });
+
+  test("the overdue timers of an owner that has to wait stay within its window, however often its keys are read", () => {
+    const node = new Tenants(true, { ...tinyWindows, backlogBytes: 20_000 });
+    const due = node.now + 60_000;
+    for (const id of range(40)) node.ask(`${seat("big", id)}.ring`, [[due + id]]);
+    node.call(`${seat("big", "mails")}.mail`, [20]);
+    node.sweep();
+    node.setMemory({ shortage: "memory is short", isPaused: false });
+    node.skip(70_000);
+    for (const at of range(80)) {
+      node.call(`${seat("big", 39 - (at % 40))}.read`);
+      node.sweep();
+    }
+    assert.ok(node.kernel.queue.timers.length < 20, `${node.kernel.queue.timers.length} entries are in memory`);
+    node.setMemory({ shortage: undefined, isPaused: false });
+    node.finishEffects();
+    node.pass(10_000);
+    assert.deepEqual(
+      node.events,
+      range(40).map((id) => `big/${id} ${due + id}`),
+    );
+  });
 
   test("each owner's timers fire once and by their due time, while keys fall asleep and the node restarts", () => {
     const timers = fc.array(

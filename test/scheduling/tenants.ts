@@ -9,7 +9,13 @@ let report: (event: string) => void = () => {};
 const effects = { mail: async (_: unknown, text: string) => text };
 
 export class Seat extends Service<typeof effects> {
-  static readonly messages: Messages<Seat> = { ring: true, note: true, count: true };
+  static readonly messages: Messages<Seat> = {
+    ring: true,
+    note: true,
+    count: true,
+    mail: true,
+    read: { readOnly: true },
+  };
   static readonly lists = { all: list((seat: Seat) => ({ row: seat.name })) };
   readonly name: string;
   notes = 0;
@@ -22,6 +28,12 @@ export class Seat extends Service<typeof effects> {
   }
   private rung(at: number) {
     report(`${this.name} ${at}`);
+  }
+  mail(count: number) {
+    for (let at = 0; at < count; at++) void this.turn.outside("mail", "x".repeat(1_000));
+  }
+  read() {
+    return this.notes;
   }
   note(text: string) {
     this.notes++;
@@ -39,6 +51,7 @@ export class Org extends Service {
     book: true,
     count: true,
     erase: true,
+    floodAndErase: true,
     seats: { readOnly: true },
     ping: true,
   };
@@ -64,14 +77,28 @@ export class Org extends Service {
     report(`${this.id} ping`);
     return ++this.pings;
   }
+  floodAndErase(count: number) {
+    this.send(range(count).map(() => ["elsewhere", "1", "flood"]));
+    this.erase();
+  }
   erase() {
     this.turn.erase();
   }
 }
 
 export class Desk extends Service<typeof effects> {
-  static readonly messages: Messages<Desk> = { book: true, mail: true, mailLater: true, sent: { readOnly: true } };
+  static readonly messages: Messages<Desk> = {
+    book: true,
+    mail: true,
+    mailLater: true,
+    mailOften: true,
+    openAfterMail: true,
+    serve: { guard: (desk) => desk.isOpen, otherwise: "defer" },
+    queue: true,
+    sent: { readOnly: true },
+  };
   mails = 0;
+  isOpen = false;
   book(org: string, amount: number | null) {
     report(`${org} booked ${amount!.toFixed()}`);
   }
@@ -81,6 +108,20 @@ export class Desk extends Service<typeof effects> {
   }
   mailLater(timers: number) {
     for (let at = 0; at < timers; at++) this.turn.schedule(this.mail, 1_000, 1);
+  }
+  mailOften() {
+    this.turn.every(this.mail, 10, 1);
+  }
+  async openAfterMail(customers: number) {
+    await this.turn.outside("mail", "open");
+    this.isOpen = true;
+    this.queue(range(customers).map((at) => `late ${at}`));
+  }
+  queue(customers: string[]) {
+    for (const customer of customers) this.turn.send(this.serve, customer);
+  }
+  serve(customer: string) {
+    report(customer);
   }
   sent() {
     return this.mails;

@@ -75,4 +75,16 @@ describe("conditions", () => {
     conditions.remove(waiters[2]!);
     assert.deepEqual(woken, [0, 1, 2, 0]);
   });
+
+  test("a first waiter that is stuck does not slow the others down to one a second", () => {
+    const { woken, conditions, waiters } = waiting(100);
+    conditions.advance(1_000);
+    conditions.add(waiters[0]!, outbox, 1_000);
+    for (const waiter of waiters.slice(1)) {
+      conditions.advance(2_000);
+      assert.equal(woken.at(-1), waiter.name);
+      conditions.remove(waiter);
+      conditions.add(waiters[0]!, outbox, 2_000);
+    }
+  });
 });

@@ -41,7 +41,6 @@ export interface BacklogPorts {
 interface HeavyOwner {
   /** False if only its own messages make it heavy. Messages to it then do no harm. */
   readonly holdsMessages: boolean;
-  inputsLeft: number;
 }
 
 export class Backlog {
@@ -54,6 +53,9 @@ export class Backlog {
   /** The next count is due when the kernel's `addedBytes` have reached this, or at the time `dueAt`. */
   #dueAtBytes = 0;
   dueAt = Infinity;
+  /** How many inputs each heavy owner has begun in the present interval. A count before its end gives nobody more. */
+  readonly #begun = new Map<string, number>();
+  #intervalEndsAt = 0;
   /** An input is asked about several times: when its key wakes, and when it runs. */
   readonly #lastAdmitted = { timer: 0, message: 0 };
   /** During a pause: what the outcomes of each owner have added to the heap, beyond what they have freed. */
@@ -90,13 +92,20 @@ export class Backlog {
 
   /** Whether a timer of this service, or a message to it, may begin. `id`: its number, or 0 if it has none. */
   admits(sort: "timer" | "message", service: string, id: number): boolean {
-    const owner = this.#heavy.get(topOfName(service));
+    const name = topOfName(service);
+    const owner = this.#heavy.get(name);
     if (owner === undefined || (sort === "message" && !owner.holdsMessages)) return true;
     if (id !== 0 && id === this.#lastAdmitted[sort]) return true;
-    if (owner.inputsLeft === 0) return false;
-    owner.inputsLeft--;
+    const begun = this.#begun.get(name) ?? 0;
+    if (begun === inputsPerInterval || this.#ports.memory.verdict.shortage !== undefined) return false;
+    this.#begun.set(name, begun + 1);
     this.#lastAdmitted[sort] = id;
     return true;
+  }
+
+  /** A periodic timer comes again under the same number, and is then another input. */
+  timerTaken(): void {
+    this.#lastAdmitted.timer = 0;
   }
 
   /** Call it between turns. */
@@ -123,18 +132,23 @@ export class Backlog {
     this.isOfMessages = isTight && messageBytes > workBytes;
     this.#heavy = isTight ? this.#findHeavy(pinned, Math.min(totalBytes, budgetBytes) / (pinned.size + 1)) : new Map();
     this.#dueAtBytes = memory.addedBytes + Math.max((budgetBytes - totalBytes) / 2, budgetBytes / 16);
-    this.dueAt = isTight ? this.#ports.now() + recountMs : Infinity;
+    if (!isTight || this.#ports.now() >= this.#intervalEndsAt) this.#beginInterval();
+    this.dueAt = isTight ? this.#intervalEndsAt : Infinity;
     if (!memory.verdict.isPaused) this.#growth.clear();
     if (this.hasHeavyOwners) this.#noteHeavy();
     if (hadHeavy || this.hasHeavyOwners) this.#ports.release();
   }
 
+  #beginInterval(): void {
+    this.#begun.clear();
+    this.#intervalEndsAt = this.#ports.now() + recountMs;
+  }
+
   #findHeavy(pinned: ReadonlyMap<string, PinnedBytes>, shareBytes: number): Map<string, HeavyOwner> {
-    const inputsLeft = this.#ports.memory.verdict.shortage === undefined ? inputsPerInterval : 0;
     const heavy = new Map<string, HeavyOwner>();
     for (const [name, { messages, work }] of pinned)
       if (name !== "" && messages + work > shareBytes)
-        heavy.set(name, { holdsMessages: !this.isOfMessages && work > shareBytes, inputsLeft });
+        heavy.set(name, { holdsMessages: !this.isOfMessages && work > shareBytes });
     return heavy;
   }
 

@@ -4,7 +4,8 @@
  * waiters, and not by ten thousand.
  *
  * Some conditions end unnoticed: a disk is repaired, or the program no longer takes the path on which it had to wait. So now and then one
- * waiter of each kind is *probed*, however many there are. If it gets past its condition, that counts as a signal.
+ * waiter of each kind is *probed*, however many there are. If it gets past its condition, that counts as a signal, and the next one is
+ * probed at once: the first waiter may be stuck for a reason of its own.
  */
 
 export type ConditionKind =
@@ -103,6 +104,7 @@ export class Conditions<W extends { wait: ConditionWait<W> | undefined }> {
     if (ofTopic.waiters.size === 0) ofKind.topics.delete(ofTopic.topic);
     else if (wokenBy === "signal") this.#wakeNext(ofTopic);
     else if (wokenBy === "probe") this.#wakeFirst(ofTopic);
+    if (wokenBy === "probe") ofKind.probeAt = 0;
   }
 
   /** The condition may have ended. Without a topic, all conditions of the kind may have. */

@@ -3,7 +3,8 @@ import type { SystemInput, TurnInput } from "../../turn/running/turn-input.ts";
 import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { Backlog } from "./backlog.ts";
-import { type DueEntry, isDueBefore, TimerQueue } from "./timer-queue.ts";
+import type { ChooseOwner } from "./rotation.ts";
+import { copyOfEntry, type DueEntry, isDueBefore, isUpToDate, TimerQueue } from "./timer-queue.ts";
 
 /** Reads the timers of sleeping keys in order, from some entry on. */
 export interface TimerCursor {
@@ -54,11 +55,13 @@ export interface DueTimers {
   peek(): TurnInput | undefined;
   /** Removes the timer that `peek` has returned. */
   shift(): void;
+  /** Only a lane in which owners take turns has this. */
+  passTurns?(choose: ChooseOwner): void;
 }
 
 /** Whether an entry stands for a timer that is set, and is in no side lane. */
-export function isCurrent(ports: TimerPorts, { id, dueAt }: DueEntry): boolean {
-  return ports.state().timers.get(id)?.dueAt === dueAt && !ports.isAside(id);
+export function isCurrent(ports: TimerPorts, entry: DueEntry): boolean {
+  return isUpToDate(entry, ports.state().timers) && !ports.isAside(entry.id);
 }
 
 /** All timers fire by their due time. If one may not begin, the later ones wait with it. */
@@ -80,8 +83,8 @@ export class OrderedTimers implements DueTimers {
     return this.#awake.length;
   }
 
-  add({ dueAt, id }: DueEntry): void {
-    this.#awake.push({ dueAt, id });
+  add(timer: DueEntry): void {
+    this.#awake.push(copyOfEntry(timer));
   }
 
   dueEntries(time: number): Iterable<DueEntry> {

@@ -10,7 +10,8 @@ import { topOfName } from "../../base/service-key.ts";
 import type { TurnInput } from "../../turn/running/turn-input.ts";
 import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
 import { type DueTimers, isCurrent, type TimerCursor, type TimerPorts } from "./due-timers.ts";
-import { type DueEntry, isDueBefore, TimerQueue } from "./timer-queue.ts";
+import { type ChooseOwner, rotateToChosen } from "./rotation.ts";
+import { copyOfEntry, type DueEntry, isDueBefore, TimerQueue } from "./timer-queue.ts";
 
 /** How many timers one step deals, and how many it reads for a refill. Each takes about 2 µs. */
 const timersPerStep = 1_000;
@@ -24,6 +25,8 @@ interface TimerOwner {
   readonly due: TimerQueue<DueEntry | SleepingTimer>;
   /** How many entries of `due` are of sleeping keys. */
   asleepCount: number;
+  /** The length of `due` after it was last trimmed. */
+  trimmedLength: number;
   /** From here on its sleeping timers were skipped, so no later timer may fire. */
   skipped: (DueEntry & { readonly entry: string }) | undefined;
 }
@@ -66,8 +69,8 @@ export class FairTimers implements DueTimers {
     return length;
   }
 
-  add({ dueAt, id }: DueEntry): void {
-    this.#undealt.push({ dueAt, id });
+  add(timer: DueEntry): void {
+    this.#undealt.push(copyOfEntry(timer));
   }
 
   *dueEntries(time: number): Iterable<DueEntry> {
@@ -86,8 +89,27 @@ export class FairTimers implements DueTimers {
 
   fellAsleep(timers: readonly SleepingTimer[]): void {
     this.#undealt.compact(this.#ports.state().timers);
-    // No cursor would come back to these. There are no more of them than there were keys in the heap.
-    for (const timer of timers) if (timer.entry < this.#dealtBelow) this.#push(this.#ownerOf(timer.name), timer);
+    for (const timer of timers) {
+      // The cursor does not come back to the entries that it has passed.
+      if (timer.entry >= this.#dealtBelow) continue;
+      const owner = this.#ownerOf(timer.name);
+      this.#push(owner, timer);
+      if (owner.due.length > 2 * (owner.trimmedLength + minWindow)) this.#trim(owner);
+    }
+  }
+
+  /** The keys of an owner that has to wait may wake and fall asleep again and again. This keeps their entries within its window. */
+  #trim(owner: TimerOwner): void {
+    const current = [...owner.due.dueBy(Infinity)].filter((timer) => this.#isCurrent(timer));
+    const distinct = new Map(current.map((timer) => ["entry" in timer ? timer.entry : timer.id, timer]));
+    owner.due.clear();
+    this.#countAsleep(owner, -owner.asleepCount);
+    this.#refill?.owners.delete(owner);
+    for (const timer of [...distinct.values()].sort((a, b) => (isDueBefore(a, b) ? -1 : 1))) {
+      if ("entry" in timer) this.#pushOrSkip(owner, timer);
+      else this.#push(owner, timer);
+    }
+    owner.trimmedLength = owner.due.length;
   }
 
   release(): void {
@@ -126,16 +148,18 @@ export class FairTimers implements DueTimers {
   /** Drops outdated entries. Undefined if the owner has no timer that may fire before its skipped ones. */
   #headOf(owner: TimerOwner): DueEntry | SleepingTimer | undefined {
     const { due, skipped } = owner;
-    const { keyed, sorted } = this.#ports.state();
     for (let timer = due.next; timer !== undefined; timer = due.next) {
       if (skipped !== undefined && !isDueBefore(timer, skipped)) return undefined;
-      if (
-        "entry" in timer ? !keyed!.has(timer.name) && !sorted!.deleted.has(timer.entry) : isCurrent(this.#ports, timer)
-      )
-        return timer;
+      if (this.#isCurrent(timer)) return timer;
       this.#pop(owner);
     }
     return undefined;
+  }
+
+  #isCurrent(timer: DueEntry | SleepingTimer): boolean {
+    if (!("entry" in timer)) return isCurrent(this.#ports, timer);
+    const { keyed, sorted } = this.#ports.state();
+    return !keyed!.has(timer.name) && !sorted!.deleted.has(timer.entry);
   }
 
   #mayBegin(owner: TimerOwner, timer: DueEntry | SleepingTimer): boolean {
@@ -163,6 +187,10 @@ export class FairTimers implements DueTimers {
     const owner = this.#rotation.shift()!;
     this.#pop(owner);
     this.#rotation.push(owner);
+  }
+
+  passTurns(choose: ChooseOwner): void {
+    rotateToChosen(this.#rotation, choose);
   }
 
   // ---- dealing
@@ -198,8 +226,11 @@ export class FairTimers implements DueTimers {
   #dealAsleep(timer: SleepingTimer): void {
     this.#cursor!.shift();
     this.#dealtBelow = `${timer.entry}\0`;
-    const owner = this.#ownerOf(timer.name);
-    if (owner.skipped !== undefined) return;
+    this.#pushOrSkip(this.#ownerOf(timer.name), timer);
+  }
+
+  #pushOrSkip(owner: TimerOwner, timer: SleepingTimer): void {
+    if (owner.skipped !== undefined && timer.entry >= owner.skipped.entry) return;
     if (this.#hasRoom(owner)) this.#push(owner, timer);
     else owner.skipped = timer;
   }
@@ -208,7 +239,7 @@ export class FairTimers implements DueTimers {
     const name = topOfName(service);
     const known = this.#owners.get(name);
     if (known !== undefined) return known;
-    const owner: TimerOwner = { name, due: new TimerQueue(), asleepCount: 0, skipped: undefined };
+    const owner: TimerOwner = { name, due: new TimerQueue(), asleepCount: 0, trimmedLength: 0, skipped: undefined };
     this.#owners.set(name, owner);
     this.#rotation.push(owner);
     return owner;

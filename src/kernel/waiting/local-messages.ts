@@ -6,6 +6,7 @@ import type { NodeState } from "../../turn/state/node-state.ts";
 import type { Backlog } from "./backlog.ts";
 import { MessageQueue, type MessageRoute } from "./message-queue.ts";
 import type { RetryLanes } from "./retry-lanes.ts";
+import type { ChooseOwner } from "./rotation.ts";
 
 /** The age of a message is known to within this time. */
 const ageStepMs = 1_000;
@@ -107,6 +108,10 @@ export class LocalMessages {
     const wasInherited = this.hasInherited;
     this.#queue.shift();
     if (wasInherited && !this.hasInherited) this.#ports.inheritedDone();
+  }
+
+  passTurns(choose: ChooseOwner): void {
+    this.#queue.passTurns(choose);
   }
 
   upcoming(): Iterable<number> {

@@ -7,6 +7,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import { Queue } from "../../base/queue.ts";
+import { type ChooseOwner, rotateToChosen } from "./rotation.ts";
 
 /** Who has sent a message, and the service that it is for, if that is known. */
 export interface MessageRoute {
@@ -83,7 +84,7 @@ export class MessageQueue {
     return sender;
   }
 
-  /** The message that runs next. It stays the same until `shift`. */
+  /** The message that runs next. It stays the same until `shift` or `passTurns`. */
   peek(): number | undefined {
     const first = this.#inOrder.peek();
     if (first === undefined) return this.#choose()?.id;
@@ -131,6 +132,11 @@ export class MessageQueue {
     const sender = this.#rotation.shift()!;
     if (sender.first === undefined) this.#senders.delete(sender.name);
     else this.#rotation.push(sender);
+  }
+
+  passTurns(choose: ChooseOwner): void {
+    this.#chosen = undefined;
+    rotateToChosen(this.#rotation, choose);
   }
 
   /** The messages that were not admitted are asked about again. */

@@ -6,6 +6,18 @@
 export interface DueEntry {
   readonly dueAt: number;
   readonly id: number;
+  /** The timer's own due time, if the entry stands at an earlier position (crowded-milliseconds.ts). */
+  readonly exactAt?: number;
+}
+
+/** A timer's own object may change, and must not be kept in memory by a queue. */
+export function copyOfEntry({ dueAt, id, exactAt }: DueEntry): DueEntry {
+  return exactAt === undefined ? { dueAt, id } : { dueAt, id, exactAt };
+}
+
+/** False if the entry's timer is gone, or was set to another time. */
+export function isUpToDate({ dueAt, id, exactAt }: DueEntry, timers: ReadonlyMap<number, DueEntry>): boolean {
+  return timers.get(id)?.dueAt === (exactAt ?? dueAt);
 }
 
 export const isDueBefore = (a: DueEntry, b: DueEntry): boolean =>
@@ -44,7 +56,7 @@ export class TimerQueue<Entry extends DueEntry = DueEntry> {
   }
 
   dropOutdated(timers: ReadonlyMap<number, DueEntry>): void {
-    const current = this.#entries.filter(({ id, dueAt }) => timers.get(id)?.dueAt === dueAt);
+    const current = this.#entries.filter((entry) => isUpToDate(entry, timers));
     this.clear();
     for (const entry of new Map(current.map((each) => [each.id, each])).values()) this.push(entry);
   }

@@ -24,6 +24,7 @@ import type { KernelLimits } from "../contract/kernel-options.ts";
 import type { ClientRequests } from "../requests/client-requests.ts";
 import { Backlog, type PinnedBytes } from "./backlog.ts";
 import type { Condition } from "./conditions.ts";
+import { CrowdedMilliseconds } from "./crowded-milliseconds.ts";
 import { type DueTimers, OrderedTimers, type SleepingTimerSource, type TimerPorts } from "./due-timers.ts";
 import { FairTimers } from "./fair-timers.ts";
 import { Inboxes } from "./inboxes.ts";
@@ -34,6 +35,7 @@ import { OutcomeQueue } from "./outcome-queue.ts";
 import { countPinned } from "./pinned-bytes.ts";
 import { PostponedRequests } from "./postponed-requests.ts";
 import { RetryLanes } from "./retry-lanes.ts";
+import type { ChooseOwner } from "./rotation.ts";
 import { upcomingServices } from "./upcoming-services.ts";
 
 /** After this many misses, the turn of an input waits for the disk. */
@@ -97,6 +99,7 @@ export class TurnQueue {
   readonly #ports: TurnQueuePorts;
   readonly #deferred: DeferredRequests;
   readonly #postponed = new PostponedRequests((requests) => this.#admitFirst(requests));
+  readonly #crowded = new CrowdedMilliseconds();
   readonly #effectOutcomes = new OutcomeQueue();
   readonly #systemTurns = new Queue<{ readonly input: SystemInput; readonly operation: number | undefined }>();
   /** Stands for the lane of timers in the turn that wakes a key for its timer. That turn consumes nothing. */
@@ -136,7 +139,10 @@ export class TurnQueue {
     timer: makeLane("timers", true, {
       isEmpty: () => this.timers.dueAt > this.#ports.now(),
       peek: () => this.timers.peek(),
-      take: () => this.timers.shift(),
+      take: () => {
+        this.timers.shift();
+        this.backlog.timerTaken();
+      },
     }),
     effect: makeLane("effects", true, {
       isEmpty: () => this.#effectOutcomes.length === 0,
@@ -203,7 +209,8 @@ export class TurnQueue {
   /** Adds the timers and messages that a committed turn has left to be done. */
   addOutputs(outputs: TurnOutputs): void {
     const { lanes } = this;
-    for (const timer of outputs.timers) this.timers.add(timer);
+    if (outputs.timers.length > 0)
+      for (const timer of this.#crowded.entriesOf(outputs.timers, this.#ports.now())) this.timers.add(timer);
     if (outputs.localIds.length > 0) {
       this.local.add(outputs.localIds);
       if (!this.local.isEmpty) lanes.wake(this.#laneOf.local);
@@ -280,6 +287,12 @@ export class TurnQueue {
     return undefined;
   }
 
+  /** Call it before `next`. Any owner that has work may be chosen, and the orders that `fair` promises still hold. */
+  passTurns(choose: ChooseOwner): void {
+    this.local.passTurns(choose);
+    this.timers.passTurns?.(choose);
+  }
+
   #headOf(lane: Lane): NextTurn | undefined {
     this.#current = lane;
     const input = lane.peek();
@@ -325,8 +338,10 @@ export class TurnQueue {
 
   /** System turns run, and so does work that is likely to free memory. The lanes keep their positions in the ready queue. */
   #nextInPause(): NextTurn | undefined {
-    const lane = this.#systemTurns.length > 0 ? this.#laneOf.system : this.#finishingLane();
-    const next = lane && this.#headOf(lane);
+    if (this.#systemTurns.length > 0) return this.#headOf(this.#laneOf.system);
+    const lane = this.#finishingLane();
+    // Nothing may overtake a deferred message whose guard holds.
+    const next = lane && (this.#headOf(this.#laneOf.deferred) ?? this.#headOf(lane));
     if (next?.input.kind === "effect")
       this.#finishing = { service: this.#serviceOfEffect(next.input.key), addedBytes: this.#ports.memory.addedBytes };
     return next;

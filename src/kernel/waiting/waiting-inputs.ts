@@ -4,6 +4,7 @@ import type { NodeState } from "../../turn/state/node-state.ts";
 import type { PinnedBytes } from "./backlog.ts";
 import type { ConditionKind } from "./conditions.ts";
 import type { SleepingTimerSource } from "./due-timers.ts";
+import { isUpToDate } from "./timer-queue.ts";
 import type { TurnQueue, TurnQueuePorts } from "./turn-queue.ts";
 
 /** Counting the due timers of sleeping keys reads the disk, so it stops at this number. */
@@ -43,8 +44,7 @@ export class WaitingInputs {
 
   #dueAwake({ timers }: NodeState, now: number): Iterable<{ readonly dueAt: number }> {
     const due = new Map<number, { readonly dueAt: number }>();
-    for (const entry of this.#queue.timers.dueEntries(now))
-      if (timers.get(entry.id)?.dueAt === entry.dueAt) due.set(entry.id, entry);
+    for (const entry of this.#queue.timers.dueEntries(now)) if (isUpToDate(entry, timers)) due.set(entry.id, entry);
     return due.values();
   }
 

@@ -7,7 +7,7 @@ import { DurablePromise, settle } from "../../async/durable-promise.ts";
 import type { Address, MethodAddress } from "../../base/address.ts";
 import { type AsyncContext, contextToKeep, keepContext } from "../../base/async-context.ts";
 import { appended, none } from "../../base/short-list.ts";
-import { formatHandler, topOfName, upkeepService } from "../../base/service-key.ts";
+import { formatHandler, ownerOfMessage } from "../../base/service-key.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome, Rejection } from "../../base/rejection.ts";
 import { newerContentCount, noteAddress } from "../../codec/newer-content.ts";
@@ -612,9 +612,9 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     return this.#outgoing.length > 0 || this.sends.length > 0 || this.effects.length > 0;
   }
 
-  /** Undefined unless the app is `fair`. What the node sends for its own work, such as a retried letter, counts for the receiver. */
-  #sendingOwner(receiver = upkeepService): string | undefined {
-    return this.#host.isFair ? topOfName(this.entered.currentName ?? this.runsFor ?? receiver) : undefined;
+  /** Undefined unless the app is `fair`. */
+  #sendingOwner(receiver: string | undefined): string | undefined {
+    return this.#host.isFair ? ownerOfMessage(this.entered.currentName ?? this.runsFor, receiver) : undefined;
   }
 
   addLocal(message: LocalMessage, sentBy?: string): void {
