@@ -10,6 +10,7 @@
 import { CollectionCursor, forgetLoops } from "../../async/collection-cursor.ts";
 import { assert } from "../../base/assert.ts";
 import type { NodePart } from "../../base/part.ts";
+import { topOfName } from "../../base/service-key.ts";
 import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import { isTurnOpen, touch } from "../../heap/changes/barrier.ts";
@@ -146,10 +147,13 @@ export class LoadedNode {
   #asleep: readonly string[] = none;
   /** The collections that suspended loops iterate over, as found by the last `#makeVolatiles`. */
   readonly #looped = new Set<object>();
+  /** Undefined unless the app is `fair`. */
+  readonly #ownerOfTimer: ((timer: TimerState) => string) | undefined;
 
   private constructor(ports: NodePorts) {
     const { name, app, part, chance, turn, orders } = ports;
     this.#ports = ports;
+    if (app.fair) this.#ownerOfTimer = ({ id }) => topOfName(this.#executor.receiverOf({ kind: "timer", id }) ?? "");
     const commit = this.#heap.commit.bind(this.#heap);
     this.#heap.commit = (writer) => {
       turn.releaseTimers();
@@ -315,6 +319,12 @@ export class LoadedNode {
     if (hasOpaque) this.#makeVolatiles(moment, "opaque");
     this.#executor.indexKeys();
     this.#executor.watchFromHere();
+  }
+
+  /** For each message of the node to itself, the service that it is for, if that is known. */
+  receiversOfLocal(moment: NodeMoment): (string | undefined)[] {
+    this.open(moment);
+    return Array.from(this.state.local.keys(), (id) => this.#executor.receiverOf({ kind: "local", id }));
   }
 
   /** Describes the first key whose rows differ from the function of a list in this state. */
@@ -492,8 +502,10 @@ export class LoadedNode {
     // The floor is rounded up, because it must not separate the call numbers of two nodes that are swapped.
     if (isSymmetric) floor = Math.ceil(floor / nodes.length) * nodes.length;
     const { timers: table } = this.state;
-    if (table.size > 0 || this.#timerIds.length > 0)
-      timers = this.#ports.orders.after(timers, fired, timerChanges(this.#timerIds, [...table.values()], this.#now));
+    if (table.size > 0 || this.#timerIds.length > 0) {
+      const changes = timerChanges(this.#timerIds, [...table.values()], this.#now, this.#ownerOfTimer);
+      timers = this.#ports.orders.after(timers, fired, changes);
+    }
     restarts += moreRestarts;
     key.push(floor, timers.number, restarts);
     const asleep = this.#asleep;

@@ -18,7 +18,7 @@ import { valuesOf, bytesOf, copyOfOutcome } from "../../sim/world/message-copies
 export type NodeEvent =
   | { readonly kind: "message"; readonly from: string; readonly payload: Uint8Array }
   | { readonly kind: "call"; readonly client: string; readonly request: number; readonly call: ClientCall }
-  /** A message of the node to itself. `place` is its index, which is 0 unless older messages are postponed. */
+  /** A message of the node to itself. `place` is its index, which is 0 unless it overtakes older ones (local-order.ts). */
   | { readonly kind: "local"; readonly place: number }
   | { readonly kind: "deferred" }
   /** A timer fires. `place` is its index among all timers, and `isLate` means that it fires long after it was due. */

@@ -17,9 +17,19 @@ export function mayPostpone(state: NodeState): boolean {
   return false;
 }
 
-/** For each of the node's messages to itself, the lane in which it keeps its order while it waits. */
-export function lanesOfLocal(state: NodeState): string[] {
-  return Array.from(state.local, ([id, message]) => laneOf({ kind: "local", id }, state, keptFor(message)));
+/**
+ * For each of the node's messages to itself, the lane in which it keeps its order while it waits. Behind the index `lastInOrder`, each owner
+ * is a sender of its own.
+ */
+export function lanesOfLocal(state: NodeState, lastInOrder: number): string[] {
+  const lanes = new Set<string>();
+  return Array.from(state.local, ([id, message], place) => {
+    const input = { kind: "local", id } as const;
+    const peer = keptFor(message);
+    const common = laneOf(input, state, peer);
+    if (peer !== undefined || place <= lastInOrder) lanes.add(common);
+    return lanes.has(common) ? common : laneOf(input, state, `owner ${message.by}`);
+  });
 }
 
 /** Whether an earlier message of this peer to the same service has left the channel, and has not run yet. */

@@ -1,6 +1,7 @@
 /**
  * Decides which timers of a node can fire next. A node fires its timers in the order in which they are due, and any
  * time may pass between two turns. So a search keeps no times, but a zone: a difference bound matrix (Dill 1989).
+ * In an app with `fair`, that order holds only among the timers of one owner, and those of the others may be late by any time.
  *
  * A timer of a second beside one of a day would make 86,400 zones. So a timer that is far from due is not counted down,
  * unless the search is exact. This over-approximation allows orders which cannot happen, and never hides one that can.
@@ -26,11 +27,14 @@ export interface TimerChange {
   readonly delay: number | undefined;
   /** Of timers that are due together, the one with the lowest rank fires first. */
   readonly rank: number;
+  /** The index of the first timer that has the same owner. Without `fair` it is 0 for all. */
+  readonly owner: number;
 }
 
 /** What a zone keeps of one timer besides its bounds. */
 interface ZoneTimer {
   readonly rank: number;
+  readonly owner: number;
   /** The maximum time until the timer is due. */
   readonly span: number;
   readonly period: number;
@@ -57,16 +61,17 @@ export class TimerOrder {
     this.timers = timers;
     this.bounds = bounds;
     const size = timers.length + 1;
-    let soonest = Infinity;
+    const soonestOf = new Map<number, number>();
     this.due = [...timers.keys()].filter((at) => {
+      const { span, period, owner } = timers[at]!;
       if (bounds.length > 0)
         return timers.every(
-          (_, other) => other === at || bounds[(other + 1) * size + at + 1]! + tie(timers, at, other) >= 0,
+          (each, other) =>
+            other === at || each.owner !== owner || bounds[(other + 1) * size + at + 1]! + tie(timers, at, other) >= 0,
         );
-      const { span, period } = timers[at]!;
-      const isDue = span < soonest || period !== 0;
-      soonest = Math.min(soonest, span);
-      return isDue;
+      const soonest = soonestOf.get(owner) ?? Infinity;
+      soonestOf.set(owner, Math.min(soonest, span));
+      return span < soonest || period !== 0;
     });
   }
 }
@@ -96,8 +101,8 @@ export class TimerOrders {
   /** Returns the zone after a turn. `fired` is the index of the timer that started the turn, or -1. */
   after(before: TimerOrder, fired: number, changes: readonly TimerChange[]): TimerOrder {
     let key = `${fired}`;
-    for (const { from, min, max, delay, rank } of changes)
-      key += from < 0 ? ` ${delay} ${min} ${max} ${rank},` : ` ${from} ${rank},`;
+    for (const { from, min, max, delay, rank, owner } of changes)
+      key += from < 0 ? ` ${delay} ${min} ${max} ${rank} ${owner},` : ` ${from} ${rank} ${owner},`;
     let after = before.next.get(key);
     if (after === undefined) {
       after = this.#after(before, fired, changes);
@@ -112,8 +117,9 @@ export class TimerOrders {
     const startOf = ({ from, delay, max }: TimerChange, at: number): number =>
       from >= 0 ? before.timers[from]!.start : max !== 0 && delay === max ? -1 : -2 - at;
     const starts = changes.map(startOf);
-    const timers = changes.map(({ from, min, max, delay, rank }, at) => ({
+    const timers = changes.map(({ from, min, max, delay, rank, owner }, at) => ({
       rank,
+      owner,
       span: from >= 0 && from !== fired ? before.timers[from]!.span : from >= 0 ? max : (delay ?? max),
       period: min === max ? max : Infinity,
       start: starts.indexOf(starts[at]!),
@@ -133,8 +139,9 @@ export class TimerOrders {
     };
     if (fired >= 0) {
       constrain(fired + 1, 0, 0);
-      for (const other of before.timers.keys())
-        if (other !== fired) constrain(fired + 1, other + 1, tie(before.timers, fired, other));
+      for (const [other, { owner }] of before.timers.entries())
+        if (other !== fired && owner === before.timers[fired]!.owner)
+          constrain(fired + 1, other + 1, tie(before.timers, fired, other));
     }
     for (const [at, { from, min, max, delay }] of changes.entries()) {
       const time = old + at;
@@ -159,6 +166,7 @@ export class TimerOrders {
     const bounds = kept.flatMap((row) =>
       kept.map((column) => (row === 0 && column !== 0 ? Infinity : all[row * size + column]!)),
     );
+    if (before.timers.some(({ owner }) => owner !== 0)) forgetLateness(bounds, timers);
     if (fired >= 0 && !this.#isExact) this.#loosen(bounds, timers, horizon * before.timers[fired]!.span);
     return this.#intern(timers, bounds);
   }
@@ -176,13 +184,27 @@ export class TimerOrders {
   }
 
   #intern(timers: readonly ZoneTimer[], bounds: readonly number[]): TimerOrder {
-    const key = `${timers.map(({ rank, span, period, start }) => `${rank} ${span} ${period} ${start}`).join()} ${bounds.join()}`;
+    const key = `${timers.map(({ rank, owner, span, period, start }) => `${rank} ${owner} ${span} ${period} ${start}`).join()} ${bounds.join()}`;
     let order = this.#all.get(key);
     if (order === undefined) {
       order = new TimerOrder(this.#all.size, timers, bounds);
       this.#all.set(key, order);
     }
     return order;
+  }
+}
+
+/**
+ * Forgets by how much a timer is overdue, and by how much it is earlier than those of other owners. Otherwise each firing of a periodic
+ * timer that passes it would make a new zone.
+ */
+function forgetLateness(bounds: number[], timers: readonly ZoneTimer[]): void {
+  const size = timers.length + 1;
+  for (const [at, { owner }] of timers.entries()) {
+    const row = (at + 1) * size;
+    if (bounds[row]! > 0) continue;
+    for (let column = 0; column < size; column++)
+      if (timers[column - 1]?.owner !== owner) bounds[row + column] = Math.max(bounds[row + column]!, 0);
   }
 }
 
@@ -200,16 +222,22 @@ function tighten(bounds: number[], size: number): void {
     }
 }
 
-/** Describes how a turn at the time `now` has changed the timers that had these ids. */
-export function timerChanges(before: readonly number[], timers: readonly TimerState[], now: number): TimerChange[] {
+/** Describes how a turn at the time `now` has changed the timers that had these ids. `ownerOf` is undefined without `fair`. */
+export function timerChanges(
+  before: readonly number[],
+  timers: readonly TimerState[],
+  now: number,
+  ownerOf: ((timer: TimerState) => string) | undefined,
+): TimerChange[] {
+  const owners = ownerOf && timers.map(ownerOf);
   const positions = before.length > maxTimers ? new Map(before.map((id, at) => [id, at])) : undefined;
-  return timers.map((timer) => {
+  return timers.map((timer, at) => {
     const [min, max] = periodsOf(timer, now);
     let rank = 0;
     if (timers.length <= maxTimers) for (const { id } of timers) if (id < timer.id) rank++;
     const from = positions === undefined ? before.indexOf(timer.id) : (positions.get(timer.id) ?? -1);
     const delay = timer.timetable?.cron === undefined ? Math.ceil(timer.dueAt - now) : undefined;
-    return { from, min, max, delay, rank };
+    return { from, min, max, delay, rank, owner: owners?.indexOf(owners[at]!) ?? 0 };
   });
 }
 

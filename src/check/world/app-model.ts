@@ -605,7 +605,7 @@ export class AppModel implements Model {
       const source =
         event.kind === "message" ? { from: event.from } : event.kind === "call" ? { client: event.client } : {};
       for (const effect of this.#effectsOf(state, open, at)) {
-        const which = event.kind === "timer" || event.kind === "effect" ? event.place : "";
+        const which = "place" in event ? event.place : "";
         const identity = `${open[at + 2]! & sourceBits} ${which} ${event.kind === "effect" ? words : ""} ${effect.drawn}`;
         yield { node: name, words, effect, identity, event, ...source };
       }

@@ -10,7 +10,8 @@ import { readyDeferred, type NodeEvent } from "../node/node-events.ts";
 import { loadStoredNode, underWay, type StoredNode } from "../node/stored-node.ts";
 import { sourceFlag } from "../tables/model.ts";
 import { formatValues } from "../../sim/world/format-values.ts";
-import { lanesOfLocal, mayPostpone } from "../node/postponed-inputs.ts";
+import { runnableLocal } from "../node/local-order.ts";
+import { mayPostpone } from "../node/postponed-inputs.ts";
 
 /** One of the ways in which a node can begin. There are several if it draws something by chance when it is born. */
 export interface Birth {
@@ -108,7 +109,12 @@ export class ModelNode {
     const postpones = mayPostpone(this.states.view(number).state);
     this.hasPostponements ||= postpones;
     // These may run turns, after which the state has to be viewed again.
-    const local = postpones ? this.#firstRunnableLocal(number) : 0;
+    const hasTurn = (place: number): boolean => this.#hasTurn(number, { kind: "local", place }, `local ${place}`);
+    const local = runnableLocal(
+      this.states.moment(number),
+      this.states.ports.app.fair,
+      postpones ? hasTurn : undefined,
+    );
     const isUrgent =
       readyDeferred(this.states.view(number)) !== undefined &&
       (!postpones || this.#hasTurn(number, { kind: "deferred" }, "deferred"));
@@ -117,7 +123,8 @@ export class ModelNode {
     const add = (event: NodeEvent, key: string, source: number, periodic?: string): void => {
       events.push({ event: this.#shared.events.numberOf(event, key), source, periodic });
     };
-    if (local >= 0 && state.local.size > 0) add({ kind: "local", place: local }, `local ${local}`, ownSource.local);
+    for (const place of local)
+      add({ kind: "local", place }, `local ${place}`, ownSource.local | (place === local[0] ? 0 : sourceFlag.passing));
     const timers = [...state.timers.values()];
     const { due } = this.states.moment(number).timers;
     for (const position of due) {
@@ -155,16 +162,6 @@ export class ModelNode {
       waitsForPeriodic: hasOneShot && due.every((at) => timers[at]!.periodMs !== 0),
       postpones,
     };
-  }
-
-  /** The index of the oldest message of the node to itself that is neither postponed nor behind one that is; -1 if there is none. */
-  #firstRunnableLocal(number: number): number {
-    const waiting = new Set<string>();
-    for (const [place, lane] of lanesOfLocal(this.states.view(number).state).entries()) {
-      if (!waiting.has(lane) && this.#hasTurn(number, { kind: "local", place }, `local ${place}`)) return place;
-      waiting.add(lane);
-    }
-    return -1;
   }
 
   #hasTurn(state: number, event: NodeEvent, key: string): boolean {

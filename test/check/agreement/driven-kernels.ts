@@ -20,6 +20,8 @@ class Gate implements InputFilter {
   isWaiting = true;
   /** If given, other lanes go to the end of the round. */
   lane: string | undefined;
+  /** If given, it is this owner's turn. */
+  owner: string | undefined;
   taken: NextTurn | undefined;
   readonly #kernel: KernelCore;
 
@@ -32,6 +34,8 @@ class Gate implements InputFilter {
     if (this.isWaiting) return undefined;
     this.isWaiting = true;
     const { queue } = this.#kernel;
+    const { owner } = this;
+    if (owner !== undefined) queue.passTurns((owners) => Math.max(0, owners.indexOf(owner)));
     for (let passed = 0; passed < mostLanes; passed++) {
       const next = queue.next();
       if (next === undefined || next.lane.name === (this.lane ?? next.lane.name)) return (this.taken = next);
@@ -167,15 +171,20 @@ export class DrivenKernels {
     this.#tick(name);
   }
 
-  /** Runs the next turn, if there is one. `lane`: the turn is of this lane, whichever is next in the round. */
-  turn(name: string, lane?: string): NextTurn | undefined {
+  /** Runs the next turn, if there is one. `lane`: the turn is of this lane, whichever is next in the round. `owner` likewise. */
+  turn(name: string, lane?: string, owner?: string): NextTurn | undefined {
     const gate = this.kernel(name).filter as Gate;
-    Object.assign(gate, { isWaiting: false, lane, taken: undefined });
+    Object.assign(gate, { isWaiting: false, lane, owner, taken: undefined });
     this.#tick(name);
     const { taken } = gate;
     if (taken?.lane.name === "external" && taken.input.kind === "request")
       this.#called.add((taken.input.request.args[0] as { name: string }).name);
     return taken;
+  }
+
+  /** Empty without `fair`. The services of these programs are their own owners. */
+  ownerOfTimer(name: string, id: number): string {
+    return this.#program.isFair === true ? (this.kernel(name).executor.receiverOf({ kind: "timer", id }) ?? "") : "";
   }
 
   /** What had arrived and not run has to arrive again. */

@@ -9,7 +9,7 @@ export interface PathStep {
   readonly node: string;
   /** The name of the kernel's lane, or "restart". */
   readonly lane: string;
-  /** Of a timer or an effect: how many that are pending are older. */
+  /** Of a timer, an effect or a message of the node to itself: how many that are pending are older. */
   readonly rank: number;
   readonly client: string | undefined;
   readonly outcome: Outcome<unknown> | undefined;
@@ -74,8 +74,10 @@ function attemptAt(program: Program, path: readonly PathStep[], earliest: number
     const { state, clock } = kernels.kernel(node);
     const timers = [...state.timers.values()].sort((a, b) => a.id - b.id);
     const id = lane === "timers" ? timers[rank]?.id : lane === "effects" ? [...state.effects.keys()][rank] : undefined;
+    const owner = lane === "timers" ? kernels.ownerOfTimer(node, id as number) : [...state.local.values()][rank]?.by;
     if (lane === "timers") {
-      const [wanted, first] = [timers[rank]!, timers.toSorted((a, b) => a.dueAt - b.dueAt)[0]!];
+      const ofOwner = timers.filter((timer) => kernels.ownerOfTimer(node, timer.id) === owner);
+      const [wanted, first] = [timers[rank]!, ofOwner.toSorted((a, b) => a.dueAt - b.dueAt)[0]!];
       if (first !== wanted) {
         const set = setBy.get(`${node} ${first.id}`)!;
         const dueAt = wanted.dueAt + (first.id < wanted.id ? 1 : 0);
@@ -84,7 +86,7 @@ function attemptAt(program: Program, path: readonly PathStep[], earliest: number
       }
     }
     kernels.advanceTo(node, earliest[at]!);
-    if (lane !== "restart" && !(deliver(kernels, { ...step, id }) && kernels.turn(node, lane))) return undefined;
+    if (lane !== "restart" && !(deliver(kernels, { ...step, id }) && kernels.turn(node, lane, owner))) return undefined;
     turns.push({ ...step, id, atMs: clock.now });
     for (const timer of state.timers.keys())
       if (timer === id || !setBy.has(`${node} ${timer}`))

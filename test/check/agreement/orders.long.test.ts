@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { compare, Tally } from "./compare.ts";
-import { drawProgram, stepKinds } from "./programs.ts";
+import { drawFairProgram, drawProgram, stepKinds } from "./programs.ts";
 
 const [first, end] = (process.env["MACEKEN_PROGRAMS"] ?? "38-188").split("-").map(Number) as [number, number];
 
@@ -23,4 +23,12 @@ test(`programs from the seeds ${first} to ${end - 1}`, { timeout: Infinity }, as
       unused.filter((each) => each !== "effects"),
       [],
     );
+});
+
+test(`programs with \`fair\` from the seeds ${first} to ${end - 1}`, { timeout: Infinity }, async (context) => {
+  const tally = new Tally();
+  for (let seed = first; seed < end; seed++)
+    await compare(drawFairProgram(seed), seed, { mostStates: 300, kernelRuns: 5, simulations: 3 }, tally);
+  context.diagnostic(String(tally));
+  assert.ok(tally.programs > tally.tooLarge, String(tally));
 });

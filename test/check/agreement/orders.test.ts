@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { compare, Tally } from "./compare.ts";
-import { drawProgram, type Program, type Script, type Step, type StepKind } from "./programs.ts";
+import { drawFairProgram, drawProgram, type Program, type Script, type Step, type StepKind } from "./programs.ts";
 
 const effort = { mostStates: 150, kernelRuns: 3, simulations: 1 };
 
@@ -15,6 +15,13 @@ test("programs from the first 38 seeds", async (context) => {
   for (let seed = 0; seed < 38; seed++) await compare(drawProgram(seed), seed, effort, tally);
   context.diagnostic(String(tally));
   assert.ok(tally.programs >= 20 && tally.ofOtherRounds < tally.orders / 4, String(tally));
+});
+
+test("programs with `fair` from the first 12 seeds", async (context) => {
+  const tally = new Tally();
+  for (let seed = 0; seed < 12; seed++) await compare(drawFairProgram(seed), seed, effort, tally);
+  context.diagnostic(String(tally));
+  assert.ok(tally.programs >= 8 && tally.orders > tally.programs, String(tally));
 });
 
 const script = (name: string, ...steps: Step[]): Script => ({ name, steps });

@@ -50,6 +50,8 @@ export interface Script {
 export interface Program {
   readonly services: readonly Address[];
   readonly isKeyed: boolean;
+  /** All services are on one node, whose app has `fair`. */
+  readonly isFair?: boolean;
   /** How its services notice a restart. */
   readonly notices: keyof typeof actors;
   /** Each client calls one service once. */
@@ -204,11 +206,40 @@ export function drawProgram(seed: number): Program {
   return { services, isKeyed: nodes === "keyed", notices, clients };
 }
 
-export function worldOf({ services, isKeyed, notices, clients }: Program, ...properties: Property[]): WorldDefinition {
+/** Two or three owners on one node, which send each other messages and set timers. */
+export function drawFairProgram(seed: number): Program {
+  const random = new Random(seed);
+  const services: Address[] = ["a/it", "a/other", "a/third"];
+  const kinds: StepKind[] = [
+    "send",
+    "send",
+    ...random.from([groups.messages, groups.timers, groups.periodic, groups.guards]),
+  ];
+  let names = 0;
+  const script = (length: number, depth: number): Script => {
+    const name = String.fromCharCode(65 + names++);
+    const steps = Array.from({ length }, (_, at): Step => {
+      const kind = depth === 0 && at === 0 ? "send" : random.from(kinds);
+      const inner = withScript.includes(kind) ? script(depth === 0 ? 1 : 0, depth + 1) : undefined;
+      return { kind, to: random.from(services), ms: random.from(delaysMs), script: inner };
+    });
+    return { name, steps };
+  };
+  const clients = [{ to: services[0]!, script: script(2 + random.below(2), 0) }];
+  return { services, isKeyed: false, isFair: true, notices: "not", clients };
+}
+
+function nodesOf({ services, isKeyed, isFair, notices }: Program): Parameters<typeof world>[0]["nodes"] {
   const make = () => new actors[notices]();
-  const a = app({ version: 1 }).service("it", make).outside(effects);
+  const a = app({ version: 1, fair: isFair }).service("it", make).outside(effects);
+  if (isFair === true) return { a: a.service("other", make).service("third", make) };
+  return services.length === 1 ? { a } : { a, b: isKeyed ? app({ version: 1 }).keyed(make).outside(effects) : a };
+}
+
+export function worldOf(program: Program, ...properties: Property[]): WorldDefinition {
+  const { clients } = program;
   return world({
-    nodes: services.length === 1 ? { a } : { a, b: isKeyed ? app({ version: 1 }).keyed(make).outside(effects) : a },
+    nodes: nodesOf(program),
     clients: Object.fromEntries(clients.map(({ to, script }) => [script.name, [call<Actor>(to).run(script)]])),
     effects: { pay: () => outcomes },
     properties,
