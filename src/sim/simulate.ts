@@ -193,6 +193,8 @@ interface RunPlan {
 export interface InternalOptions<Time extends DurationLike = number> extends SimulateOptions<Time> {
   /** For tests that plant a bug in the kernel. */
   readonly tampering?: Tampering;
+  /** For tests of a node whose memory is tight. */
+  readonly limits?: WorldSettings["limits"];
   /** For tests of logs that are not on the disks of the machines. Called for each run. */
   readonly logs?: (seed: number) => ReplicatedLogs;
   /** Called now and then while a seed runs, also when it runs again with fewer faults. */
@@ -271,7 +273,7 @@ function resultOfRun({ timeline, clients }: World): Pick<SimulationResult, "trac
   };
 }
 
-function settingsOf(seed: number, options: SimulateOptions<DurationLike>): WorldSettings {
+function settingsOf(seed: number, options: InternalOptions<DurationLike>): WorldSettings {
   const faultyMs = options.faultyMs === undefined ? undefined : optionMs("faultyMs", options.faultyMs);
   const settings = drawSettings(new SeededChoices(seed), faultyMs);
   // Without faults no process restarts, so the logs are never read. They need neither snapshots nor many files, and no
@@ -283,6 +285,7 @@ function settingsOf(seed: number, options: SimulateOptions<DurationLike>): World
   return {
     ...settings,
     ...unread,
+    limits: { ...settings.limits, ...options.limits },
     ...(options.audit === undefined ? {} : { audit: options.audit }),
     ...(options.connects === "when needed" ? { areKeysKnown: true, idlesFirst: true } : {}),
     slowsEffects: options.faults === undefined,

@@ -39,7 +39,7 @@ import type { SimulatedProcess, Tampering } from "./machines/simulated-process.t
 import { Timeline, type TraceLine } from "./time/timeline.ts";
 import { TurnHistory } from "./judges/turn-history.ts";
 import { installTraps } from "./time/turn-traps.ts";
-import { drawClock, maxDrift, sleepAtRandom, type WorldSettings } from "./machines/world-settings.ts";
+import { drawClock, maxDrift, ownersAtRandom, sleepAtRandom, type WorldSettings } from "./machines/world-settings.ts";
 import { type ClientCall, everythingEnds, type WorldDefinition } from "./world/world-definition.ts";
 import { ListWatch } from "./judges/list-watch.ts";
 import { askedName } from "./world/keys-of-kinds.ts";
@@ -225,6 +225,7 @@ export class World {
       ),
       limits: settings.limits,
       sleepsNow: sleepAtRandom(choices),
+      chooseOwner: ownersAtRandom(choices),
       log: settings.log,
       snapshots: settings.snapshots,
       tampering,

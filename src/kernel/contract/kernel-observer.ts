@@ -1,4 +1,4 @@
-/** The port through which the simulator follows what a kernel does. An observer must not change the course of the kernel. */
+/** The port through which the simulator follows what a kernel does. Only `chooseOwner` may change the course of the kernel. */
 import type { SortedEntry } from "../../base/sorted-files.ts";
 import type { Channel } from "../../protocol/channel.ts";
 import type { TurnExecutor } from "../../turn/executor.ts";
@@ -15,7 +15,12 @@ export interface ChosenInput {
   readonly channel: Channel | undefined;
 }
 
+/** Gets the names of at least two owners that have work, and returns the index of the one whose turn it is. */
+export type ChooseOwner = (owners: readonly string[]) => number;
+
 export interface KernelObserver {
+  /** Asked before each turn of an app with `fair`. Without it, the owners come in rotation. */
+  readonly chooseOwner?: ChooseOwner | undefined;
   /** Called once, while the kernel is constructed. The kernel runs its turns through the result, which must pass them on to `executor`. */
   aroundTurns(executor: TurnExecutor): TurnMethods;
   /** Must call `choose` once, and return its result. Choosing runs code of the program: the guards of deferred messages. */

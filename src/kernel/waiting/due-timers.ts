@@ -2,8 +2,8 @@
 import type { SystemInput, TurnInput } from "../../turn/running/turn-input.ts";
 import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
+import type { ChooseOwner } from "../contract/kernel-observer.ts";
 import type { Backlog } from "./backlog.ts";
-import type { ChooseOwner } from "./rotation.ts";
 import { copyOfEntry, type DueEntry, isDueBefore, isUpToDate, TimerQueue } from "./timer-queue.ts";
 
 /** Reads the timers of sleeping keys in order, from some entry on. */

@@ -9,8 +9,9 @@ import { Queue } from "../../base/queue.ts";
 import { topOfName } from "../../base/service-key.ts";
 import type { TurnInput } from "../../turn/running/turn-input.ts";
 import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
+import type { ChooseOwner } from "../contract/kernel-observer.ts";
 import { type DueTimers, isCurrent, type TimerCursor, type TimerPorts } from "./due-timers.ts";
-import { type ChooseOwner, rotateToChosen } from "./rotation.ts";
+import { rotateToChosen } from "./rotation.ts";
 import { copyOfEntry, type DueEntry, isDueBefore, TimerQueue } from "./timer-queue.ts";
 
 /** How many timers one step deals, and how many it reads for a refill. Each takes about 2 µs. */

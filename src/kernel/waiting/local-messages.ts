@@ -3,10 +3,10 @@ import { Queue } from "../../base/queue.ts";
 import type { TurnInput } from "../../turn/running/turn-input.ts";
 import { keptFor } from "../../turn/set-aside.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
+import type { ChooseOwner } from "../contract/kernel-observer.ts";
 import type { Backlog } from "./backlog.ts";
 import { MessageQueue, type MessageRoute } from "./message-queue.ts";
 import type { RetryLanes } from "./retry-lanes.ts";
-import type { ChooseOwner } from "./rotation.ts";
 
 /** The age of a message is known to within this time. */
 const ageStepMs = 1_000;

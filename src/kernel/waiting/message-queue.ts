@@ -7,7 +7,8 @@
  */
 import { assert } from "../../base/assert.ts";
 import { Queue } from "../../base/queue.ts";
-import { type ChooseOwner, rotateToChosen } from "./rotation.ts";
+import type { ChooseOwner } from "../contract/kernel-observer.ts";
+import { rotateToChosen } from "./rotation.ts";
 
 /** Who has sent a message, and the service that it is for, if that is known. */
 export interface MessageRoute {

@@ -1,8 +1,6 @@
 /** Lets the simulator try the orders of owners that `fair` allows. A node in production only takes its owners in rotation. */
 import type { Queue } from "../../base/queue.ts";
-
-/** Gets the names of at least two owners that have work, and returns the index of the one whose turn it is. */
-export type ChooseOwner = (owners: readonly string[]) => number;
+import type { ChooseOwner } from "../contract/kernel-observer.ts";
 
 const maxCandidates = 32;
 

@@ -19,7 +19,7 @@ import { LiveRead } from "../../turn/state/live-reads.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import { backpressureOutcome, type ExternalRequest } from "../contract/kernel-input.ts";
-import type { KernelObserver } from "../contract/kernel-observer.ts";
+import type { ChooseOwner, KernelObserver } from "../contract/kernel-observer.ts";
 import type { KernelLimits } from "../contract/kernel-options.ts";
 import type { ClientRequests } from "../requests/client-requests.ts";
 import { Backlog, type PinnedBytes } from "./backlog.ts";
@@ -35,7 +35,6 @@ import { OutcomeQueue } from "./outcome-queue.ts";
 import { countPinned } from "./pinned-bytes.ts";
 import { PostponedRequests } from "./postponed-requests.ts";
 import { RetryLanes } from "./retry-lanes.ts";
-import type { ChooseOwner } from "./rotation.ts";
 import { upcomingServices } from "./upcoming-services.ts";
 
 /** After this many misses, the turn of an input waits for the disk. */
@@ -271,7 +270,9 @@ export class TurnQueue {
 
   next(): NextTurn | undefined {
     const { observer } = this.#ports;
-    return observer === undefined ? this.#choose() : observer.aroundChoice(this.#choose.bind(this));
+    if (observer === undefined) return this.#choose();
+    if (observer.chooseOwner !== undefined) this.passTurns(observer.chooseOwner);
+    return observer.aroundChoice(this.#choose.bind(this));
   }
 
   #choose(): NextTurn | undefined {

@@ -1,6 +1,6 @@
 /**
  * Checks Ken's promises while a world runs: K1 at each recovery, K2, K3 and K4 at each message that is consumed, K5 at
- * each acknowledgement, K9 at each timer. Also records each turn, in the trace and for the reference run.
+ * each acknowledgement, K9 at each timer, and the order of timers and of messages within a node. Also records each turn, in the trace and for the reference run.
  *
  * K7 is checked in simulated-machine.ts, K10 in simulated-client.ts, and K2 for effects in world.ts.
  *
@@ -13,6 +13,7 @@ import { handlerOf, type TurnInput } from "../../turn/running/turn-input.ts";
 import type { TapListener, Consumed, TappedTurn } from "../machines/kernel-tap.ts";
 import type { SimulatedMachine } from "../machines/simulated-machine.ts";
 import type { Timeline } from "../time/timeline.ts";
+import { OrderWatch } from "./order-watch.ts";
 import type { ChannelHistory, NodeHistory, TurnHistory } from "./turn-history.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { readPayload } from "../../turn/state/payload.ts";
@@ -55,6 +56,7 @@ export class InvariantWatch implements TapListener {
   readonly #peers = new Map<string, Peer>();
   /** The description of the running turn, for the trace. */
   #words = "";
+  #order: OrderWatch | undefined;
 
   constructor(machine: SimulatedMachine, ports: InvariantPorts) {
     this.#machine = machine;
@@ -89,6 +91,7 @@ export class InvariantWatch implements TapListener {
 
   started(kernel: Kernel): void {
     this.#machine.kernel = kernel;
+    this.#order = new OrderWatch(kernel);
     this.#ports.started();
     // The acknowledgements that a recovered node believes in are not sent again, so they are checked here.
     for (const { peer, acknowledged } of kernel.view.channels.all())
@@ -103,6 +106,8 @@ export class InvariantWatch implements TapListener {
     if (this.#ports.timeline.trace !== undefined)
       this.#words = formatConsumedInput(input, consumed, this.#machine.kernel!.view.state);
     const { violated, areChannelsIntact } = this.#ports;
+    const disorder = this.#order!.violationBy(input);
+    if (disorder !== undefined) violated("messages and timers keep their order", `${name}: ${disorder}`);
     if (consumed.kind === "timer") {
       const dueAt = this.#machine.kernel?.view.state.timers.get(consumed.id)?.dueAt;
       if (dueAt !== undefined && dueAt > clock.now)
@@ -170,6 +175,7 @@ export class InvariantWatch implements TapListener {
   }
 
   failed(input: TurnInput, error: unknown): void {
+    this.#order?.failed();
     const handler = formatTarget(handlerOf(input, this.#machine.kernel!.view.state));
     if (error instanceof MaceKenError && error.code === "MK_NONDETERMINISTIC")
       return this.#ports.violated(error.code, `${this.#machine.name}: ${handler}: ${error.message}`);

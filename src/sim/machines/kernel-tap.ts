@@ -1,13 +1,13 @@
 /**
  * Observes a kernel from outside: which turn consumed which input, with which clock and random numbers, and with which
- * result. The tap is the kernel's observer (kernel/contract/kernel-observer.ts), and changes nothing. It also tells
- * the traps (turn-traps.ts) when a turn runs.
+ * result. The tap is the kernel's observer (kernel/contract/kernel-observer.ts), and changes nothing but the owner whose turn it is.
+ * It also tells the traps (turn-traps.ts) when a turn runs.
  */
 import { assert } from "../../base/assert.ts";
 import type { SortedEntry } from "../../base/sorted-files.ts";
 import type { ExternalRequest, KernelInput } from "../../kernel/contract/kernel-input.ts";
 import type { KernelEffect } from "../../kernel/contract/kernel-effect.ts";
-import type { ChosenInput, KernelObserver, TurnMethods } from "../../kernel/contract/kernel-observer.ts";
+import type { ChooseOwner, ChosenInput, KernelObserver, TurnMethods } from "../../kernel/contract/kernel-observer.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { ParkOptions, TurnExecutor } from "../../turn/executor.ts";
 import type { SystemInput, TurnInput } from "../../turn/running/turn-input.ts";
@@ -79,6 +79,7 @@ export interface TapPorts {
   /** The world's source of random numbers. */
   random(): number;
   readonly listener: TapListener;
+  readonly chooseOwner?: ChooseOwner | undefined;
 }
 
 /** The limit for consecutive ticks without a turn. Virtual time hardly passes in them, so the run would never end. */
@@ -92,6 +93,7 @@ export function executorOf(kernel: Kernel): TurnExecutor {
 }
 
 export class KernelTap implements KernelObserver {
+  readonly chooseOwner: ChooseOwner | undefined;
   executor!: TurnExecutor;
   readonly #kernel: () => Kernel;
   readonly #listener: TapListener;
@@ -112,7 +114,8 @@ export class KernelTap implements KernelObserver {
   /** For requests under way, by the driver's number: up to which call the client has its answers. */
   readonly #acknowledged = new Map<number, number>();
 
-  constructor({ kernel, wallMs, random, listener }: TapPorts) {
+  constructor({ kernel, wallMs, random, listener, chooseOwner }: TapPorts) {
+    this.chooseOwner = chooseOwner;
     this.#kernel = kernel;
     this.#listener = listener;
     this.#wallMs = wallMs;

@@ -12,6 +12,7 @@ import { SpaceWatch } from "../../driver/space-watch.ts";
 import { runningHeap } from "../../heap/changes/barrier.ts";
 import { type Attempt, type CrashNote, runOf } from "../../kernel/contract/crash-note.ts";
 import type { EffectRequest, Note } from "../../kernel/contract/kernel-effect.ts";
+import type { ChooseOwner } from "../../kernel/contract/kernel-observer.ts";
 import type { KernelLimits, Peering } from "../../kernel/contract/kernel-options.ts";
 import { Kernel } from "../../kernel/kernel.ts";
 import type { KnownSegments } from "../../log/format/scan.ts";
@@ -60,6 +61,8 @@ export interface SimulatedNode {
   readonly longestAlarmMs?: number;
   /** When keys fall asleep (KernelOptions). */
   sleepsNow(isIdle: boolean): boolean;
+  /** Whose turn it is, in an app with `fair`. Default: the owners come in rotation, as in production. */
+  readonly chooseOwner?: ChooseOwner | undefined;
   runEffect(process: SimulatedProcess, request: EffectRequest): void;
   askEffect?(process: SimulatedProcess, key: string, position: NonNullable<EffectRequest["position"]>): void;
   /** Nobody waits for the effect any more. */
@@ -321,7 +324,9 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
   #makeKernel(restoredAs: string | undefined): Kernel {
     const { name, app, part, peering, limits, audit, listener, clock, timeline, newIncarnation, watch } = this.#ports;
     const draw = (): number => timeline.choices.choose(1 << 30, "random") / (1 << 30);
-    const tap = new KernelTap({ kernel: () => kernel, listener, wallMs: () => clock.wallMs(), random: draw });
+    const { chooseOwner } = this.#ports;
+    const wallMs = (): number => clock.wallMs();
+    const tap = new KernelTap({ kernel: () => kernel, listener, wallMs, random: draw, chooseOwner });
     const kernel: Kernel = new Kernel({
       observer: tap,
       keepsOutline: false,

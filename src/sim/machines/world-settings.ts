@@ -2,6 +2,7 @@
  * Settings that stay the same during a run and differ from seed to seed: how fast disks, links and clocks are, and how
  * large the files of a log are.
  */
+import type { ChooseOwner } from "../../kernel/contract/kernel-observer.ts";
 import type { KernelLimits } from "../../kernel/contract/kernel-options.ts";
 import type { SnapshotPolicy } from "../../log/writing/snapshot-policy.ts";
 import { between, oneOf, type ChoiceSource } from "../time/choices.ts";
@@ -90,5 +91,26 @@ export function sleepAtRandom(choices: ChoiceSource): () => boolean {
   return () => {
     oneIn ??= oneOf(choices, [30, 5, 2], "sleep");
     return choices.choose(oneIn, "sleep") === oneIn - 1;
+  };
+}
+
+/**
+ * Decides whose turn it is among the owners of one node. A run has the rotation of production, or draws each turn, or mostly follows drawn
+ * priorities, so that one owner falls far behind. Nothing is drawn for an app without `fair`.
+ */
+export function ownersAtRandom(choices: ChoiceSource): ChooseOwner {
+  const what = "owner";
+  const priorities = new Map<string, number>();
+  const priorityOf = (owner: string): number => {
+    if (!priorities.has(owner)) priorities.set(owner, choices.choose(1 << 20, what));
+    return priorities.get(owner)!;
+  };
+  let way: "rotation" | "lot" | "priorities" | undefined;
+  return (owners) => {
+    way ??= oneOf(choices, ["rotation", "lot", "priorities", "priorities"], what);
+    if (way === "rotation") return 0;
+    if (way === "lot" || choices.choose(64, what) === 0) return choices.choose(owners.length, what);
+    const ranks = owners.map(priorityOf);
+    return ranks.indexOf(Math.max(...ranks));
   };
 }
