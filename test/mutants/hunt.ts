@@ -21,7 +21,7 @@ import {
 import { noCounts } from "../kernel-checking/run.ts";
 import { churn } from "../sleep/churn.ts";
 import type { Hunted } from "./hunted.ts";
-import { simulateParts, simulateReplicated, simulateShops, simulateSleep } from "./whole-nodes.ts";
+import { simulateOwners, simulateParts, simulateReplicated, simulateShops, simulateSleep } from "./whole-nodes.ts";
 
 Error.stackTraceLimit = 4;
 const [detector, budgetMs, budgetPoints, seed] = [
@@ -77,6 +77,7 @@ try {
   if (detector === "checker") check();
   else if (detector === "storms") storms(going);
   else if (detector === "parts") what = await simulateParts(seed, goOn, counts);
+  else if (detector === "owners") what = await simulateOwners(seed, goOn, counts);
   else if (detector === "sleeping keys") {
     churn(seed);
     what = await simulateSleep(seed, goOn, counts);

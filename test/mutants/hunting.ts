@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { copyWith } from "./copy.ts";
 import type { Hunted } from "./hunted.ts";
 import { type Mutant, ofParts, ofReplicatedLogs, ofSleep } from "./mutants.ts";
+import { ofOwners } from "./order-mutants.ts";
 
-export const detectors = ["checker", "storms", "whole nodes", "replicated logs", "parts", "sleeping keys"] as const;
+export const detectors = ["checker", "storms", "whole nodes", "replicated logs", "parts", "sleeping keys", "owners"] as const;
 export type Detector = (typeof detectors)[number];
 
 export type Hunt = Readonly<Partial<Record<Detector, Hunted>>>;
@@ -16,6 +17,7 @@ function detectorsOf(mutant: Mutant | undefined): readonly Detector[] {
   if (mutant !== undefined && ofReplicatedLogs.includes(mutant)) return ["replicated logs"];
   if (mutant !== undefined && ofParts.includes(mutant)) return ["parts"];
   if (mutant !== undefined && ofSleep.includes(mutant)) return ["sleeping keys"];
+  if (mutant !== undefined && ofOwners.includes(mutant)) return ["owners"];
   return ["checker", "storms", "whole nodes"];
 }
 

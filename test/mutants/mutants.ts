@@ -2,6 +2,8 @@
  * Faults seeded in MaceKen itself, as edits of the built code: each breaks one promise, and must be found (docs/internals/testing.md).
  * `find` must be in the file exactly once, so that a mutant that has gone stale says so.
  */
+import { ofOwners } from "./order-mutants.ts";
+
 export interface Mutant {
   readonly name: string;
   /** Below dist. */
@@ -728,4 +730,5 @@ export const mutants: readonly Mutant[] = [
   ...ofReplicatedLogs,
   ...ofParts,
   ...ofSleep,
+  ...ofOwners,
 ];

@@ -3,6 +3,7 @@ import { simulate } from "#maceken/sim/sim.js";
 import type { InternalOptions } from "#maceken/sim/simulate.js";
 import type { Counts } from "../kernel-checking/run.ts";
 import { replicated } from "../sim/database/replicated-logs.ts";
+import { busyTeams } from "../sim/fair-world.ts";
 import { deployedRun } from "../sim/parts-runs.ts";
 import { sleepingWorld } from "../sleep/world.ts";
 import { shops, tellers } from "../sim/worlds.ts";
@@ -42,5 +43,17 @@ export const simulateParts: Search = async (first, goOn, counts) => {
     counts.crashes += crashes;
     if (wrong !== "") return `seed ${seed}: ${wrong}`;
   }
+  return "";
+};
+
+/** Each seed runs with and without `fair`. Every second one has a tiny budget for waiting work. */
+export const simulateOwners: Search = async (first, goOn) => {
+  for (let seed = first; goOn(); seed++)
+    for (const fair of [true, false]) {
+      const limits = seed % 2 === 0 ? { backlogBytes: 2_000 } : {};
+      const options: InternalOptions = { seed, seeds: 1, limits, faultyMs: 300, settleMs: 60_000, shrink: false };
+      const { violation } = await simulate(busyTeams(fair), options);
+      if (violation !== undefined) return `seed ${seed}: ${violation.property}: ${violation.what}`;
+    }
   return "";
 };
