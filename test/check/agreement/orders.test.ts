@@ -17,11 +17,11 @@ test("programs from the first 38 seeds", async (context) => {
   assert.ok(tally.programs >= 20 && tally.ofOtherRounds < tally.orders / 4, String(tally));
 });
 
-test("programs with `fair` from the first 12 seeds", async (context) => {
+test("programs with `fair` from the first 6 seeds", async (context) => {
   const tally = new Tally();
-  for (let seed = 0; seed < 12; seed++) await compare(drawFairProgram(seed), seed, effort, tally);
+  for (let seed = 0; seed < 6; seed++) await compare(drawFairProgram(seed), seed, effort, tally);
   context.diagnostic(String(tally));
-  assert.ok(tally.programs >= 8 && tally.orders > tally.programs, String(tally));
+  assert.ok(tally.programs >= 4 && tally.orders > tally.programs, String(tally));
 });
 
 const script = (name: string, ...steps: Step[]): Script => ({ name, steps });

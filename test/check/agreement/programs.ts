@@ -206,26 +206,24 @@ export function drawProgram(seed: number): Program {
   return { services, isKeyed: nodes === "keyed", notices, clients };
 }
 
-/** Two or three owners on one node, which send each other messages and set timers. */
+/** Three owners on one node, which send each other messages and set timers. */
 export function drawFairProgram(seed: number): Program {
   const random = new Random(seed);
   const services: Address[] = ["a/it", "a/other", "a/third"];
-  const kinds: StepKind[] = [
-    "send",
-    "send",
-    ...random.from([groups.messages, groups.timers, groups.periodic, groups.guards]),
-  ];
+  const kinds = random.from<readonly StepKind[]>([["send"], ["send", "call", "when"], ["schedule", "sleep", "every"]]);
   let names = 0;
-  const script = (length: number, depth: number): Script => {
-    const name = String.fromCharCode(65 + names++);
-    const steps = Array.from({ length }, (_, at): Step => {
-      const kind = depth === 0 && at === 0 ? "send" : random.from(kinds);
-      const inner = withScript.includes(kind) ? script(depth === 0 ? 1 : 0, depth + 1) : undefined;
-      return { kind, to: random.from(services), ms: random.from(delaysMs), script: inner };
-    });
-    return { name, steps };
+  const script = (...steps: Step[]): Script => ({ name: String.fromCharCode(65 + names++), steps });
+  const send = (to: Address, inner: Script): Step => ({ kind: "send", to, ms: 0, script: inner });
+  // An order shows only where the work of two owners meets, so each owner reports to the first.
+  const report = () => send(services[0]!, script());
+  const step = (): Step => {
+    const kind = random.from(kinds);
+    const inner = withScript.includes(kind) ? script(...(random.chance(60) ? [report()] : [])) : undefined;
+    // kernel-runs.ts cannot shift the phases of timers that have different periods.
+    return { kind, to: random.from(services), ms: kind === "every" ? 20 : random.from(delaysMs), script: inner };
   };
-  const clients = [{ to: services[0]!, script: script(2 + random.below(2), 0) }];
+  const work = services.slice(1).map((to) => send(to, script(step(), report())));
+  const clients = [{ to: services[0]!, script: script(...work) }];
   return { services, isKeyed: false, isFair: true, notices: "not", clients };
 }
 
