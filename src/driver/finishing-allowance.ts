@@ -14,7 +14,7 @@ export class FinishingAllowance {
   readonly #allowanceBytes: number;
   readonly #ceilingBytes: number;
   /** The least that was in use during this pause. */
-  #leastBytes = Infinity;
+  #minBytes = Infinity;
   /** The kernel's `addedBytes` at which the allowance is used up. Undefined once that has been judged. */
   #endsAtBytes: number | undefined;
 
@@ -30,7 +30,7 @@ export class FinishingAllowance {
   allows(addedBytes: number, isStartCritical: boolean): boolean {
     const pressure = this.#pressure;
     if (pressure.level !== "critical" && !isStartCritical) {
-      this.#leastBytes = Infinity;
+      this.#minBytes = Infinity;
       this.#endsAtBytes = undefined;
       return false;
     }
@@ -38,8 +38,8 @@ export class FinishingAllowance {
     if (isUsedUp) this.#endsAtBytes = undefined;
     if (isUsedUp || pressure.liveBytes === Infinity) this.#measure();
     // Two measurements of the same state differ a little.
-    if (pressure.liveBytes < this.#leastBytes - this.#allowanceBytes / 8) {
-      this.#leastBytes = pressure.liveBytes;
+    if (pressure.liveBytes < this.#minBytes - this.#allowanceBytes / 8) {
+      this.#minBytes = pressure.liveBytes;
       this.#endsAtBytes = pressure.liveBytes < this.#ceilingBytes ? addedBytes + this.#allowanceBytes : undefined;
     }
     return this.#endsAtBytes !== undefined;

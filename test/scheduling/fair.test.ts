@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import fc from "fast-check";
+import fc from "../lib/fast-check.ts";
 import { app } from "#maceken/index.js";
 import { org, range, seat, Tenants, tenants } from "./tenants.ts";
 
@@ -109,7 +109,7 @@ describe("timers", () => {
       const due = node.now + 60_000;
       for (const id of range(300)) node.ask(`${seat("big", id)}.ring`, [[due + 0.75, due + 0.5]]);
       node.sweep();
-      node.skip(70_000);
+      node.jump(70_000);
       node.settleUntil(() => node.events.length > 0);
       assert.ok(node.kernel.state.keyed!.size < 110, `${node.kernel.state.keyed!.size} keys are awake`);
       node.settle();
@@ -139,7 +139,7 @@ describe("timers", () => {
     node.call(`${seat("big", "mails")}.mail`, [20]);
     node.sweep();
     node.setMemory({ shortage: "memory is short", isPaused: false });
-    node.skip(70_000);
+    node.jump(70_000);
     for (const at of range(80)) {
       node.call(`${seat("big", 39 - (at % 40))}.read`);
       node.sweep();
@@ -171,7 +171,7 @@ describe("timers", () => {
         node.sweep();
         let asked = 0;
         node.control.sleeps = () => ++asked % period === 0;
-        node.skip(70_000);
+        node.jump(70_000);
         node.settleUntil(() => node.events.length >= restartAt);
         node.restart();
         node.pass(1_000);

@@ -175,7 +175,7 @@ export class KernelOnFiles {
   }
 
   /** Lets time pass at once, so that all timers of that time are due together. Runs nothing yet. */
-  skip(ms: number): void {
+  jump(ms: number): void {
     this.settle();
     this.#nowMs += ms;
     this.#alarmAt = Infinity;
