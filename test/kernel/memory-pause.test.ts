@@ -66,6 +66,8 @@ test("a start runs all of many effects again, each once and in order", () => {
   const a = world.node(
     "a",
     program.service("scripts", () => new Scripted()),
+    [],
+    { limitsEffects: false },
   );
   world.world.perform = () => undefined;
   world.pass(50);

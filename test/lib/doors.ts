@@ -107,6 +107,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "service-class",
     "settings",
     "size",
+    "throttled",
     "turn-context",
     "widened",
   ],

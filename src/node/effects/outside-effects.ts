@@ -12,7 +12,7 @@ import { type DurationLike, isTemporalDuration, millisecondsOf } from "../../bas
 import { callsIn, MaceKenError, messageOf, withoutFalseCalls } from "../../base/error.ts";
 import { Histograms } from "../../base/histogram.ts";
 import { Rejection, type Outcome } from "../../base/rejection.ts";
-import { Throttled } from "../../base/throttled.ts";
+import { Throttled } from "../../service/throttled.ts";
 import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import type { TryCounts } from "../../observe/state/metrics.ts";

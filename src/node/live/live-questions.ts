@@ -72,7 +72,7 @@ export interface UserQuestion {
   readonly job: ThrottledJob;
   answer: KeptAnswer | undefined;
   /** The run that gave the answer. It may be that of another user. */
-  run: Run | undefined;
+  run: QuestionRun | undefined;
   /** What this user's last run has read. */
   read: LiveRead | undefined;
   /** Why the answer may be out of date. */
@@ -86,7 +86,7 @@ export interface UserQuestion {
 
 type KeptAnswer = LiveAnswer & { holders?: number };
 
-export interface Run {
+export interface QuestionRun {
   readonly number: number;
   /** The last turn that the run has certainly seen. */
   readonly turn: number;
@@ -138,7 +138,7 @@ export class LiveQuestions {
   }
 
   /** The last turn that the answer of this run shows. It rises as long as nothing changes what the run has read. */
-  turnOf({ turn, read }: Run): number {
+  turnOf({ turn, read }: QuestionRun): number {
     return read.isWatching ? Math.max(turn, this.#options.node.turn()) : turn;
   }
 
@@ -271,7 +271,7 @@ export class LiveQuestions {
     const { service, method, args } = question.subscription;
     const read = new LiveRead(() => this.#changed.add(asked));
     asked.read = read;
-    const run: Run = { number: ++this.runs, turn: node.executed(), read, isRefresh, isPersonal: true, tookMs: 0 };
+    const run: QuestionRun = { number: ++this.runs, turn: node.executed(), read, isRefresh, isPersonal: true, tookMs: 0 };
     // A change must not wait for the end of a refresh.
     const finishing = work === this.background ? this.quick : work;
     const beginMs = performance.now();
@@ -296,7 +296,7 @@ export class LiveQuestions {
     if (run.tookMs > slowMs) this.#markSlow(question.name, run.tookMs, work);
   }
 
-  #finish(asked: UserQuestion, run: Run, outcome: Outcome<unknown>, work: TokenBucketQueue): void {
+  #finish(asked: UserQuestion, run: QuestionRun, outcome: Outcome<unknown>, work: TokenBucketQueue): void {
     const { question, isWanted } = asked;
     asked.isRunning = asked.isWanted = false;
     if (asked.listeners.size === 0) return;
@@ -343,7 +343,7 @@ export class LiveQuestions {
     return liveAnswer(answerOf({ ok: false, error }), before);
   }
 
-  #give(asked: UserQuestion, answer: LiveAnswer, run: Run): void {
+  #give(asked: UserQuestion, answer: LiveAnswer, run: QuestionRun): void {
     if (run.number < (asked.run?.number ?? 0)) return;
     const isNew = asked.answer?.version !== answer.version;
     const isChanged = isNew || asked.outage !== undefined;

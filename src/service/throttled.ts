@@ -1,8 +1,8 @@
 /** The error with which an effect says that its provider takes no more requests for now. */
-import { type DurationLike, durationRemedy, millisecondsOf } from "./duration.ts";
-import { MaceKenError } from "./error.ts";
-import { recogniseCopies } from "./other-copy.ts";
-import { formatGiven } from "./visible-text.ts";
+import { type DurationLike, durationRemedy, millisecondsOf } from "../base/duration.ts";
+import { MaceKenError } from "../base/error.ts";
+import { recogniseCopies } from "../base/other-copy.ts";
+import { formatGiven } from "../base/visible-text.ts";
 
 const defaultAfterMs = 1_000;
 
