@@ -103,7 +103,23 @@ const tinyLimits: Readonly<Record<string, readonly number[]>> = {
 };
 
 export function drawProgram(seed: number): Program {
-  return new Drawing(seed).program();
+  return withOverload(new Drawing(seed).program(), new Random(seed + 2 ** 30));
+}
+
+/** Draws `fair`, a tiny budget for waiting work, pauses and backlogs. */
+function withOverload(program: Program, random: Random): Program {
+  const fair = random.chance(50);
+  if (random.chance(50)) return { ...program, fair };
+  const hasBacklog = random.chance(50);
+  const budget = hasBacklog
+    ? { [random.from(["backlogBytes", "pinnedBytes"])]: 8_000 }
+    : { backlogBytes: random.from([500, 3_000]) };
+  const history = [...program.history];
+  const insert = (event: Program["history"][number]) => history.splice(random.below(history.length + 1), 0, event);
+  if (hasBacklog) insert({ op: "backlog", of: random.from(["timers", "messages"]), isShort: random.chance(50) });
+  for (let pauses = random.below(3); pauses > 0; pauses--)
+    insert({ op: "pause", mayFinish: random.chance(75), gap: random.below(12) });
+  return { ...program, fair, limits: { ...program.limits, ...budget }, history };
 }
 
 class Drawing {

@@ -12,8 +12,10 @@ import { runProgram } from "./run.ts";
 
 const item = "orgs/a/items/1";
 const tell = { op: "tell", to: "hub", via: "plain", body: [] } as const;
+const timers = [5, 10].map((ms) => ({ op: "timer", ms, body: [] }) as const);
 const program: Program = {
-  ...{ seed: 1, parts: 1, sleep: "never", holds: false, nightMs: 15_000, limits: {}, born: [] },
+  ...{ seed: 1, parts: 1, sleep: "never", holds: false, nightMs: 15_000, born: [] },
+  ...{ fair: true, limits: { backlogBytes: 8_000 } },
   effects: { rate: { count: 2, per: 10 } },
   history: [
     { op: "request", client: "key", to: "orgs/a", via: "plain", body: [tell, tell, { op: "effect" }] },
@@ -27,17 +29,19 @@ const program: Program = {
     },
     { op: "wait", ms: 2_000 },
     { op: "request", client: "key", to: item, via: "plain", body: [{ op: "read" }, { op: "erase" }] },
+    { op: "request", client: "key", to: "orgs/b", via: "plain", body: [tell, { ...tell, to: "loose" }, ...timers] },
+    { op: "backlog", of: "timers", isShort: true },
   ],
 };
 const run = await runProgram(program);
 
 /** The rules that are broken when `plant` has changed a copy of the ledger. */
-function rulesAfter(plant: Plant): string[] {
+function rulesAfter(plant: Plant, fair = true): string[] {
   const ledger = Object.assign(new Ledger(() => 0), structuredClone({ ...run.ledger }));
   ledger.entries.length = ledger.entries.findIndex(({ id }) => id === "last");
   ledger.effectStarts.length = ledger.effectStarts.findIndex(({ id }) => id === "last.0");
   plant((what, id) => ledger.entries.find((entry) => entry.what === what && entry.id === id)!, ledger);
-  return judge(ledger, program, run.final!).map(({ rule }) => rule);
+  return judge(ledger, { ...program, fair }, run.final!).map(({ rule }) => rule);
 }
 
 type Plant = (entry: (what: string, id: string) => Entry, ledger: Ledger) => unknown;
@@ -60,6 +64,15 @@ const plants: Readonly<Record<string, Plant>> = {
     set(entry("left", "r2.0"), { commits: 0 });
     set(entry("erase", "r4.1"), { what: "other" });
   },
+  "3: a message has overtaken one of its owner, or one to its service": (entry) =>
+    set(entry("begin", "r5.1"), { at: entry("send", "r5.1").at }),
+  "5: a timer has fired before an earlier one of its owner": (entry) => set(entry("timer", "r5.3"), { dueAt: 0 }),
+  "14: accepted work has never ended": (_, { effectsDone }) => effectsDone.delete("r6.59"),
+  "14: a heavy owner's waiting work has grown without bound": (_, { backlogs }) =>
+    Object.assign(backlogs[0]!, { addedEffects: 60 }),
+  "14: a small owner was refused because of a heavy one": (_, { backlogs }) =>
+    Object.assign(backlogs[0]!, { refusal: "MK_HELD_BACK" }),
+  "14: a small owner has waited for a heavy one": (_, { backlogs }) => Object.assign(backlogs[0]!, { isServed: false }),
   "5: a timer has fired early": (entry) => set(entry("fire", "r1.0"), { now: 0 }),
   "5: a timer has never fired": (entry) => set(entry("fire", "r1.0"), { what: "other" }),
   "6, 8: a request was never answered": (_, { requests }) => requests[0]!.answers.splice(0),
@@ -89,6 +102,12 @@ for (const [rule, plant] of Object.entries(plants))
   test(`the judge notices: ${rule}`, () => {
     assert.ok(rulesAfter(plant).includes(rule), rulesAfter(plant).join("\n"));
   });
+
+test("only with `fair` may a timer pass an earlier one of another owner", () => {
+  const plant: Plant = (entry) => set(entry("timer", "r5.2"), { dueAt: 0 });
+  const rule = "5: a timer has fired before an earlier one of its owner";
+  assert.deepEqual([rulesAfter(plant, true), rulesAfter(plant, false)], [[], [rule]]);
+});
 
 test("the judge and its ledger import nothing but each other and the types of programs", () => {
   const texts = ["judge", "ledger", "program"].map((name) =>

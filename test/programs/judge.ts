@@ -3,13 +3,15 @@
  * does not know the program: which keys exist, and what their lists hold, follows from the committed entries.
  */
 import type { Entry, FinalState, Ledger } from "./ledger.ts";
-import { maxLockMs, type Program, streamLength } from "./program.ts";
+import { burstLength, maxLockMs, type Program, streamLength } from "./program.ts";
 
 export interface Violation {
   /** The same for all violations of one kind. A number in front is that of the guarantee. */
   readonly rule: string;
   readonly detail: string;
 }
+
+type Settings = Pick<Program, "parts" | "limits" | "effects" | "fair">;
 
 /** A service, from its first committed entry. */
 interface Life {
@@ -26,6 +28,9 @@ interface Life {
 
 /** These errors come from the end of the caller's own turn, so they say nothing about the call that it has awaited. */
 const ownErrors = new Set(["MK_LIST_FAILED", "MK_VALUE_NOT_PERSISTENT"]);
+
+/** A heavy tenant begins about twenty inputs a second, and a few more before it counts as heavy. */
+const maxAddedEffects = 50;
 
 const isAtOrBelow = (key: string, root: string) => key === root || key.startsWith(`${root}/`);
 const ownerOf = (key: string) => key.split("/").slice(0, 2).join("/");
@@ -46,7 +51,7 @@ function groupBy<K>(entries: readonly Entry[], keyOf: (entry: Entry) => K): Map<
 
 export function judge(
   ledger: Ledger,
-  settings: Pick<Program, "parts" | "limits" | "effects">,
+  settings: Settings,
   final: FinalState,
 ): Violation[] {
   return new Judge(ledger, settings).violations(final);
@@ -54,14 +59,14 @@ export function judge(
 
 class Judge {
   readonly #ledger: Ledger;
-  readonly #settings: Pick<Program, "parts" | "limits" | "effects">;
+  readonly #settings: Settings;
   readonly #committed: readonly Entry[];
   readonly #byStep: ReadonlyMap<string, Entry[]>;
   readonly #byAttempt: ReadonlyMap<number, Entry[]>;
   readonly #lives = new Map<number, Life>();
   readonly #found: Violation[] = [];
 
-  constructor(ledger: Ledger, settings: Pick<Program, "parts" | "limits" | "effects">) {
+  constructor(ledger: Ledger, settings: Settings) {
     this.#ledger = ledger;
     this.#settings = settings;
     this.#committed = ledger.entries.filter(({ commits }) => commits > 0);
@@ -75,6 +80,9 @@ class Judge {
     this.#checkErased();
     this.#checkMessages();
     this.#checkOrder();
+    this.#checkOrderOfOwners();
+    this.#checkOrderOfTimers();
+    this.#checkBacklogs();
     this.#checkOutcomes();
     this.#checkCalls();
     this.#checkTimers();
@@ -252,6 +260,77 @@ class Judge {
         this.#expect(begin.at > last, "3: a message has overtaken an earlier one", send);
         last = Math.max(last, begin.at);
       }
+    }
+  }
+
+  /** Those whose messages and timers have one order. Without `fair`, that is the whole node. */
+  #ordererOf(key: string): string {
+    return key !== "peer" && this.#settings.fair !== true ? "shop" : ownerOf(key);
+  }
+
+  /**
+   * Whether an input of the service may have failed or had to wait before this entry, so that others could pass it. An outcome can fail
+   * without an entry, and an input waits for a large erasure without one.
+   */
+  #mayHaveSteppedAside(key: string, before: Entry): boolean {
+    return this.#ledger.entries.slice(0, before.at).some((entry) => {
+      if (entry.what === "crowd") return ownerOf(entry.key) === ownerOf(key);
+      if (entry.key !== key || entry.what === "restarted") return false;
+      const isUndone = this.#byAttempt.get(entry.attempt)!.every(({ commits }) => commits === 0);
+      return isUndone || (entry.what === "send" && entry.isOneWay !== true);
+    });
+  }
+
+  get #hasOneQueue(): boolean {
+    const { parts, limits } = this.#settings;
+    return parts === 1 && !["maxDeferred", "maxSuspended", "maxDeadLetters"].some((name) => name in limits);
+  }
+
+  /** Within the shop, one owner's messages keep their order, and so do those to one service. */
+  #checkOrderOfOwners(): void {
+    if (!this.#hasOneQueue) return;
+    const isLocal = ({ key, to, relay }: Entry) => key !== "peer" && to !== "peer" && relay === undefined;
+    const sends = this.#all("send").filter((send) => isLocal(send) && this.#commit("begin", send.id) !== undefined);
+    for (const [index, earlier] of sends.entries()) {
+      if (earlier.via === "guarded" || earlier.via === "alone" || this.#ledger.parked.has(earlier.id)) continue;
+      const begin = this.#commit("begin", earlier.id)!;
+      const isBound = ({ key, to }: Entry) => to === earlier.to || this.#ordererOf(key) === this.#ordererOf(earlier.key);
+      const passing = sends.slice(index + 1).find((later) => isBound(later) && this.#commit("begin", later.id)!.at < begin.at);
+      const isKept = passing === undefined || this.#mayHaveSteppedAside(earlier.to!, begin);
+      this.#expect(isKept, "3: a message has overtaken one of its owner, or one to its service", passing ?? "");
+    }
+  }
+
+  #checkOrderOfTimers(): void {
+    if (!this.#hasOneQueue) return;
+    const timers = this.#all("timer").filter(({ id }) => this.#commit("fire", id) !== undefined);
+    for (const earlier of timers) {
+      const fired = this.#commit("fire", earlier.id)!;
+      const passing = timers.find(
+        ({ id, key, dueAt }) =>
+          dueAt! > earlier.dueAt! &&
+          this.#ordererOf(key) === this.#ordererOf(earlier.key) &&
+          this.#commit("fire", id)!.at < fired.at,
+      );
+      const isKept = passing === undefined || this.#mayHaveSteppedAside(earlier.key, fired);
+      this.#expect(isKept, "5: a timer has fired before an earlier one of its owner", passing ?? "");
+    }
+  }
+
+  #checkBacklogs(): void {
+    const { limits, fair } = this.#settings;
+    const { backlogs, effectsDone, dropped } = this.#ledger;
+    for (const { id, isAccepted, wasInterrupted, addedEffects, refusal, isServed } of backlogs) {
+      const charges = Array.from({ length: isAccepted ? burstLength : 0 }, (_, index) => `${id}.${index}`);
+      const hasEnded = charges.every((charge) => effectsDone.has(charge) || dropped.has(charge));
+      this.#expect(hasEnded, "14: accepted work has never ended", id);
+      if (wasInterrupted || !("backlogBytes" in limits || "pinnedBytes" in limits)) continue;
+      // The bytes are counted between steps, and one long step can begin the whole burst.
+      const isBounded = addedEffects <= maxAddedEffects || (limits["turnsPerStep"] ?? 1) >= burstLength;
+      this.#expect(isBounded, "14: a heavy owner's waiting work has grown without bound", `${id}: ${addedEffects}`);
+      if ("maxWaitingRequests" in limits) continue;
+      this.#expect(refusal === undefined, "14: a small owner was refused because of a heavy one", `${id}: ${refusal}`);
+      this.#expect(isServed || fair !== true, "14: a small owner has waited for a heavy one", id);
     }
   }
 

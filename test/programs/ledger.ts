@@ -71,6 +71,20 @@ export interface EffectRun {
   readonly idempotencyKey: string;
 }
 
+/** What was seen from outside in the second after one tenant had asked for many effects that could not run. */
+export interface BacklogTrial {
+  readonly id: string;
+  readonly isAccepted: boolean;
+  /** Whether a process has ended or started meanwhile. */
+  readonly wasInterrupted: boolean;
+  /** By how many the effects in memory have grown. */
+  readonly addedEffects: number;
+  /** The code of the error with which the other tenant's request has ended. */
+  readonly refusal: string | undefined;
+  /** Whether the message and the timer of that request have run. */
+  readonly isServed: boolean;
+}
+
 /** What the nodes answer when all work has ended. */
 export interface FinalState {
   readonly services: ReadonlyMap<string, { life: number; count: number; text: string } | undefined>;
@@ -83,6 +97,7 @@ export interface FinalState {
 export class Ledger {
   readonly entries: Entry[] = [];
   readonly requests: Request[] = [];
+  readonly backlogs: BacklogTrial[] = [];
   readonly effectStarts: EffectRun[] = [];
   readonly effectsDone = new Set<string>();
   /** The IDs of the messages, timers and effects that an operator has seen among the dead letters. */

@@ -3,6 +3,7 @@ import { formatName, topOfName } from "#maceken/base/service-key.js";
 import type { Operation } from "#maceken/kernel/contract/kernel-input.js";
 import { everyEffect } from "#maceken/sim/world/whole-state.js";
 import { isPausedFor } from "#maceken/turn/state/node-state.js";
+import type { MemoryVerdict } from "#maceken/kernel/contract/kernel-options.js";
 import { TurnStopwatch } from "#maceken/node/watching/turn-stopwatch.js";
 import type { Watchdog } from "#maceken/node/watching/watchdog.js";
 import type { MachinePorts, SimulatedMachine } from "#maceken/sim/machines/simulated-machine.js";
@@ -49,6 +50,12 @@ export class Machines {
     return this.all.filter(({ name }) => name !== "peer");
   }
 
+  /** How many effects of the heavy tenant are in memory. */
+  get charges(): number {
+    const effects = this.shop.flatMap(({ kernel }) => [...kernel!.view.state.effects.values()]);
+    return effects.filter(({ name }) => name === "charge").length;
+  }
+
   /** Whether a watchdog would take a turn to be running, and so would end the process after a while. */
   get seemsBusy(): boolean {
     let depth = 0;
@@ -93,7 +100,7 @@ export class Machines {
           isPaused,
           isOfShop: name !== "peer",
         };
-        this.#ledger.effectStarts.push({ ...run, process: `${name} ${ledger.beganAt}`, atMs: clock.now });
+        if (request.name !== "charge") this.#ledger.effectStarts.push({ ...run, process: `${name} ${ledger.beganAt}`, atMs: clock.now });
         runEffect(process, request);
       },
       onNote: (note) => {
@@ -113,6 +120,7 @@ export class Machines {
       limits: { turnsPerStep: 1, ...program.limits },
       sleepsNow: (isIdle) =>
         program.sleep !== "never" && (isIdle || (program.sleep === "often" && this.#random.chance(20))),
+      chooseOwner: program.seed % 3 === 0 ? undefined : (owners) => this.#random.below(owners.length),
       watch: {
         begins: () => {
           outside.version = version;
@@ -156,13 +164,12 @@ export class Machines {
     }
   }
 
-  /** The shop accepts no new requests for a while. */
-  makeMemoryShort(ms: number): void {
+  /** The shop accepts no new requests for a while. With `pause`, it begins no other work either. */
+  makeMemoryShort(ms: number, pause?: Pick<MemoryVerdict, "mayFinish">): void {
     for (const { process } of this.shop.filter(({ isReady }) => isReady)) {
-      const tell = (shortage?: string) => () =>
-        process!.driver!.step({ kind: "memory", verdict: { shortage, isPaused: false } }, true);
-      process!.scheduler.nextRound(tell("memory is short"));
-      process!.scheduler.pause(ms, tell());
+      const tell = (verdict: MemoryVerdict) => () => process!.driver!.step({ kind: "memory", verdict }, true);
+      process!.scheduler.nextRound(tell({ shortage: "memory is short", isPaused: pause !== undefined, ...pause }));
+      process!.scheduler.pause(ms, tell({ shortage: undefined, isPaused: false }));
     }
   }
 

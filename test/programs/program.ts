@@ -8,6 +8,9 @@ export const streamLength = 4;
 /** The time limit of an exclusive call. */
 export const maxLockMs = 40_000;
 
+/** How many effects the heavy tenant of a `backlog` asks for. */
+export const burstLength = 60;
+
 /** The operations that need no `await`. They can stand in any script. */
 export type Action =
   // Changes of the service's fields. `bulk` makes a row that only the lists of even versions find too large.
@@ -119,6 +122,10 @@ export type Event =
     }
   | { readonly op: "upgrade"; readonly isClean: boolean }
   | { readonly op: "wait"; readonly ms: number }
+  /** Memory is so short that work is paused for a while. */
+  | { readonly op: "pause"; readonly mayFinish: boolean }
+  /** One tenant asks for many effects that are paused, and another makes a request. `isShort`: memory becomes short in between. */
+  | { readonly op: "backlog"; readonly of: "timers" | "messages"; readonly isShort: boolean }
   | { readonly op: "night" | "outage" | "shortage" | "partition" | "repair" | "snapshot" | "compact" | "rebuild" }
   | { readonly op: "retryLetters" | "dropLetters" | "cancelCalls" | "dropEffects" | "pauseEffects" | "resumeEffects" };
 
@@ -140,6 +147,7 @@ export interface Program {
   readonly parts: number;
   readonly sleep: "never" | "idle" | "often";
   readonly holds: boolean;
+  readonly fair?: boolean;
   /** A night is long enough for idempotency keys to expire after two of them, or it is short, which costs less. */
   readonly nightMs: number;
   /** The limits of the kernel that differ from the usual ones. */

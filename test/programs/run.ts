@@ -15,6 +15,7 @@ import { judge, type Violation } from "./judge.ts";
 import { type Answer, type FinalState, Ledger, type Request } from "./ledger.ts";
 import { findLeftovers, findOpenWork } from "./leftovers.ts";
 import { Machines, maxTurns } from "./machines.ts";
+import { servedProbes } from "./meters.ts";
 import { type Client, type Event, type Message, type Program, streamLength } from "./program.ts";
 import { failureOf, outside, peerApp, secret, shopOf, witnessApp } from "./services.ts";
 
@@ -41,6 +42,7 @@ export async function runProgram(program: Program, { logs = false } = {}): Promi
   const firstTurn = turnCount();
   const ledger = new Ledger(() => turnCount() - firstTurn);
   Object.assign(outside, { ledger, program, isRepaired: false, version: 1 });
+  servedProbes.clear();
   const run = new Run(program, ledger, logs);
   try {
     return { violations: await run.play(), ledger, final: run.final };
@@ -123,6 +125,7 @@ class Run {
       throw new Throttled(700, { only: throttles === "key" ? "key" : undefined });
     };
     const fakes = {
+      charge: (id: unknown) => void effectsDone.add(id as string),
       work(id: unknown) {
         requireUp();
         effectsDone.add(id as string);
@@ -210,6 +213,10 @@ class Run {
         return;
       case "shortage":
         return machines.makeMemoryShort(shortageMs);
+      case "pause":
+        return machines.makeMemoryShort(shortageMs, { mayFinish: event.mayFinish });
+      case "backlog":
+        return this.#tryBacklog(id, event.of, event.isShort);
       case "dropEffects":
         return machines.dropEffects();
       case "partition":
@@ -244,6 +251,33 @@ class Run {
   #switchEffects(kind: "pauseEffect" | "resumeEffect"): void {
     const owner = this.#program.effects?.pausesOwner && nameOfPath(["orgs", "a"]);
     this.#machines.operate(this.#machines.all, () => ["work", "values"].map((name) => ({ kind, name, owner })));
+    this.#machines.operate(this.#machines.shop, () => [{ kind, name: "charge" }]);
+  }
+
+  /** The backlog stays until the history resumes the effects, so later events happen to a node that has one. */
+  async #tryBacklog(id: string, of: string, isShort: boolean): Promise<void> {
+    const machines = this.#machines;
+    await this.#advance(recoveryMs);
+    const processes = machines.shop.map(({ isReady, process }) => (isReady ? process : null));
+    const chargesBefore = machines.charges;
+    const answers = new Map<string, Answer>();
+    machines.operate(machines.shop, () => [{ kind: "pauseEffect", name: "charge" }]);
+    await this.#advance(1);
+    await this.#post("meters/big", "burst", [id, of], (answer) => answers.set("big", answer));
+    await this.#advance(600);
+    // A shortage that no backlog in memory explains rightly refuses everybody.
+    if (isShort && this.#program.parts === 1 && machines.charges > 5) machines.makeMemoryShort(shortageMs);
+    await this.#advance(1);
+    await this.#post("meters/small", "probe", [id], (answer) => answers.set("small", answer));
+    await this.#advance(500);
+    this.#ledger.backlogs.push({
+      id,
+      isAccepted: answers.has("big") && answers.get("big")!.error === undefined,
+      wasInterrupted: machines.shop.some(({ process }, index) => process !== processes[index]),
+      addedEffects: machines.charges - chargesBefore,
+      refusal: answers.has("small") ? answers.get("small")!.error?.code : "no answer",
+      isServed: servedProbes.has(id),
+    });
   }
 
   #endPartition(): void {
@@ -416,6 +450,7 @@ class Run {
     const machines = this.#machines;
     for (const path of ["orgs/a", "orgs/b", "orgs/c", "loose"])
       await this.#call(path, "plain", "last", [{ op: "erase" }]);
+    if (this.#ledger.backlogs.length > 0) for (const id of ["big", "small"]) await this.#call(`meters/${id}`, "erase");
     for (const path of ["hub", "peer"]) await this.#call(path, "reset");
     await this.#skip(2 * dayMs);
     machines.operate(machines.shop, () => [{ kind: "compact" }]);

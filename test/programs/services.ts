@@ -18,6 +18,7 @@ import {
 } from "#maceken/index.js";
 import { Cell } from "./first-writes.ts";
 import type { Facts, Failure, Ledger } from "./ledger.ts";
+import { Meter, meterEffects } from "./meters.ts";
 import { maxLockMs, type Message, type Program, type Script, type Step, streamLength } from "./program.ts";
 
 /** What the services know of the present run. */
@@ -36,6 +37,7 @@ const crowdSize = 110;
 const tooLong = "x".repeat(5_000);
 
 const effects = {
+  ...meterEffects,
   work: effect(async (_, _id: string) => {}, { tries: 3 }),
   values: effect(async function* (_, _id: string) {
     yield streamLength;
@@ -639,7 +641,7 @@ const lists = rowFunctions.map((row) => ({
 }));
 const listsOf = (version: number) => lists[version % 2]!;
 
-export function shopOf(version: number, { sleep: when, holds, effects: setup = {} }: Program) {
+export function shopOf(version: number, { sleep: when, holds, fair, effects: setup = {} }: Program) {
   const { concurrency, rate, markStarts, lanes } = setup;
   const perKey = lanes === undefined ? undefined : { key: (id: string) => `${id.length % lanes}`, concurrency: 1 };
   const work = effect(async (_, _id: string) => {}, { tries: 3, concurrency, rate, markStarts, perKey });
@@ -647,13 +649,14 @@ export function shopOf(version: number, { sleep: when, holds, effects: setup = {
   Org.lists = listsOf(version).orgs;
   Item.lists = listsOf(version).items;
   Task.lists = listsOf(version).tasks;
-  return app({ version, failure: holds ? "hold" : "answer" })
+  return app({ version, fair, failure: holds ? "hold" : "answer" })
     .service("hub", () => new Hub("hub"))
     .keyed("orgs/:org", Org, { sleep })
     .keyed("orgs/:org/items/:id", Item, { sleep })
     .keyed("orgs/:org/tasks/:id", Task, { sleep, needsOwner: true })
     .keyed("orgs/:org/fillers/:id", Filler, { sleep })
     .keyed("orgs/:org/cells/:id", Cell, { sleep })
+    .keyed("meters/:id", Meter, { sleep })
     .keyed((key) => new Hub(key), { sleep })
     .outside({ ...effects, work });
 }
