@@ -22,8 +22,8 @@ export const ofOwners: readonly Mutant[] = [
     name: "each-timer-its-own-owner",
     file: "kernel/waiting/fair-timers.js",
     invariant: "K9",
-    find: 'this.#ports.receiverOf({ kind: "timer", id: timer.id }) ?? ""',
-    replace: "String(timer.id)",
+    find: "const name = topOfName(service);",
+    replace: "const name = service + this.#undealt.length;",
     why: "one owner's timers overtake each other",
   },
   {
