@@ -62,7 +62,7 @@ class Guarded {
       isDurable,
       kernel: () => ({
         sleep: this.sweepFailure || budget ? ({ sweeper: this.sweeper } as any) : undefined,
-        executor: { sleepers: { store: { failures: { last: new Map([["sweep", this.sweepFailure]]) } } } } as any,
+        keys: { asleep: { failures: { last: new Map([["sweep", this.sweepFailure]]) } } } as any,
         memory: this.#memory,
         heap: { growthBytes: this.growth * mebibyte, patchGapBytes: this.gaps * mebibyte } as any,
       }),

@@ -49,11 +49,7 @@ function groupBy<K>(entries: readonly Entry[], keyOf: (entry: Entry) => K): Map<
   return groups;
 }
 
-export function judge(
-  ledger: Ledger,
-  settings: Settings,
-  final: FinalState,
-): Violation[] {
+export function judge(ledger: Ledger, settings: Settings, final: FinalState): Violation[] {
   return new Judge(ledger, settings).violations(final);
 }
 
@@ -294,8 +290,11 @@ class Judge {
     for (const [index, earlier] of sends.entries()) {
       if (earlier.via === "guarded" || earlier.via === "alone" || this.#ledger.parked.has(earlier.id)) continue;
       const begin = this.#commit("begin", earlier.id)!;
-      const isBound = ({ key, to }: Entry) => to === earlier.to || this.#ordererOf(key) === this.#ordererOf(earlier.key);
-      const passing = sends.slice(index + 1).find((later) => isBound(later) && this.#commit("begin", later.id)!.at < begin.at);
+      const isBound = ({ key, to }: Entry) =>
+        to === earlier.to || this.#ordererOf(key) === this.#ordererOf(earlier.key);
+      const passing = sends
+        .slice(index + 1)
+        .find((later) => isBound(later) && this.#commit("begin", later.id)!.at < begin.at);
       const isKept = passing === undefined || this.#mayHaveSteppedAside(earlier.to!, begin);
       this.#expect(isKept, "3: a message has overtaken one of its owner, or one to its service", passing ?? "");
     }
@@ -373,8 +372,11 @@ class Judge {
       );
     }
     for (const cancel of this.#all("cancel")) {
+      // A function that the call awaits may catch the cancellation, and then the call goes on.
+      const isCatchInside = ({ call, error }: Entry) => error !== undefined && call?.startsWith(`${cancel.call}.`);
       const next = this.#committed.find(
-        ({ at, call, what }) => at > cancel.at && call === cancel.call && what !== "cancel",
+        (entry) =>
+          entry.at > cancel.at && entry.what !== "cancel" && (entry.call === cancel.call || isCatchInside(entry)),
       );
       this.#expect(next === undefined || next.error !== undefined, "a cancelled call has gone on", next ?? "");
     }

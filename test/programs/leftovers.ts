@@ -47,7 +47,8 @@ const skippedFields = new Set([
   ...["sentAt", "fullOutboxBytes"],
 ]);
 /** These collections have entries in a node that has done nothing. The search follows their entries. */
-const fixedCollections = /^state\.(services|lists|lists\.\*\.copies|startMarks\.after)$|\.(names\.byKind|work\.all|effects\.queues)$/;
+const fixedCollections =
+  /^state\.(services|lists|lists\.\*\.copies|startMarks\.after)$|\.(names\.byKind|work\.all|effects\.queues)$/;
 
 export function findOpenWork({ name, kernel }: SimulatedMachine): string[] {
   const { state, executor } = coreOf(kernel!);

@@ -100,7 +100,8 @@ export class Machines {
           isPaused,
           isOfShop: name !== "peer",
         };
-        if (request.name !== "charge") this.#ledger.effectStarts.push({ ...run, process: `${name} ${ledger.beganAt}`, atMs: clock.now });
+        if (request.name !== "charge")
+          this.#ledger.effectStarts.push({ ...run, process: `${name} ${ledger.beganAt}`, atMs: clock.now });
         runEffect(process, request);
       },
       onNote: (note) => {

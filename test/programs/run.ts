@@ -32,7 +32,8 @@ const outageMs = 20_000;
 /** Every killed process is back after this time. */
 const recoveryMs = 7_000;
 const awakeMs = 70_000;
-const maxRounds = 40;
+/** With room for one dead letter, each letter takes three rounds. */
+const maxRounds = 200;
 const deadlockRound = 20;
 /** A client repeats a request after these errors, and does not count them as answers. */
 const transient = new Set(["MK_HELD_BACK", "MK_CLIENT_UNREACHABLE", "MK_CLIENT_STOPPED"]);
