@@ -159,6 +159,7 @@ export class KernelCore implements KernelView {
       observer: options.observer,
       memory: this.memory,
       isPutOff: (method) => this.executor.isPutOff(method),
+      sleeperToAsk: (name, method) => this.executor.sleeperToAsk(name, method),
       sleep: () => this.sleep,
       limits: this.limits,
       isFair: options.app.fair,

@@ -106,6 +106,7 @@ export class TurnRunner {
   /** If a key cannot wake, that counts as the result of the input's own turn. */
   #wakeAndRun(next: NextTurn, names: readonly string[], event: RunEvent | undefined, wakings: number): void {
     const { sleep, recorder, queue } = this.#kernel;
+    let hasDeferred = false;
     for (const name of names) {
       const waking = sleep!.wakingOf(name);
       const woken = this.#try(waking, true);
@@ -116,7 +117,10 @@ export class TurnRunner {
       }
       this.record(woken, undefined);
       waking.committed!();
+      hasDeferred ||= woken.outputs.unlocked.length > 0;
     }
+    // The deferred messages of a key that has woken go first, so the input returns to its lane.
+    if (hasDeferred && next.input.kind !== "system") return;
     const again = wakings < maxWakings ? queue.peekAgain(next) : undefined;
     if (again !== undefined) this.run(again, wakings + 1);
   }

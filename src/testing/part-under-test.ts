@@ -33,6 +33,7 @@ import type { ThrownErrors } from "./thrown-errors.ts";
 import { RuleBroken } from "./watched-world.ts";
 import { withTraps } from "../sim/time/turn-traps.ts";
 import { formatTarget } from "../sim/world/format-values.ts";
+import { wholeLetters } from "../sim/world/whole-state.ts";
 
 export interface PartSettings {
   /** The name and the app of this node or part. */
@@ -303,8 +304,8 @@ export class PartUnderTest {
   get #letters(): readonly DeadLetterReport[] {
     const { kernel } = this.machine;
     if (kernel === undefined) return [];
-    const { state } = kernel.view;
-    return [...state.dead.keys()].sort((a, b) => a - b).map((id) => describeLetter(id, state.dead.get(id)!, false));
+    const letters = [...wholeLetters(kernel.view.state)].sort(([a], [b]) => a - b);
+    return letters.map(([id, letter]) => describeLetter(id, letter, false));
   }
 
   /** Returns the dead letters, and marks them as known to the test. */

@@ -138,7 +138,7 @@ export function describeFit({
       ...formatSleepingWork(asleep.resumed),
     ],
     moved: [...countEqual(moved), ...formatSleepingWork(asleep.moved)],
-    stuck: countEqual(stuck),
+    stuck: [...countEqual(stuck), ...formatSleepingWork(asleep.stuck)],
   };
 }
 

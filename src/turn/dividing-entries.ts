@@ -176,6 +176,7 @@ export class EntryDivider {
     const rules: Readonly<Record<string, (key: string, value: Uint8Array) => void>> = {
       a: divideRequest,
       c: (key, value) => this.#divideCall(key, value, routes),
+      d: followKey,
       e: followKey,
       i: divideRequest,
       k: (key, value) => this.#divideSleeper(key, value, routes),

@@ -73,6 +73,7 @@ import { describeFailure } from "./keys/woken-upgrade.ts";
 import { keyToWake, isUpkeep } from "./running/upkeep-messages.ts";
 import { SortedStore } from "./sorted/sorted-store.ts";
 import { keyOfInput, receiverOfInput, serviceOfInput } from "./work/key-of-work.ts";
+import type { AskedSleeper } from "./running/deferred-requests.ts";
 
 /** `lost`: the suspended calls that have failed, and must end before the input can be consumed. */
 type TriedTurn = TurnResult & { readonly lost?: LostCalls | undefined };
@@ -519,6 +520,10 @@ export class TurnExecutor {
   /** Inside a system turn: wakes a key, if it sleeps. */
   wake(name: string): void {
     this.#keyed!.wake(activeTurn("waking a key"), name);
+  }
+
+  sleeperToAsk(name: string, method: string): AskedSleeper {
+    return this.#keyed?.sleeperToAsk(name, method) ?? "runs";
   }
 
   /** Wakes a sleeping key in a turn that is undone. Returns why it cannot wake; undefined if it can. */

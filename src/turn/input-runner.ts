@@ -232,10 +232,9 @@ export class InputRunner {
   }
 
   #defer(turn: ActiveTurn, request: RequestMessage, deferredId: number | undefined): MaceKenError | undefined {
-    const isNewKey = turn.entered.newborn !== undefined;
     assert(
-      deferredId === undefined || isNewKey,
-      "a deferred message is tried when its guard holds, or its key has ended",
+      deferredId === undefined || turn.entered.all.some(({ hasStarted }) => hasStarted),
+      "a deferred message is tried when its guard holds, unless `born()` or `restarted()` of its key has run since",
     );
     const { deferred } = turn.state;
     const limit = { entries: this.#ports.maxDeferred, bytes: Infinity };

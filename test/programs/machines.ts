@@ -1,7 +1,7 @@
 /** The simulated machines of a generated program, and what an operator or a fault can do to them. */
 import { formatName, topOfName } from "#maceken/base/service-key.js";
 import type { Operation } from "#maceken/kernel/contract/kernel-input.js";
-import { everyEffect } from "#maceken/sim/world/whole-state.js";
+import { everyEffect, wholeLetters } from "#maceken/sim/world/whole-state.js";
 import { isPausedFor } from "#maceken/turn/state/node-state.js";
 import type { MemoryVerdict } from "#maceken/kernel/contract/kernel-options.js";
 import { TurnStopwatch } from "#maceken/node/watching/turn-stopwatch.js";
@@ -208,7 +208,7 @@ export class Machines {
     const { parked, parkedCalls, dropped } = this.#ledger;
     let count = 0;
     this.operate(this.all, ({ kernel }) =>
-      Array.from(kernel!.view.state.dead, ([id, letter]) => {
+      Array.from(wholeLetters(kernel!.view.state), ([id, letter]) => {
         const { kind, args, context, effect } = letter.input as any;
         const step = (effect?.args ?? context ?? args)?.[0];
         if (this.logs) console.log(`${action} ${kind} ${step}: ${letter.error.split("\n")[0]}`);

@@ -182,10 +182,10 @@ export class KernelOnFiles {
     this.#inputs.push({ kind: "tick" });
   }
 
-  /** Lets all effects succeed that have started, or that start meanwhile. */
-  finishEffects(): void {
+  /** Gives the outcome to all effects that have started, or that start meanwhile. */
+  finishEffects(outcome: Outcome<unknown> = { ok: true, value: null }): void {
     for (let key = this.#started.shift(); key !== undefined; key = this.#started.shift()) {
-      this.#inputs.push({ kind: "effectDone", key, outcome: { ok: true, value: null } });
+      this.#inputs.push({ kind: "effectDone", key, outcome });
       this.settle();
     }
   }

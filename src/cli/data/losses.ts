@@ -54,6 +54,7 @@ export function formatEntries(after: string | undefined, last: string | undefine
 const entryKinds: Readonly<Record<string, string>> = {
   a: "an idempotency key",
   c: "a waiting call",
+  d: "a dead letter",
   i: "an idempotency key",
   o: "a row of a list",
   p: "an idempotency key",

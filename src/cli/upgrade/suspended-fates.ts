@@ -60,6 +60,7 @@ function sleepingFrames({ code }: SleeperPlan): CountedFrame[] {
 export function suspendedFates(state: NodeState, app: AppDefinition, asleep: SleeperPlan): readonly SuspendedFate[] {
   const found = new Map<string, SuspendedFate>();
   const held = new Set<object>(outdatedHeldFrames(state));
+  for (const { specimen, isHeld } of asleep.code.frames) if (isHeld) held.add(specimen);
   const removed = new Set([...state.services].filter(([name]) => !app.has(name)).map(([, service]) => service));
   for (const frames of [framesOf(state, isSuspended), sleepingFrames(asleep)])
     for (const { frame, count } of frames) {

@@ -3,6 +3,7 @@ import { topOfName } from "../../base/service-key.ts";
 import type { LocalMessage, NodeState } from "../../turn/state/node-state.ts";
 import { lengthOfArguments } from "../../turn/state/payload.ts";
 import type { PinnedBytes } from "./backlog.ts";
+import { MaceKenError } from "../../base/error.ts";
 
 const maxSamples = 2_000;
 /** An owner that a sample meets less often may have had bad luck, and is counted with the small ones. */
@@ -81,6 +82,16 @@ function sample<T>(table: ReadonlyMap<unknown, T>, stride: number): T[] {
 const measured = new WeakMap<object, number>();
 
 function measure(entry: object, args: readonly unknown[]): number {
-  if (!measured.has(entry)) measured.set(entry, lengthOfArguments(args));
+  if (!measured.has(entry)) measured.set(entry, lengthIfSendable(args));
   return measured.get(entry)!;
+}
+
+/** A message of the node to itself may have objects of the state, such as a dead letter that is retried. They count as nothing. */
+function lengthIfSendable(args: readonly unknown[]): number {
+  try {
+    return lengthOfArguments(args);
+  } catch (error) {
+    if (!(error instanceof MaceKenError)) throw error;
+    return 0;
+  }
 }

@@ -11,10 +11,9 @@ import { isPathName } from "../../base/service-key.ts";
 import type { SortedRead } from "../../base/sorted-files.ts";
 import type { Channel } from "../../protocol/channel.ts";
 import type { OutboxWatch } from "../../protocol/outbox-watch.ts";
-import { DeferredRequests } from "../../turn/running/deferred-requests.ts";
+import { DeferredRequests, type DeferredPorts } from "../../turn/running/deferred-requests.ts";
 import { requestOf, type SystemInput, type TurnInput } from "../../turn/running/turn-input.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
-import type { TurnWatch } from "../../turn/running/turn-ports.ts";
 import { LiveRead } from "../../turn/state/live-reads.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { Note } from "../contract/kernel-effect.ts";
@@ -54,17 +53,14 @@ export interface NextTurn {
   readonly operation: number | undefined;
 }
 
-export interface TurnQueuePorts {
+export interface TurnQueuePorts extends Required<DeferredPorts> {
   readonly requests: ClientRequests;
   readonly part: NodePart | undefined;
-  readonly watch: TurnWatch | undefined;
   readonly observer?: KernelObserver | undefined;
   readonly memory: MemoryUse;
   readonly limits: KernelLimits;
   /** Whether owners take turns with their messages and timers. */
   readonly isFair: boolean;
-  /** Whether messages for this method have to wait until the node runs without `--drain-calls`. */
-  isPutOff(method: string): boolean;
   state(): NodeState;
   now(): number;
   /** The stored name of the service that an input is for, if that is known. */

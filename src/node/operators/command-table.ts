@@ -105,7 +105,7 @@ export const commandTable = {
     arguments: { after },
     entries: ({ kernel }) => kernel.state.deferred.keys(),
     idOf: (id) => id,
-    report: (id, { kernel: { state } }) => (state.deferred.has(id) ? deferredReport(id, state) : undefined),
+    report: (id, { kernel }) => (kernel.state.deferred.has(id) ? deferredReport(id, kernel) : undefined),
   }),
 
   // `frames` is the earlier name of `maceken calls`.

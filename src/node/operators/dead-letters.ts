@@ -16,7 +16,8 @@ import type { NodeWriter } from "./command-row.ts";
 import { inBatches, inSlices } from "../process/slices.ts";
 import { nameOfLetter } from "../../turn/work/key-of-work.ts";
 import { requireOwners } from "./effect-commands.ts";
-import { canRetry, absentServiceOf, summarizeLetter } from "../../turn/work/letter-view.ts";
+import { canRetry, summarizeLetter, outdatedFramesOf } from "../../turn/work/letter-view.ts";
+import { fateOf } from "../../turn/failures/outdated-frames.ts";
 
 export interface DeadLetterReport {
   readonly id: number;
@@ -100,18 +101,19 @@ function ownerOfLetter(letter: DeadLetter): string {
 /** With `whole`, the arguments of the message are not shortened unless they are very large. */
 export function deadLetterReport(id: number, kernel: KernelView, whole = false): DeadLetterReport {
   const letter = kernel.state.dead.get(id)!;
-  return { ...describeLetter(id, letter, whole), canRetry: canRetryLetter(kernel, letter) };
+  return {
+    ...describeLetter(id, kernel.keys.readLetter(letter).letter, whole),
+    canRetry: canRetryLetter(kernel, letter),
+  };
 }
 
 /** Also for a letter whose key sleeps. If that key cannot be read, the retry reports it. */
-export function canRetryLetter(kernel: KernelView, letter: DeadLetter): boolean {
-  const name = absentServiceOf(kernel.state, letter);
-  try {
-    return canRetry((name === undefined ? undefined : kernel.keys.read(name)?.state) ?? kernel.state, letter);
-  } catch (error) {
-    if (!(error instanceof MaceKenError)) throw error;
-    return true;
-  }
+export function canRetryLetter({ keys }: KernelView, stored: DeadLetter): boolean {
+  const { letter, state } = keys.readLetter(stored);
+  if (state === undefined) return true;
+  // The functions of a held call that sleeps move into changed code only when their key wakes.
+  const outdated = letter === stored ? [] : outdatedFramesOf(letter);
+  return outdated.length === 0 ? canRetry(state, letter) : outdated.every((frame) => !("why" in fateOf(frame)));
 }
 
 /**

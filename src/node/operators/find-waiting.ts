@@ -179,13 +179,14 @@ function* replies(state: NodeState): Candidates {
   }
 }
 
-function* deferred({ kernel: { state } }: Searched): Candidates {
+function* deferred({ kernel }: Searched): Candidates {
+  const { state } = kernel;
   for (const [id, request] of state.deferred)
     yield {
       values: [`${request.service}.${request.method}`, ...request.args],
       hit() {
         if (!state.deferred.has(id)) return undefined;
-        const { what, from, waitsFor } = deferredReport(id, state);
+        const { what, from, waitsFor } = deferredReport(id, kernel);
         return { kind: "deferred", id, what, about: [`from ${from}, waits for ${waitsFor}`] };
       },
     };
@@ -251,7 +252,8 @@ export function messageHit(peer: string, payload: Uint8Array, reach: string): Hi
 
 function* letters({ kernel }: Searched): Candidates {
   const { dead } = kernel.state;
-  for (const [id, letter] of dead) {
+  for (const [id, stored] of dead) {
+    const { letter } = kernel.keys.readLetter(stored);
     const { what, args, context, outcome, promise, undelivered } = summarizeLetter(letter);
     const effect = effectOf(letter);
     const values = [

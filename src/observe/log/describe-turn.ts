@@ -303,7 +303,8 @@ class SystemDescriber {
       return true;
     if (sleep?.shared !== undefined && [sleep.shared.objects, sleep.shared.holders].includes(object as never))
       return true;
-    if (this.#woken.size > 0 && [state.timers, state.calls, state.keys].includes(object as never)) return true;
+    if (this.#woken.size > 0 && [state.timers, state.calls, state.dead, state.keys].includes(object as never))
+      return true;
     if (this.#keyTables(object, entries, before)) return true;
     // These objects only count dead letters and stored answers, which are described themselves.
     const { answers, refused } = state;

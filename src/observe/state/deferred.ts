@@ -1,14 +1,16 @@
 /**
  * Describes deferred messages for operators: calls that have not begun, because their guard is closed or their
- * `exclusive` group is locked. Reads the heap between turns, and asks no guard.
+ * `exclusive` group is locked. Reads between turns, and asks no guard.
  */
 import { visibleLine } from "../../base/visible-text.ts";
 import { idOf } from "../../heap/objects/mark.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { isLockedOut } from "../../turn/running/exclusive.ts";
-import type { NodeState, RequestMessage } from "../../turn/state/node-state.ts";
+import type { RequestMessage } from "../../turn/state/node-state.ts";
 import { findService } from "../../turn/state/service-table.ts";
 import { requestText } from "./describe-payload.ts";
+import { callReportOfKey } from "./key-reports.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 
 export interface DeferredReport {
   /** Deferred messages and suspended calls are numbered separately. */
@@ -28,17 +30,20 @@ export interface DeferredReports {
   readonly more: boolean;
 }
 
-export function deferredReport(id: number, state: NodeState): DeferredReport {
-  const request = state.deferred.get(id)!;
+export function deferredReport(id: number, kernel: KernelView): DeferredReport {
+  const request = kernel.state.deferred.get(id)!;
   const { kind, name = kind } = request.sender;
-  return { id, what: requestText(request), from: kind === "node" ? name : kind, waitsFor: obstacleOf(request, state) };
+  return { id, what: requestText(request), from: kind === "node" ? name : kind, waitsFor: obstacleOf(request, kernel) };
 }
 
-function obstacleOf({ service, method }: RequestMessage, state: NodeState): string {
+function obstacleOf({ service, method }: RequestMessage, kernel: KernelView): string {
+  const sleeper = kernel.keys.readLockedSleeper(service);
+  const { state } = sleeper ?? kernel;
   const call = state.holds?.get(service)?.call;
   const receiver = findService(state, service);
   if (call === undefined || receiver === undefined) return "its guard";
-  const lock = `call ${idOf(call.promise)} (${call.what}), which has locked its exclusive group`;
+  const id = sleeper === undefined ? idOf(call.promise) : callReportOfKey(sleeper, { promise: call.promise, call }).id;
+  const lock = `call ${id} (${call.what}), which has locked its exclusive group`;
   const type = classOfService(receiver);
   // Without the app's code, nobody knows which messages belong to the group.
   if (type.exclusive === undefined) return `its guard, or for ${lock}`;

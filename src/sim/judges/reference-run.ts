@@ -110,7 +110,7 @@ export function referenceDifference(
  */
 function differenceWithSleepers(state: NodeState, reference: NodeState, name: string): string | undefined {
   const comparable = (each: NodeState): Record<string, unknown> => {
-    const { services, local, deferred, sessions, dead, holds, ended, erasing } = each;
+    const { services, local, deferred, sessions, ended, erasing } = each;
     const suspended = Array.from(everySuspendedCall(each), ({ what }) => what).sort();
     return {
       services,
@@ -118,20 +118,18 @@ function differenceWithSleepers(state: NodeState, reference: NodeState, name: st
       local,
       deferred,
       sessions,
-      dead,
-      holds,
       ended,
       erasing,
       suspended,
     };
   };
   const whole = comparable(state);
-  const { keyed, timers, calls, effects } = whole as ReturnType<typeof wholeTables>;
+  const { keyed, dead, holds, timers, calls, effects } = whole as ReturnType<typeof wholeTables>;
   return graphDifference(
     whole,
     comparable(reference),
     name,
-    new Set([keyed, timers, calls, effects, ...tablesOf(state)]),
+    new Set([keyed, dead, holds, timers, calls, effects, ...tablesOf(state)]),
   );
 }
 

@@ -16,10 +16,12 @@ import {
   nameInSleeperKey,
   type Sleeper,
   sleeperKey,
+  lettersOfSleeper,
 } from "../../turn/sorted/sleeper-format.ts";
 import type { Sleepers } from "../../turn/sorted/sleepers.ts";
-import type { EffectState, NodeState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
+import type { EffectState, NodeState, ReplyState, TimerState, DeadLetter } from "../../turn/state/node-state.ts";
 import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
+import { GroupLock } from "../../turn/running/exclusive.ts";
 
 export interface MirroredKey {
   readonly name: string;
@@ -28,6 +30,8 @@ export interface MirroredKey {
   readonly timers: readonly TimerState[];
   readonly calls: readonly ReplyState[];
   readonly suspended: readonly SuspendedCall[];
+  readonly letters: ReadonlyMap<number, DeadLetter>;
+  readonly lock: GroupLock | undefined;
   readonly effects: readonly EffectState[];
 }
 
@@ -122,6 +126,8 @@ export class SleeperMirror {
       timers: [...work.timers.values()],
       calls: [...work.calls.values()],
       suspended: [...work.suspended],
+      letters: lettersOfSleeper(sleeper, roots),
+      lock: roots.find((root) => root instanceof GroupLock),
       effects: [...work.effects.values()],
     };
   }

@@ -10,9 +10,12 @@ import { findService } from "../state/service-table.ts";
 import { runEffectAgain } from "./failed-effects.ts";
 import { dropHeld, releaseHeld } from "./held-calls.ts";
 import { isHeldLetter, canRetry } from "../work/letter-view.ts";
+import { sendUpkeep } from "../running/upkeep-messages.ts";
 
+/** A letter that sleeps is dropped by a later turn, which wakes its key. */
 export function dropLetter(turn: ActiveTurn, id: number): void {
   const letter = removeLetter(turn.state, id);
+  if (letter?.input.kind === "asleep") return sendUpkeep(turn, "dropLetter", [letter.key, id]);
   if (letter === undefined || !isHeldLetter(letter)) return;
   const { kind, input } = readLetter(letter);
   if (kind === "heldRequest" || kind === "heldCall") dropHeld(turn, letter, input);

@@ -199,7 +199,7 @@ function* storedCalls(state: NodeState, find: ServiceFinder): Iterable<StoredCal
   for (const [key, effect] of effects) yield { work: "a waiting effect", table: effects, key, ...callOfEffect(effect) };
   for (const [key, letter] of dead) {
     const { kind, input } = readLetter(letter);
-    const effect = kind === "effect" || kind === "heldCall" ? input.effect : undefined;
+    const effect = kind === "effect" || kind === "heldCall" || kind === "asleep" ? input.effect : undefined;
     const position = { table: dead, key };
     if (effect !== undefined) yield { ...position, work: "a failed effect", ...callOfEffect(effect) };
     else if (kind === "request" || kind === "heldRequest") {

@@ -27,6 +27,7 @@ import {
   sleeperKey,
   sleeperTag,
   spaceOf,
+  letterEntryKey,
 } from "../sorted/sleeper-format.ts";
 import { isUnchanged, leaveHeap, type PackedRequest, packUnfinished } from "../sorted/idempotency-entries.ts";
 import { requestEntryKey } from "../sorted/idempotency-format.ts";
@@ -39,9 +40,10 @@ import { SuspendedCall } from "../state/suspended-call.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { callingServiceOf, isForwardedEvent, waitingOriginOf } from "./open-answers.ts";
 import { workTagsOf } from "./sleeper-work.ts";
-import { isHeldLetter } from "../work/letter-view.ts";
+import { heldFramesOf, leaveStubs, type Letters, lettersToSleep } from "./sleeping-letters.ts";
 import { packEffect, type QueuePlace, queueEntryKey } from "../sorted/effect-entries.ts";
 import { appended } from "../../base/short-list.ts";
+import { isPathName } from "../../base/service-key.ts";
 
 /** About how many objects and slots a slice visits. That takes a few milliseconds. */
 const sliceWork = 30_000;
@@ -53,7 +55,7 @@ const objectsPerKey = 10;
 /** What the tables and indexes need for a key, beside its objects. */
 const bytesPerKey = 400;
 
-/** Why an idle key stays awake. */
+/** Why an idle key stays awake. Only releases before 0.5.0 report "exclusive" and "held", but the metrics still have their labels. */
 export type AwakeReason = "shared" | "effect" | "deferred" | "exclusive" | "held" | "ended" | "timer" | "erasing";
 
 export interface StuckKeys {
@@ -97,6 +99,7 @@ interface PackedKey extends Candidate {
   /** The objects that stay in the heap, by their numbers. */
   readonly shared: ReadonlyMap<number, object>;
   readonly header: SleeperHeader;
+  readonly letters: Letters;
   readonly timer: SleepingTimer | undefined;
   /** The idempotency keys of the requests that wait in it. */
   readonly requests: readonly PackedRequest[];
@@ -138,14 +141,12 @@ export class FallingAsleep {
     this.#images = new GroupImageWriter(this.#image, heap, (object) =>
       this.#sharing.isExclusive(object) ? undefined : numbers.getOrCreate(object),
     );
-    const tables = [
-      state.keyed!,
-      state.timers,
-      state.calls,
-      state.effects,
-      ...(state.suspended ? [state.suspended] : []),
-    ];
-    this.#sharing = new SharingCheck(heap, tables, isForwardedEvent);
+    const tables = [state.keyed!, state.timers, state.calls, state.effects, state.suspended, state.holds, state.dead];
+    this.#sharing = new SharingCheck(
+      heap,
+      tables.filter((table) => table !== undefined),
+      isForwardedEvent,
+    );
     // A key that refers to a named service then claims none of that service's objects.
     for (const service of state.services.values()) this.#sharing.keep(service);
   }
@@ -190,10 +191,14 @@ export class FallingAsleep {
   }
 
   /** The service, and the key's entries in the node's tables. */
-  #rootsOf(name: string): object[] {
+  #rootsOf(name: string, letters = lettersToSleep(this.#state, this.#indexes.work, name)): object[] {
     const { timers, calls, suspended, effects } = this.#indexes.work;
     const entries = [...timers.of(name), ...calls.of(name), ...suspended.of(name), ...effects.of(name)];
-    return [this.#state.keyed!.get(name)!, ...entries.map(([, work]) => work)];
+    const roots: object[] = [this.#state.keyed!.get(name)!, ...entries.map(([, work]) => work), ...letters.values()];
+    const lock = this.#state.holds?.get(name);
+    if (lock === undefined) return roots;
+    // The lock of a release before 0.4.0 does not say whose it is, so the index lacks its timer.
+    return lock.timer === null || roots.includes(lock.timer) ? [...roots, lock] : [...roots, lock, lock.timer];
   }
 
   *#nextBatch(candidates: Candidate[]): Generator<undefined, SortedBatch> {
@@ -223,7 +228,8 @@ export class FallingAsleep {
   #pack(candidate: Candidate, entries: Map<string, Uint8Array>): PackedKey | undefined {
     const { name } = candidate;
     if (!this.#isIdle(candidate)) return undefined;
-    const roots = this.#rootsOf(name);
+    const letters = lettersToSleep(this.#state, this.#indexes.work, name);
+    const roots = this.#rootsOf(name, letters);
     // All objects below such a root are shared too, and must not use up the numbers.
     const sharedRoot = roots.find((root) => !this.#sharing.isExclusive(root));
     if (sharedRoot !== undefined) return this.#noteStuck("shared", name, sharedRoot);
@@ -241,6 +247,7 @@ export class FallingAsleep {
     const calls = objects.filter((object) => this.#awaitsOutcome(object));
     for (const { call, node, what } of calls) own.set(callEntryKey(call), encodeTexts([name, node, what]));
     for (const root of roots) if (root instanceof EffectState) packEffect(own, name, root, this.#plan.placeOf(root)!);
+    for (const id of letters.keys()) own.set(letterEntryKey(id), encodeTexts([name]));
     const { version } = this.#state;
     const tags = [sleeperTag.space(spaceOf(name)), sleeperTag.version(version)];
     if (timers.length > 0) tags.push(sleeperTag.timers);
@@ -248,8 +255,17 @@ export class FallingAsleep {
     if (roots.some((root) => root instanceof SuspendedCall)) tags.push(sleeperTag.suspended);
     if (objects.some((object) => callingServiceOf(object) !== undefined)) tags.push(sleeperTag.callers);
     for (const tag of workTagsOf(roots, objects)) tags.push(tag);
+    const isLocked = this.#state.holds?.has(name) === true;
+    if (isLocked) tags.push(sleeperTag.locked);
+    const hasWork = isLocked || letters.size > 0 || this.#indexes.work.deferred.has(name);
+    if (hasWork && !tags.includes(sleeperTag.work)) tags.push(sleeperTag.work);
     for (const number of shared.keys()) tags.push(sharedTag(number));
-    const content = { roots, objects, shapes: this.#images.shapesOfImage };
+    const content = {
+      roots,
+      objects,
+      shapes: this.#images.shapesOfImage,
+      heldFrames: heldFramesOf(this.#state, roots),
+    };
     for (const tag of codeTagsOf(this.#state.sleep?.era ?? 0, spaceOf(name), content)) tags.push(tag);
     const requests = packUnfinished(this.#state, name, objects.map(waitingOriginOf));
     for (const request of requests) {
@@ -264,7 +280,7 @@ export class FallingAsleep {
     const header: SleeperHeader = { version, shifts: shifts.length, tags, entries: [...own.keys()], rows };
     entries.set(sleeperKey(name), encodeSleeper(header, this.#image.view()));
     for (const [key, value] of own) entries.set(key, value);
-    return { ...candidate, roots, objects, shared, header, timer, requests };
+    return { ...candidate, roots, objects, shared, header, letters, timer, requests };
   }
 
   /** The origin of a request must be in the image, because dividing into parts changes it there. */
@@ -294,9 +310,8 @@ export class FallingAsleep {
   #whyAwake(name: string): AwakeReason | undefined {
     const { work, kinds } = this.#indexes;
     if (work.effects.of(name).some(([, effect]) => this.#plan.placeOf(effect) === undefined)) return "effect";
-    if (work.deferred.has(name)) return "deferred";
-    if (this.#state.holds?.has(name) === true) return "exclusive";
-    if (work.dead.of(name).some(([, letter]) => isHeldLetter(letter))) return "held";
+    // The guard of a key without a kind may read objects that keys share, so it is asked after every write.
+    if (work.deferred.has(name) && !isPathName(name)) return "deferred";
     if (work.ended.has(name)) return "ended";
     if (erasureOf(this.#state, kinds, name) !== undefined) return "erasing";
     const plan = this.#plan;
@@ -325,11 +340,13 @@ export class FallingAsleep {
       deletePackedRows(sleepers.store, header.rows);
     }
     let timersFrom = this.#plan.firstTimerEntry();
-    for (const { name, roots, objects, shared, header, requests, timer } of left) {
+    for (const { name, roots, objects, shared, header, letters, requests, timer } of left) {
       sleepers.add(header, shared);
       for (const request of requests) leaveHeap(state, request);
       if (timer !== undefined && timer.entry < timersFrom) timersFrom = timer.entry;
       state.keyed!.delete(name);
+      state.holds?.delete(name);
+      leaveStubs(state, name, letters);
       rowsFallAsleep(state, name);
       for (const root of roots) {
         if (root instanceof TimerState) state.timers.delete(root.id);
@@ -372,8 +389,8 @@ export class FallingAsleep {
   }
 }
 
-/** Whether the key has an effect, a held call or a timer that waits. An owner with many such keys should begin no more work. */
+/** Whether the key has an effect or a timer that waits. An owner with many such keys should begin no more work. */
 export function isPinned({ work }: KeyIndexes, name: string, plan: Pick<SleepPlan, "isTimerAside">): boolean {
-  if (work.effects.has(name) || work.dead.of(name).some(([, letter]) => isHeldLetter(letter))) return true;
+  if (work.effects.has(name)) return true;
   return work.timers.of(name).some(([id]) => plan.isTimerAside(id));
 }

@@ -23,7 +23,7 @@ import { validateService } from "../running/service-check.ts";
 import type { TurnKeys } from "../running/turn-keys.ts";
 import type { AwakeServices } from "../running/turn-ports.ts";
 import type { WaitingReplies } from "../running/waiting-replies.ts";
-import type { Sleeper } from "../sorted/sleeper-format.ts";
+import { type Sleeper, sleeperTag } from "../sorted/sleeper-format.ts";
 import { Sleepers } from "../sorted/sleepers.ts";
 import type { SortedStore } from "../sorted/sorted-store.ts";
 import { erasureOf, formatErasure, isBeingErased } from "../state/erasures.ts";
@@ -35,10 +35,14 @@ import { eraseKey } from "./erasing.ts";
 import { KeyIndexes } from "./key-indexes.ts";
 import { Newborn, requireCreating } from "./newborn.ts";
 import { adoptPromises, serviceOfCall } from "../work/key-of-work.ts";
-import { copyBeforeUpgrade, makeReadCopy, ReadCopies, requireNoCopy } from "./read-copies.ts";
+import { copyBeforeUpgrade, makeReadCopy, ReadCopies, requireNoCopy, type CopyForReading } from "./read-copies.ts";
 import { requireOwner } from "./required-owners.ts";
 import { upgradeLater } from "./upkeep.ts";
 import { wakeKey, type WakingPorts } from "./waking.ts";
+import { isInGroup } from "../running/exclusive.ts";
+import { awaitsUpgrade } from "../sorted/code-tags.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { AskedSleeper } from "../running/deferred-requests.ts";
 
 export class KeyedServices implements TurnKeys<ActiveTurn> {
   readonly kinds: Kinds;
@@ -59,7 +63,13 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     this.kinds = app.kinds;
     this.indexes = new KeyIndexes(heap, app.kinds, sleepers, false);
     this.#sleepers = sleepers;
-    this.#waking = { heap, sleepers, app, indexWork: () => this.indexes.work.addUncommitted() };
+    this.#waking = {
+      heap,
+      sleepers,
+      app,
+      indexWork: () => this.indexes.work.addUncommitted(),
+      hasDeferred: (name) => this.indexes.work.deferred.has(name),
+    };
     this.#hasSleepingKeys = app.hasSleepingKeys && store.isAvailable;
     this.#started = started;
     this.#app = app;
@@ -137,10 +147,11 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
       if (sleeper === undefined) return undefined;
       if (mayRead) copy = makeReadCopy(turn.state, this.#waking, sleeper);
     }
-    if (copy === undefined || !onlyReads(classOfService(copy.service)))
+    const type = copy && classOfService(copy.service);
+    if (copy === undefined || !onlyReads(type!) || (copy.isLocked && isInGroup(type!, method)))
       throw waitForDisk(turn, { kind: "keys", names: [name] });
     const key = turn.entered.enter(copy.service);
-    key.origin = { kind: "copy", imageBytes: copy.imageBytes };
+    key.origin = { kind: "copy", imageBytes: copy.imageBytes, isLocked: copy.isLocked };
     this.#prepare(turn, key);
     return copy.service;
   }
@@ -218,14 +229,32 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
 
   requireAwake(turn: ActiveTurn, name: string): void {
     if (turn.state.keyed!.has(name) || this.#sleepers.find(name, turn) === undefined) return;
-    throw waitForDisk(turn, { kind: "keys", names: [name] });
+    throw waitForWaking(turn, name);
   }
 
   /** Call it for an outcome for which no awake service waits. */
   requireWaiterAwake(turn: ActiveTurn, call: number): void {
     const name = this.#sleepers.waiterOf(call, turn);
-    if (name === undefined) return;
-    throw waitForDisk(turn, turn.ports.isCrowded?.() === true ? { kind: "room" } : { kind: "keys", names: [name] });
+    if (name !== undefined) throw waitForWaking(turn, name);
+  }
+
+  /** Between turns: what the guard of a deferred message is asked of, if its key is not in the heap. */
+  sleeperToAsk(name: string, method: string): AskedSleeper {
+    const state = this.#heap.root as NodeState;
+    const type = this.kinds.keyOf(name)?.kind.type;
+    if (type === undefined || erasureOf(state, this.kinds, name) !== undefined) return "runs";
+    try {
+      const sleeper = this.#sleepers.find(name);
+      if (sleeper === undefined) return "runs";
+      if (sleeper.tags.includes(sleeperTag.locked) && isInGroup(type, method)) return "waits";
+      // The pass of the upgrade wakes the key, and the guard is asked then.
+      if (awaitsUpgrade(state, sleeper)) return "waits";
+      return makeReadCopy(state, this.#waking, sleeper)?.service ?? "runs";
+    } catch (error) {
+      // The message's turn reports that the key cannot be read.
+      if (!(error instanceof MaceKenError)) throw error;
+      return "runs";
+    }
   }
 
   /** A key that is being erased is erased now, because none of its code may run. */
@@ -281,7 +310,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     for (const key of entered.all) {
       const { service, origin } = key;
       if (key.hasStarted) this.#started.add(service);
-      if (origin.kind === "copy") this.#keepCopy(key, origin.imageBytes);
+      if (origin.kind === "copy") this.#keepCopy(key, origin);
       else if (isUse) this.#noteUseOf(key, state);
     }
   }
@@ -291,7 +320,14 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
   }
 
   /** On a standby, something other than a turn can make a copy outdated. */
-  #keepCopy({ name, service }: EnteredKey, imageBytes: number): void {
-    if (this.indexes.isLive) this.#copies.keep({ name: name!, service, imageBytes });
+  #keepCopy(
+    { name, service }: EnteredKey,
+    { imageBytes, isLocked }: Pick<CopyForReading, "imageBytes" | "isLocked">,
+  ): void {
+    if (this.indexes.isLive) this.#copies.keep({ name: name!, service, imageBytes, isLocked });
   }
+}
+
+function waitForWaking(turn: ActiveTurn, name: string): object {
+  return waitForDisk(turn, turn.ports.isCrowded?.() === true ? { kind: "room" } : { kind: "keys", names: [name] });
 }

@@ -8,7 +8,7 @@ import { type StoredGroup, watchGroup } from "../../heap/loading/group-reader.ts
 import { idOf } from "../../heap/objects/mark.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { waitForDisk } from "../running/needs.ts";
-import type { Sleeper } from "../sorted/sleeper-format.ts";
+import { type Sleeper, sleeperTag } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { noteKeyed } from "../state/service-table.ts";
@@ -22,13 +22,21 @@ export interface CopyForReading {
   readonly name: string;
   readonly service: object;
   readonly imageBytes: number;
+  /** Whether a call has locked the key's `exclusive` group. */
+  readonly isLocked: boolean;
 }
 
 /** Undefined if the key has to wake, because an upgrade has to run code for it. */
 export function makeReadCopy(state: NodeState, ports: WakingPorts, sleeper: Sleeper): CopyForReading | undefined {
   const group = ports.sleepers.load(sleeper, { decodes: true });
   if (!upgradeCopy(state, ports, sleeper, group)) return undefined;
-  return { name: sleeper.name, service: completeCopy(sleeper, group), imageBytes: sleeper.image.length };
+  const { name, image, tags } = sleeper;
+  return {
+    name,
+    service: completeCopy(sleeper, group),
+    imageBytes: image.length,
+    isLocked: tags.includes(sleeperTag.locked),
+  };
 }
 
 /** Also copies a key that an upgrade has yet to wake. It has its new fields, but `upgraded` has not run. */

@@ -1,5 +1,5 @@
 /**
- * What an operator can do to a key that sleeps: cancel one of its calls, drop one of its effects, or retry one of its dead letters. The operation only sends a message
+ * What an operator can do to a key that sleeps: cancel one of its calls, drop one of its effects, or retry or drop one of its dead letters. The operation only sends a message
  * of the node to itself (upkeep.ts), whose turn wakes the key. So it also works on a stopped node, which has no code to wake a key with.
  */
 import { framesBelow } from "../../async/suspended-calls.ts";
@@ -8,7 +8,7 @@ import { hash53 } from "../../base/hash.ts";
 import { splitHandler } from "../../base/service-key.ts";
 import { Writer } from "../../codec/writer.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
-import { retryLetter } from "../failures/letter-operations.ts";
+import { retryLetter, dropLetter } from "../failures/letter-operations.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { putLetter } from "../state/dead-letters.ts";
 import { type NodeState, ReplyState, TimerState, type DeadLetter } from "../state/node-state.ts";
@@ -94,6 +94,12 @@ export function cancelCallOfKey(turn: ActiveTurn, name: string, token: string): 
 export function retryLetterOfKey(turn: ActiveTurn, name: string, id: number, letter: DeadLetter): void {
   turn.keys!.requireAwake(turn, name);
   if (!turn.state.keyed!.has(name)) return;
-  putLetter(turn.state, id, letter.copy());
+  // Waking has brought back the letter for which a stub stood.
+  if (letter.input.kind !== "asleep") putLetter(turn.state, id, letter.copy());
   retryLetter(turn, id);
+}
+
+export function dropLetterOfKey(turn: ActiveTurn, name: string, id: number): void {
+  turn.keys!.requireAwake(turn, name);
+  dropLetter(turn, id);
 }

@@ -17,7 +17,7 @@ import type { WaitingReplies } from "../running/waiting-replies.ts";
 import type { DeadLetter, RequestMessage } from "../state/node-state.ts";
 import { continueErasure } from "./erasing.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
-import { cancelCallOfKey, dropEffectOfKey, retryLetterOfKey } from "./sleeper-operations.ts";
+import { cancelCallOfKey, dropEffectOfKey, retryLetterOfKey, dropLetterOfKey } from "./sleeper-operations.ts";
 
 export function runUpkeep(
   turn: ActiveTurn,
@@ -43,6 +43,7 @@ export function runUpkeep(
   else if (method === "cancel") cancelCallOfKey(turn, ...(args as [string, string]));
   else if (method === "dropEffect") dropEffectOfKey(turn, ...(args as [string, string]));
   else if (method === "retry") retryLetterOfKey(turn, ...(args as [string, number, DeadLetter]));
+  else if (method === "dropLetter") dropLetterOfKey(turn, ...(args as [string, number]));
   else if (method === "losePeer") failNextCalls(turn, replies, indexes.sleepers, args as PeerLoss);
   else if (method === "resend") beginRebuild(turn, indexes, args[0] as string, "part 0 needs its rows");
   else receiveCopy(turn, indexes.sleepers.store, [method, ...args] as unknown as CopyMessage);

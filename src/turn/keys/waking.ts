@@ -11,7 +11,7 @@ import type { AppDefinition } from "../../service/app.ts";
 import { rowsOfSleeper, rowsWake } from "../lists/sleeper-rows.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { keyInRequestEntry } from "../sorted/idempotency-format.ts";
-import type { Sleeper } from "../sorted/sleeper-format.ts";
+import { type Sleeper, lettersOfSleeper, sleeperTag } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import { EffectState, type NodeState, TimerState } from "../state/node-state.ts";
 import { noteKeyed } from "../state/service-table.ts";
@@ -19,6 +19,9 @@ import { getOrCreateSuspended } from "../state/suspended-call.ts";
 import { workTablesOf } from "./sleeper-work.ts";
 import { upgradeWoken } from "./woken-upgrade.ts";
 import { placesOfSleeper } from "../sorted/effect-entries.ts";
+import { GroupLock } from "../running/exclusive.ts";
+import { promiseOfLetter } from "../work/letter-view.ts";
+import { replaceStubs } from "./sleeping-letters.ts";
 
 export interface WakingPorts {
   readonly heap: Heap;
@@ -26,6 +29,7 @@ export interface WakingPorts {
   readonly app: Pick<AppDefinition, "missingMethods">;
   /** Called before code of the program runs for the key, whose timers have come with this turn. */
   indexWork(): void;
+  hasDeferred(name: string): boolean;
 }
 
 /** The key's handlers must not run in this turn, because the barrier ignores new objects. */
@@ -39,6 +43,8 @@ export function wakeKey(turn: ActiveTurn, ports: WakingPorts, sleeper: Sleeper):
     const place = places.get(effect.call);
     if (place !== undefined) outputs.wokenEffects = appended(outputs.wokenEffects, { effect, place });
   }
+  // Its guards may hold now, because it has new volatile fields, and may be upgraded.
+  if (ports.hasDeferred(sleeper.name)) outputs.unlocked = appended(outputs.unlocked, sleeper.name);
   turn.entered.trial?.loaded(group);
   upgradeWoken(turn, ports, sleeper, group);
 }
@@ -62,11 +68,11 @@ export function restoreKey(
   rowsWake(turn.state, sleepers.store, sleeper.name, sleeper.rows);
   noteKeyed(service, sleeper.name);
   turn.state.keyed!.set(sleeper.name, service);
-  restoreWork(turn.state, sleepers.heap, group);
+  restoreWork(turn.state, sleepers.heap, sleeper, group);
   return group;
 }
 
-function restoreWork(state: NodeState, heap: Heap, { roots, objects }: StoredGroup): void {
+function restoreWork(state: NodeState, heap: Heap, sleeper: Sleeper, { roots, objects }: StoredGroup): void {
   const service = roots[0]!;
   const adopt = (promise: unknown): void => {
     // A promise of a release before 0.4.0 stores no owner, and the one that the start has found is lost with the object.
@@ -83,4 +89,10 @@ function restoreWork(state: NodeState, heap: Heap, { roots, objects }: StoredGro
     state.calls.set(reply.call, reply);
     adopt(reply.promise);
   }
+  if (!sleeper.tags.includes(sleeperTag.work)) return;
+  const lock = roots.find((root) => root instanceof GroupLock);
+  if (lock !== undefined) state.holds!.set(sleeper.name, lock);
+  const letters = lettersOfSleeper(sleeper, roots);
+  replaceStubs(state, letters);
+  for (const letter of letters.values()) adopt(promiseOfLetter(letter));
 }

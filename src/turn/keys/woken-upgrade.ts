@@ -27,6 +27,7 @@ import type { Era } from "../state/key-tables.ts";
 import { type NodeState, ReplyState } from "../state/node-state.ts";
 import type { WakingPorts } from "./waking.ts";
 import { reachableFrom } from "../work/key-of-work.ts";
+import { heldFramesOf } from "./sleeping-letters.ts";
 
 /** Gives a copy of a key its new fields. Returns false, and does nothing, if only waking can upgrade the key. */
 export function upgradeCopy(state: NodeState, ports: WakingPorts, sleeper: Sleeper, group: StoredGroup): boolean {
@@ -111,6 +112,9 @@ class KeyUpgrade {
       throw new MaceKenError("MK_CLASS_MISSING", `the class ${missing.compiledName} does not exist any more`);
     const frames = objects.filter((object) => isOutdated(object) && isSuspended(object));
     const fates = new Map(frames.map((frame): [object, FrameFate] => [frame, fateOf(frame)]));
+    // A held call whose code is gone stays a dead letter, which can only be dropped.
+    for (const frame of heldFramesOf(turn.state, this.#group.roots))
+      if ("why" in (fates.get(frame) ?? {})) fates.delete(frame);
     const lostFrames = [...fates].flatMap(([frame, fate]) =>
       "why" in fate ? [lostFrame(frame, fate.why, service)] : [],
     );

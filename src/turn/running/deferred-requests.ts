@@ -3,6 +3,8 @@
  * a table of the node's state; this file only keeps the order in which to try them. Guards see nothing but state, so
  * they are asked only after a turn that wrote, once per method. Requests behind a lock are skipped until it is released,
  * and those of a kind's key until that key has had a turn, so that a turn does not ask the guards of all keys. The oldest request for a method runs first.
+ *
+ * A key with a kind sleeps while its requests wait. Its guards cannot change then, so after a start they are asked once, of a copy.
  */
 import { runIn } from "../../base/async-context.ts";
 import { Queue } from "../../base/queue.ts";
@@ -20,18 +22,26 @@ interface Target {
   readonly method: string;
 }
 
+/** A copy of a sleeping key for its guard, or else the answer. "runs" also stands for a key that does not sleep, or cannot be read. */
+export type AskedSleeper = object | "runs" | "waits";
+
+export interface DeferredPorts {
+  readonly watch: TurnWatch | undefined;
+  /** Whether requests for a method are kept back because the node runs with --drain-calls. */
+  isPutOff(method: string): boolean;
+  /** Absent where keys never sleep. */
+  sleeperToAsk?(name: string, method: string): AskedSleeper;
+}
+
 export class DeferredRequests {
   /** Behind its first entry, a queue may still contain requests that are gone. */
   readonly #byMethod = new Map<string, Queue<number>>();
   /** The queues that are not asked until `unlock`, by service and by method. They are not in `#byMethod`. */
   readonly #lockedOut = new Map<string, Map<string, Queue<number>>>();
-  readonly #watch: TurnWatch | undefined;
-  /** Whether requests for a method are kept back because the node runs with --drain-calls. */
-  readonly #isPutOff: (method: string) => boolean;
+  readonly #ports: DeferredPorts;
 
-  constructor({ watch, isPutOff }: { readonly watch: TurnWatch | undefined; isPutOff(method: string): boolean }) {
-    this.#watch = watch;
-    this.#isPutOff = isPutOff;
+  constructor(ports: DeferredPorts) {
+    this.#ports = ports;
   }
 
   get length(): number {
@@ -70,7 +80,7 @@ export class DeferredRequests {
       }
       const request = state.deferred.get(id)!;
       if (isBehindLock(state, request)) this.#lockOut(request.service, method, ids);
-      else if ((oldest === undefined || id < oldest) && !this.#isPutOff(method)) {
+      else if ((oldest === undefined || id < oldest) && !this.#ports.isPutOff(method)) {
         if (this.#guardHolds(state, method)) oldest = id;
         // The guard of a key without a kind is asked after every write, because programs may have it read objects that keys share.
         else if (isPathName(request.service)) this.#lockOut(request.service, method, ids);
@@ -92,25 +102,25 @@ export class DeferredRequests {
   /** Whether a deferred request for this method may run now. */
   mayRun(state: NodeState, { service, method }: Target): boolean {
     const handler = `${service}.${method}`;
-    return !this.#isPutOff(handler) && this.#guardHolds(state, handler);
+    return !this.#ports.isPutOff(handler) && this.#guardHolds(state, handler);
   }
 
   #guardHolds(state: NodeState, method: string): boolean {
     const { service: serviceName, method: methodName } = splitHandler(method);
-    const service = findService(state, serviceName);
-    if (service === undefined) return true;
+    const service = findService(state, serviceName) ?? this.#ports.sleeperToAsk?.(serviceName, methodName) ?? "runs";
+    if (typeof service === "string") return service === "runs";
     const type = classOfService(service);
     if (isLockedOut(state, type, serviceName, methodName)) return false;
     const entry = entryOf(type, methodName);
     if (entry?.guard === undefined) return true;
-    this.#watch?.begins(serviceName, methodName);
+    this.#ports.watch?.begins(serviceName, methodName);
     try {
       return runIn(undefined, () => entry.guard!(service)) === true;
     } catch {
       // A guard that throws is reported when the request runs.
       return true;
     } finally {
-      this.#watch?.ends();
+      this.#ports.watch?.ends();
     }
   }
 

@@ -13,7 +13,7 @@ export type KeyOrigin =
   | { readonly kind: "awake" }
   | { readonly kind: "new"; readonly newborn: NewKey }
   /** A copy of a sleeper, which may only be read. */
-  | { readonly kind: "copy"; readonly imageBytes: number }
+  | { readonly kind: "copy"; readonly imageBytes: number; readonly isLocked: boolean }
   /** The turn wakes the key. `runsCode`: an upgrade runs code of the program for it. */
   | { readonly kind: "woken"; readonly replies: readonly ReplyState[]; readonly runsCode: boolean };
 

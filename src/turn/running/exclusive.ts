@@ -14,7 +14,7 @@ import { watchCallsAbove } from "./clean-calls.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 
-function isInGroup({ exclusive }: ServiceClass, method: string): boolean {
+export function isInGroup({ exclusive }: ServiceClass, method: string): boolean {
   if (exclusive === undefined || exclusive === true) return exclusive === true;
   const messages = "messages" in exclusive ? exclusive.messages : exclusive;
   return messages === true || messages.includes(method);
@@ -42,7 +42,7 @@ export function lockGroup(
 }
 
 /** A service's group, locked by a call, for no longer than the class allows. */
-class GroupLock extends TimedPromise {
+export class GroupLock extends TimedPromise {
   readonly call: SuspendedCall;
   /** 0 for no limit. */
   readonly maxMs: number;

@@ -8,7 +8,14 @@ export function sendUpkeep(turn: ActiveTurn, method: string, args: readonly unkn
   turn.addLocal({ request: { service: upkeepService, method, args, origin, sender: { kind: "self" } } });
 }
 
-const wakingMethods: ReadonlySet<string> = new Set(["wake", "retry", "cancel", "dropEffect", "upgradeKey"]);
+const wakingMethods: ReadonlySet<string> = new Set([
+  "wake",
+  "retry",
+  "dropLetter",
+  "cancel",
+  "dropEffect",
+  "upgradeKey",
+]);
 
 /** The name of the key that a message is to wake; undefined for any other message. */
 export function keyToWake({ service, method, args, sender }: RequestMessage): string | undefined {

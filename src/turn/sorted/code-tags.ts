@@ -5,6 +5,7 @@
  *   S ERA SHAPE SPACE            the key's service has this shape
  *   C ERA SHAPE                  other objects of the key have this shape, which is that of a class or a constant
  *   F SHAPE AT THIS FIELD…       for each suspended function: its await, the shape of its `this`, and the fields that kept no value
+ *   H SHAPE AT THIS FIELD…       the same for a function that only the retry of a held call can continue
  *   T SHAPE COUNT GIVEN METHOD   for each timer: the shape of its service, and its arguments with and without trailing undefined ones
  *   W SHAPE COUNT GIVEN METHOD   the same for each callback
  */
@@ -31,6 +32,7 @@ export interface FrameTag {
   /** 0 if the function has no `this`. */
   readonly shapeOfThis: number;
   readonly notKept: readonly string[];
+  readonly isHeld: boolean;
 }
 
 export interface MethodTag {
@@ -46,9 +48,10 @@ export interface ImageContent {
   readonly roots: readonly object[];
   readonly objects: readonly object[];
   readonly shapes: readonly Shape[];
+  readonly heldFrames: ReadonlySet<object>;
 }
 
-export function codeTagsOf(era: number, space: string, { roots, objects, shapes }: ImageContent): string[] {
+export function codeTagsOf(era: number, space: string, { roots, objects, shapes, heldFrames }: ImageContent): string[] {
   const ofService = shapeIn(roots[0]!)!;
   const tags = [`S ${era} ${ofService.number} ${space}`];
   let hasFrames = false;
@@ -57,7 +60,8 @@ export function codeTagsOf(era: number, space: string, { roots, objects, shapes 
     else if (shape !== ofService && isShapeOfProgram(shape)) tags.push(`C ${era} ${shape.number}`);
   }
   if (hasFrames)
-    for (const object of objects) if (isOfFrame(shapeIn(object)!) && isSuspended(object)) tags.push(frameTag(object));
+    for (const object of objects)
+      if (isOfFrame(shapeIn(object)!) && isSuspended(object)) tags.push(frameTag(object, heldFrames.has(object)));
   for (const work of roots) {
     const tag = methodTagOf(work, (service) => shapeIn(service)!.number);
     if (tag !== undefined) tags.push(tag);
@@ -74,12 +78,12 @@ export function isShapeOfProgram({ record, constant }: Shape): boolean {
   return constant !== undefined || (record !== undefined && !record.name.startsWith("maceken#"));
 }
 
-function frameTag(frame: object): string {
+function frameTag(frame: object, isHeld: boolean): string {
   const { $at, $this } = frame as { readonly $at: number; readonly $this: unknown };
   const { number, keys } = shapeIn(frame)!;
   const shapeOfThis = typeof $this === "object" && $this !== null ? shapeIn($this)?.number : undefined;
   const notKept = keys.filter((key) => (frame as Record<string, unknown>)[key] === frame);
-  return ["F", number, $at, shapeOfThis ?? 0, ...notKept].join(" ");
+  return [isHeld ? "H" : "F", number, $at, shapeOfThis ?? 0, ...notKept].join(" ");
 }
 
 /** The tag of a timer or a callback; undefined for any other object. */
@@ -107,7 +111,15 @@ export function parseCodeTag(tag: string): ShapeTag | FrameTag | MethodTag | und
     case "C":
       return { kind: "shape", era: first, shape: second };
     case "F":
-      return { kind: "frame", shape: first, at: second, shapeOfThis: third, notKept: words.slice(3) };
+    case "H":
+      return {
+        kind: "frame",
+        shape: first,
+        at: second,
+        shapeOfThis: third,
+        notKept: words.slice(3),
+        isHeld: letter === "H",
+      };
     case "T":
     case "W": {
       const kind = letter === "T" ? "timer" : "callback";

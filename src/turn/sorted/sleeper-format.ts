@@ -4,6 +4,7 @@
  *   k SPACE " " NAME   a header, then the image of the key's objects (heap/images/group-image.ts)
  *   t DUE ID           for the key's first timer: NAME
  *   c CALL             for each call whose outcome the key waits for: NAME, the node that was called, and what the call was
+ *   d ID               for each dead letter among the roots of the image, in their order: NAME
  *   q, e               for each effect that waits in its queue (effect-entries.ts)
  *
  * SPACE is the kind in a path, and empty for other names, so the keys of a kind are neighbours. Numbers have a fixed width.
@@ -14,6 +15,7 @@ import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import type { Sleeper, SleeperHeader, StoredRows } from "../state/key-tables.ts";
 import { afterAll } from "../state/sorted-texts.ts";
+import { DeadLetter } from "../state/node-state.ts";
 
 export type { Sleeper, SleeperHeader };
 
@@ -31,6 +33,8 @@ export const sleeperTag = {
   callers: "callers",
   /** The key has waiting work that kept it awake in releases before 0.5.0. The first such key raises the format of the records to 6. */
   work: "work",
+  /** A call has locked the key's `exclusive` group. */
+  locked: "locked",
 } as const;
 
 /** A header has one of these tags for each timer, call and effect of its key, so that the state counts them and not their keys. */
@@ -99,7 +103,7 @@ export function decodeSleeper(name: string, bytes: Uint8Array): Sleeper {
   return { name, version, shifts, tags, entries, rows, image: reader.raw(reader.remaining) };
 }
 
-// ---- timers and calls
+// ---- timers, calls and dead letters
 
 /** Any safe integer fits into this many digits of base 36. */
 export const numberWidth = 11;
@@ -129,7 +133,18 @@ export function callInKey(key: string): number {
   return Number.parseInt(key.slice(1), 36);
 }
 
-/** The value of a timer's or a call's entry. */
+export function letterEntryKey(id: number): string {
+  return `d${fixedWidth(id)}`;
+}
+
+/** The dead letters of a sleeper by their numbers, given the roots of its image. */
+export function lettersOfSleeper({ entries }: SleeperHeader, roots: readonly object[]): Map<number, DeadLetter> {
+  const ids = entries.filter((key) => key.startsWith("d")).map((key) => Number.parseInt(key.slice(1), 36));
+  const letters = roots.filter((root) => root instanceof DeadLetter);
+  return new Map(letters.map((letter, at) => [ids[at]!, letter]));
+}
+
+/** The value of the entry of a timer, a call or a dead letter. */
 export function encodeTexts(texts: readonly string[]): Uint8Array {
   scratch.reset();
   writeTexts(texts);

@@ -18,15 +18,15 @@ export interface CountedWork {
   readonly count: number;
 }
 
-export type SleepingWork = Readonly<Record<"lostFrames" | "lostCalls" | "resumed" | "moved", CountedWork[]>>;
+export type SleepingWork = Readonly<Record<"lostFrames" | "stuck" | "lostCalls" | "resumed" | "moved", CountedWork[]>>;
 
 export function findSleepingWork({ code }: SleeperPlan): SleepingWork {
-  const work: SleepingWork = { lostFrames: [], lostCalls: [], resumed: [], moved: [] };
-  for (const { specimen, count } of code.frames) {
+  const work: SleepingWork = { lostFrames: [], stuck: [], lostCalls: [], resumed: [], moved: [] };
+  for (const { specimen, count, isHeld } of code.frames) {
     if (!isOutdated(specimen)) continue;
     const fate = fateOf(specimen);
     const call = formatCallFrame(specimen);
-    if ("why" in fate) work.lostFrames.push({ what: `${call}: ${fate.why}`, count });
+    if ("why" in fate) (isHeld ? work.stuck : work.lostFrames).push({ what: `${call}: ${fate.why}`, count });
     else if ("method" in fate) work.resumed.push({ what: `${call}, goes on in ${fate.method}`, count });
     else work.moved.push({ what: formatFrameMove(specimen, fate.move), count });
   }

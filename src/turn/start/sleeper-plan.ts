@@ -22,6 +22,7 @@ import type { Era, MissedChanges } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import type { SleepingCode, SleepingShape } from "./sleeping-code.ts";
 import { formatSleepers } from "./upgrade-facts.ts";
+import { fateOf } from "../failures/outdated-frames.ts";
 
 /** A shape of a class that the program has. */
 export interface PlannedShape extends SleepingShape {
@@ -62,7 +63,9 @@ export class SleeperPlan {
     this.#version = version;
     this.#last = last;
     for (const era of new Set(code.shapes.map((each) => each.era))) this.#planEra(era);
-    for (const { tag, specimen } of code.frames) if (isOutdated(specimen)) this.dueTags.add(tag);
+    // Waking would change nothing for a held call whose code is gone.
+    for (const { tag, specimen, isHeld } of code.frames)
+      if (isOutdated(specimen) && !(isHeld && "why" in fateOf(specimen))) this.dueTags.add(tag);
     for (const { tag, service, method } of code.calls)
       if (findMethod(service, method) === undefined) this.dueTags.add(tag);
     this.changes.sort((a, b) => (a.name < b.name ? -1 : 1));

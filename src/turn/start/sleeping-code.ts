@@ -36,6 +36,8 @@ export interface SleepingFrames {
   readonly tag: string;
   readonly count: number;
   readonly specimen: object;
+  /** Only the retry of a held call can continue them. */
+  readonly isHeld: boolean;
 }
 
 /** Timers or callbacks with the same method and number of arguments. */
@@ -58,7 +60,8 @@ export class SleepingCode {
     for (const [tag, count] of sleep?.counts ?? []) {
       const parsed = parseCodeTag(tag);
       if (parsed === undefined) continue;
-      if (parsed.kind === "frame") this.frames.push({ tag, count, specimen: this.#frameSpecimen(parsed) });
+      if (parsed.kind === "frame")
+        this.frames.push({ tag, count, specimen: this.#frameSpecimen(parsed), isHeld: parsed.isHeld });
       else if (parsed.kind !== "shape") this.calls.push({ tag, count, ...this.#callSpecimen(parsed) });
       else {
         const { era, space } = parsed;

@@ -55,6 +55,11 @@ export function requireRoomForLetter(state: LetterTable, limits: LetterLimits, s
 /** In a turn: stores the letter and counts its size. */
 export function putLetter<L extends Letter>(state: LetterTable<L>, id: number, letter: L): void {
   letter.bytes = letter.error.length + bytesOf(letter);
+  returnLetter(state, id, letter);
+}
+
+/** In a turn: stores a letter that has been in the table before, with the size that it had then. */
+export function returnLetter<L extends Letter>(state: LetterTable<L>, id: number, letter: L): void {
   state.dead.set(id, letter);
   count(state, letter, 1);
 }
@@ -111,6 +116,7 @@ function bytesOf(letter: Letter): number {
       return lengthOfValues([], undefined, input.effect.args);
     case "lostCallback":
     case "lostFrame":
+    case "asleep":
     case "bare":
       return lengthOfValues();
     case "timer":

@@ -131,6 +131,19 @@ export interface UndeliveredMessage {
   readonly payload: Uint8Array;
 }
 
+/** Stands for a letter that is in the image of its sleeping key (keys/sleeping-letters.ts). work/letter-view.ts describes the fields. */
+export interface LetterStub {
+  readonly kind: "asleep";
+  readonly id: number;
+  readonly what: string | undefined;
+  readonly peer: string | undefined;
+  readonly caller: "told" | "waits" | undefined;
+  readonly isFinal: true | undefined;
+  /** For a call that is held because an effect has failed: copies of that effect and of its outcome. */
+  readonly effect?: EffectState;
+  readonly outcome?: Outcome<unknown>;
+}
+
 /** An input of which only the kind is kept. "nothing" is a peer's message that was unusable. */
 export interface BareInput {
   readonly kind: "outcome" | "local" | "effect" | "system" | "nothing";
@@ -150,6 +163,7 @@ export type LetterCase =
   | { readonly kind: "lostFrame"; readonly input: LostFrame }
   | { readonly kind: "effect"; readonly input: FailedEffect }
   | { readonly kind: "undelivered"; readonly input: UndeliveredMessage }
+  | { readonly kind: "asleep"; readonly input: LetterStub }
   | { readonly kind: "bare"; readonly input: BareInput };
 
 export type DeadInput = LetterCase["input"];
@@ -173,6 +187,8 @@ export function readLetter({ input }: { readonly input: DeadInput }): LetterCase
       return "effect" in input ? { kind: "effect", input } : { kind: "bare", input };
     case "undelivered":
       return { kind: "undelivered", input };
+    case "asleep":
+      return { kind: "asleep", input };
     default:
       // After a rollback, this includes the kinds of a later version. Such a letter can be listed and dropped.
       return { kind: "bare", input: input satisfies BareInput };
@@ -200,6 +216,7 @@ export function nameOfLetter(letter: { readonly input: DeadInput; readonly key?:
     case "lostFrame":
     case "unwokenOutcome":
     case "undelivered":
+    case "asleep":
     case "bare":
       return undefined;
   }

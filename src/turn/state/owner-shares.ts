@@ -17,7 +17,7 @@ interface Census {
   readonly total: TableUse;
   readonly owners: ReadonlyMap<string, TableUse>;
   /** The most bytes that one owner has. */
-  readonly mostBytes: number;
+  readonly maxOwnerBytes: number;
   usesLeft: number;
 }
 
@@ -38,11 +38,11 @@ export function hasShare<T>(
 ): boolean {
   const entries = table.size;
   if (entries < limit.entries && bytes < limit.bytes) return true;
-  const { owners, mostBytes } = censusOf(table, { entries, bytes }, describe);
+  const { owners, maxOwnerBytes } = censusOf(table, { entries, bytes }, describe);
   const own = owners.get(topOfName(service)) ?? { entries: 0, bytes: 0 };
   const freeEntries = limit.entries + Math.floor(limit.entries * reserveShare) - entries;
   // One large entry must not take the reserve.
-  const freeBytes = Math.max(limit.bytes, mostBytes) + limit.bytes * reserveShare - bytes;
+  const freeBytes = Math.max(limit.bytes, maxOwnerBytes) + limit.bytes * reserveShare - bytes;
   return (entries < limit.entries || own.entries < freeEntries) && (bytes < limit.bytes || own.bytes < freeBytes);
 }
 
@@ -52,7 +52,7 @@ function censusOf<T>(table: ReadonlyMap<unknown, T>, total: TableUse, describe: 
     Math.abs(total[sort] - known!.total[sort]) <= total[sort] * staleShare;
   if (known !== undefined && known.usesLeft-- > 0 && isNear("entries") && isNear("bytes")) return known;
   const owners = new Map<string, TableUse>();
-  let mostBytes = 0;
+  let maxOwnerBytes = 0;
   for (const entry of table.values()) {
     const [service, bytes] = describe(entry);
     const owner = topOfName(service);
@@ -60,9 +60,9 @@ function censusOf<T>(table: ReadonlyMap<unknown, T>, total: TableUse, describe: 
     owners.set(owner, own);
     own.entries++;
     own.bytes += bytes;
-    mostBytes = Math.max(mostBytes, own.bytes);
+    maxOwnerBytes = Math.max(maxOwnerBytes, own.bytes);
   }
-  const census = { total, owners, mostBytes, usesLeft: Math.floor(total.entries * staleShare) };
+  const census = { total, owners, maxOwnerBytes, usesLeft: Math.floor(total.entries * staleShare) };
   censuses.set(table, census);
   return census;
 }

@@ -2,11 +2,12 @@
 import { watchGroup } from "../../heap/loading/group-reader.ts";
 import { callsOfKey, findCallOfKey } from "../keys/sleeper-operations.ts";
 import { workTablesOf } from "../keys/sleeper-work.ts";
-import { type Sleeper, workTag } from "../sorted/sleeper-format.ts";
+import { type Sleeper, workTag, lettersOfSleeper } from "../sorted/sleeper-format.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { noteKeyed } from "../state/service-table.ts";
 import { nameOfLetter, serviceOfWork } from "../work/key-of-work.ts";
 import type { FoundKey, FoundSleeper, KeyContent, KeySource, ReadOptions, WorkOfKey, WorkSort } from "./key-view.ts";
+import { GroupLock } from "../running/exclusive.ts";
 
 export class AwakeKey implements FoundKey {
   readonly name: string;
@@ -52,10 +53,13 @@ export class SleepingKey implements FoundSleeper {
     if (isMeasured) watchGroup(group);
     const service = group.roots[0]!;
     noteKeyed(service, this.name);
+    const lock = group.roots.find((root) => root instanceof GroupLock);
     const own: NodeState = {
       ...state,
       ...workTablesOf(group.roots, group.objects),
       keyed: new Map([[this.name, service]]),
+      holds: lock === undefined ? noEntries : new Map([[this.name, lock]]),
+      dead: lettersOfSleeper(this.#sleeper, group.roots),
       local: noEntries,
       deferred: noEntries,
       effects: noEntries,

@@ -13,12 +13,13 @@ import { spacesOf } from "../sorted/all-key-names.ts";
 import { sleeperTag, spaceOf, type workTag } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import { erasureOf } from "../state/erasures.ts";
-import type { NodeState } from "../state/node-state.ts";
+import type { NodeState, DeadLetter } from "../state/node-state.ts";
 import type { WaitingCall } from "../state/suspended-call.ts";
 import { AwakeKey, SleepingKey, workOfKey } from "./found-keys.ts";
 import { firstNames } from "./name-pages.ts";
 import { countRows, firstRows } from "./row-pages.ts";
 import { SleeperScans } from "./sleeper-scans.ts";
+import { absentServiceOf } from "../work/letter-view.ts";
 
 /** What the view reads. The executor has all of it. */
 export interface KeySource {
@@ -116,6 +117,8 @@ export class KeyView {
   /** For readers that bound their work on the disk, or that report on it. */
   readonly asleep: SleeperScans;
   readonly #source: KeySource;
+  /** The copy that was made last for a dead letter, and the files that it is from. The letters of one key often follow each other. */
+  #lastCopy: { readonly key: KeyContent | undefined; readonly files: unknown } | undefined;
 
   constructor(source: KeySource) {
     this.#source = source;
@@ -193,6 +196,47 @@ export class KeyView {
     if (service !== undefined) return new AwakeKey(state, name, service);
     const sleeper = sleepers.find(name);
     return sleeper && new SleepingKey(this.#source, sleeper);
+  }
+
+  /**
+   * A dead letter as it would be if its key were awake, and a state in which to look for its service. It never throws: if the key cannot be
+   * read, the state is undefined, and the stub of a sleeping letter stays a stub.
+   */
+  readLetter(letter: DeadLetter): { readonly letter: DeadLetter; readonly state: NodeState | undefined } {
+    const { state } = this.#source;
+    const name = absentServiceOf(state, letter);
+    if (name === undefined) return { letter, state };
+    const { input } = letter;
+    try {
+      const own = input.kind === "asleep" ? this.#copyOf(name) : this.read(name);
+      const whole = input.kind === "asleep" ? own?.state.dead.get(input.id) : undefined;
+      return { letter: whole ?? letter, state: own?.state ?? state };
+    } catch (error) {
+      if (!(error instanceof MaceKenError)) throw error;
+      return { letter, state: undefined };
+    }
+  }
+
+  #copyOf(name: string): KeyContent | undefined {
+    const { files } = this.#source.state.sorted!;
+    if (this.#lastCopy?.key?.name !== name || this.#lastCopy.files !== files)
+      this.#lastCopy = { key: this.read(name), files };
+    return this.#lastCopy.key;
+  }
+
+  /** A copy of the key, if it sleeps while its `exclusive` group is locked, and can be read. It never throws. */
+  readLockedSleeper(name: string): KeyContent | undefined {
+    const { state, sleepers } = this.#source;
+    if (countTags(state, sleeperTag.locked) === 0 || state.keyed!.has(name)) return undefined;
+    try {
+      const sleeper = sleepers.find(name);
+      return sleeper?.tags.includes(sleeperTag.locked) === true
+        ? new SleepingKey(this.#source, sleeper).read()
+        : undefined;
+    } catch (error) {
+      if (!(error instanceof MaceKenError)) throw error;
+      return undefined;
+    }
   }
 
   /** Some key of `keyed(make)`, if one is quick to find and can be read. It never throws. */

@@ -67,6 +67,8 @@ export function summarizeLetter(letter: DeadLetter): LetterSummary {
       return { what: input.what, args: input.effect.args };
     case "undelivered":
       return { what: undefined, peer: input.node, undelivered: input };
+    case "asleep":
+      return input;
     case "lostFrame":
     case "bare":
       return { what: undefined };
@@ -80,6 +82,7 @@ function peerOf(sender: Sender | undefined): string | undefined {
 /** Whether somebody waits until this letter is retried or dropped. A held call may have been cancelled since. */
 export function isHeldLetter(letter: DeadLetter): boolean {
   const { kind, input } = readLetter(letter);
+  if (kind === "asleep") return input.caller === "waits";
   return kind === "heldRequest" || (kind === "heldCall" && waitersOf(input.promise).length > 0);
 }
 
@@ -92,7 +95,9 @@ export function promiseOfLetter(letter: DeadLetter): DurablePromise | undefined 
 /** The failed effect that a dead letter is about: nobody waited for it, or a call still does. */
 export function effectOf(letter: DeadLetter): EffectState | undefined {
   const { kind, input } = readLetter(letter);
-  return kind === "effect" || (kind === "heldCall" && isHeldLetter(letter)) ? input.effect : undefined;
+  return kind === "effect" || kind === "asleep" || (kind === "heldCall" && isHeldLetter(letter))
+    ? input.effect
+    : undefined;
 }
 
 /** The effect that has failed while nobody waited for it; undefined for any other dead letter. */
@@ -114,6 +119,7 @@ export function outdatedFramesOf(letter: DeadLetter): CallFrame[] {
   return Array.from(outermost(promise)).flatMap((call) => [...framesBelow(call)].filter(isOutdated));
 }
 
+/** For the stub of a sleeping letter it is a guess, because only the letter itself says whether its code is still there. */
 export function canRetry(state: NodeState, letter: DeadLetter): boolean {
   const { kind, input } = readLetter(letter);
   switch (kind) {
@@ -125,6 +131,8 @@ export function canRetry(state: NodeState, letter: DeadLetter): boolean {
       return true;
     case "heldCall":
       return isHeldLetter(letter) && outdatedFramesOf(letter).length === 0;
+    case "asleep":
+      return isHeldLetter(letter);
     case "timer":
     case "callback": {
       const service = findService(state, input.service);
@@ -143,6 +151,7 @@ export function canRetry(state: NodeState, letter: DeadLetter): boolean {
 /** The name of the service that must be awake for a retry of the letter, if it is not in the heap. A request wakes its key by itself. */
 export function absentServiceOf(state: NodeState, letter: DeadLetter): string | undefined {
   const { kind, input } = readLetter(letter);
+  if (kind === "asleep") return letter.key;
   if (state.sleep === undefined || (kind !== "timer" && kind !== "callback")) return undefined;
   return findService(state, input.service) === undefined ? input.service : undefined;
 }
