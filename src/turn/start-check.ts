@@ -11,7 +11,12 @@ import type { AppDefinition } from "../service/app.ts";
 import type { RestartWork } from "./birth-and-restart.ts";
 import { checkApp, describeFit, requireCompatibleVersion, requireSamePart } from "./check-app.ts";
 import type { TurnExecutor } from "./executor.ts";
-import { type ArgumentProblem, findOutdatedArguments, problemOfCall } from "./failures/outdated-arguments.ts";
+import {
+  type ArgumentProblem,
+  findOutdatedArguments,
+  problemOfCall,
+  problemOfEffects,
+} from "./failures/outdated-arguments.ts";
 import { applyFates } from "./failures/outdated-frames.ts";
 import { liveRoots } from "./keys/live-roots.ts";
 import type { TurnClock } from "./running/turn-ports.ts";
@@ -32,6 +37,7 @@ import { distinct, judgeHarm } from "./start/upgrade-harm.ts";
 import { hasSameOutline, LastOutline, noteOutline } from "./state/code-outline.ts";
 import type { NodeState } from "./state/node-state.ts";
 import { KeyView } from "./view/key-view.ts";
+import { sleepingEffectGroups } from "./sorted/effect-entries.ts";
 
 export interface StartCheckOptions {
   readonly name: string;
@@ -137,6 +143,10 @@ export class StartCheck {
     for (const call of isSameOutline ? [] : sleepers.code.calls) {
       const problem = problemOfCall(call, app, this.#outline!);
       if (problem !== undefined) this.#problems.set(call.tag, problem);
+    }
+    for (const group of isSameOutline ? [] : sleepingEffectGroups(state)) {
+      const problem = problemOfEffects(group, app, this.#outline!);
+      if (problem !== undefined) this.#problems.set(group.tag, problem);
     }
     this.#mayChangeSleepers = sleepers.isNew || (!isSameOutline && state.outline !== undefined);
     return {

@@ -55,9 +55,11 @@ const entryKinds: Readonly<Record<string, string>> = {
   a: "an idempotency key",
   c: "a waiting call",
   d: "a dead letter",
+  e: "a waiting effect",
   i: "an idempotency key",
   o: "a row of a list",
   p: "an idempotency key",
+  q: "a waiting effect",
   r: "a row of a list",
   t: "a timer",
 };

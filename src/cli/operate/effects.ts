@@ -24,10 +24,10 @@ export const command: CommandSpec = {
     "the body of its loop waits. The column KEY has the idempotency key of the effect.",
     "`retry` starts an effect again at once, with as many tries as the first time and with the same idempotency key.",
     "`drop` gives an effect up: the call that waits for it gets an error, although the effect may have happened.",
-    "`retry` and `drop` need either IDs, --effect or --all.",
+    "`retry` and `drop` need either IDs, --effect, --owner or --all.",
     "`pause` suspends all effects with a given name until `resume`, even across restarts and upgrades. Use it while a mail",
     "provider is down, for instance. Tries that are under way may finish, and calls with a time limit still time out.",
-    "With --owner, `pause` and `resume` are only about the effects of that owner, and without a name about all of them.",
+    "With --owner, each action is only about the effects of that owner, and without a name about all of them.",
     "All this also works when the node is not running: effects are then tried, and calls get the error, when the node starts.",
   ].join("\n"),
   arguments: [
@@ -45,7 +45,7 @@ export const command: CommandSpec = {
     owner: {
       type: "string",
       value: "OWNER",
-      help: "with pause and resume: only the effects of this owner, such as orgs/acme",
+      help: "only the effects of this owner, such as orgs/acme",
     },
     all: {
       type: "boolean",
@@ -54,7 +54,7 @@ export const command: CommandSpec = {
     json: { type: "boolean", help: "print JSON" },
   },
   example: "maceken effects retry ./shop-data --effect sendMail",
-  run: onNode(run, { skipsSorted: true }),
+  run: onNode(run),
 };
 
 /** The size of a request to a node is limited. */
@@ -63,18 +63,20 @@ const idsAtOnce = 1_000;
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const action = input.arguments["ACTION"] as "ls" | "retry" | "drop" | "pause" | "resume";
   if (action === "pause" || action === "resume") return await pause(node, action, input);
-  if (input.values["owner"] !== undefined) throw usage(command, "--owner goes with pause and resume");
+  const owner = input.values["owner"];
+  const ofOwner = owner === undefined ? {} : { owner };
   const ids = node.ids(command, input.lists["ID"]!, 0);
   const hasIds = ids.all.length > 0;
   const name = input.values["effect"];
   const given = [hasIds, name !== undefined, input.flags["all"] === true].filter(Boolean).length;
   if (given > 1) throw usage(command, "IDs, --effect and --all exclude each other");
-  if (given === 0 && action !== "ls")
+  if (hasIds && owner !== undefined) throw usage(command, "IDs and --owner exclude each other");
+  if (given === 0 && owner === undefined && action !== "ls")
     throw usage(command, `effects ${action} needs the ID of an effect, --effect NAME or --all`);
   const isJson = input.flags["json"] === true;
   const isNamed = (effect: string): boolean => name === undefined || effect === name;
   const list = async () => {
-    const { answer, parts } = await node.read("effects ls", {}, { parts: ids.parts });
+    const { answer, parts } = await node.read("effects ls", ofOwner, { parts: ids.parts });
     return { shown: answer.effects.filter((each) => isNamed(each.effect) && ids.has(each)), parts };
   };
   if (action === "ls") {
@@ -85,7 +87,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   }
   if (hasIds && ids.parts.length > 1) node.assertListed(ids, (await list()).shown, "effect");
   const operateOn = async (order: Order, part: AskedPart): Promise<EffectAnswer> => {
-    const listed = hasIds ? [] : (await readAllPages("effects ls", {}, order)).effects;
+    const listed = hasIds ? [] : (await readAllPages("effects ls", ofOwner, order)).effects;
     const meant = listed.filter(({ effect }) => isNamed(effect)).filter(isMeant(action));
     const chosen = hasIds ? ids.of(part) : meant.map(({ id }) => id);
     const answers: EffectAnswer[] = [{ done: 0, underWay: 0, cannotRun: 0 }];

@@ -66,6 +66,11 @@ export class Run implements Due, Linked<Run> {
     this.dueAt = dueAt;
   }
 
+  /** Whether it has waited for less time than the effect with this time and number. */
+  isYoungerThan(dueAt: number, call: number): boolean {
+    return this.dueAt > dueAt || (this.dueAt === dueAt && this.effect.call > call);
+  }
+
   get hasSlot(): boolean {
     return this.phase === "released" || this.phase === "running" || this.phase === "resting";
   }

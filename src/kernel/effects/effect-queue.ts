@@ -96,7 +96,7 @@ export class EffectQueue {
     }
     const { lane } = run;
     run.phase = "queued";
-    if (lane.first !== undefined && dueAt < lane.first.dueAt) lane.unshift(run);
+    if (lane.first?.isYoungerThan(dueAt, run.effect.call) === true) lane.unshift(run);
     else lane.push(run);
     this.#review(lane);
   }

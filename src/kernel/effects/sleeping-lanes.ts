@@ -146,14 +146,15 @@ export class SleepingLanes {
   /** The sleeping effect that is next in the lane, if it is due and has waited longer than the runs that are awake. */
   first(lane: EffectLane): SleepingEffect | undefined {
     const { window } = lane;
-    const isNext = (dueAt: number): boolean => dueAt <= (lane.first?.dueAt ?? this.#ports.now());
-    if (window === undefined || !isNext(window.dueAt)) return undefined;
+    const isNext = (dueAt: number, call: number): boolean =>
+      lane.first?.isYoungerThan(dueAt, call) ?? dueAt <= this.#ports.now();
+    if (window === undefined || !isNext(window.dueAt, 0)) return undefined;
     if (window.ahead.length === 0) this.#read(lane, window);
     const first = window.ahead.at(-1);
     if (first === undefined) return undefined;
     window.dueAt = this.dueAtOf(first);
     window.oldestAt = first.at;
-    return isNext(window.dueAt) ? first : undefined;
+    return isNext(window.dueAt, first.call) ? first : undefined;
   }
 
   #read(lane: EffectLane, window: LaneWindow): void {

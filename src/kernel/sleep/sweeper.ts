@@ -185,7 +185,7 @@ export class HeapSweeper {
       dueBytes: memory.verdict.shortage === undefined ? this.#maxBytes / 4 : 0,
       isTimerAside: (id) => queue.isTimerAside(id),
       fellAsleep: (timers) => queue.timers.fellAsleep(timers),
-      placeOf: () => undefined,
+      placeOf: (effect) => this.#ports.effects.placeOf(effect),
       firstTimerEntry: this.#firstTimerEntry,
     });
   }

@@ -6,7 +6,7 @@ import { pending } from "../../async/durable-promise.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { idOf } from "../../heap/objects/mark.ts";
 import { deferredReport } from "../../observe/state/deferred.ts";
-import { effectReport, effectsByStep, pausesOf } from "../../observe/state/effects.ts";
+import { pausesOf } from "../../observe/state/effects.ts";
 import { inspectState } from "../../observe/state/inspect.ts";
 import { minOf, merged, type MergeRules } from "../../observe/state/merged.ts";
 import { peerReports } from "../../observe/state/peers.ts";
@@ -32,7 +32,9 @@ import { type DeadAnswer, deadLetterReport, type LetterChoice, letterIds, operat
 import {
   type EffectAnswer,
   type EffectChoice,
+  listedEffects,
   operateOnEffects,
+  reportOfListed,
   type PauseAnswer,
   type PauseChoice,
   pauseEffects,
@@ -166,13 +168,10 @@ export const commandTable = {
 
   "effects ls": listing({
     field: "effects",
-    arguments: { after },
-    entries: ({ kernel }) => effectsByStep(kernel.state),
-    idOf: ({ effect }) => effect.call,
-    report: (found, { kernel }) =>
-      found.letter === undefined || kernel.state.dead.has(found.letter)
-        ? effectReport(found, kernel, kernel.effects.progressOf(found.effect.key))
-        : undefined,
+    arguments: { after, owner: optional(text) },
+    entries: (node, choice) => listedEffects(node, choice),
+    idOf: (entry) => ("read" in entry ? entry.id : entry.effect.call),
+    report: (entry, { kernel }) => reportOfListed(entry, kernel),
     extra: ({ kernel }) => pausesOf(kernel.state),
   }),
   "effects retry": effectCommand("retry"),

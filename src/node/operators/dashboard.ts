@@ -159,7 +159,7 @@ async function overviewOf(options: DashboardOptions, unawaited: UnawaitedCalls):
     waiting: {
       calls: totals.suspended + unawaitedCalls,
       timers: totals.timers,
-      effects: state.effects.size,
+      effects: totals.effects,
       deferred: state.deferred.size,
       dead: state.dead.size,
       messages,

@@ -1,15 +1,18 @@
 /**
- * Effects for an operator: tries some again, with the same keys, gives them up, or pauses all of a name. A change of the node's state
- * goes through the kernel, each effect in its own system turn.
+ * Effects for an operator: lists them, tries some again, with the same keys, gives them up, or pauses all of a name. A change of the
+ * node's state goes through the kernel, each effect in its own system turn.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
-import { effectsByStep, type FoundEffect } from "../../observe/state/effects.ts";
+import { type EffectReport, effectReport, effectsByStep, type FoundEffect } from "../../observe/state/effects.ts";
 import { storedOwnersOf } from "../../observe/format/typed-keys.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
+import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
 import { storedKinds } from "../../turn/view/key-view.ts";
-import type { NodeWriter } from "./command-row.ts";
+import type { NodeReader, NodeWriter } from "./command-row.ts";
 import { canRetry } from "../../turn/work/letter-view.ts";
+import { topOfName } from "../../base/service-key.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
+import type { UnreadEffect } from "../../turn/view/key-view.ts";
 
 export interface EffectChoice {
   readonly ids: readonly number[];
@@ -36,33 +39,60 @@ export interface EffectAnswer {
   readonly cannotRun: number;
 }
 
+/** The effects in the heap, and as many of those that sleep as the page behind `after` may need. */
+export function* listedEffects(
+  { kernel, limits }: NodeReader,
+  { after = 0, owner }: { readonly after?: number | undefined; readonly owner?: string | undefined },
+): Iterable<FoundEffect | UnreadEffect | undefined> {
+  const owners = owner === undefined ? undefined : requireOwners(kernel.state, owner);
+  yield* kernel.keys.effects.page(after, limits.maxEntries + 1, owners);
+  for (const found of effectsByStep(kernel.state))
+    yield owners?.includes(topOfName(found?.effect.service ?? "")) === false ? undefined : found;
+}
+
+/** Undefined if the effect has ended since it was listed. */
+export function reportOfListed(listed: FoundEffect | UnreadEffect, kernel: KernelView): EffectReport | undefined {
+  const effect = "read" in listed ? listed.read() : listed.effect;
+  const letter = "read" in listed ? undefined : listed.letter;
+  if (effect === undefined || (letter !== undefined && !kernel.state.dead.has(letter))) return undefined;
+  if (letter !== undefined) return effectReport({ effect, letter }, kernel);
+  return effectReport({ effect }, kernel, kernel.effects.progressOf(effect.key, effect.call));
+}
+
+/** What an operation needs of an effect, awake or asleep. */
+interface ChosenEffect {
+  readonly effect: Pick<EffectState, "key" | "call">;
+  readonly letter?: number;
+}
+
 /**
  * Errors: MK_USAGE for an effect that does not exist or cannot run again; then nothing is done. Also those of `operate`.
  */
 export async function operateOnEffects(
-  { kernel: { state, effects }, operate }: NodeWriter,
+  { kernel: { state, effects, keys }, operate }: NodeWriter,
   action: "retry" | "drop",
   { ids, all }: EffectChoice,
 ): Promise<EffectAnswer> {
   const wanted = new Set(ids);
-  const known = new Map<number, FoundEffect>();
+  const known = new Map<number, ChosenEffect>();
   for (const found of effectsByStep(state))
     if (found !== undefined && wanted.has(found.effect.call)) known.set(found.effect.call, found);
   const isRetry = action === "retry";
-  const chosen: FoundEffect[] = [];
+  const chosen: ChosenEffect[] = [];
   let cannotRun = 0;
   for (const id of wanted) {
-    const found = known.get(id);
+    const asleep = known.has(id) ? undefined : keys.effects.find(id);
+    const found = asleep === undefined ? known.get(id) : { effect: asleep };
     const isLost = isRetry && found?.letter !== undefined && !canRetry(state, state.dead.get(found.letter)!);
     if (found !== undefined && !isLost) chosen.push(found);
     else if (all !== true) throw found === undefined ? noSuchEffect(id) : cannotRetry(id);
     else if (isLost) cannotRun++;
   }
   const done = await Promise.all(
-    chosen.map(async ({ effect: { key }, letter }) => {
+    chosen.map(async ({ effect, letter }) => {
       if (letter !== undefined) await operate({ kind: isRetry ? "retryDeadLetter" : "dropDeadLetter", id: letter });
-      else if (isRetry && effects.progressOf(key)?.nextTryAt === undefined) return false;
-      else await operate({ kind: isRetry ? "hurryEffect" : "dropEffect", key });
+      else if (isRetry && effects.progressOf(effect.key, effect.call)?.nextTryAt === undefined) return false;
+      else await operate({ kind: isRetry ? "hurryEffect" : "dropEffect", key: effect.key, id: effect.call });
       return true;
     }),
   );
@@ -75,13 +105,13 @@ export async function operateOnEffects(
  * all. Errors: MK_USAGE for an effect that the app does not have; then nothing is done.
  */
 export async function pauseEffects(
-  { kernel: { state, options }, operate }: NodeWriter,
+  { kernel: { state, options, keys }, operate }: NodeWriter,
   action: "pause" | "resume",
   { names, owner: typed }: PauseChoice,
 ): Promise<PauseAnswer> {
   const isPause = action === "pause";
   const known = Object.keys(options.app.effects);
-  const waiting = new Set(Array.from(state.effects.values(), ({ name }) => name));
+  const waiting = new Set([...keys.effects.names(), ...Array.from(state.effects.values(), ({ name }) => name)]);
   const owners = typed === undefined ? [undefined] : requireOwners(state, typed);
   const paused = (typed === undefined ? state.paused : state.pausedOwners?.get(owners[0]!)) ?? new Set<string>();
   // A node that does not run has no app.

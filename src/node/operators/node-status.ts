@@ -89,7 +89,7 @@ function storedFigures(kernel: KernelView): object {
     waitingCalls: totals.calls,
     suspendedCalls: totals.suspended,
     deferred: state.deferred.size,
-    effects: state.effects.size,
+    effects: totals.effects,
     idempotencyKeys: idempotency.inMemory + idempotency.onDisk,
     sessions: state.sessions.size,
     deadLetters: state.dead.size,

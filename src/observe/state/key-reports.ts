@@ -79,6 +79,7 @@ export function pendingOfNode(
     timers: withSleepingTimers(keys, awake.timers, max, maxKeys),
     ...(suspended.count > 0 && { suspended }),
     waiting: filled(awake.waiting, ["continuation"], (key) => pendingOf(key.state, max).waiting.first),
+    effects: filled(awake.effects, ["effect"], (key) => pendingOf(key.state, max).effects.first),
   };
 }
 

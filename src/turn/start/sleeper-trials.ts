@@ -17,12 +17,13 @@ import type { TurnOutputs } from "../running/turn-outputs.ts";
 import type { TurnClock } from "../running/turn-ports.ts";
 import { awaitsUpgrade, methodTagOf, serviceTagOf } from "../sorted/code-tags.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
-import { type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
+import { EffectState, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
 import type { PlannedShape, SleeperPlan } from "./sleeper-plan.ts";
 import { specimenOf } from "./sleeping-code.ts";
 import { reachableFrom } from "../work/key-of-work.ts";
 import type { UpgradeWarning } from "./upgrade-facts.ts";
 import { fieldWarning, requireNoCertainHarm, workWarning } from "./upgrade-harm.ts";
+import { effectTagOf } from "../sorted/effect-entries.ts";
 
 /** A start tries this many keys for each shape, timer or callback that it may have to warn of. */
 const maxExamples = 20;
@@ -38,7 +39,7 @@ export interface TrialPorts {
     tryWaking(name: string, clock: TurnClock, trial: WakingTrial): MaceKenError | undefined;
   };
   readonly last: LastCode;
-  /** The problems with the arguments of timers and callbacks, by their tags. */
+  /** The problems with the arguments of timers, callbacks and effects, by their tags. */
   readonly problems: ReadonlyMap<string, ArgumentProblem>;
   /** The new fields that the first turn has set in keys that are awake. */
   readonly setFields: ReadonlySet<string>;
@@ -84,7 +85,7 @@ export class SleeperTrials {
       loaded: (group) => {
         trial?.loaded(group);
         for (const entry of entries) seeObjects(checks!, entry, group);
-        if (problems.size > 0) work = group.roots.map((root) => [methodTagOf(root, shapeNumberIn(group)), root]);
+        if (problems.size > 0) work = group.roots.map((root) => [workTagOf(root, group), root]);
       },
       initialised: () => checks?.watch(),
       done: (group, outputs) => {
@@ -99,7 +100,8 @@ export class SleeperTrials {
   }
 
   #isPending(work: object): boolean {
-    const { timers, calls } = this.#ports.executor.state;
+    const { timers, calls, effects } = this.#ports.executor.state;
+    if (work instanceof EffectState) return effects.has(work.key);
     return work instanceof TimerState ? timers.has(work.id) : work instanceof ReplyState && calls.has(work.call);
   }
 
@@ -215,6 +217,10 @@ function seeObjects(checks: FieldRisks, entry: PlannedShape, { objects, shapes }
     for (const [name, value] of entry.carried) setOwn(object, name, copyOfUniform(value));
     checks.see(object, entry.grownShape);
   }
+}
+
+function workTagOf(work: object, group: StoredGroup): string | undefined {
+  return work instanceof EffectState ? effectTagOf(work) : methodTagOf(work, shapeNumberIn(group));
 }
 
 function shapeNumberIn({ objects, shapes }: StoredGroup): (object: object) => number {

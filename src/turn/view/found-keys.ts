@@ -62,7 +62,6 @@ export class SleepingKey implements FoundSleeper {
       dead: lettersOfSleeper(this.#sleeper, group.roots),
       local: noEntries,
       deferred: noEntries,
-      effects: noEntries,
     };
     return contentOf(own, this.name, service, this.#sleeper.version);
   }
@@ -86,7 +85,10 @@ export function workOfKey(node: NodeState, { name, service, state }: KeyContent)
     calls: only(state.calls, (reply) => serviceOfWork(state, reply) === service),
     local: only(node.local, (message) => "request" in message && message.request.service === name),
     deferred: only(node.deferred, (request) => request.service === name),
-    effects: only(node.effects, (effect) => effect.service === name),
+    effects: only(
+      state === node ? node.effects : new Map([...state.effects, ...node.effects]),
+      (effect) => effect.service === name,
+    ),
     dead: only(node.dead, (letter) => nameOfLetter(letter) === name),
   };
 }

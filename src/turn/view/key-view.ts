@@ -20,6 +20,9 @@ import { firstNames } from "./name-pages.ts";
 import { countRows, firstRows } from "./row-pages.ts";
 import { SleeperScans } from "./sleeper-scans.ts";
 import { absentServiceOf } from "../work/letter-view.ts";
+import { SleepingEffects, type UnreadEffect } from "./sleeping-effects.ts";
+
+export type { UnreadEffect };
 
 /** What the view reads. The executor has all of it. */
 export interface KeySource {
@@ -58,7 +61,7 @@ export interface ReadOptions {
 export interface KeyContent {
   readonly name: string;
   readonly service: object;
-  /** A state that has the key, for making reports. That of a sleeper has no other key, and only this key's timers and calls. */
+  /** A state that has the key, for making reports. That of a sleeper has no other key, and only this key's timers, calls and effects. */
   readonly state: NodeState;
   /** Only for a sleeper: the version of the app that has stored it. */
   readonly storedVersion: number | undefined;
@@ -116,6 +119,7 @@ const maxSampledKeys = 100;
 export class KeyView {
   /** For readers that bound their work on the disk, or that report on it. */
   readonly asleep: SleeperScans;
+  readonly effects: SleepingEffects;
   readonly #source: KeySource;
   /** The copy that was made last for a dead letter, and the files that it is from. The letters of one key often follow each other. */
   #lastCopy: { readonly key: KeyContent | undefined; readonly files: unknown } | undefined;
@@ -123,6 +127,7 @@ export class KeyView {
   constructor(source: KeySource) {
     this.#source = source;
     this.asleep = new SleeperScans(source);
+    this.effects = new SleepingEffects(source, (name) => this.read(name));
   }
 
   /** A state that turns do not change has no indexes, and its tables are scanned. */
@@ -170,7 +175,7 @@ export class KeyView {
   }
 
   /** The sizes of the node's tables as they would be if all keys were awake. */
-  totals(): Readonly<Record<"keys" | "timers" | "calls" | "suspended", number>> {
+  totals(): Readonly<Record<"keys" | "timers" | "calls" | "suspended" | "effects", number>> {
     return totalsOf(this.#source.state);
   }
 
