@@ -59,7 +59,7 @@ export function teamWorld(fair: boolean, steps: readonly Step[], ...properties: 
 }
 
 /** `x` notes something before `y` does. */
-const inOrder = always("x is first", (view) => logOf(view, "y") === "" || logOf(view, "x") !== "");
+export const inOrder = always("x is first", (view) => logOf(view, "y") === "" || logOf(view, "x") !== "");
 
 /** Each of these is right only if all messages, or all timers, have one order. */
 export const mistakes = {

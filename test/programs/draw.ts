@@ -18,6 +18,8 @@ import type {
 } from "./program.ts";
 
 type Operation = Step["op"];
+/** `withOverload` draws the others. */
+type Happening = Exclude<Event["op"], "pause" | "backlog">;
 
 const hourMs = 3_600_000;
 const maxDepth = 3;
@@ -69,9 +71,8 @@ const inHooks = new Set(
 );
 /** `born()` must start nothing that removes the key or makes it again, which could go on for ever. */
 const inBorn = new Set(words<Operation>("write read timer effect close replaceEvent"));
-const events = words<
-  Event["op"]
->(`kill kill kill upgrade upgrade wait wait night night outage shortage partition repair snapshot compact
+const events =
+  words<Happening>(`kill kill kill upgrade upgrade wait wait night night outage shortage partition repair snapshot compact
   rebuild retryLetters retryLetters dropLetters cancelCalls dropEffects pauseEffects resumeEffects firstWrite`);
 const withMessage = new Set(words<Operation>("tell keep when flood forward defer call tryCall all race"));
 const withAsyncBody = new Set(
@@ -188,7 +189,7 @@ class Drawing {
     };
   }
 
-  #event(op: Event["op"]): Event {
+  #event(op: Happening): Event {
     const random = this.#random;
     switch (op) {
       case "request": {

@@ -1,12 +1,12 @@
 /** An app with tenants whose handlers report what runs, and a kernel for it whose keys sleep when the test says so. */
-import { app, list, type Messages, ref, Service } from "#maceken/index.js";
+import { app, effect, list, type Messages, ref, Service } from "#maceken/index.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
 
 /** Called by handlers, so a turn that is undone shows too. */
 let report: (event: string) => void = () => {};
 
-const effects = { mail: async (_: unknown, text: string) => text };
+const effects = { mail: effect(async (_, text: string) => text) };
 
 export class Seat extends Service<typeof effects> {
   static readonly messages: Messages<Seat> = {

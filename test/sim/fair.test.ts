@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { coreOf } from "#maceken/kernel/kernel-core.js";
 import { simulate } from "#maceken/sim/sim.js";
 import type { InternalOptions } from "#maceken/sim/simulate.js";
-import { mistakes, promises, teamWorld } from "../check/fair-worlds.ts";
+import { inOrder, mistakes, promises, teamWorld } from "../check/fair-worlds.ts";
 import { busyTeams } from "./fair-world.ts";
 
 const quick = { seed: 1, shrink: false, faultyMs: 300, audit: "off" } as const;
@@ -28,8 +28,7 @@ test("an owner can fall further behind than the rotation of a kernel lets it", a
     { tells: "v", text: "0" },
     { tells: "x", text: "1" },
   ];
-  const [inOrder] = mistakes.messages(true).properties;
-  const { violation } = await simulate(teamWorld(true, steps, inOrder!), { ...quick, seeds: 30, faults: [] });
+  const { violation } = await simulate(teamWorld(true, steps, inOrder), { ...quick, seeds: 30, faults: [] });
   assert.equal(violation?.property, "x is first");
 });
 
