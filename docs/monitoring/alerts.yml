@@ -1,7 +1,7 @@
 # Alerts for Prometheus: add this file to `rule_files`. Each names the command that shows more.
 # Name the scrape job `maceken`, and include the standbys. A Rejection does not count as a failure.
 # Severity `page`: a process is down or nobody runs the node; requests, handlers or effects keep failing; the disk, the database
-# or its replica is slow; the archive fails or is behind; a part is down or cut off; the parts run different versions.
+# or its replica is slow; the archive fails or is behind; data are damaged; a part is down or cut off; the parts run different versions.
 # Severity `ticket`: a part hangs; a standby is missing or behind; a peer is away; there are dead letters, slow handlers or untracked writes;
 # old turns cannot be removed from the archive.
 groups:
@@ -119,6 +119,11 @@ groups:
         for: 5m
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} cannot write its archive: its dashboard and its notes say why" }
+      - alert: MaceKenArchiveDamaged
+        expr: maceken_archive_damaged == 1
+        for: 5m
+        labels: { severity: page }
+        annotations: { summary: "The archive of {{ $labels.instance }} cannot restore its present state: its notes say why" }
       - alert: MaceKenArchiveGrows
         expr: maceken_archive_uncleaned == 1
         for: 3h
@@ -129,6 +134,10 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} is short of memory, and {{ $value }} idle keys cannot sleep: `maceken status DIR` says why" }
+      - alert: MaceKenSortedFileDamaged
+        expr: maceken_sorted_damaged_files > 0
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.instance }} has a damaged file of sleeping keys: `maceken verify DIR` names the keys" }
       # A failed merge is tried again after a minute, and loses nothing. A failed sweep fills the memory, and a failed read fails requests.
       - alert: MaceKenSortedFilesFail
         expr: increase(maceken_sorted_failures_total{work!="merge"}[10m]) > 0

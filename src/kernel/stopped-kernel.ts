@@ -4,6 +4,8 @@
  * for the next start. Until then the node's time stands still, so that the next start can still work out how long the
  * node was down.
  */
+import type { SortedEntry } from "../base/sorted-files.ts";
+import { everyEffect, flushedEntries } from "../turn/operator-turns.ts";
 import { activeTurn } from "../turn/running/active-turn.ts";
 import { declareTables } from "../turn/state/node-state.ts";
 import { noteRetried } from "../turn/returned-work.ts";
@@ -14,7 +16,8 @@ import type { RunEvent } from "./records/run-ledger.ts";
 import { keepStartMarks } from "./effects/start-marks.ts";
 import { operationTurn } from "./operations.ts";
 import type { KernelLoader } from "./kernel-loader.ts";
-import type { KernelSnapshot } from "./kernel-snapshot.ts";
+import { NameSearch } from "./name-search.ts";
+import type { KernelSnapshot, SnapshotOptions } from "./kernel-snapshot.ts";
 import type { SystemInput } from "../turn/running/turn-input.ts";
 
 export class StoppedKernel {
@@ -54,6 +57,27 @@ export class StoppedKernel {
     }
   }
 
+  /** Pauses the effects that are pending, and at the next start all others of the app. */
+  pauseAllEffects(): void {
+    const pending = new Set(Array.from(this.#kernel.state.effects.values(), ({ name }) => name));
+    for (const name of [everyEffect, ...pending]) this.operate({ kind: "pauseEffect", name });
+  }
+
+  /** The entries of a sorted file that makes all deletions final. Errors: MK_LOG_DAMAGED. */
+  flushedEntries(): SortedEntry[] {
+    return flushedEntries(this.#kernel.state, this.#kernel.executor.sorted);
+  }
+
+  /** Finds the names of properties that nothing uses any more, so that a snapshot can leave them out. */
+  findUnusedNames(): void {
+    NameSearch.clearMarks(this.#kernel);
+    const snapshot = this.beginSnapshot();
+    for (const _ of snapshot.chunks());
+    snapshot.end();
+    const search = NameSearch.begin(this.#kernel);
+    while (search?.slice() === true);
+  }
+
   /** Runs one system turn. */
   run(input: SystemInput): void {
     const kernel = this.#kernel;
@@ -81,8 +105,8 @@ export class StoppedKernel {
   }
 
   /** Begins a snapshot of the state after the last turn. */
-  beginSnapshot(): KernelSnapshot {
-    return this.#kernel.beginSnapshot();
+  beginSnapshot(options?: SnapshotOptions): KernelSnapshot {
+    return this.#kernel.beginSnapshot(options);
   }
 
   /** The records of all operations, for the log; empty if nothing has changed. */

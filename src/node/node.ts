@@ -40,6 +40,7 @@ import { openDiscovery, openWire, transportTo } from "./running/open-peers.ts";
 import type { OtherParts } from "./parts/other-parts.ts";
 import { OutsideEffects } from "./effects/outside-effects.ts";
 import { newIncarnation } from "./process/random-name.ts";
+import { scrubSoon } from "./running/scrubbing.ts";
 import { RunningNode } from "./running/running-node.ts";
 import { openStorage } from "./running/storage.ts";
 import { withSettingsNoted } from "./watching/stored-settings.ts";
@@ -258,6 +259,7 @@ export async function start<S>(
 
   // Start the background work of a running node.
   storage.archive?.begin(kernel.view, directory, node.snapshot);
+  if (durable) opened.closeWith(scrubSoon(node));
   watchAbsentPeers({
     peers: [...options.peering.listed].filter((peer) => !peers.has(peer) && indexOfPart(part, peer) === undefined),
     seeks: storage.log !== undefined,

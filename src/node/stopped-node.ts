@@ -30,6 +30,8 @@ interface OwnedLocation {
   fails?(): Promise<never>;
   /** Call it before the log is closed. */
   settle?(): Promise<void>;
+  /** Resolves when all changes so far are in the database. */
+  store?(): Promise<void>;
   release(): Promise<void>;
 }
 
@@ -46,6 +48,8 @@ export class StoppedNode {
   #durable: (turn: number) => void = () => {};
   #failed: (error: MaceKenError) => void = () => {};
   readonly #executed: () => number;
+  /** A purge has replaced the log by a snapshot with all operations so far. */
+  #isPurged = false;
 
   /** Errors: MK_DIRECTORY_LOCKED if another process has the node, and those of a start. */
   static async open(where: LogLocation): Promise<StoppedNode> {
@@ -87,6 +91,13 @@ export class StoppedNode {
         return { ok: true, value: null };
       },
       snapshot: () => Promise.resolve(),
+      purge: async () => {
+        const { purgeStopped } = await import("./running/purge.ts");
+        const store = async (): Promise<void> => location.store?.();
+        this.#isPurged = true;
+        await purgeStopped(stopped, kernel.view, { disk, directory, salt: manifest.salt, store });
+        return { oldFiles: [] };
+      },
       status: () => ({}),
       isStopped: true,
     });
@@ -95,7 +106,7 @@ export class StoppedNode {
   /** Resolves when everything is durable. Errors: those of writing the log; then it is not known whether anything was done. */
   async commit(): Promise<void> {
     const { records } = this.#kernel;
-    if (records.length === 0) return;
+    if (records.length === 0 || this.#isPurged) return;
     const turn = this.#executed();
     let log: TurnLog | undefined;
     const written = new Promise<void>((resolve, reject) => {
@@ -155,7 +166,14 @@ async function ownDatabase(url: string, node: string): Promise<OwnedLocation> {
         { remedy: "Look at the result with the command's `ls` when the database is back, before you repeat it." },
       );
     };
-    return { directory: found.directory, disk: log.disk, fails, settle: () => log.settle(), release };
+    return {
+      directory: found.directory,
+      disk: log.disk,
+      fails,
+      settle: () => log.settle(),
+      store: () => log.store(),
+      release,
+    };
   } catch (error) {
     await lock.release();
     throw error;

@@ -11,6 +11,7 @@ import type { ServiceClass } from "../service/messages.ts";
 import { classOfService, methodOf } from "../service/service-class.ts";
 import { callHook } from "./running/call-handler.ts";
 import { checkExclusive } from "./running/exclusive.ts";
+import { namePausedEffects } from "./failures/failed-effects.ts";
 import { repairHeldKeys } from "./failures/held-keys.ts";
 import type { LostWork } from "./failures/lost-work.ts";
 import { resumeElsewhere, type ResumedFrame } from "./failures/outdated-frames.ts";
@@ -92,6 +93,7 @@ export function runRestart(
   work.adoptIncarnation();
   if (state.incarnation !== incarnation) touch(state).restoredAt = turn.now;
   if (state.restoredWith?.lastId === Infinity) takeArrivals(turn, state.restoredWith);
+  namePausedEffects(state, Object.keys(app.effects));
   repairHeldKeys(turn);
   // No code may run in a key that is being erased, and its work goes with it anyway.
   const isErased = (owner: object | undefined): boolean => isBeingErased(state, app.kinds, owner);

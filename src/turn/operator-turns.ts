@@ -3,6 +3,8 @@
  * call, rebuild a list.
  */
 import { touch } from "../heap/changes/barrier.ts";
+import type { SortedFileInfo } from "../base/sorted-files.ts";
+import { forgetKey, listOnly } from "./stored-upkeep.ts";
 import type { TurnInput } from "./running/turn-input.ts";
 import type { NodeState } from "./state/node-state.ts";
 import { dropEffect, pauseEffect, pauseEffectOf } from "./failures/failed-effects.ts";
@@ -18,7 +20,14 @@ import { absentServiceOf } from "./work/letter-view.ts";
 import { effectEntryKey, type EffectOfSleeper, findEffectOfSleeper } from "./sorted/effect-entries.ts";
 import { sendUpkeep } from "./running/upkeep-messages.ts";
 
+export { everyEffect } from "./failures/failed-effects.ts";
+export { flushedEntries } from "./stored-upkeep.ts";
+
 export type StateOperation =
+  /** `entries`: the keys of its other entries in the sorted files. */
+  | { readonly kind: "forgetKey"; readonly name: string; readonly entries: readonly string[] }
+  /** A stopped node has `merged` all its sorted files, if it has any. */
+  | { readonly kind: "notePurge"; readonly merged?: SortedFileInfo | undefined }
   | { readonly kind: "retryDeadLetter"; readonly id: number }
   | { readonly kind: "dropDeadLetter"; readonly id: number }
   /** `key` is the key that the node has given to an effect that is under way. With its `id`, the effect is also found if it sleeps. To hurry it is to end its backoff. */
@@ -40,6 +49,20 @@ export interface OperatedState {
 
 export function operatorTurn(node: OperatedState, operation: StateOperation): Extract<TurnInput, { kind: "system" }> {
   switch (operation.kind) {
+    case "forgetKey": {
+      const { name, entries } = operation;
+      return {
+        kind: "system",
+        what: "forget a lost key",
+        run: () => forgetKey(node.state, node.sleepers, name, entries),
+      };
+    }
+    case "notePurge":
+      return {
+        kind: "system",
+        what: "purge",
+        run: () => notePurge(activeTurn("purge"), node.sleepers, operation.merged),
+      };
     case "dropDeadLetter":
       return {
         kind: "system",
@@ -96,6 +119,11 @@ export function operatorTurn(node: OperatedState, operation: StateOperation): Ex
         run: () => rebuildList(activeTurn("list --rebuild"), node.keyIndexes, operation.id),
       };
   }
+}
+
+function notePurge({ state, now }: ActiveTurn, { store }: Sleepers, merged: SortedFileInfo | undefined): void {
+  touch(state).purges = (state.purges ?? 0) + 1;
+  if (merged !== undefined) listOnly(state, store, { ...merged, since: now });
 }
 
 /** A stopped node has neither its app nor indexes. It only marks the list, and the next start finds that work to do. */

@@ -79,7 +79,7 @@ test("three nodes are restored from three moments, and each order is charged onc
     return stdout + stderr;
   };
   const asInGuide = (line: string): Promise<string> => {
-    assert.ok(guide.includes(`\nmaceken ${line}\n`), line);
+    assert.ok(guide.replaceAll(" \\\n ", "").includes(`\nmaceken ${line}\n`), line);
     return maceken(line);
   };
 
@@ -124,9 +124,9 @@ test("three nodes are restored from three moments, and each order is charged onc
   await Promise.all([running.get("orders")!.kill("SIGKILL"), stop("stock"), hal]);
   const log = await asInGuide("log data/orders --last 1000");
   const [, upgrade] = /^(\d+) .* upgrade from version 1 to 2.*\n +orders\.orders\.clear/m.exec(log)!;
-  await asInGuide("restore backups/orders data/orders --keep-old old/orders");
-  for (const name of ["stock", "billing"]) await maceken(`restore backups/${name} data/${name} --keep-old old/${name}`);
-  await asInGuide("effects pause data/billing charge");
+  await asInGuide("restore backups/orders data/orders --keep-old old/orders --pause-effects");
+  for (const name of ["stock", "billing"])
+    await maceken(`restore backups/${name} data/${name} --keep-old old/${name} --pause-effects`);
   assert.match(await asInGuide("effects ls data/billing"), /bob/);
 
   const idsIn = (csv: string): string[] => Array.from(csv.matchAll(/\n(\w+),/g), ([, id]) => id!).sort();
@@ -148,7 +148,7 @@ test("three nodes are restored from three moments, and each order is charged onc
     "all are connected",
     async () => (await maceken("peers ls data/orders")).match(/\bconnected\b/g)?.length === 2,
   );
-  await asInGuide("effects resume data/billing charge");
+  await asInGuide("effects resume data/billing --all");
   for (const id of [...missing, "ida"]) await place(id);
 
   const all = ["ann", ...missing, "ida"];

@@ -58,6 +58,8 @@ test("each alert fires when it should, and none for a healthy node", { skip }, (
     ['maceken_versions_mixed{instance="a",name="p",part="0"}', "0x49 1x10", "MaceKenVersionsMixed"],
     ['maceken_archive_behind_seconds{instance="a"}', "0+60x60", "MaceKenArchiveBehind"],
     ['maceken_archive_failing{instance="a"}', "1x60", "MaceKenArchiveFails"],
+    ['maceken_archive_damaged{instance="a"}', "1x60", "MaceKenArchiveDamaged"],
+    ['maceken_sorted_damaged_files{instance="a"}', "1x60", "MaceKenSortedFileDamaged"],
     ['maceken_archive_uncleaned{instance="a"}', "1x240", "MaceKenArchiveGrows"],
     ['maceken_info{instance="e",name="gone"}', "1x35", "MaceKenNobodyHasNode"],
     ['maceken_standby_age_seconds{instance="d"}', "0x20 0+60x40", "MaceKenStandbyBehind"],

@@ -78,7 +78,7 @@ function formatBackup({ name, turn, bytes, backup, history }: Total, copy: Backu
   // Operators take a backup to get deleted data out of the log, and must learn that this was not enough.
   if (history)
     lines.push(
-      "The node's history still has older turns, with any data that were deleted since. To purge them, restart the node with --history-quota 0 and back it up again.",
+      "The node's history still has older turns, with any data that were deleted since. `maceken purge` removes them, and with --history-quota 0 the node keeps none.",
     );
   if (mayHaveErased)
     lines.push(

@@ -227,7 +227,7 @@ export class LogDivider {
   }
 
   /** Writes the logs of all new parts below this directory, after `read`. Their manifests are returned, not written. */
-  write(below: string): ReadyLog[] {
+  write(below: string, pausesEffects: boolean): ReadyLog[] {
     const servers = new SpillingMap(this.#disk, join(below, "calls"));
     const written: ReadyLog[] = [];
     try {
@@ -236,7 +236,7 @@ export class LogDivider {
       this.#beginPass("of sorted files divided", this.#sortedBytes);
       // The loop runs backwards because the last old log is usually still loaded.
       for (let index = this.#plan.before - 1; index >= 0; index--)
-        for (const [part, log] of this.#writeNewParts(index, below)) written[part] = log;
+        for (const [part, log] of this.#writeNewParts(index, below, pausesEffects)) written[part] = log;
       return written;
     } finally {
       servers.close();
@@ -246,7 +246,7 @@ export class LogDivider {
   }
 
   /** Yields each new part that the old part `index` becomes, with its log. */
-  *#writeNewParts(index: number, below: string): Iterable<[part: number, log: ReadyLog]> {
+  *#writeNewParts(index: number, below: string, pausesEffects: boolean): Iterable<[part: number, log: ReadyLog]> {
     const { before, count, keepsPeers } = this.#plan;
     const { log, kernel, loader } = this.#load(index);
     const { incarnation, sorted } = kernel.view.state;
@@ -256,6 +256,7 @@ export class LogDivider {
       id: { number: sorted!.lastFile + 1, salt: randomUint32() },
     }));
     const stopped = new StoppedKernel(kernel, loader);
+    if (pausesEffects) stopped.pauseAllEffects();
     const peers = Array.from(kernel.view.channels.all(), ({ peer }) => peer);
     // Nobody knows to which part a lost entry would go, so each part gets all marks.
     const marks = [...this.#readers[index]!.scan(sorted?.files ?? [], lostMarks, false)];

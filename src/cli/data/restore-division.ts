@@ -56,7 +56,10 @@ export async function planDivision(
       ...(input.values["retire"] !== undefined && { retired: growth!.shown }),
     },
     growth,
-    withLogs: (action) => withTemporaryDirectory(input, (directory) => action(divider.write(directory))),
+    withLogs: (action) =>
+      withTemporaryDirectory(input, (directory) =>
+        action(divider.write(directory, input.flags["pause-effects"] === true)),
+      ),
     describeParts: (written) => ({
       parts: keys.map((own, index) => ({
         name: nameOfPart(name, index),

@@ -58,6 +58,7 @@ export async function planCopy(
     withLogs(action) {
       const amend: ReadyLog["amend"] = (disk, copy, lastGroup) => {
         const stopped = new StoppedKernel(kernel, loaded);
+        if (pausesEffects) stopped.pauseAllEffects();
         endWithSnapshot(disk, copy, manifest.salt, stopped, lastGroup);
       };
       // An archive has only some of a node's snapshots, and with sleeping keys the log between them is too long for a start in the node's heap.

@@ -83,6 +83,7 @@ export const command: CommandSpec = {
       help: "to add parts in an empty target: where the node's old data are; they are marked as a backup",
     },
     "skip-damaged": skipDamagedOption,
+    "pause-effects": { type: "boolean", help: "no effect runs in the restored node until `maceken effects resume`" },
     "dry-run": {
       type: "boolean",
       help: "only say what would be lost, what peers would notice, and whether DIR would be refused",

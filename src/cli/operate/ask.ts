@@ -206,7 +206,8 @@ export function asUnknown(error: unknown, { command }: ControlRequest): unknown 
   let remedy = hasEnded(error)
     ? `Start the node again and check the result (${listCommand}) before you repeat it.`
     : `${error.remedy} Check the result (${listCommand}) before you repeat it.`;
-  if (command === "compact") remedy = "Repeat the command when the node answers again. That does no harm.";
+  if (["compact", "purge", "forget"].includes(command))
+    remedy = "Repeat the command when the node answers again. That does no harm.";
   return new MaceKenError("MK_NODE_SILENT", `${error.message}; it is not known whether \`${command}\` was done`, {
     details: error.details,
     remedy,

@@ -5,7 +5,7 @@
 import type { AsyncContext } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import type { SortedFileSize } from "../../base/sorted-files.ts";
+import type { SortedFileSize, SortedMerge } from "../../base/sorted-files.ts";
 import type { StateOperation } from "../../turn/operator-turns.ts";
 import type { AcceptsAnswer, MustRead } from "../../turn/running/turn-input.ts";
 import type { MemoryVerdict } from "./kernel-options.ts";
@@ -151,7 +151,7 @@ export type Operation =
   | StateOperation
   | { readonly kind: "forgetPeer"; readonly peer: string }
   /** Writes the tombstones of all deleted entries of the sorted files. "compact" then merges all files into one. */
-  | { readonly kind: "flushSorted" | "compact" };
+  | { readonly kind: "flushSorted" | "compact"; readonly damage?: SortedMerge["damage"] };
 
 export interface TimeOfStep {
   /** Milliseconds of a clock that never goes back. Only differences mean anything. */

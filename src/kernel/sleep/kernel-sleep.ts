@@ -73,12 +73,14 @@ export class KernelSleep {
   }
 
   /** Returns false if the operation is not about sorted files. */
-  takeOperation(request: number, { kind }: Operation): boolean {
-    if (kind !== "flushSorted" && kind !== "compact") return false;
-    const compacts = kind === "compact";
+  takeOperation(request: number, operation: Operation): boolean {
+    if (operation.kind !== "flushSorted" && operation.kind !== "compact") return false;
+    const compacts = operation.kind === "compact";
     const answer: OnListed = (failure) =>
       this.#ports.emitWhenDurable({ kind: "answer", request, outcome: outcomeOf(failure) });
-    this.sweeper.flush((failure) => (failure === undefined && compacts ? this.files.compact(answer) : answer(failure)));
+    this.sweeper.flush((failure) =>
+      failure === undefined && compacts ? this.files.compact(answer, operation.damage) : answer(failure),
+    );
     return true;
   }
 
@@ -187,6 +189,8 @@ export class KernelSleep {
     this.#triedEntry = entry;
     try {
       waking.run();
+      // The entry may have outlasted its key, if that was lost.
+      this.#ports.executor.sorted.delete(entry);
     } catch (error) {
       if (activeTurn("a timer").need?.kind === "disk") {
         this.#triedEntry = undefined;

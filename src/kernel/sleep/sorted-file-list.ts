@@ -10,6 +10,7 @@ import {
   type SortedFileId,
   type SortedFileInfo,
   type SortedFileSize,
+  type SortedMerge,
 } from "../../base/sorted-files.ts";
 import { Writer } from "../../codec/writer.ts";
 import { findsExpired } from "../../turn/expired-entries.ts";
@@ -39,7 +40,7 @@ export class SortedFileList {
   /** The files in which a merge has met damage. They are left out, so that the others can still be merged. */
   readonly #damaged = new Set<number>();
   /** The callers that wait until all files are merged into one. */
-  #compactions: OnListed[] = [];
+  #compactions: { readonly listed: OnListed; readonly damage: SortedMerge["damage"] }[] = [];
   #noMergeBefore = 0;
 
   constructor(ports: SleepPorts) {
@@ -79,8 +80,8 @@ export class SortedFileList {
   }
 
   /** Merges all files into one, as soon as no other merge is under way. */
-  compact(listed: OnListed): void {
-    this.#compactions.push(listed);
+  compact(listed: OnListed, damage?: SortedMerge["damage"]): void {
+    this.#compactions.push({ listed, damage });
     this.advance();
   }
 
@@ -97,13 +98,15 @@ export class SortedFileList {
 
   #compactIfIdle(): void {
     if (this.isMerging) return;
-    const waiting = this.#compactions;
-    this.#compactions = [];
+    const { damage } = this.#compactions[0]!;
+    const waiting = this.#compactions.filter((each) => each.damage === damage);
+    this.#compactions = this.#compactions.filter((each) => each.damage !== damage);
     const tell: OnListed = (failure) => {
-      for (const listed of waiting) listed(failure);
+      for (const { listed } of waiting) listed(failure);
     };
-    if (this.#files.length === 0) tell(undefined);
-    else this.#merge(this.#files, tell);
+    if (this.#files.length > 0) return this.#merge(this.#files, tell, damage);
+    tell(undefined);
+    if (this.#compactions.length > 0) this.#compactIfIdle();
   }
 
   #beginPlannedMerge(now: number): boolean {
@@ -114,12 +117,13 @@ export class SortedFileList {
     return sources !== undefined;
   }
 
-  #merge(sources: readonly SortedFileInfo[], listed: OnListed): void {
+  #merge(sources: readonly SortedFileInfo[], listed: OnListed, damage?: SortedMerge["damage"]): void {
     const { clock, executor } = this.#ports;
     const dropsTombstones = sources.at(-1) === this.#files.at(-1);
     for (const { number } of sources) this.#merging.add(number);
     const ended: OnListed = (failure) => {
       for (const { number } of sources) this.#merging.delete(number);
+      if (failure === undefined) for (const { number } of sources) this.#damaged.delete(number);
       if (failure === undefined) this.#releaseReplaced();
       else this.#mergeFailed(failure);
       listed(failure);
@@ -134,7 +138,7 @@ export class SortedFileList {
     };
     const into = this.#newFile("merge", since, ended, { what: "sorted files are merged", run });
     const isExpired = findsExpired(this.#ports.state);
-    this.#ports.emit({ kind: "mergeSorted", merge: { files: sources, into, dropsTombstones, isExpired } });
+    this.#ports.emit({ kind: "mergeSorted", merge: { files: sources, into, dropsTombstones, damage, isExpired } });
   }
 
   #mergeFailed(error: MaceKenError | null): void {

@@ -92,6 +92,16 @@ export class SegmentReserve {
     return next;
   }
 
+  /** Removes the files that wait to be used again, because they still have old records. */
+  discardAll(): void {
+    for (const path of this.#free.splice(0)) this.#work.remove(path);
+    const next = this.#next;
+    if (next === null) return;
+    this.#next = null;
+    this.#work.close(next.file);
+    this.#discard(next.file.path);
+  }
+
   stop(): void {
     this.#stopped = true;
     if (this.#next !== null) this.#work.close(this.#next.file);

@@ -51,6 +51,8 @@ export class Segments {
   current: CurrentSegment;
   readonly #closed: ClosedSegment[] = [];
   #closedBytes = 0;
+  /** Segments up to this number get no further group, and are neither kept as history nor used again. */
+  purgedUpTo = 0;
 
   constructor(
     disk: Disk,
@@ -93,7 +95,14 @@ export class Segments {
   roomFor(frameBytes: number): CurrentSegment {
     const { position, capacityBytes } = this.current;
     const fits = position === 0 || position + alignFrame(frameBytes) + frameHeaderBytes <= capacityBytes;
-    return fits ? this.current : this.#takeNext();
+    return fits && this.current.use > this.purgedUpTo ? this.current : this.#takeNext();
+  }
+
+  /** Purges all segments so far: the next group begins a file that has never been used. */
+  purge(): void {
+    this.purgedUpTo = this.current.use;
+    this.reserve.discardAll();
+    this.prepareNext();
   }
 
   #takeNext(): CurrentSegment {
@@ -149,14 +158,17 @@ export class Segments {
   }
 
   #release(segment: ClosedSegment): void {
-    if (this.#history?.keepSegment(segment.name, segment.lastGroup) !== true) this.free(segment);
+    const isKept =
+      segment.use > this.purgedUpTo && this.#history?.keepSegment(segment.name, segment.lastGroup) === true;
+    if (!isKept) this.free(segment);
   }
 
   /** Recycles or removes a segment that nobody reads any more. */
   free(segment: Omit<ClosedSegment, "lastGroup">): void {
     const path = pathIn(this.#directory, segment.name);
     // Keep only segments of the usual size: shorter ones would have to be filled, and longer ones waste space.
-    if (segment.sizeBytes !== this.#segmentBytes || this.reserve.freeCount >= keepFree) {
+    const isReusable = segment.sizeBytes === this.#segmentBytes && segment.use > this.purgedUpTo;
+    if (!isReusable || this.reserve.freeCount >= keepFree) {
       this.#work.remove(path);
       return;
     }

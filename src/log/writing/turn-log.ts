@@ -79,6 +79,8 @@ export class TurnLog {
   #snapshotSequence: number;
   #snapshot: SnapshotWriter | null = null;
   #snapshotBytes: number;
+  /** Snapshots whose names sort before this one are not kept as history. */
+  #purgedBefore = "";
   #durableGroup: number;
   #durableTurn: number;
   #markedGroup = 0;
@@ -477,6 +479,23 @@ export class TurnLog {
     this.#releaseReplaced();
   }
 
+  /**
+   * The first step of a purge: the records so far will be removed with their files, once a snapshot has replaced them. The next
+   * group begins a new segment. Returns the number of the last segment that has to go.
+   */
+  purgeSegments(): number {
+    if (this.#closed || this.#failure !== null) return 0;
+    this.#segments.purge();
+    return this.#segments.purgedUpTo;
+  }
+
+  /** The second step, after that snapshot: removes the history, and all snapshots but the newest. */
+  purgeHistory(): void {
+    if (this.#closed || this.#failure !== null) return;
+    this.#purgedBefore = this.#snapshots.at(-1) ?? "";
+    this.#history?.trim(0);
+  }
+
   /** While `keeps` is true, a snapshot frees no segment and no older snapshot, because another process is reading them. */
   keepReplaced(keeps: boolean): void {
     this.#keepsReplaced = keeps;
@@ -490,7 +509,7 @@ export class TurnLog {
     for (const old of this.#snapshots.splice(0, this.#snapshots.length - 1)) {
       const path = pathIn(this.#options.directory, old);
       this.#work.retire(path, () => {
-        if (this.#history?.keepSnapshot(old) !== true) this.#work.remove(path);
+        if (old < this.#purgedBefore || this.#history?.keepSnapshot(old) !== true) this.#work.remove(path);
         // An archive may release the snapshot long after the call of `trim` below.
         if (this.#options.archive !== undefined) this.#history?.trim();
       });

@@ -172,6 +172,8 @@ export function sleepTroubles(kernel: KernelView, freeBytes: number): Attention[
     kernel.keys.asleep.failures.last,
     ([work, { message, remedy }]): Attention => ({ ...sortedTroubles[work], why: message, remedy }),
   );
+  for (const { message, remedy } of kernel.keys.damage.inFiles())
+    found.push({ level: "bad", what: "A sorted file is damaged", why: message, remedy });
   const isShort = kernel.memory.verdict.shortage !== undefined;
   // The other reasons pass by themselves.
   const lasting = stuck.filter(({ reason }) => isShort || reason === "shared");
@@ -203,7 +205,7 @@ export function sleepTroubles(kernel: KernelView, freeBytes: number): Attention[
 
 /** Turns usually reach the archive within some seconds. */
 export function lateArchive(archive: ArchiveProgress | undefined, nowMs: number): Attention[] {
-  const { waitingSinceMs = null, trouble = null, uncleaned = null, turn = 0 } = archive ?? {};
+  const { waitingSinceMs = null, trouble = null, uncleaned = null, damage = null, turn = 0 } = archive ?? {};
   const since = waitingSinceMs === null ? {} : { sinceMs: waitingSinceMs };
   const found: Attention[] = [];
   if (trouble !== null)
@@ -223,12 +225,21 @@ export function lateArchive(archive: ArchiveProgress | undefined, nowMs: number)
       remedy: "The node goes on, and the archive catches up by itself. If this lasts too long, it gets a gap.",
       ...since,
     });
+  if (damage !== null)
+    found.push({
+      level: "bad",
+      what: "The archive is damaged",
+      why: damage,
+      remedy:
+        "`maceken archive --verify` lists what is damaged, and `maceken explain MK_ARCHIVE_DAMAGED` says what to do.",
+    });
   if (uncleaned !== null)
     found.push({
       level: "warn",
       what: "Old turns stay in the archive",
       why: uncleaned,
-      remedy: "Allow the node to delete objects, or make --keep-archive longer than the store locks them.",
+      remedy:
+        "Repair any damage. Otherwise allow the node to delete objects, or make --keep-archive longer than the store locks them.",
     });
   return found;
 }

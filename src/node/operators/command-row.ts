@@ -36,10 +36,19 @@ export interface NodeWriter extends NodeReader {
   /** Runs the operation as a system turn. A running node resolves the promise when that turn is durable. */
   readonly operate: (operation: Operation) => Promise<void>;
   snapshot(): Promise<SnapshotProgress>;
+  /** Removes what the state does not need from the node's files (running/purge.ts). */
+  purge(): Promise<PurgedFiles>;
   /** Only in a running node whose log is in PostgreSQL. */
   readonly names?: NamesForBackup | undefined;
   /** True for a node that does not run, in which no operation can go on in the background. */
   readonly isStopped: boolean;
+}
+
+export interface PurgedFiles {
+  /** Old files that could not be removed yet. */
+  readonly oldFiles: readonly string[];
+  /** Absent if that is not known, as in a stopped node. */
+  readonly hasArchive?: boolean;
 }
 
 export interface SnapshotProgress {

@@ -18,6 +18,7 @@ import {
   unknownCommand,
   validate,
   type NodeWriter,
+  type PurgedFiles,
 } from "./command-row.ts";
 import { commandTable, type ControlRequest } from "./command-table.ts";
 import type { PartTarget } from "../parts/part-commands.ts";
@@ -27,6 +28,7 @@ export interface ControlTarget extends PartTarget {
   operate(operation: Operation): Promise<Outcome<unknown>>;
   /** Resolves when a snapshot with all turns so far has been taken, or could not be. */
   snapshot(): Promise<void>;
+  purge(node: NodeWriter): Promise<PurgedFiles>;
   /** Only in a running node whose log is in PostgreSQL. */
   readonly names?: BackupNames | undefined;
   /** Whether turns that a snapshot replaces are kept. */
@@ -53,6 +55,7 @@ export function controlHandler(target: ControlTarget): (request: unknown) => Pro
     process: { status: () => target.status(), part },
     operate: (operation) => operateDurably(target, operation),
     snapshot: sharedSnapshot(target, () => target.snapshot()),
+    purge: () => target.purge(node),
     names: names && { search: sharedSnapshot(target, () => names.search()), blanks: () => blanksOf(names) },
     isStopped: target.isStopped === true,
   };

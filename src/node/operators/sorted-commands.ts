@@ -4,27 +4,39 @@
  */
 import { randomUUID } from "node:crypto";
 import { MaceKenError } from "../../base/error.ts";
+import { formatName } from "../../base/service-key.ts";
+import type { LostRange, SortedMerge } from "../../base/sorted-files.ts";
 import { delay } from "../../base/timers-node.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
+import { storedNamesOf } from "../../observe/format/typed-keys.ts";
 import { merged } from "../../observe/state/merged.ts";
-import { type NodeWriter, optional, text, type WriteRow, writes } from "./command-row.ts";
+import { inSlices } from "../process/slices.ts";
+import { exactly, listOf, type NodeWriter, optional, type PurgedFiles, text, writes } from "./command-row.ts";
 
 export interface SortedSize {
   readonly files: number;
   readonly bytes: number;
 }
 
-export interface SortedAnswer {
+export interface SortedAnswer extends JobResult {
   /** Given while the operation is under way. */
   readonly job?: string;
   readonly before: SortedSize;
   readonly after: SortedSize;
 }
 
+interface JobResult extends Partial<PurgedFiles> {
+  /** After a merge that skips damage: all that is lost. */
+  readonly lost?: readonly LostRange[];
+  /** The typed names of the keys that were forgotten. */
+  readonly forgotten?: readonly string[];
+  /** After a purge: what the state still has that may contain erased data. */
+  readonly kept?: Readonly<Record<"erasures" | "deadLetters" | "outboxMessages" | "answerFiles", number>>;
+}
+
 interface Job {
   readonly before: SortedSize;
-  /** The sizes at the end of the operation. */
-  readonly ended: Promise<SortedSize>;
+  readonly ended: Promise<Omit<SortedAnswer, "before">>;
 }
 
 const answerMs = 2_000;
@@ -32,40 +44,62 @@ const answerMs = 2_000;
 const keepResultMs = 60_000;
 const jobs = new Map<string, Job>();
 
+const job = optional(text);
+const merge = (answers: readonly { readonly answer: SortedAnswer }[]): SortedAnswer =>
+  merged(answers.map(({ answer }) => answer));
+
 export const sortedCommands = {
-  "sorted flush": sortedCommand("flushSorted"),
-  compact: sortedCommand("compact"),
+  "sorted flush": writes({
+    arguments: { job },
+    answer: (node, args) =>
+      answerOfJob(node, args.job, async () => {
+        if (isRunning(node)) await node.operate({ kind: "flushSorted" });
+        return {};
+      }),
+    merge,
+  }),
+
+  compact: writes({
+    arguments: { job, skipsDamage: optional(exactly(true)) },
+    answer: (node, args) =>
+      answerOfJob(node, args.job, async () => {
+        await compact(node, args.skipsDamage && "skip");
+        return args.skipsDamage === true ? { lost: node.kernel.keys.damage.lost() } : {};
+      }),
+    merge,
+  }),
+
+  /** Without names, it forgets all that is lost. */
+  forget: writes({
+    arguments: { job, names: optional(listOf(text)) },
+    answer: (node, { job, names }) =>
+      answerOfJob(node, job, () => (names === undefined ? forgetAll(node) : forgetNamed(node, names))),
+    merge,
+  }),
+
+  purge: writes({
+    arguments: { job },
+    answer: (node, args) =>
+      answerOfJob(node, args.job, async () => ({ ...(await node.purge()), kept: keptIn(node.kernel) })),
+    merge,
+  }),
 };
 
-type Kind = "flushSorted" | "compact";
-
-function sortedCommand(kind: Kind): WriteRow<{ readonly job?: string | undefined }, Promise<SortedAnswer>> {
-  return writes({
-    arguments: { job: optional(text) },
-    async answer(node, { job: given }) {
-      // The job of an earlier process is not known, so the operation begins again.
-      const job = given !== undefined && jobs.has(given) ? given : beginJob(node, kind);
-      const { before, ended } = jobs.get(job)!;
-      const after = await Promise.race([ended, delay(answerMs, undefined, { ref: false })]);
-      return after === undefined ? { job, before, after: sizeOf(node.kernel) } : { before, after };
-    },
-    merge: (answers) => merged(answers.map(({ answer }) => answer)),
-  });
+async function answerOfJob(
+  node: NodeWriter,
+  given: string | undefined,
+  run: () => Promise<JobResult>,
+): Promise<SortedAnswer> {
+  // The job of an earlier process is not known, so the operation begins again.
+  const job = given !== undefined && jobs.has(given) ? given : beginJob(node.kernel, run);
+  const { before, ended } = jobs.get(job)!;
+  const result = await Promise.race([ended, delay(answerMs, undefined, { ref: false })]);
+  return result === undefined ? { job, before, after: sizeOf(node.kernel) } : { before, ...result };
 }
 
-/** Errors: MK_NODE_NOT_RUNNING, because only a running node knows whether its archive still needs the replaced files. */
-function beginJob(node: NodeWriter, kind: Kind): string {
-  const { kernel, isStopped } = node;
+function beginJob(kernel: KernelView, run: () => Promise<JobResult>): string {
   const before = sizeOf(kernel);
-  if (isStopped && before.files > 0)
-    throw new MaceKenError(
-      "MK_NODE_NOT_RUNNING",
-      "the node is stopped, and only a running node can merge its sorted files; nothing was done",
-      {
-        remedy: "Start the node as usual, and repeat the command. The node answers requests while it merges.",
-      },
-    );
-  const ended = (isStopped ? Promise.resolve() : runJob(node, kind)).then(() => sizeOf(kernel));
+  const ended = run().then((result) => ({ after: sizeOf(kernel), ...result }));
   const job = randomUUID();
   jobs.set(job, { before, ended });
   void Promise.allSettled([ended])
@@ -74,12 +108,62 @@ function beginJob(node: NodeWriter, kind: Kind): string {
   return job;
 }
 
+/**
+ * Returns false for a stopped node without sorted files. Errors: MK_NODE_NOT_RUNNING, because only a running node knows
+ * whether its archive still needs the replaced files.
+ */
+function isRunning({ kernel, isStopped }: NodeWriter): boolean {
+  if (isStopped && sizeOf(kernel).files > 0)
+    throw new MaceKenError(
+      "MK_NODE_NOT_RUNNING",
+      "the node is stopped, and only a running node can merge its sorted files; nothing was done",
+      {
+        remedy: "Start the node as usual, and repeat the command. The node answers requests while it merges.",
+      },
+    );
+  return !isStopped;
+}
+
 /** The names of the properties of erased objects are not in the sorted files, but in the snapshot. */
-async function runJob(node: NodeWriter, kind: Kind): Promise<void> {
-  await node.operate({ kind });
-  if (kind !== "compact") return;
+async function compact(node: NodeWriter, damage: SortedMerge["damage"]): Promise<void> {
+  if (!isRunning(node)) return;
+  await node.operate({ kind: "compact", damage });
   let snapshot = await node.snapshot();
   while (!snapshot.done) snapshot = await node.snapshot();
+}
+
+/** Passes over the names that mean no unreadable key of this part. */
+async function forgetNamed(node: NodeWriter, typed: readonly string[]): Promise<JobResult> {
+  const { kinds, damage } = node.kernel.keys;
+  const found = typed.flatMap((each) => {
+    const name = storedNamesOf(each, kinds)[0];
+    return name !== undefined && damage.isUnreadable(name) ? [{ typed: each, name }] : [];
+  });
+  const names = new Set(found.map(({ name }) => name));
+  if (names.size === 0) return { forgotten: [] };
+  const entries = await damage.entriesOfUnreadable(kinds, (name) => names.has(name), inSlices);
+  for (const name of names) await node.operate({ kind: "forgetKey", name, entries: entries.get(name) ?? [] });
+  return { forgotten: found.map((each) => each.typed) };
+}
+
+/** Deletes the other entries of the lost keys first, because afterwards nothing shows that their keys are gone. */
+async function forgetAll(node: NodeWriter): Promise<JobResult> {
+  const { kinds, damage } = node.kernel.keys;
+  const lost = damage.lost();
+  if (lost.length === 0 || !isRunning(node)) return { lost, forgotten: [] };
+  const entries = await damage.entriesOfUnreadable(kinds, () => true, inSlices);
+  await Promise.all(Array.from(entries, ([name, own]) => node.operate({ kind: "forgetKey", name, entries: own })));
+  await compact(node, "unmark");
+  return { lost, forgotten: Array.from(entries.keys(), formatName) };
+}
+
+function keptIn({ state, channels }: KernelView): NonNullable<JobResult["kept"]> {
+  return {
+    erasures: state.erasing?.size ?? 0,
+    deadLetters: state.dead.size,
+    outboxMessages: [...channels.all()].reduce((sum, { outbox }) => sum + outbox.length, 0),
+    answerFiles: state.answers?.files.size ?? 0,
+  };
 }
 
 function sizeOf({ state }: KernelView): SortedSize {

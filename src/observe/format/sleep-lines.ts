@@ -34,6 +34,8 @@ export interface SleepFigures {
   readonly peakBytes: number;
   /** The remaining fields are about the process, so a stopped node does not have them. */
   readonly stuck?: readonly StuckFigures[];
+  /** The sorted files in which the node has found damage. Absent if there are none. */
+  readonly damagedFiles?: number;
   readonly wakings?: number;
   readonly sleeps?: number;
   readonly failures?: Readonly<Record<"read" | "sweep" | "merge", number>>;
@@ -64,6 +66,7 @@ export function sleepLines(figures: SleepFigures): [label: string, text: string]
     ["asleep since an earlier version", outdated],
     ["waiting for an upgrade", figures.upgradeDue],
     ["could not be upgraded", figures.upgradeFailed],
+    ["damaged sorted files", figures.damagedFiles],
     ["erasures stopped by damage", figures.stalledErasures],
     ...stuck.map((each): [string, string] => ["unable to sleep", formatStuck(each)]),
     ["idempotency keys on disk", figures.idempotencyKeys],

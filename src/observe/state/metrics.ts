@@ -274,6 +274,7 @@ export function sleepMetricsText(figures: SleepFigures, isMemoryShort: boolean):
     ["gauge", "sorted_files", "Sorted files that belong to the state.", figures.files],
     ["gauge", "sorted_bytes", "Bytes of the sorted files.", figures.bytes],
     ["gauge", "sorted_peak_bytes", "Disk space that the sorted files need while all are merged.", figures.peakBytes],
+    ["gauge", "sorted_damaged_files", "Sorted files in which the node has found damage.", figures.damagedFiles ?? 0],
     ["counter", "sorted_failures", "Reads, sweeps and merges of sorted files that failed.", byWork],
   ];
   return all.map((metric) => metricText(...metric)).join("");
@@ -370,6 +371,7 @@ function logMetrics(counter: Metric, gauge: Metric, log: TurnLog): void {
   const { archive } = log;
   if (archive === undefined) return;
   gauge("archive_failing", "1 while the archive cannot be written.", archive.trouble === null ? 0 : 1);
+  gauge("archive_damaged", "1 while the archive has no whole copy of the present state.", archive.damage ? 1 : 0);
   gauge("archive_uncleaned", "1 while expired objects cannot be removed from the archive.", archive.uncleaned ? 1 : 0);
   gauge("archive_turn", "The last turn in the archive.", archive.turn);
   gauge(

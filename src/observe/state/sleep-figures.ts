@@ -29,12 +29,14 @@ export function sleepFigures({ state, sleep, keys }: KernelView): SleepFigures {
     peakBytes: 2 * bytes,
   };
   if (sleep === undefined) return stored;
+  const damagedFiles = keys.damage.inFiles().length;
   return {
     ...stored,
     stuck: Array.from(sleep.sweeper.stuck, ([reason, stuck]) => stuckFigures(sleep, reason, stuck)),
     wakings: sleep.wokenCount,
     sleeps: sleep.sweeper.sleptCount,
     failures: { ...keys.asleep.failures.counts },
+    ...(damagedFiles > 0 && { damagedFiles }),
   };
 }
 

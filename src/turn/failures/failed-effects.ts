@@ -33,6 +33,16 @@ export function runEffectAgain({ state, outputs }: ActiveTurn, effect: EffectSta
   outputs.effectKeys = appended(outputs.effectKeys, effect.key);
 }
 
+/** In `state.paused`, this name stands for all effects of the app, which only a start knows. */
+export const everyEffect = "";
+
+/** In the first turn of a start: replaces `everyEffect` by the names of the app's effects. */
+export function namePausedEffects(state: NodeState, names: Iterable<string>): void {
+  if (state.paused?.has(everyEffect) !== true) return;
+  state.paused.delete(everyEffect);
+  for (const name of names) state.paused.add(name);
+}
+
 /** In a system turn: no try of this effect starts until it is resumed. */
 export function pauseEffect(state: NodeState, name: string, isPaused: boolean): void {
   if (!isPaused) state.paused?.delete(name);

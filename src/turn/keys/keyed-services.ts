@@ -235,7 +235,8 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
   /** Call it for an outcome for which no awake service waits. */
   requireWaiterAwake(turn: ActiveTurn, call: number): void {
     const name = this.#sleepers.waiterOf(call, turn);
-    if (name !== undefined) throw waitForWaking(turn, name);
+    // The entry of the call may have outlasted its key, if that was lost.
+    if (name !== undefined && this.#sleepers.find(name, turn) !== undefined) throw waitForWaking(turn, name);
   }
 
   /** Between turns: what the guard of a deferred message is asked of, if its key is not in the heap. */

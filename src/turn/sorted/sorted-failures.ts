@@ -7,6 +7,8 @@ export class SortedFailures {
   readonly counts: Record<SortedWork, number> = { read: 0, sweep: 0, merge: 0 };
   /** The last error of each kind of work. That of a sweep or merge goes when one succeeds. */
   readonly last = new Map<SortedWork, MaceKenError>();
+  /** By number: the files in which the node's slow reading has found damage. A merge may have replaced one since. */
+  readonly damaged = new Map<number, MaceKenError>();
 
   /** Ignores anything that is not an error of the files, such as `NotCached`. */
   failed(work: SortedWork, error: unknown): void {

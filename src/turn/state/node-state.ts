@@ -32,6 +32,8 @@ export class NodeState {
   incarnation: string;
   /** Node time of the first turn after the latest restore. Absent if there was none. */
   declare restoredAt?: number;
+  /** How often the node was purged. Counting gives the log a record that is later than all purged ones. */
+  declare purges?: number;
   /** The highest version that was rolled back, until it or a higher one runs again. */
   declare takenBack?: number;
   /** The histories of peers whose channel was reset. Absent while there are none. */
@@ -383,11 +385,10 @@ export function withTrace(request: RequestMessage, trace: string | undefined): R
 export type LocalMessage = {
   /** The owner that has sent it, in an app with `fair`. */
   readonly by?: string;
-} & /**
+} /**
  * `sentBy`: the key that has sent it to a key with the same first parameter, for erasing. `target`: the service of an ended key that has
  * sent it to itself.
- */
-(
+ */ & (
   | { readonly request: RequestMessage; readonly sentBy?: string; readonly target?: object }
   | { readonly call: number; readonly outcome: Outcome<unknown>; readonly from?: string }
 );

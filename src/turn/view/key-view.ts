@@ -15,6 +15,7 @@ import type { Sleepers } from "../sorted/sleepers.ts";
 import { erasureOf } from "../state/erasures.ts";
 import type { NodeState, DeadLetter } from "../state/node-state.ts";
 import type { WaitingCall } from "../state/suspended-call.ts";
+import { DamageView } from "./damage-view.ts";
 import { AwakeKey, SleepingKey, workOfKey } from "./found-keys.ts";
 import { firstNames } from "./name-pages.ts";
 import { countRows, firstRows } from "./row-pages.ts";
@@ -120,6 +121,7 @@ export class KeyView {
   /** For readers that bound their work on the disk, or that report on it. */
   readonly asleep: SleeperScans;
   readonly effects: SleepingEffects;
+  readonly damage: DamageView;
   readonly #source: KeySource;
   /** The copy that was made last for a dead letter, and the files that it is from. The letters of one key often follow each other. */
   #lastCopy: { readonly key: KeyContent | undefined; readonly files: unknown } | undefined;
@@ -128,6 +130,7 @@ export class KeyView {
     this.#source = source;
     this.asleep = new SleeperScans(source);
     this.effects = new SleepingEffects(source, (name) => this.read(name));
+    this.damage = new DamageView(source);
   }
 
   /** A state that turns do not change has no indexes, and its tables are scanned. */

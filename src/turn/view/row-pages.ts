@@ -7,11 +7,13 @@ import { compareTexts, FirstItems, type Scan } from "../../base/first-items.ts";
 import { escapeText, unescapeText } from "../../base/service-key.ts";
 import type { KindDefinition, Kinds } from "../../service/kinds.ts";
 import { type Range, rangeAfter } from "../lists/list-pages.ts";
+import { isRowKey, rowInEntry, tableInKey } from "../lists/row-entries.ts";
 import { groupOfRow, positionOfRow, rowsIn, valueOfRow } from "../lists/row-format.ts";
 import { scanRowsOnDisk } from "../lists/rows-on-disk.ts";
 import { decodeSequence, encodeSortable, endOfSequence, terminator } from "../lists/sortable.ts";
 import type { StoredLists } from "../lists/stored-lists.ts";
 import type { StoredList } from "../state/key-tables.ts";
+import type { NodeState } from "../state/node-state.ts";
 import { afterAll } from "../state/sorted-texts.ts";
 import type { FoundRow, KeySource, RowQuery, ViewPage } from "./key-view.ts";
 
@@ -48,6 +50,18 @@ export function countRows({ rows, rowsOnDisk = 0 }: StoredList, indexes: StoredL
   let count = rowsOnDisk;
   for (const ofKey of rows.values()) count += rowsIn(ofKey).length;
   return count;
+}
+
+/** Returns a function that finds the key to which an entry of the sorted files belongs, if the entry is a row of a list. */
+export function findsKeyOfRow(
+  state: NodeState,
+  kinds: Kinds,
+): (entryKey: string, value: Uint8Array) => string | undefined {
+  const tables = new Map(Array.from(state.lists ?? [], ([id, list]) => [list.table, { id, list }]));
+  return (entryKey, value) => {
+    const { id, list } = (isRowKey(entryKey) ? tables.get(tableInKey(entryKey)) : undefined) ?? {};
+    return list && decodeRow(rowInEntry(entryKey, value), list, kinds, kinds.all.get(id!.split(".", 1)[0]!)!).service;
+  };
 }
 
 function rangeOfQuery({ isGlobal }: StoredList, { list, owner, group = [], reverse, after, limit }: RowQuery): Range {

@@ -1,0 +1,48 @@
+/** Repeats a command on a node's sorted files until its job is done (node/operators/sorted-commands.ts), and shows the progress. */
+import { performance } from "node:perf_hooks";
+import type { ControlRequest } from "../../node/operators/command-table.ts";
+import type { SortedAnswer, SortedSize } from "../../node/operators/sorted-commands.ts";
+import { readableBytes } from "../../observe/format/readable-bytes.ts";
+import { progressLine } from "../command/progress-line.ts";
+import type { Done, Order } from "../operate/ask.ts";
+import type { AskedNode, AskedPart } from "../operate/asked-node.ts";
+import { type LostData, lossOfRange } from "../data/losses.ts";
+
+export interface JobDone extends Done<SortedAnswer> {
+  /** The ranges in the answers, with their parts. */
+  readonly lost: readonly LostData[];
+}
+
+/** Takes the parts one after the other. `doing`: the word for the progress line. */
+export async function runJob(
+  node: AskedNode,
+  request: Extract<ControlRequest, { readonly command: "compact" | "forget" | "purge" }>,
+  doing: string,
+  parts = node.parts,
+): Promise<JobDone> {
+  const line = progressLine(process.stderr);
+  const beganMs = performance.now();
+  const lost: LostData[] = [];
+  const runInPart = async (order: Order, { index }: AskedPart): Promise<SortedAnswer> => {
+    for (let job: string | undefined; ; ) {
+      const answer = await order<SortedAnswer>({ ...request, job });
+      job = answer.job;
+      if (job === undefined) {
+        lost.push(
+          ...(answer.lost ?? []).map((range) => ({
+            ...lossOfRange(range),
+            ...(index !== undefined && { part: index }),
+          })),
+        );
+        return answer;
+      }
+      const where = index === undefined ? "" : ` of part ${index}`;
+      line.show((performance.now() - beganMs) / 1_000, `${doing} ${formatSize(answer.before)}${where}`);
+    }
+  };
+  return { ...(await node.write(request.command, runInPart, parts).finally(line.clear)), lost };
+}
+
+export function formatSize({ files, bytes }: SortedSize): string {
+  return `${readableBytes(bytes)} in ${files === 1 ? "1 file" : `${files} files`}`;
+}

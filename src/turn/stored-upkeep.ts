@@ -1,0 +1,64 @@
+/** What an operator does to the sorted files as a whole: forgetting keys whose data are lost, and purging a stopped node. */
+import { isDamage, type SortedEntry, type SortedFileInfo } from "../base/sorted-files.ts";
+import { touch } from "../heap/changes/barrier.ts";
+import { requireRestorable } from "./keys/waking.ts";
+import { RowCounts } from "./lists/row-counts.ts";
+import { isRowKey, tableInKey, tablesOf } from "./lists/row-entries.ts";
+import { forgetExpired } from "./sorted/idempotency-counts.ts";
+import { sleeperKey } from "./sorted/sleeper-format.ts";
+import type { Sleepers } from "./sorted/sleepers.ts";
+import type { SortedStore } from "./sorted/sorted-store.ts";
+import type { NodeState } from "./state/node-state.ts";
+
+/** Whether the key cannot wake, because an entry that it needs is damaged or lost. */
+export function isUnreadable(state: NodeState, sleepers: Sleepers, name: string): boolean {
+  if (state.keyed?.has(name) !== false) return false;
+  try {
+    const sleeper = sleepers.find(name);
+    if (sleeper !== undefined) requireRestorable(state, sleepers, sleeper);
+    return false;
+  } catch (error) {
+    if (!isDamage(error)) throw error;
+    return true;
+  }
+}
+
+/**
+ * In a system turn: deletes a key that cannot be read, so that it can be created again. Does nothing to any other key.
+ * `entries` are its other entries, such as rows, which only its header lists. The counts of sleepers keep the key, because its
+ * tags are lost too, and a count that is too low would hide other keys.
+ */
+export function forgetKey(state: NodeState, sleepers: Sleepers, name: string, entries: readonly string[]): void {
+  if (!isUnreadable(state, sleepers, name)) return;
+  const { store } = sleepers;
+  const tables = new Map(Array.from(tablesOf(state), (rows) => [rows.table, rows]));
+  for (const key of entries) {
+    if (store.getUnlessDamaged(key) === undefined) continue;
+    store.delete(key);
+    const table = isRowKey(key) ? tables.get(tableInKey(key)) : undefined;
+    if (table !== undefined) touch(table).rowsOnDisk = table.rowsOnDisk! - 1;
+  }
+  store.delete(sleeperKey(name));
+}
+
+/** The entries of a file that makes all deletions final: their tombstones, and the new counts of their lists. */
+export function flushedEntries(state: NodeState, store: SortedStore): SortedEntry[] {
+  const deleted = [...(state.sorted?.deleted ?? [])];
+  const counts = new RowCounts(store);
+  for (const key of deleted) counts.deleted.add(key);
+  const values = new Map<string, Uint8Array>();
+  const steps = counts.addTo(state, values, deleted);
+  let step = steps.next();
+  while (step.done !== true) step = steps.next();
+  return [...new Set([...deleted, ...step.value, ...values.keys()])]
+    .sort()
+    .map((key) => [key, values.get(key) ?? null]);
+}
+
+/** In a system turn of a stopped node: lists the result of merging all files with the `flushedEntries`. */
+export function listOnly(state: NodeState, store: SortedStore, merged: SortedFileInfo): void {
+  const { sorted, idempotency } = state;
+  sorted!.deleted.clear();
+  store.replaceFiles(sorted!.files, merged);
+  if (idempotency !== undefined) forgetExpired(idempotency, idempotency.expiredBytes, merged.since);
+}

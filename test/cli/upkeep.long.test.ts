@@ -1,0 +1,187 @@
+/**
+ * Goal: an operator can give up a damaged key and create it again, purge erased data from a running or a stopped node, and restore
+ * with paused effects. Method: the command line on real nodes whose keys sleep whenever they are idle, and a search of all files.
+ */
+import assert from "node:assert/strict";
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+import { until } from "../lib/until.ts";
+import { call, Folder, type Started } from "./harness.ts";
+
+const program = `import { appendFileSync } from "node:fs";
+import { app, effect, list, Service, type Messages } from "maceken";
+const mail = effect(async (text: string) => appendFileSync("mails", text));
+export class Doc extends Service {
+  static readonly messages: Messages<Doc> = { write: { creates: true }, read: { readOnly: true }, send: true, remove: true };
+  static readonly lists = { all: list((doc: Doc) => ({ order: doc.id, row: doc.id }), { global: true }) };
+  text = "";
+  roles: Record<string, boolean> = {};
+  readonly id: string;
+  constructor(id: string) { super(); this.id = id; }
+  write(text: string) { this.text = text; this.roles["role of " + this.id] = true; this.turn.schedule(this.send, "900 d"); }
+  read() { return this.text; }
+  send() { void mail(this.id); }
+  remove() { this.turn.erase(); }
+}
+export class Index extends Service {
+  static readonly messages: Messages<Index> = { count: { readOnly: true } };
+  count() { return [Doc.lists.all().count(), Doc.lists.all().page().rows.length]; }
+}
+export default app({ version: 1, effects: { mail } }).service("index", () => new Index()).keyed("docs/:id", Doc);
+`;
+
+const ids = Array.from({ length: 8 }, (_, at) => `person${at}`);
+const textOf = (id: string): string => `text of ${id};`.repeat(500);
+
+class Docs extends Folder {
+  node!: Started;
+  url = "";
+
+  async up(data: string, ...more: string[]): Promise<this> {
+    this.write("docs.ts", program);
+    const args = ["run", "docs.ts", "--name", "shop", "--http", "0", "--data", data, ...more];
+    this.node = this.start(args, { NODE_ENV: "development" });
+    this.url = await this.node.url();
+    return this;
+  }
+
+  async fill(): Promise<void> {
+    for (const id of ids) assert.equal((await call(this.url, `/docs/${id}/write`, textOf(id))).status, 200);
+    await until("all keys sleep", async () => (await this.json("status", "data")).sleep?.asleep === ids.length);
+  }
+
+  async read(id: string): Promise<string> {
+    const { status, body } = await call(this.url, `/docs/${id}/read`);
+    return status === 200 ? body : /MK_[A-Z_]+/.exec(JSON.stringify(body))![0];
+  }
+
+  async json(...args: string[]): Promise<any> {
+    const { code, stdout, stderr } = await this.ask(...args, "--json");
+    assert.equal(code, 0, stderr);
+    return JSON.parse(stdout);
+  }
+
+  filesWith(text: string): string[] {
+    const paths = readdirSync(join(this.path, "data"), { recursive: true, encoding: "utf8" });
+    return paths
+      .map((path) => join(this.path, "data", path))
+      .filter((path) => statSync(path).isFile() && readFileSync(path).includes(text));
+  }
+}
+
+test("damage is reported unasked, costs one key in a backup, a restore and a merge, and that key can be created again", async () => {
+  const docs = await new Docs().up("data");
+  await docs.fill();
+  await docs.json("compact", "data");
+  await docs.node.kill("SIGTERM");
+  const path = docs.filesWith("text of person3").find((each) => each.includes("sorted-"))!;
+  const bytes = readFileSync(path);
+  bytes[bytes.indexOf("text of person3")]! ^= 1;
+  writeFileSync(path, bytes);
+  const lost = [{ what: "the key docs/person3", key: "docs/person3" }];
+  assert.deepEqual((await docs.json("restore", "data", "restored", "--skip-damaged")).lost, lost);
+
+  await docs.up("data");
+  const gauge = async (): Promise<string> =>
+    /^maceken_sorted_damaged_files (\d+)$/m.exec(await (await fetch(`${docs.url}/metrics`)).text())![1]!;
+  await docs.node.until(/error .*MK_LOG_DAMAGED.*a file of sleeping keys cannot be read whole/, "stderr");
+  assert.equal(await gauge(), "1");
+  for (const args of [
+    ["backup", "data", "backup"],
+    ["compact", "data"],
+  ]) {
+    assert.equal((await docs.ask(...args)).code, 4);
+    assert.deepEqual((await docs.json(...args, "--skip-damaged")).lost, lost);
+  }
+  assert.deepEqual([await gauge(), (await docs.json("verify", "data")).lost], ["0", lost]);
+  await docs.node.kill("SIGTERM");
+  await docs.json("restore", "backup", "divided", "--parts", "2");
+
+  for (const [data, ...forget] of [
+    ["data", "docs/person3"],
+    ["restored", "--all"],
+    ["divided", "docs/person3"],
+  ]) {
+    await docs.up(data!, "--parts", data === "divided" ? "2" : "1");
+    for (const id of ids) assert.equal(await docs.read(id), id === "person3" ? "MK_LOG_DAMAGED" : textOf(id));
+    assert.equal((await docs.ask("forget", data!, "docs/person4")).code, 2);
+    assert.deepEqual((await docs.json("forget", data!, ...forget)).forgotten, ["docs/person3"]);
+    await docs.json("compact", data!);
+    assert.equal(await docs.read("person3"), "MK_NO_SUCH_KEY");
+    assert.deepEqual((await docs.json("list", data!, "docs.all")).rows.length, 7);
+    await call(docs.url, "/docs/person3/write", "new");
+    assert.deepEqual([await docs.read("person3"), (await call(docs.url, "/index/count")).body], ["new", [8, 8]]);
+    await docs.node.kill("SIGTERM");
+  }
+});
+
+for (const [what, isRunning, ...more] of [
+  ["a running node with an archive", true, "--archive", "archive"],
+  ["a running node in parts", true, "--parts", "2"],
+  ["a stopped node with an archive", false, "--archive", "archive"],
+  ["a stopped node in parts", false, "--parts", "2"],
+] as const)
+  test(`a purge leaves nothing of erased keys in ${what}`, async () => {
+    const docs = await new Docs().up("data", ...more);
+    await docs.fill();
+    await docs.json("backup", "data", "backup");
+    const erased = ["person2", "person5", "person6"];
+    for (const id of erased) await call(docs.url, `/docs/${id}/remove`);
+    await until("the list is up to date", async () => (await call(docs.url, "/index/count")).body[0] === 5);
+    if (!isRunning) await docs.node.kill("SIGTERM");
+    assert.notDeepEqual(
+      erased.flatMap((id) => docs.filesWith(id)),
+      [],
+    );
+    const { copies } = await docs.json("purge", "data");
+    assert.deepEqual(
+      erased.flatMap((id) => docs.filesWith(id)),
+      [],
+    );
+    const places = copies.map(({ where }: { where: string }) => where);
+    assert.equal(places.includes("archive"), !isRunning || more[0] === "--archive");
+    if (isRunning) await docs.node.kill("SIGTERM");
+    await docs.json("verify", "data");
+    await docs.up("data", ...more);
+    for (const id of ids) assert.equal(await docs.read(id), erased.includes(id) ? "MK_NO_SUCH_KEY" : textOf(id));
+    assert.deepEqual((await call(docs.url, "/index/count")).body, [5, 5]);
+    if (more[0] !== "--archive") return;
+    const { durable } = await docs.json("status", "data");
+    await until(
+      "the archive goes on",
+      async () => (await docs.json("archive", "archive")).stretches.at(-1)?.to.turn >= durable,
+    );
+    const { gaps } = await docs.json("archive", "archive", "--verify");
+    if (isRunning) assert.deepEqual(gaps, []);
+  });
+
+for (const parts of ["1", "2"])
+  test(`no effect runs after a restore with --pause-effects into ${parts} part(s), until it is resumed`, async () => {
+    const docs = await new Docs().up("data");
+    await docs.fill();
+    await docs.json("backup", "data", "backup");
+    await docs.node.kill("SIGTERM");
+    assert.equal(
+      (
+        await docs.json(
+          "restore",
+          "backup",
+          "restored",
+          "--pause-effects",
+          ...(parts === "1" ? [] : ["--parts", parts]),
+        )
+      ).pausesEffects,
+      true,
+    );
+    assert.match((await docs.ask("effects", "ls", "restored")).stdout, /paused until `effects resume`: every effect/);
+    assert.equal((await docs.ask("effects", "resume", "restored", "mail")).code, 2);
+    await docs.up("restored", "--parts", parts);
+    for (const id of ids) await call(docs.url, `/docs/${id}/send`);
+    await delay(300);
+    const mails = join(docs.path, "mails");
+    assert.equal(existsSync(mails), false);
+    await docs.json("effects", "resume", "restored", "mail");
+    await until("all are sent", () => existsSync(mails) && readFileSync(mails, "utf8").length === ids.join("").length);
+  });
