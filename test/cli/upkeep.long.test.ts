@@ -48,7 +48,9 @@ class Docs extends Folder {
   }
 
   async fill(): Promise<void> {
-    for (const id of ids) assert.equal((await call(this.url, `/docs/${id}/write`, textOf(id))).status, 200);
+    // On a slow machine, a node in parts may answer 503 at first.
+    const isWritten = async (id: string) => (await call(this.url, `/docs/${id}/write`, textOf(id))).status === 200;
+    for (const id of ids) await until(`${id} is written`, () => isWritten(id));
     await until("all keys sleep", async () => (await this.json("status", "data")).sleep?.asleep === ids.length);
   }
 

@@ -150,6 +150,7 @@ test("what never reached a forgotten peer cannot run here: that is said, and it 
     kernel: a.kernel,
     operate: () => assert.fail("nothing is done"),
     snapshot: async () => {},
+    purge: () => assert.fail("nothing is purged"),
     status: () => ({}),
   });
   await assert.rejects(

@@ -14,6 +14,7 @@ async function ask(node: TestNode, command: string): Promise<unknown> {
     kernel: node.kernel,
     operate: async () => ({ ok: true, value: null }),
     snapshot: async () => {},
+    purge: () => assert.fail("nothing is purged"),
     status: () => ({}),
   })({ command });
 }

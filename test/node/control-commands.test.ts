@@ -17,6 +17,7 @@ test("a part of the wrong type is refused, whatever it is", async () => {
     kernel: node.kernel,
     operate: () => assert.fail("nothing is operated on"),
     snapshot: async () => {},
+    purge: () => assert.fail("nothing is purged"),
     status: () => ({}),
   });
   const odd: unknown[] = [null, true, -1, 0.5, [], {}, { toString: 1 }, 1e308];
@@ -80,6 +81,7 @@ test("more letters than one request does are done by several, without those that
       return { ok: true, value: null };
     },
     snapshot: async () => {},
+    purge: () => assert.fail("nothing is purged"),
     status: () => ({}),
   });
   const told: number[] = [];

@@ -108,7 +108,7 @@ function pausedText(
   isNamed: (effect: string) => boolean,
 ): string {
   const pausesIn = ({ paused = [], pausedOwners = [] }: (typeof parts)[number]["answer"]): string[] => [
-    ...paused.filter(isNamed),
+    ...paused.filter((name) => name === "" || isNamed(name)).map((name) => name || "every effect"),
     ...pausedOwners
       .filter(({ effect }) => effect === null || isNamed(effect))
       .map(({ owner, effect }) => `${effect ?? "every effect"} of ${owner}`),
