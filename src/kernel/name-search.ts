@@ -27,6 +27,8 @@ export class NameSearch {
   /** The turn at which a search for a copy had marked all shapes in use. */
   #endTurn: number | undefined;
   readonly #round: number;
+  /** The log of a stopped node says that its run has ended, which otherwise ends the search. */
+  readonly #isStopped: boolean;
   /** The shapes that may be unused. The search ends early if sleeping keys have them all. */
   readonly #suspects: Shape[];
   #from = allSleepers.from;
@@ -37,15 +39,19 @@ export class NameSearch {
   }
 
   /** Undefined if no whole snapshot was written since the marks were cleared. */
-  static begin(kernel: { readonly view: KernelView }, { isForCopy = false } = {}): NameSearch | undefined {
+  static begin(
+    kernel: { readonly view: KernelView },
+    { isForCopy = false, isStopped = false } = {},
+  ): NameSearch | undefined {
     const core = coreOf(kernel);
-    return core.heap.shapes.unused.isHeapMarked ? new NameSearch(core, isForCopy) : undefined;
+    return core.heap.shapes.unused.isHeapMarked ? new NameSearch(core, isForCopy, isStopped) : undefined;
   }
 
-  private constructor(kernel: KernelCore, isForCopy: boolean) {
+  private constructor(kernel: KernelCore, isForCopy: boolean, isStopped: boolean) {
     const { unused } = kernel.heap.shapes;
     this.#kernel = kernel;
     this.#isForCopy = isForCopy;
+    this.#isStopped = isStopped;
     this.#round = unused.round;
     this.#suspects = [...unused.find().keys()];
   }
@@ -78,7 +84,7 @@ export class NameSearch {
   }
 
   get #isOutdated(): boolean {
-    return this.#kernel.heap.shapes.unused.round !== this.#round || this.#kernel.ledger.ended;
+    return this.#kernel.heap.shapes.unused.round !== this.#round || (this.#kernel.ledger.ended && !this.#isStopped);
   }
 
   /** Returns whether more keys may follow. */

@@ -74,7 +74,7 @@ export class StoppedKernel {
     const snapshot = this.beginSnapshot();
     for (const _ of snapshot.chunks());
     snapshot.end();
-    const search = NameSearch.begin(this.#kernel);
+    const search = NameSearch.begin(this.#kernel, { isStopped: true });
     while (search?.slice() === true);
   }
 

@@ -21,7 +21,7 @@ export class Doc extends Service {
   readonly id: string;
   constructor(id: string) { super(); this.id = id; }
   write(text: string) { this.text = text; this.roles["role of " + this.id] = true; this.turn.schedule(this.send, "900 d"); }
-  read() { return this.text; }
+  read() { return this.roles["role of " + this.id] ? this.text : "the role is lost"; }
   send() { void mail(this.id); }
   remove() { this.turn.erase(); }
 }
