@@ -67,6 +67,22 @@ export class SleeperScans {
     }
   }
 
+  /** The first timer of each sleeper, if it is due at `now`. It decodes no key. Turns may run between two timers. */
+  *dueTimers(now: number): Generator<{ readonly name: string; readonly dueAt: number }, void> {
+    const { state, sleepers } = this.#source;
+    let from = state.sleep?.timersFrom;
+    let files: unknown;
+    while (state.sleep !== undefined && files !== state.sorted!.files) {
+      files = state.sorted!.files;
+      for (const timer of SleepingTimers.all(sleepers.store, state, from)) {
+        if (timer.dueAt > now) return;
+        from = `${timer.entry}\0`;
+        yield timer;
+        if (files !== state.sorted!.files) break;
+      }
+    }
+  }
+
   /** The sleepers that wait for the outcomes of the oldest `maxCalls` calls. */
   *byOldestCall(maxCalls: number): Generator<FoundSleeper, void> {
     const { state, sleepers } = this.#source;
