@@ -2,7 +2,7 @@
 # Name the scrape job `maceken`, and include the standbys. A Rejection does not count as a failure.
 # Severity `page`: a process is down or nobody runs the node; requests, handlers or effects keep failing; the disk, the database
 # or its replica is slow; the archive fails or is behind; data are damaged; a part is down or cut off; the parts run different versions.
-# Severity `ticket`: a part hangs; a standby is missing or behind; a peer is away; there are dead letters, slow handlers or untracked writes;
+# Severity `ticket`: a part hangs; a standby is missing or behind; a peer is away; a backlog is old; there are dead letters, slow handlers or untracked writes;
 # old turns cannot be removed from the archive.
 groups:
   - name: maceken
@@ -74,6 +74,12 @@ groups:
         for: 5m
         labels: { severity: page }
         annotations: { summary: "{{ $labels.effect }} on {{ $labels.instance }} is tried again and again: `maceken effects ls DIR`" }
+      # Raise the limit for a queue whose backlog is planned to last longer. MaceKenDeadLetters reports held calls.
+      - alert: MaceKenBacklogOld
+        expr: maceken_backlog_oldest_seconds{queue!="held"} > 900
+        for: 5m
+        labels: { severity: ticket }
+        annotations: { summary: "Work in {{ $labels.queue }} on {{ $labels.instance }} has waited for {{ $value | humanizeDuration }}: `maceken backlog DIR` says whose it is, and what it waits for" }
       - alert: MaceKenRequestsRefused
         expr: maceken_held_back == 1
         for: 1m

@@ -5,7 +5,7 @@ import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { KeptForArchive } from "#maceken/log/disk/kept-for-archive.js";
 import { noCounts } from "#maceken/log/writing/turn-log-options.js";
-import { keyMetricsText, sleepMetricsText, metricsText } from "#maceken/observe/state/metrics.js";
+import { backlogMetricsText, keyMetricsText, sleepMetricsText, metricsText } from "#maceken/observe/state/metrics.js";
 import { partsMetricsText } from "#maceken/observe/state/part-metrics.js";
 import { AppDefinition } from "#maceken/service/app.js";
 
@@ -45,6 +45,7 @@ export function metricsPage(): string {
   const stored = { awake: 0, asleep: 0, outdated: 0, idempotencyKeys: 0, files: 0, bytes: 0, peakBytes: 0 };
   return (
     page +
+    backlogMetricsText([{ queue: "effect:sendMail", count: 0, oldestMs: null }]) +
     ofKeys +
     sleepMetricsText({ ...stored, upgradeDue: 0, upgradeFailed: 0, failures: { read: 0, sweep: 0, merge: 0 } }, false)
   );

@@ -23,6 +23,7 @@ export const commands: Readonly<Record<string, () => Promise<{ readonly command:
   purge: () => import("./upkeep/purge.ts"),
   forget: () => import("./upkeep/forget.ts"),
   upgrade: () => import("./upgrade/upgrade.ts"),
+  backlog: () => import("./operate/backlog.ts"),
   dead: () => import("./operate/dead.ts"),
   peers: () => import("./operate/peers.ts"),
   calls: () => import("./operate/calls.ts"),
@@ -35,7 +36,7 @@ export const commands: Readonly<Record<string, () => Promise<{ readonly command:
   replay: () => import("./check/replay.ts"),
   compile: () => import("./run/compile.ts"),
   openapi: () => import("./run/openapi.ts"),
-  explain: () => import("./operate/explain.ts"),
+  explain: () => import("./command/explain.ts"),
 };
 
 /** Loads every command, once each even if it has two names. */

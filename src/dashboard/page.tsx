@@ -7,6 +7,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type { Overview } from "../node/operators/dashboard-data.ts";
 import { AnsweredError, linkToView, rememberToken, viewed } from "./ask.ts";
 import { focusTitle, announce, useKeptFocus } from "./announce.ts";
+import { BacklogView } from "./backlog-view.tsx";
 import { FindView } from "./find-view.tsx";
 import { type CountOf, PartChoice, partForView } from "./node-parts.tsx";
 import { levels, OverviewView } from "./overview-view.tsx";
@@ -39,6 +40,7 @@ const titles: readonly (readonly [view: string, title: string, count?: CountOf])
   ["turns", "Turns"],
   ["state", "State"],
   ["peers", "Peers"],
+  ["backlog", "Backlog"],
   ["calls", "Calls", ({ waiting }) => waiting.calls + waiting.deferred],
   ["effects", "Effects", ({ waiting }) => waiting.effects],
   ["dead", "Dead letters", ({ waiting }) => waiting.dead],
@@ -46,7 +48,7 @@ const titles: readonly (readonly [view: string, title: string, count?: CountOf])
 ];
 
 /** The other views show one part at a time. */
-const ofWholeNode = ["overview", "find"];
+const ofWholeNode = ["overview", "find", "backlog"];
 
 function Page() {
   const [{ view, query }, setAddress] = useState(addressNow);
@@ -115,6 +117,7 @@ function Page() {
       />
     ),
     peers: () => <PeersView />,
+    backlog: () => <BacklogView />,
     calls: () => <CallsView />,
     effects: () => <EffectsView />,
     dead: () => <DeadView />,

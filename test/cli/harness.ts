@@ -32,6 +32,7 @@ const asking = [
   "timers",
   "frames",
   "explain",
+  "backlog",
   "help",
 ];
 

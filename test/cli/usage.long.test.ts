@@ -247,6 +247,7 @@ test("help: for the program and every command, with an example; nothing is done"
     "log",
     "verify",
     "status",
+    "backlog",
     "dead",
     "peers",
     "simulate",

@@ -35,7 +35,7 @@ test("the page is one file that names no other, with the licences of what is in 
     /default-src 'none'; script-src 'sha256-[^']+'; style-src 'sha256-[^']+'; connect-src 'self' http: https:;/,
   );
   assert.match(page, /preact:\n.*MIT.*uplot:\n.*MIT/s);
-  assert.ok(page.length < 130_000, `${page.length} bytes`);
+  assert.ok(page.length < 133_000, `${page.length} bytes`);
 });
 
 const program = findBrowser();
@@ -140,6 +140,7 @@ describe("in a browser", {
       state: /bank Store/,
       peers: /north\s+unreachable/,
       calls: /relay\.call.*target = "north\/bank\.put".*reply of north\/bank\.put/s,
+      backlog: /Nothing waits/,
       effects: /No effect waits/,
       dead: /faulty\.run\(\d+, "<\/script><img src=x onerror=\\"document\.title='taken'\\">\\u202e"\).*<\/script><img src=x onerror="document.title='taken'">\\u202e/s,
       timers: /faulty\.run/,

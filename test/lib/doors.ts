@@ -283,6 +283,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "space-watch",
   ],
   observe: [
+    "backlog",
     "deferred",
     "describe-patch",
     "describe-payload",
@@ -321,6 +322,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "timers",
     "typed-keys",
     "view",
+    "wait-reasons",
     "word-match",
   ],
   database: [
@@ -399,6 +401,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "service-classes",
     "service-url",
     "shared-node",
+    "slices",
     "socket-internals",
     "sorted-commands",
     "start-node",

@@ -68,6 +68,7 @@ test("each alert fires when it should, and none for a healthy node", { skip }, (
     ['maceken_failures_total{instance="a"}', "0+9x60", "MaceKenHandlersFail"],
     ['maceken_effect_tries_total{instance="a",effect="e",outcome="failed"}', "0+1x60", "MaceKenEffectsFail"],
     ['maceken_effect_tries_total{instance="a",effect="e",outcome="retried"}', "0+4x60", "MaceKenEffectsWait"],
+    ['maceken_backlog_oldest_seconds{instance="a",queue="effect:e"}', "0+60x60", "MaceKenBacklogOld"],
     ['maceken_log_sync_seconds_sum{instance="a"}', "0+60x60", "MaceKenSlowCommits"],
     ['maceken_keys_stuck{instance="a",reason="shared"}', "9x60", "MaceKenKeysCannotSleep"],
     ['maceken_sorted_failures_total{instance="a",work="read"}', "0+1x60", "MaceKenSortedFilesFail"],
@@ -128,6 +129,8 @@ test("each alert fires when it should, and none for a healthy node", { skip }, (
     ['maceken_effect_tries_total{instance="a",effect="e",outcome="ok"}', "0x60"],
     ['maceken_effect_tries_total{instance="a",effect="e",outcome="retried"}', "0x20 60x40"],
     ['maceken_archive_failing{instance="a"}', "0x20 1x2 0x40"],
+    // A backlog that is worked off within a quarter of an hour.
+    ['maceken_backlog_oldest_seconds{instance="a",queue="timers"}', "0+60x14 0x45"],
     ['maceken_dead_letters{instance="a"}', "0x60"],
     ['maceken_peer_connected{instance="a",peer="b"}', "1x20 0x3 1x40"],
     ['maceken_outbox_bytes{instance="a",peer="b"}', "200000000-1000000x60"],

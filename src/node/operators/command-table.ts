@@ -2,8 +2,12 @@
  * The table of operators' commands. The control socket, the database, other parts, the dashboard and a stopped node all
  * look a command up here. Released nodes and command lines speak these names, arguments and answers, so they can only be added to.
  */
+import { performance } from "node:perf_hooks";
 import { pending } from "../../async/durable-promise.ts";
 import { MaceKenError } from "../../base/error.ts";
+import { wallMs } from "../../base/timers-node.ts";
+import { BacklogCount, type BacklogReport, mergeBacklogs, waitingEntries } from "../../observe/state/backlog.ts";
+import { inSlices } from "../process/slices.ts";
 import { idOf } from "../../heap/objects/mark.ts";
 import { deferredReport } from "../../observe/state/deferred.ts";
 import { pausesOf } from "../../observe/state/effects.ts";
@@ -50,6 +54,10 @@ import { callReportsOfKey, callSorts, findCallById } from "../../observe/state/k
 
 const after = optional(naturalNumber);
 
+const ownersShown = 20;
+/** A running node counts each source of a backlog for this long, so that its answer comes before the caller's timeout. */
+const countBacklogMs = 2_000;
+
 const callId: Check<number | string> = { accepts: (value) => naturalNumber.accepts(value) || text.accepts(value) };
 
 export const inspectArguments = {
@@ -89,6 +97,17 @@ export const commandTable = {
 
   ...keyCommands,
   ...sortedCommands,
+
+  backlog: reads({
+    arguments: { limit: optional(naturalNumber) },
+    answer: (node, { limit = ownersShown }) => backlogOf(node, limit),
+    merge: (answers, { limit = ownersShown }) =>
+      mergeBacklogs(
+        answers.map(({ answer }) => answer),
+        limit,
+      ),
+    isBroadcast: true,
+  }),
 
   "timers ls": listing({
     field: "timers",
@@ -216,6 +235,22 @@ export const commandTable = {
     answer: async (node, { machine }) => (await partCommandsOf(node)).ownMetrics(machine),
   }),
 };
+
+async function backlogOf({ kernel, process }: NodeReader, limit: number): Promise<BacklogReport> {
+  const isRunning = process !== undefined;
+  const moment = { isRunning, now: isRunning ? kernel.clock.now : wallMs() };
+  const count = new BacklogCount();
+  for (const entries of waitingEntries(kernel, moment)) {
+    const endMs = isRunning ? performance.now() + countBacklogMs : Infinity;
+    await inSlices(entries, (entry) => {
+      if (entry !== undefined) count.add(entry);
+      const isLate = performance.now() > endMs;
+      count.isPartial ||= isLate;
+      return !isLate;
+    });
+  }
+  return count.report(kernel, moment, limit);
+}
 
 function noSuchCall({ state }: NodeReader["kernel"], id: number | string): MaceKenError {
   const asleep =

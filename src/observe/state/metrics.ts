@@ -16,6 +16,7 @@ import type { NodeState } from "../../turn/state/node-state.ts";
 import { findService } from "../../turn/state/service-table.ts";
 import { programStack } from "../format/program-frames.ts";
 import { type KeyFigures, keyFigures, type ListFigures } from "./key-figures.ts";
+import { type QueueFigures, queueFigures } from "./backlog.ts";
 import { causeTexts, type PartView } from "./missing-parts.ts";
 import { awakeReasonTexts, type SleepFigures } from "../format/sleep-lines.ts";
 import { hasSleepFigures, sleepFigures } from "./sleep-figures.ts";
@@ -184,6 +185,7 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
     text += keyMetricsText(keyFigures(kernel), kernel.keys.totals().keys);
   if (kernel.hasState && (kernel.options.app.hasSleepingKeys || hasSleepFigures(kernel)))
     text += sleepMetricsText(sleepFigures(kernel), kernel.memory.verdict.shortage !== undefined);
+  if (kernel.hasState) text += backlogMetricsText(queueFigures(kernel));
   if (driver.log) logMetrics(counter, gauge, driver.log);
   text += histogramText("turn_seconds", "How long turns took, by handler.", byLabel("handler", driver.turnTimes));
   text += histogramText("effect_seconds", "How long tries of effects took.", [
@@ -244,6 +246,24 @@ export function keyMetricsText({ kinds = [], lists = [], erasing = [] }: KeyFigu
       "list_failed",
       "1 if the last rebuild of the list failed for some keys, so that rows are missing.",
       byList(({ failed }) => failed === true),
+    ],
+  ];
+  return gauges.map((gauge) => metricText("gauge", ...gauge)).join("");
+}
+
+export function backlogMetricsText(queues: readonly QueueFigures[]): string {
+  const byQueue = (valueOf: (figures: QueueFigures) => number): Sample[] =>
+    queues.map((figures) => [`{queue=${quoted(figures.queue)}}`, valueOf(figures)]);
+  const gauges: Parameters<Metric>[] = [
+    [
+      "backlog",
+      "Work that waits, by queue: effect:NAME (calls that are not running), timers (that are due; at most 10,000 of sleeping keys count), messages (of the node to itself), held (calls that wait for a repair).",
+      byQueue(({ count }) => count),
+    ],
+    [
+      "backlog_oldest_seconds",
+      "The age of the oldest entry of the queue; 0 if nothing waits.",
+      byQueue(({ oldestMs }) => (oldestMs ?? 0) / 1000),
     ],
   ];
   return gauges.map((gauge) => metricText("gauge", ...gauge)).join("");

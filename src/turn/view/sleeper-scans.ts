@@ -4,6 +4,7 @@
  */
 import { countSleepers, countTags } from "../keys/sleeper-work.ts";
 import { countDueKeys } from "../sorted/code-tags.ts";
+import { queueRange, type SleepingEffect, sleepingEffectGroups, sleepingEffectsIn } from "../sorted/effect-entries.ts";
 import { allCalls, allSleepers, decodeTexts, sleeperKey, sleeperTag, workTag } from "../sorted/sleeper-format.ts";
 import { SleepingTimers } from "../sorted/sleeping-timers.ts";
 import type { SortedFailures } from "../sorted/sorted-failures.ts";
@@ -70,14 +71,35 @@ export class SleeperScans {
   /** The first timer of each sleeper, if it is due at `now`. It decodes no key. Turns may run between two timers. */
   *dueTimers(now: number): Generator<{ readonly name: string; readonly dueAt: number }, void> {
     const { state, sleepers } = this.#source;
-    let from = state.sleep?.timersFrom;
+    const scan = (from: string) => SleepingTimers.all(sleepers.store, state, from);
+    for (const timer of this.#acrossMerges(state.sleep?.timersFrom ?? "", scan)) {
+      if (timer.dueAt > now) return;
+      yield timer;
+    }
+  }
+
+  /** The effects that wait in their queues while their keys sleep. It decodes no key. Turns may run between two effects. */
+  *queuedEffects(): Generator<Pick<SleepingEffect, "effect" | "name" | "at" | "lastTry">, void> {
+    const { state, sleepers } = this.#source;
+    for (const effect of new Set(sleepingEffectGroups(state).map(({ name }) => name))) {
+      const range = queueRange(effect);
+      yield* this.#acrossMerges(range.from, (from) => sleepingEffectsIn(sleepers.store, { ...range, from }));
+    }
+  }
+
+  /** Continues a scan behind its last entry whenever the files have changed. */
+  *#acrossMerges<T extends { readonly entry: string }>(
+    first: string,
+    scan: (from: string) => Iterable<T>,
+  ): Generator<T, void> {
+    const { state } = this.#source;
+    let from = first;
     let files: unknown;
     while (state.sleep !== undefined && files !== state.sorted!.files) {
       files = state.sorted!.files;
-      for (const timer of SleepingTimers.all(sleepers.store, state, from)) {
-        if (timer.dueAt > now) return;
-        from = `${timer.entry}\0`;
-        yield timer;
+      for (const found of scan(from)) {
+        from = `${found.entry}\0`;
+        yield found;
         if (files !== state.sorted!.files) break;
       }
     }

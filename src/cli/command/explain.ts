@@ -1,11 +1,11 @@
 /** `maceken explain`: prints the meaning of an error code and how to fix the error, from the pages in docs/errors. */
 import { errorCodes, type ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError } from "../../base/error.ts";
-import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { exitCode } from "../command/exit-codes.ts";
-import { print, printJson } from "../command/output.ts";
-import { errorPage } from "../command/package-files.ts";
-import { suggestion } from "../command/parse.ts";
+import type { CommandInput, CommandSpec } from "./command.ts";
+import { exitCode } from "./exit-codes.ts";
+import { print, printJson } from "./output.ts";
+import { errorPage } from "./package-files.ts";
+import { suggestion } from "./parse.ts";
 
 export const command: CommandSpec = {
   name: "explain",

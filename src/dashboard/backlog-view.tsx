@@ -1,0 +1,51 @@
+/** The view of the work that waits in the whole node, by queue and by owner. */
+import { formatWaitReasons } from "../observe/format/wait-reasons.ts";
+import type { BacklogReport, QueueReport } from "../observe/state/backlog.ts";
+import { ErrorMessage, Table } from "./components.tsx";
+import { bytesText, figure, shown, spanText } from "./format.ts";
+import { useAnswer } from "./use-answer.ts";
+
+const everyMs = 5_000;
+
+/** `Table` labels the cells that are direct children of a row, so this is no component. */
+function row(name: string, { count, oldestMs, waitsFor }: Omit<QueueReport, "queue">, detail: string) {
+  return (
+    <tr key={name}>
+      <th scope="row" class="what">
+        <code>{shown(name)}</code>
+        <div class="soft">{shown(detail)}</div>
+      </th>
+      <td class="number">{figure(count)}</td>
+      <td class="number">{oldestMs === null ? "" : spanText(oldestMs)}</td>
+      <td>{formatWaitReasons(waitsFor)}</td>
+    </tr>
+  );
+}
+
+export function BacklogView() {
+  const { answer, error } = useAnswer<BacklogReport>({ command: "backlog" }, everyMs, true);
+  const heads = [" Count", " Oldest", "Wait for"];
+  return (
+    <>
+      <h2>Backlog</h2>
+      <ErrorMessage error={error} />
+      {answer === undefined && error === undefined && <p class="soft">Reading …</p>}
+      {answer?.queues.length === 0 && <p>Nothing waits.</p>}
+      {answer !== undefined && answer.queues.length > 0 && (
+        <>
+          <Table name="Queues" heads={["Queue", ...heads]}>
+            {answer.queues.map((each) => row(each.queue, each, ""))}
+          </Table>
+          <h2>Largest owners</h2>
+          {answer.isPartial && <p>Too much waits to count it all, so these figures are lower bounds.</p>}
+          <Table name="Largest owners" heads={["Owner", ...heads]}>
+            {answer.owners.map((each) => {
+              const queues = Object.keys(each.queues).join(", ");
+              return row(each.owner || "no owner", each, `in ${queues}; ${bytesText(each.pinnedBytes ?? 0)} of memory`);
+            })}
+          </Table>
+        </>
+      )}
+    </>
+  );
+}
