@@ -2,7 +2,8 @@
  * `maceken effects`: lists effects that have not succeeded, tries them again or gives them up. An effect is a function
  * through which the program acts on the outside world, such as sending a mail.
  */
-import type { EffectAnswer, PauseAnswer } from "../../node/operators/effect-commands.ts";
+import type { EffectAnswer, EffectChoice, PauseAnswer } from "../../node/operators/effect-commands.ts";
+import { inBatches } from "../../node/process/slices.ts";
 import type { InPart } from "../../node/operators/listing.ts";
 import type { EffectReport, EffectReports } from "../../observe/state/effects.ts";
 import { visibleLine } from "../../base/visible-text.ts";
@@ -89,12 +90,16 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const operateOn = async (order: Order, part: AskedPart): Promise<EffectAnswer> => {
     const listed = hasIds ? [] : (await readAllPages("effects ls", ofOwner, order)).effects;
     const meant = listed.filter(({ effect }) => isNamed(effect)).filter(isMeant(action));
-    const chosen = hasIds ? ids.of(part) : meant.map(({ id }) => id);
+    const chosen = ids.of(part);
     const answers: EffectAnswer[] = [{ done: 0, underWay: 0, cannotRun: 0 }];
-    for (let i = 0; i < chosen.length; i += idsAtOnce) {
-      const batch = { command: `effects ${action}`, ids: chosen.slice(i, i + idsAtOnce) } as const;
-      answers.push(await order<EffectAnswer>(hasIds ? batch : { ...batch, all: true }));
-    }
+    const send = async (choice: EffectChoice): Promise<void> => {
+      answers.push(await order<EffectAnswer>({ command: `effects ${action}`, ...choice }));
+    };
+    // The node checks all IDs of a request before it does anything, so the operator's own IDs stay together.
+    for (let i = 0; i < chosen.length; i += idsAtOnce) await send({ ids: chosen.slice(i, i + idsAtOnce) });
+    await inBatches(meant, { goalMs: 1_000, maxCount: idsAtOnce }, (batch) =>
+      send({ ids: batch.map(({ id }) => id), all: true }),
+    );
     return merged(answers);
   };
   const { result: sum, running } = await node.write(`effects ${action}`, operateOn, ids.parts);
