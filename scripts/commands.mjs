@@ -31,6 +31,7 @@ export const commands = {
         "test/database/endurance.ts",
         "logs in PostgreSQL under a long outage, a large backlog and a large snapshot",
       ],
+      ["backlog", "test/backlog/campaign.ts", "a year of a subscription product whose renewals fall due together"],
       ["bits", "test/bits/campaign.ts", "data directories with a flipped bit"],
       ["fuzz", "test/fuzz/campaign.ts", "corrupted frames, files and requests"],
       ["memory", "test/memory/campaign.ts", "a node with a small heap that clients, or its own work, try to fill"],
@@ -59,6 +60,7 @@ export const commands = {
     prefix: "bench:",
     programs: [
       ["sleep", "bench/sleep.ts", "memory, writes, pages and restarts of a node whose keys sleep"],
+      ["backlog", "bench/backlog.ts", "rate, memory and the latency of a small tenant under a large backlog"],
       ["plots", "bench/sweeps.ts", "throughput and latency under growing load"],
       ["peers", "bench/peers/main.ts", "other systems with the same work"],
       ["growth", "bench/growth.ts", "whether a step gets slower with more keys, timers, waiting calls or data"],
