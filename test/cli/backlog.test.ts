@@ -15,7 +15,7 @@ class Org extends Service {
   mailAll(count) { for (let at = 0; at < count; at++) void this.turn.outside("mail"); }
   async renewAll() { await ref(Org, this.turn.self.key).renew(); }
   renew() { throw new Error("no price"); }
-  remind() { this.turn.schedule(3_000, this.remind); }
+  remind() { this.turn.schedule(this.remind, 3_000); }
 }
 export default app({ version: 1, failure: "hold" }).keyed("orgs/:org", Org).outside(effects);
 `;
