@@ -6,7 +6,7 @@ import type { StuckKeys } from "../turn/keys/falling-asleep.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
 import type { KeyView } from "../turn/view/key-view.ts";
 import type { KernelCounters, KernelLimits, KernelOptions } from "./contract/kernel-options.ts";
-import type { EffectBacklog, EffectProgress, EffectsView } from "./effects/effect-figures.ts";
+import type { EffectBacklog, EffectProgress, QueuedEffectsView } from "./effects/effect-figures.ts";
 import type { Reach } from "./peers/peers.ts";
 import type { RunLedger } from "./records/run-ledger.ts";
 import type { HeapSweeper } from "./sleep/sweeper.ts";
@@ -68,7 +68,7 @@ export interface KernelView {
 
   readonly memory: Readonly<Pick<MemoryUse, "snapshot" | "addedBytes" | "verdict">>;
   /** It knows no effects unless the kernel runs. */
-  readonly effects: EffectsView;
+  readonly effects: QueuedEffectsView;
   /** The inputs that wait for their turns. Only for a kernel that runs. */
   readonly backlog: WaitingInputs;
   readonly heap: HeapView;

@@ -79,7 +79,10 @@ export interface EffectOptions<
     | undefined;
 }
 
-type GivenOptions = EffectOptions<any[], DurationLike, { readonly concurrency?: number | undefined }>;
+/** A call may leave out the `concurrency` of `perKey`. A program that reads the parameter's type still gets a number (widened.ts). */
+type GivenKeyLimit<Read> = [Read] extends [never] ? { readonly concurrency?: number | undefined } : { readonly concurrency: number };
+
+type GivenOptions = EffectOptions<any[], DurationLike, GivenKeyLimit<never>>;
 
 /** At most `count` tries start within any `perMs`. */
 export interface Rate {
@@ -206,11 +209,7 @@ type BehindContext<F> = F extends (context: EffectContext<any>, ...args: infer A
  */
 export function effect<F extends (context: EffectContext<any>, ...args: never[]) => unknown, Read = never>(
   run: F,
-  options: EffectOptions<
-    BehindContext<F>,
-    Widened<DurationLike, Read>,
-    { readonly concurrency?: Widened<number | undefined, Read> }
-  > = {},
+  options: EffectOptions<BehindContext<F>, Widened<DurationLike, Read>, GivenKeyLimit<Read>> = {},
 ): (args: BehindContext<F>, context: EffectContext) => ReturnType<F> {
   const made = (args: BehindContext<F>, context: EffectContext): ReturnType<F> =>
     run(context, ...args) as ReturnType<F>;

@@ -1,11 +1,8 @@
 /** Goal: effects that yield, and abandoned ones, in a real node and for its operator. Method: a node in this process, with its commands. */
 import assert from "node:assert/strict";
-import { join } from "node:path";
-import { type TestContext, test } from "node:test";
-import { app, effect, type EffectContext, type Messages, Service, startNode } from "maceken";
+import { test } from "node:test";
+import { app, effect, type EffectContext, type Messages, Service } from "maceken";
 import { nodeInternals } from "#maceken/node/node.js";
-import type { EffectReports } from "#maceken/observe/state/effects.js";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { until } from "../lib/until.ts";
 import { started } from "./started-node.ts";
 import { generators, Reader, readers, upTo } from "./reader.ts";

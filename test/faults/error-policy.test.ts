@@ -632,7 +632,7 @@ describe("a failure of which nobody else learns", () => {
     return { test, a, b };
   }
   const inputsOf = (node: TestNode): Record<string, unknown>[] =>
-    lettersOf(node).map(({ input }) => input as Record<string, unknown>);
+    lettersOf(node).map(({ input }) => input as unknown as Record<string, unknown>);
 
   it("an async handler of a one-way message leaves a dead letter that says where it was, with its variables", () => {
     const { test, a, b } = posts();

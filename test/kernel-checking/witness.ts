@@ -236,8 +236,7 @@ export class Witness {
       if (isRunning) return park.call(executor, input, outcome, writer, clock, options);
       const planned = book.replay?.plan(input);
       const result = park.call(executor, input, outcome, writer, clock, options);
-      if (result.kind !== "failed")
-        for (const { request } of result.outputs.answers) book.answers.set(request, kernel.executed);
+      for (const { request } of result.outputs.answers) book.answers.set(request, kernel.executed);
       if (result.kind === "committed") book.replay?.ran(kernel.executed, planned!, clock, options, result, outcome);
       return result;
     };

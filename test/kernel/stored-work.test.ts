@@ -58,7 +58,7 @@ test("a handler's name is split at its last dot", () => {
   assert.deepEqual(splitHandler("a timer"), { service: "", method: "a timer" });
 });
 
-class Worker extends Service<{ label: () => null }> {
+class Worker extends Service<{ label: (args: []) => null }> {
   static readonly messages: Messages<Worker> = { begin: true, noted: true };
   async begin() {
     this.turn.schedule(this.noted, 5);
@@ -119,7 +119,7 @@ class Ticker extends Service {
   stop() {
     this.timer!.cancel();
   }
-  tick() {
+  private tick() {
     if (!isWell) throw "the process ended 3 times while ticker.tick ran";
     this.ticks++;
   }

@@ -14,6 +14,9 @@ class Plan extends Service {
     ship: { guard: () => false, otherwise: "defer" },
     renewLater: true,
   };
+  constructor(_org: string, _id: string) {
+    super();
+  }
   renew(_padding = "") {
     throw new TypeError("no price");
   }

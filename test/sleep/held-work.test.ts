@@ -124,7 +124,7 @@ describe("A held call", () => {
     const { shop, ask, operate, assertAsleep } = shopOf(version, false);
     ask("pay", "a", "card");
     shop.sleeps = true;
-    shop.node.finishEffects({ ok: false, error: new Error("declined") });
+    shop.node.finishEffects({ ok: false, error: new Error("declined") as never });
     shop.node.pass(5_000);
     assertAsleep();
     const found = [...effectsByStep(shop.state)].filter((each) => each !== undefined);

@@ -30,7 +30,7 @@ export interface EffectBacklog {
   readonly failedAsleep?: { readonly count: number; readonly error: string };
 }
 
-export interface EffectsView {
+export interface QueuedEffectsView {
   /** Undefined for an effect that has ended, and in a node that does not run. With its `call`, it also finds one that sleeps, and may throw MK_LOG_DAMAGED. */
   progressOf(key: string, call?: number): EffectProgress | undefined;
   /** One entry for each effect of the app, and for each other that has had runs in this process. It reads no file. */

@@ -27,7 +27,7 @@ import { poisonEffect, poisonNote } from "../waiting/parking.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";
 import { type EffectLane, ownerOfEffect, type Run } from "./effect-lane.ts";
 import { EffectQueue, type QueuePorts } from "./effect-queue.ts";
-import { EffectFigures, type EffectsView } from "./effect-figures.ts";
+import { EffectFigures, type QueuedEffectsView } from "./effect-figures.ts";
 import { SlotLending } from "./slot-lending.ts";
 import { beginningOfMarks, type LogAtStart, markingOf, mayHaveRunBefore } from "./start-marks.ts";
 
@@ -87,7 +87,7 @@ type Unsynced =
       readonly isConsumed: boolean;
     };
 
-export class EffectQueues implements EffectsView {
+export class EffectQueues implements QueuedEffectsView {
   readonly #kernel: EffectQueuePorts;
   readonly #queuePorts: QueuePorts;
   readonly #queues = new Map<string, EffectQueue>();
@@ -620,6 +620,6 @@ export class EffectQueues implements EffectsView {
     this.#hasChanged = true;
   }
 
-  progressOf: EffectsView["progressOf"] = (key, call) => this.#figures.progressOf(key, call);
-  backlog: EffectsView["backlog"] = () => this.#figures.backlog();
+  progressOf: QueuedEffectsView["progressOf"] = (key, call) => this.#figures.progressOf(key, call);
+  backlog: QueuedEffectsView["backlog"] = () => this.#figures.backlog();
 }

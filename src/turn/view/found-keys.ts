@@ -6,7 +6,7 @@ import { type Sleeper, workTag, lettersOfSleeper } from "../sorted/sleeper-forma
 import type { NodeState } from "../state/node-state.ts";
 import { noteKeyed } from "../state/service-table.ts";
 import { nameOfLetter, serviceOfWork } from "../work/key-of-work.ts";
-import type { FoundKey, FoundSleeper, KeyContent, KeySource, ReadOptions, WorkOfKey, WorkSort } from "./key-view.ts";
+import type { FoundKey, FoundSleeper, KeyContent, KeySource, KeyReadOptions, WorkOfKey, WorkSort } from "./key-view.ts";
 import { GroupLock } from "../running/exclusive.ts";
 
 export class AwakeKey implements FoundKey {
@@ -45,7 +45,7 @@ export class SleepingKey implements FoundSleeper {
     return sorts.some((sort) => this.#sleeper.tags.includes(workTag[sort]));
   }
 
-  read({ isMeasured = false }: ReadOptions = {}): KeyContent {
+  read({ isMeasured = false }: KeyReadOptions = {}): KeyContent {
     const { state, sleepers } = this.#source;
     const group = sleepers.load(this.#sleeper, { decodes: true });
     const outdated = sleepers.findOutdated(this.#sleeper, group);

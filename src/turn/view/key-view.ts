@@ -42,7 +42,7 @@ export interface FoundKey {
   readonly name: string;
   /** How many bytes `read` has to decode; 0 for a key that is awake. */
   readonly storedBytes: number;
-  read(options?: ReadOptions): KeyContent;
+  read(options?: KeyReadOptions): KeyContent;
 }
 
 /** The sorts of timers and calls by which the state counts the work of sleepers. */
@@ -53,7 +53,7 @@ export interface FoundSleeper extends FoundKey {
   hasWork(sorts: readonly WorkSort[]): boolean;
 }
 
-export interface ReadOptions {
+export interface KeyReadOptions {
   /** Prepares a copy so that `ImageMeter` can measure its size. */
   readonly isMeasured?: boolean;
 }
@@ -194,7 +194,7 @@ export class KeyView {
     yield* this.asleep.after("");
   }
 
-  read(name: string, options?: ReadOptions): KeyContent | undefined {
+  read(name: string, options?: KeyReadOptions): KeyContent | undefined {
     return this.#find(name)?.read(options);
   }
 
