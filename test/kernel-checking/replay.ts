@@ -127,6 +127,7 @@ export class Replay {
           ? executor.run(input, writer, { ...clock, lastId }, options)
           : executor.park(input, parkedWith, writer, { ...clock, lastId }, options);
       if (result.kind === "failed") return `turn ${turn} fails when it is executed again: ${String(result.error)}`;
+      if (result.kind === "waiting") return `turn ${turn} has to wait when it is executed again`;
       if (result.kind === "committed") lastId = result.lastId;
       const now = outputsOf(result);
       if (now !== outputs) return `turn ${turn} gave out ${outputs}, and without failures ${now}`;

@@ -225,7 +225,7 @@ export class Witness {
       const result = run.call(executor, input, writer, clock, options);
       isRunning = false;
       const turn = result.kind === "committed" ? kernel.executed : kernel.executed - 1;
-      if (result.kind === "failed") return result;
+      if (result.kind === "failed" || result.kind === "waiting") return result;
       for (const { request } of result.outputs.answers) book.answers.set(request, turn);
       for (const key of result.outputs.effectKeys) book.effects.set(key, turn);
       if (result.kind === "committed") book.replay?.ran(kernel.executed, planned!, clock, options, result);
