@@ -1,6 +1,6 @@
 /**
  * The types of the programming model that describe how services are called: replies, refs, clients, the `messages`
- * table. Types only; nothing here runs. The table is read by turn/running/dispatch.ts, refs are made in ref.ts.
+ * table. Types only; nothing here runs. The table is read by message-table.ts, refs are made in ref.ts.
  */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { Address } from "../base/address.ts";

@@ -5,10 +5,10 @@
 import { upkeepService } from "../base/service-key.ts";
 import { type Address, nodeOfAddress, serviceOfAddress } from "../base/address.ts";
 import { indexOfPart } from "../base/part.ts";
+import { entryOf } from "../service/message-table.ts";
 import { classOfService } from "../service/service-class.ts";
 import type { Member } from "../sim/world/members.ts";
 import { bytesOf, valuesOf } from "../sim/world/message-copies.ts";
-import { entryOf } from "../turn/running/dispatch.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
 import { readPayload } from "../turn/state/payload.ts";
 import { findAnyService } from "../sim/world/whole-state.ts";

@@ -20,13 +20,13 @@ import type { Heap } from "../heap/heap.ts";
 import { requireNothingShared } from "../heap/objects/shared-prototypes.ts";
 import type { AppDefinition } from "../service/app.ts";
 import { isYielding } from "../service/effect.ts";
+import { entryOf } from "../service/message-table.ts";
 import type { ServiceClass } from "../service/messages.ts";
 import { classOfService } from "../service/service-class.ts";
 import { setRunningTurn, type Sender } from "../service/turn-context.ts";
 import { AspectWatcher } from "./running/aspects.ts";
 import { causeOf, type LostCalls } from "./running/async-turn.ts";
 import { consume } from "./running/consume.ts";
-import { entryOf } from "./running/dispatch.ts";
 import type { WakingTrial } from "./start/sleeper-trials.ts";
 import { removeLetter } from "./state/dead-letters.ts";
 import {

@@ -4,10 +4,10 @@
  */
 import { type Outcome, Rejection } from "../../base/rejection.ts";
 import type { AppDefinition } from "../../service/app.ts";
+import { entryOf } from "../../service/message-table.ts";
 import type { ServiceClass } from "../../service/messages.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { isYielding } from "../../service/effect.ts";
-import { entryOf } from "../../turn/running/dispatch.ts";
 import { type Parameter, parameterWithSchema, usersOf, valuesOfParameter } from "./parameters.ts";
 import { hasChoice, isKnown, unknownShape, unsupportedIn, type ValueShape } from "./shapes.ts";
 import { Sources } from "./sources.ts";

@@ -5,11 +5,11 @@
 import { maxKeyLength, nameOfKey } from "../../base/service-key.ts";
 import { AppDefinition } from "../../service/app.ts";
 import type { KindDefinition, KindKey } from "../../service/kinds.ts";
+import { entryOf } from "../../service/message-table.ts";
 import type { ServiceClass } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { servicesCalled } from "../../sim/world/keys-of-kinds.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
-import { entryOf } from "../../turn/running/dispatch.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { firstParameterName } from "./sources.ts";
 import { type Hints, noHints, type SeenValue, stringsFor } from "./values.ts";

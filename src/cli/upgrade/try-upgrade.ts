@@ -27,6 +27,7 @@ import { MessagesOfPeers, type RefusedMessages } from "./messages-of-peers.ts";
 import type { PendingReport } from "../../observe/state/pending.ts";
 import { pendingOfNode } from "../../observe/state/key-reports.ts";
 import { describeTurns, type TurnsRead } from "../../observe/log/read-turns.ts";
+import { type SuspendedFate, suspendedFates, type ResumeEntry, resumeEntries } from "../../turn/suspended-fates.ts";
 import {
   changesByClass,
   changesByService,
@@ -36,7 +37,6 @@ import {
   type ServiceChanges,
   UpgradeTurn,
 } from "./upgrade-changes.ts";
-import { resumeEntries, type ResumeEntry, type SuspendedFate, suspendedFates } from "./suspended-fates.ts";
 import { requireDirectory, requireIntactLog, loadInto } from "../../observe/log/read-directory.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
 

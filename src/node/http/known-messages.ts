@@ -4,9 +4,9 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
+import { entryOf, requireEntry, requireMessageEntry } from "../../service/message-table.ts";
 import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
-import { entryOf, requireEntry, requireMessageEntry } from "../../turn/running/dispatch.ts";
 import type { MessageKind } from "./http-edge.ts";
 import { asksForKey, type Route } from "./router.ts";
 

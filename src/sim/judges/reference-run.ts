@@ -32,7 +32,6 @@ import type { TurnResult } from "../../turn/running/turn-result.ts";
 import { askedName, tablesByKeyName } from "../world/keys-of-kinds.ts";
 import { everySuspendedCall, wholeTables } from "../world/whole-state.ts";
 import { renewVolatiles } from "../../heap/loading/make-volatiles.ts";
-import { objectsOfKey } from "../../turn/keys/open-answers.ts";
 
 /** The arguments of a client's calls, as bytes. */
 export type EncodedCalls = ReadonlyMap<string, readonly EncodedCall[]>;
@@ -241,7 +240,7 @@ class ReferenceNode {
     const service = state.keyed!.get(name);
     if (service === undefined) return;
     this.#awake.delete(service);
-    renewVolatiles(this.#heap, objectsOfKey(state, this.#executor.keyIndexes!.work, name, service));
+    renewVolatiles(this.#heap, this.#executor.keyIndexes!.work.objectsOf(name, service));
   }
 
   #firstTurn({ consumed, clock }: RecordedTurn): TurnResult {

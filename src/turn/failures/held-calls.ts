@@ -10,11 +10,11 @@ import type { Outcome } from "../../base/rejection.ts";
 import { splitHandler } from "../../base/service-key.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { AppDefinition } from "../../service/app.ts";
+import { entryOf } from "../../service/message-table.ts";
 import type { ServiceClass } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { watchCallsAbove } from "../running/clean-calls.ts";
-import { entryOf } from "../running/dispatch.ts";
 import { hasFailed, runEffectAgain } from "./failed-effects.ts";
 import type { EndedCall, HeldCall, HeldRequest } from "../state/letter-inputs.ts";
 import {

@@ -8,6 +8,7 @@ import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { isYielding } from "../../service/effect.ts";
 import type { KindDefinition } from "../../service/kinds.ts";
+import { entryOf } from "../../service/message-table.ts";
 import {
   maxArguments,
   minArguments,
@@ -16,7 +17,6 @@ import {
   parametersOfEffect,
 } from "../../service/parameters.ts";
 import { classOfService, findMethod } from "../../service/service-class.ts";
-import { entryOf } from "../running/dispatch.ts";
 import { countGiven } from "../sorted/code-tags.ts";
 import { spaceOf } from "../sorted/sleeper-format.ts";
 import type { LastOutline } from "../state/code-outline.ts";

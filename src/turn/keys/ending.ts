@@ -16,7 +16,7 @@ import { dropSuspended } from "./erasing.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import type { KeyWork } from "./key-work.ts";
 import { markEffectsOfEnded } from "./last-effects.ts";
-import { objectsOfKey, type OpenAnswer, openAnswersAmong, waitingOriginOf } from "./open-answers.ts";
+import { type OpenAnswer, openAnswersAmong, waitingOriginOf } from "./open-answers.ts";
 import { serviceOfWork, serviceOfCall, isAwaited, reachableFrom } from "../work/key-of-work.ts";
 import { isHeldLetter } from "../work/letter-view.ts";
 
@@ -29,7 +29,7 @@ export function settleEnded(turn: ActiveTurn, indexes: KeyIndexes, name: string,
   const ownCalls = callsToItself(state, work, name, service);
   const canRun = canStillRun(state, work, name, service, ownCalls);
   if (canRun && entry !== undefined) return;
-  const answers = openAnswersAmong(objectsOfKey(state, work, name, service), service);
+  const answers = openAnswersAmong(work.objectsOf(name, service), service);
   if (canRun) {
     noteEnded(state, service, name, false);
     if (answers.some(hasCaller)) noteWaitingCaller(turn, name);
@@ -69,7 +69,7 @@ function dropTimers(turn: ActiveTurn, work: KeyWork, name: string, service: obje
   }
   const answers = openAnswersAmong(reachableFrom(state, args), service);
   if (answers.length === 0) return;
-  const kept = objectsOfKey(state, work, name, service);
+  const kept = work.objectsOf(name, service);
   for (const answer of answers) if (!kept.has(answer)) answer.reject(endedError(name));
   work.addUncommitted();
 }
@@ -91,7 +91,7 @@ function callsToItself(state: NodeState, work: KeyWork, name: string, service: o
   const candidates = replies.filter((reply) => isCallTo(name, reply) && serviceOfWork(state, reply) === service);
   if (candidates.length === 0) return new Set();
   const received = new Set<number>();
-  for (const object of objectsOfKey(state, work, name, service)) {
+  for (const object of work.objectsOf(name, service)) {
     const origin = waitingOriginOf(object);
     // A later key of the same name may have got the call.
     const owner = object instanceof SuspendedCall ? serviceOfCall(state, object.promise) : service;

@@ -40,7 +40,7 @@ import { YieldedValues } from "../state/yielded-values.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { senderWithin } from "./key-work.ts";
 import { markLastEffects } from "./last-effects.ts";
-import { objectsOfKey, openAnswersAmong } from "./open-answers.ts";
+import { openAnswersAmong } from "./open-answers.ts";
 import { requireRestorable, restoreKey } from "./waking.ts";
 import { mergeSorted } from "../state/sorted-texts.ts";
 import { keyOfInput, serviceOfInput } from "../work/key-of-work.ts";
@@ -212,7 +212,7 @@ class KeyErasure {
   }
 
   #refuseOpenAnswers(service: object, suspended: readonly SuspendedCall[]): void {
-    const objects = objectsOfKey(this.#state, this.#indexes.work, this.#name, service);
+    const objects = this.#indexes.work.objectsOf(this.#name, service);
     this.#entries += Math.ceil(objects.size / objectsPerEntry);
     for (const object of objects) if (object instanceof YieldedValues) this.#abortUnasked(object);
     const answers = openAnswersAmong(objects, service);

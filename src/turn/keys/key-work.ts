@@ -20,7 +20,7 @@ import { nameOfService } from "../state/service-table.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import type { TableWatcher } from "../state/table-watcher.ts";
 import { WorkTable } from "./work-table.ts";
-import { keyNamed, keyOfWork, type Work } from "../work/key-of-work.ts";
+import { keyNamed, keyOfWork, type Work, reachableFrom } from "../work/key-of-work.ts";
 
 type AnyTable = Pick<WorkTable<unknown, unknown>, "watch" | "addUncommitted" | "forgetUncommitted" | "namesWith">;
 
@@ -39,6 +39,7 @@ export class KeyWork {
   readonly #answers: WorkTable<string, KeyState>;
   /** Effects come first, because an erasure goes by this order, and they would otherwise go on in the outside world. */
   readonly #all: readonly AnyTable[];
+  readonly #state: () => NodeState;
   readonly #watcher: TableWatcher;
   #hasUncommitted = false;
 
@@ -46,6 +47,7 @@ export class KeyWork {
     const keyOf = (work: Work): string | undefined => keyOfWork(state(), kinds, work);
     // These tables can have work for a name that has no service.
     const ordered = { isOrdered: true };
+    this.#state = state;
     this.#watcher = watcher;
     this.timers = new WorkTable(
       () => state().timers,
@@ -88,6 +90,16 @@ export class KeyWork {
     const entries = this.#answers.of(name);
     this.#answers.forgetUncommitted();
     return entries;
+  }
+
+  /** All that a key holds. The variables of its calls and the arguments of its timers cannot be reached from its fields. */
+  objectsOf(name: string, service: object): ReadonlySet<object> {
+    const roots = [service];
+    for (const [call] of this.suspended.of(name)) roots.push(call.promise);
+    for (const [, reply] of this.calls.of(name)) roots.push(reply);
+    for (const [, timer] of this.timers.of(name)) roots.push(timer);
+    for (const [, letter] of this.dead.of(name)) roots.push(letter);
+    return reachableFrom(this.#state(), roots, service);
   }
 
   /** Indexes the tables that are not indexed yet. Some are made on first use. */

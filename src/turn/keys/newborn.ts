@@ -3,9 +3,9 @@ import { MaceKenError } from "../../base/error.ts";
 import { formatName } from "../../base/service-key.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { UnstoredImage } from "../../heap/images/unstored-image.ts";
+import { entryOf, requireEntry } from "../../service/message-table.ts";
 import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { entryOf, requireEntry } from "../running/dispatch.ts";
 import type { NewKey } from "../running/entered-keys.ts";
 import type { RequestMessage } from "../state/node-state.ts";
 

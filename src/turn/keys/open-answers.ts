@@ -2,22 +2,11 @@
  * Finds the events and deferred replies of a key for which somebody waits. No table of the node lists them, because the program may drop
  * them, so the key's objects are searched. That costs as much as the key is large, once, when the key goes.
  */
-import { DeferredState, EventState, type NodeState, type Origin } from "../state/node-state.ts";
+import { DeferredState, EventState, type Origin } from "../state/node-state.ts";
 import { SuspendedCall } from "../state/suspended-call.ts";
-import type { KeyWork } from "./key-work.ts";
-import { isAwaited, reachableFrom } from "../work/key-of-work.ts";
+import { isAwaited } from "../work/key-of-work.ts";
 
 export type OpenAnswer = EventState | DeferredState;
-
-/** The objects from which all that a key holds can be reached: the variables of its calls and the arguments of its timers are not in its fields. */
-export function objectsOfKey(state: NodeState, work: KeyWork, name: string, service: object): ReadonlySet<object> {
-  const roots = [service];
-  for (const [call] of work.suspended.of(name)) roots.push(call.promise);
-  for (const [, reply] of work.calls.of(name)) roots.push(reply);
-  for (const [, timer] of work.timers.of(name)) roots.push(timer);
-  for (const [, letter] of work.dead.of(name)) roots.push(letter);
-  return reachableFrom(state, roots, service);
-}
 
 export function openAnswersAmong(objects: Iterable<object>, service: object): OpenAnswer[] {
   // An object that keys share may hold the events of other keys. Data of earlier releases do not say whose they are.

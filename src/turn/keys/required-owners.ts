@@ -5,7 +5,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import { formatName, nameOfPath } from "../../base/service-key.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { requireEntry } from "../running/dispatch.ts";
+import { requireEntry } from "../../service/message-table.ts";
 import { LiveRead, topics } from "../state/live-reads.ts";
 import type { RequestMessage } from "../state/node-state.ts";
 import type { KeyIndexes } from "./key-indexes.ts";

@@ -9,8 +9,8 @@
 import { runIn } from "../../base/async-context.ts";
 import { Queue } from "../../base/queue.ts";
 import { isPathName, splitHandler } from "../../base/service-key.ts";
+import { entryOf } from "../../service/message-table.ts";
 import { classOfService } from "../../service/service-class.ts";
-import { entryOf } from "./dispatch.ts";
 import { isLockedOut } from "./exclusive.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { findService } from "../state/service-table.ts";

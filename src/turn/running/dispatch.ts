@@ -6,7 +6,8 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { MaceKenError } from "../../base/error.ts";
 import type { Heap } from "../../heap/heap.ts";
-import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
+import { type Addressed, formatRequest, requireMessageEntry } from "../../service/message-table.ts";
+import type { MessageEntry } from "../../service/messages.ts";
 import { classOfService, methodOf, type Handler } from "../../service/service-class.ts";
 import { refuseThenable } from "./call-handler.ts";
 import { isLockedOut } from "./exclusive.ts";
@@ -24,8 +25,6 @@ export type Dispatch =
     }
   | { readonly kind: "defer"; readonly service: object; readonly isLocked?: true }
   | { readonly kind: "drop" };
-
-const plainEntry: MessageEntry = {};
 
 /** `service`: the one that the request is for, if there is one. Throws MaceKenError for what is refused. */
 export function dispatch(state: NodeState, heap: Heap, request: RequestMessage, service: object | undefined): Dispatch {
@@ -58,34 +57,11 @@ export function requireReadable({ service, method, refused }: RequestMessage): v
     );
 }
 
-type Addressed = Pick<RequestMessage, "service" | "method" | "sender">;
-
-/** `ann@example.org.add`, for people. */
-export function formatRequest({ service, method }: Pick<RequestMessage, "service" | "method">): string {
-  return `${formatName(service)}.${method}`;
-}
-
 export function guarded({ service, method }: Addressed): MaceKenError {
   return new MaceKenError(
     "MK_GUARDED",
     `${formatName(service)}.${method} is not accepted in the service's current state`,
   );
-}
-
-/** The entry of the message that somebody asks for. Throws MaceKenError if there is none for this sender. */
-export function requireMessageEntry(request: Addressed, service: object | undefined): MessageEntry {
-  if (service === undefined)
-    throw new MaceKenError("MK_SERVICE_UNKNOWN", `there is no service ${formatName(request.service)} on this node`);
-  return requireEntry(request, classOfService(service));
-}
-
-/** Like `requireMessageEntry`, by class, for a service that need not exist. */
-export function requireEntry(request: Addressed, type: ServiceClass): MessageEntry {
-  const entry = entryOf(type, request.method);
-  if (entry === undefined)
-    throw new MaceKenError("MK_METHOD_UNKNOWN", `${formatName(request.service)} has no message ${request.method}`);
-  requireAllowedOrigin(entry, request);
-  return entry;
 }
 
 /** Whether the error says that there is no such message. */
@@ -99,30 +75,6 @@ function holds(heap: Heap, guard: (service: never) => unknown, service: object, 
   // A promise is always truthy, so the guard would always hold.
   refuseThenable(answer, what);
   return Boolean(answer);
-}
-
-/**
- * Only own entries of the `messages` table count, and only when the service has such a method: `constructor` and
- * `__proto__` cannot be called.
- */
-export function entryOf(type: ServiceClass, method: string): MessageEntry | undefined {
-  const table = type.messages;
-  if (table === undefined || !Object.hasOwn(table, method)) return undefined;
-  const entry = table[method];
-  if (entry === undefined || typeof (type.prototype as Record<string, unknown>)[method] !== "function")
-    return undefined;
-  return entry === true ? plainEntry : entry;
-}
-
-function requireAllowedOrigin(entry: MessageEntry, request: Addressed): void {
-  const from = entry.from ?? "any";
-  if (from === "any") return;
-  const isPeer = request.sender.kind === "node" || request.sender.kind === "self";
-  if ((from === "peers") !== isPeer)
-    throw new MaceKenError(
-      "MK_ORIGIN_REFUSED",
-      `${formatRequest(request)} does not accept callers of the kind "${request.sender.kind}"`,
-    );
 }
 
 function validate(entry: MessageEntry, request: RequestMessage): readonly unknown[] {

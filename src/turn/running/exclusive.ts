@@ -7,18 +7,13 @@ import { durationRemedy, millisecondsOf } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
+import { isInGroup } from "../../service/message-table.ts";
 import type { FailureRule, ServiceClass } from "../../service/messages.ts";
 import { releaseGroup, type NodeState, type TimerState } from "../state/node-state.ts";
 import { activeTurn, type ActiveTurn } from "./active-turn.ts";
 import { watchCallsAbove } from "./clean-calls.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
-
-export function isInGroup({ exclusive }: ServiceClass, method: string): boolean {
-  if (exclusive === undefined || exclusive === true) return exclusive === true;
-  const messages = "messages" in exclusive ? exclusive.messages : exclusive;
-  return messages === true || messages.includes(method);
-}
 
 /** Whether the message must wait until the call that has locked its group has ended. */
 export function isLockedOut(state: NodeState, type: ServiceClass, service: string, method: string): boolean {

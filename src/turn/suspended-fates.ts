@@ -6,22 +6,21 @@
  * `SleeperPlan` has a *specimen*, a dummy frame, for each group of their frames that are alike. A *retired* module is
  * an earlier version of a module that the app still loads for its suspended calls.
  */
-import type { CallFrame } from "../../async/call-frame.ts";
-import { awaitNumberOf } from "../../async/same-awaits.ts";
-import { describeFrame, framesBelow, isSuspended, isOutdated } from "../../async/suspended-calls.ts";
-import { shortName } from "../../heap/classes/class-record.ts";
-import { classOfInstance } from "../../heap/classes/class-registry.ts";
-import { isOfRetiredModule } from "../../heap/loading/retired-classes.ts";
-import type { AppDefinition } from "../../service/app.ts";
-import { findMethod } from "../../service/service-class.ts";
-import { outdatedHeldFrames } from "../../turn/failures/held-calls.ts";
-import type { SleeperPlan } from "../../turn/start/sleeper-plan.ts";
-import type { UpgradeWarning } from "../../turn/start/upgrade-facts.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
-import { fateOf, keptArguments } from "../../turn/failures/outdated-frames.ts";
-import { entriesFor, functionOf, resumeEntriesOf } from "../../turn/failures/resume-entries.ts";
-import { allServices } from "../../turn/state/service-table.ts";
-import { waitingCalls } from "../../turn/state/suspended-call.ts";
+import type { CallFrame } from "../async/call-frame.ts";
+import { awaitNumberOf } from "../async/same-awaits.ts";
+import { describeFrame, framesBelow, isSuspended, isOutdated } from "../async/suspended-calls.ts";
+import { shortName } from "../heap/classes/class-record.ts";
+import { classOfInstance } from "../heap/classes/class-registry.ts";
+import { isOfRetiredModule } from "../heap/loading/retired-classes.ts";
+import type { AppDefinition } from "../service/app.ts";
+import { findMethod } from "../service/service-class.ts";
+import { outdatedHeldFrames } from "./failures/held-calls.ts";
+import type { SleeperPlan } from "./start/sleeper-plan.ts";
+import type { NodeState } from "./state/node-state.ts";
+import { fateOf, keptArguments } from "./failures/outdated-frames.ts";
+import { entriesFor, functionOf, resumeEntriesOf } from "./failures/resume-entries.ts";
+import { allServices } from "./state/service-table.ts";
+import { waitingCalls } from "./state/suspended-call.ts";
 
 export interface SuspendedFate {
   /** `Bank.transfer` */
@@ -161,18 +160,3 @@ export function resumeEntries(state: NodeState, asleep: SleeperPlan): ResumeEntr
   });
 }
 
-/** An entry whose calls have simply ended is no reason for a warning. */
-export function resumeWarnings(entries: readonly ResumeEntry[]): UpgradeWarning[] {
-  return entries.flatMap(({ class: name, entry, method, hasMethod, count, others }) => {
-    const warning = (problem: string, remedy: string): UpgradeWarning[] => [
-      { kind: "resume-entry", message: `the entry "${entry}" of ${name}.resume ${problem}`, remedy },
-    ];
-    if (!hasMethod) return warning(`names ${method}, which is no method`, "Name a method of the class.");
-    if (functionOf(entry) === entry) return warning("names no await", `Write "${entry}#1" for the first one.`);
-    if (count > 0 || others.length === 0) return [];
-    return warning(
-      "matches no suspended call",
-      `Calls of that function match ${others.map((each) => `"${each}"`).join(", ")}.`,
-    );
-  });
-}

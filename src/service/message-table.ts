@@ -1,0 +1,68 @@
+/** Reads what a class declares about its messages: which there are, who may send them, and which exclude each other. Needs no turn. */
+import { MaceKenError } from "../base/error.ts";
+import { formatName } from "../base/service-key.ts";
+import type { MessageEntry, ServiceClass } from "./messages.ts";
+import { classOfService } from "./service-class.ts";
+import type { Sender } from "./turn-context.ts";
+
+const plainEntry: MessageEntry = {};
+
+/**
+ * Only own entries of the `messages` table count, and only when the service has such a method: `constructor` and
+ * `__proto__` cannot be called.
+ */
+export function entryOf(type: ServiceClass, method: string): MessageEntry | undefined {
+  const table = type.messages;
+  if (table === undefined || !Object.hasOwn(table, method)) return undefined;
+  const entry = table[method];
+  if (entry === undefined || typeof (type.prototype as Record<string, unknown>)[method] !== "function")
+    return undefined;
+  return entry === true ? plainEntry : entry;
+}
+
+/** Who asks for which message. */
+export interface Addressed {
+  readonly service: string;
+  readonly method: string;
+  readonly sender: Sender;
+}
+
+/** The entry of the message that somebody asks for. Throws MaceKenError if there is none for this sender. */
+export function requireMessageEntry(request: Addressed, service: object | undefined): MessageEntry {
+  if (service === undefined)
+    throw new MaceKenError("MK_SERVICE_UNKNOWN", `there is no service ${formatName(request.service)} on this node`);
+  return requireEntry(request, classOfService(service));
+}
+
+/** Like `requireMessageEntry`, by class, for a service that need not exist. */
+export function requireEntry(request: Addressed, type: ServiceClass): MessageEntry {
+  const entry = entryOf(type, request.method);
+  if (entry === undefined)
+    throw new MaceKenError("MK_METHOD_UNKNOWN", `${formatName(request.service)} has no message ${request.method}`);
+  requireAllowedOrigin(entry, request);
+  return entry;
+}
+
+function requireAllowedOrigin(entry: MessageEntry, request: Addressed): void {
+  const from = entry.from ?? "any";
+  if (from === "any") return;
+  const isPeer = request.sender.kind === "node" || request.sender.kind === "self";
+  if ((from === "peers") !== isPeer)
+    throw new MaceKenError(
+      "MK_ORIGIN_REFUSED",
+      `${formatRequest(request)} does not accept callers of the kind "${request.sender.kind}"`,
+    );
+}
+
+/** `ann@example.org.add`, for people. */
+export function formatRequest({ service, method }: Pick<Addressed, "service" | "method">): string {
+  return `${formatName(service)}.${method}`;
+}
+
+/** Whether the message belongs to the class's `exclusive` group. */
+export export function isInGroup({ exclusive }: ServiceClass, method: string): boolean {
+  if (exclusive === undefined || exclusive === true) return exclusive === true;
+  const messages = "messages" in exclusive ? exclusive.messages : exclusive;
+  return messages === true || messages.includes(method);
+}
+
