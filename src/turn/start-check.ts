@@ -10,7 +10,6 @@ import type { ClassChange, OutdatedObjects } from "../heap/loading/outdated-obje
 import type { AppDefinition } from "../service/app.ts";
 import type { RestartWork } from "./birth-and-restart.ts";
 import { checkApp, describeFit, requireCompatibleVersion, requireSamePart } from "./check-app.ts";
-import type { TurnExecutor } from "./executor.ts";
 import {
   type ArgumentProblem,
   findOutdatedArguments,
@@ -22,7 +21,7 @@ import { liveRoots } from "./keys/live-roots.ts";
 import type { TurnClock } from "./running/turn-ports.ts";
 import { countDueKeys } from "./sorted/code-tags.ts";
 import { SleeperPlan } from "./start/sleeper-plan.ts";
-import { SleeperTrials } from "./start/sleeper-trials.ts";
+import { SleeperTrials, type TrialPorts } from "./start/sleeper-trials.ts";
 import { SleepingCode } from "./start/sleeping-code.ts";
 import {
   changedConstantNotes,
@@ -36,8 +35,11 @@ import {
 import { distinct, judgeHarm } from "./start/upgrade-harm.ts";
 import { hasSameOutline, LastOutline, noteOutline } from "./state/code-outline.ts";
 import type { NodeState } from "./state/node-state.ts";
-import { KeyView } from "./view/key-view.ts";
+import { type KeySource, KeyView } from "./view/key-view.ts";
 import { sleepingEffectGroups } from "./sorted/effect-entries.ts";
+
+/** What the check needs of the executor. */
+type CheckedExecutor = KeySource & TrialPorts["executor"];
 
 export interface StartCheckOptions {
   readonly name: string;
@@ -61,7 +63,7 @@ export interface StartFindings {
 export class StartCheck {
   readonly findings: StartFindings = { warningNotes: [] };
   readonly #loader: HeapLoader;
-  readonly #executor: TurnExecutor;
+  readonly #executor: CheckedExecutor;
   readonly #options: StartCheckOptions;
   readonly #note: (note: StartNote) => void;
   #outline: LastOutline | undefined;
@@ -70,7 +72,7 @@ export class StartCheck {
   readonly #problems = new Map<string, ArgumentProblem>();
   #mayChangeSleepers = false;
 
-  constructor(loader: HeapLoader, executor: TurnExecutor, options: StartCheckOptions, note: (note: StartNote) => void) {
+  constructor(loader: HeapLoader, executor: CheckedExecutor, options: StartCheckOptions, note: (note: StartNote) => void) {
     this.#loader = loader;
     this.#executor = executor;
     this.#options = options;

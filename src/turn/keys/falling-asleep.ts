@@ -37,7 +37,10 @@ import { maxBatch, type SortedBatch } from "../sorted/sorted-store.ts";
 import { erasureOf } from "../state/erasures.ts";
 import { EffectState, EventState, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
 import { SuspendedCall } from "../state/suspended-call.ts";
-import type { KeyIndexes } from "./key-indexes.ts";
+import type { KeyWork } from "./key-work.ts";
+import type { RecentKeys } from "./recent-keys.ts";
+import type { Sleepers } from "../sorted/sleepers.ts";
+import type { Kinds } from "../../service/kinds.ts";
 import { callingServiceOf, isForwardedEvent, waitingOriginOf } from "./open-answers.ts";
 import { workTagsOf } from "./sleeper-work.ts";
 import { heldFramesOf, leaveStubs, type Letters, lettersToSleep } from "./sleeping-letters.ts";
@@ -68,6 +71,14 @@ export interface StuckKeys {
 /** For warnings about keys that cannot sleep. */
 export const sharingRemedy =
   "Sleeping keys can share data, up to 100,000 objects in a node, but no services, timers, promises, replies or ArrayBuffers. Keep a ref or a copy instead, or declare the kind with { sleep: false }.";
+
+/** What a sweep needs of the indexes of keys (keys/key-indexes.ts). */
+interface SweptIndexes {
+  readonly kinds: Kinds;
+  readonly work: KeyWork;
+  readonly recent: RecentKeys;
+  readonly sleepers: Sleepers;
+}
 
 export interface SleepPlan {
   /** The most recently used keys stay awake as long as they fit into this. */
@@ -122,7 +133,7 @@ export class FallingAsleep {
   #dueBytes = 0;
   readonly #heap: Heap;
   readonly #state: NodeState;
-  readonly #indexes: KeyIndexes;
+  readonly #indexes: SweptIndexes;
   readonly #replies: WaitingReplies;
   readonly #plan: SleepPlan;
   readonly #sharing: SharingCheck;
@@ -130,7 +141,7 @@ export class FallingAsleep {
   readonly #image = new Writer(4096);
   #sliceEnd = sliceWork;
 
-  constructor(heap: Heap, indexes: KeyIndexes, replies: WaitingReplies, plan: SleepPlan) {
+  constructor(heap: Heap, indexes: SweptIndexes, replies: WaitingReplies, plan: SleepPlan) {
     const state = heap.root as NodeState;
     this.#heap = heap;
     this.#state = state;
@@ -390,7 +401,7 @@ export class FallingAsleep {
 }
 
 /** Whether the key has an effect or a timer that waits. An owner with many such keys should begin no more work. */
-export function isPinned({ work }: KeyIndexes, name: string, plan: Pick<SleepPlan, "isTimerAside">): boolean {
+export function isPinned({ work }: SweptIndexes, name: string, plan: Pick<SleepPlan, "isTimerAside">): boolean {
   if (work.effects.has(name)) return true;
   return work.timers.of(name).some(([id]) => plan.isTimerAside(id));
 }
