@@ -1,6 +1,6 @@
 /**
  * Promises that a function stopped waiting for in this turn, before they were settled: it was cancelled, or it timed
- * out. turn/failures/obsolete-effects.ts checks whether anybody still needs them.
+ * out. turn/work/obsolete-effects.ts checks whether anybody still needs them.
  */
 import { none } from "../base/short-list.ts";
 import { turnCount } from "../heap/changes/barrier.ts";

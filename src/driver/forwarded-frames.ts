@@ -12,9 +12,9 @@ import type { Writer } from "../codec/writer.ts";
 import type { Caller, ExternalRequest, Repetition } from "../kernel/contract/kernel-input.ts";
 import { frameType, forwardedFrame } from "../protocol/frame.ts";
 import type { AppDefinition } from "../service/app.ts";
-import type { AcceptsAnswer } from "../turn/running/turn-input.ts";
+import type { AcceptsAnswer } from "../turn/contract/turn-input.ts";
 import { LiveRead } from "../turn/state/live-reads.ts";
-import { byteOf, outcomeFrom } from "../turn/state/outcome-bytes.ts";
+import { byteOf, outcomeFrom } from "../codec/outcome-bytes.ts";
 
 export type OutsideRequest = Omit<ExternalRequest, "kind" | "request">;
 

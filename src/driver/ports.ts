@@ -7,7 +7,7 @@ import type { Outcome } from "../base/rejection.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import type { TimeOfStep } from "../kernel/contract/kernel-input.ts";
 import type { EffectRequest, Note } from "../kernel/contract/kernel-effect.ts";
-import type { AcceptsAnswer } from "../turn/running/turn-input.ts";
+import type { AcceptsAnswer } from "../turn/contract/turn-input.ts";
 import type { SortedFiles } from "../log/sorted/sorted-files.ts";
 import type { SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";

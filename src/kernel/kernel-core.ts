@@ -8,9 +8,9 @@ import { assert, unreachable } from "../base/assert.ts";
 import { Heap } from "../heap/heap.ts";
 import { OutboxWatch } from "../protocol/outbox-watch.ts";
 import { TurnExecutor } from "../turn/executor.ts";
-import type { RestartWork } from "../turn/birth-and-restart.ts";
+import type { RestartWork } from "../turn/start/birth-and-restart.ts";
 import { declareTables, labelsOfRoot, NodeState } from "../turn/state/node-state.ts";
-import type { TurnOutputs } from "../turn/running/turn-outputs.ts";
+import type { TurnOutputs } from "../turn/contract/turn-outputs.ts";
 import { KeyView } from "../turn/view/key-view.ts";
 import type { TurnMethods } from "./contract/kernel-observer.ts";
 import { AnswerStorage } from "./requests/answer-storage.ts";
@@ -56,7 +56,7 @@ import { KeyMemory } from "./requests/key-memory.ts";
 import { UnsentAnswers } from "./requests/unsent-answers.ts";
 import { KeyExpiry } from "./requests/key-expiry.ts";
 import { turnPortsOf } from "./turn-ports-of.ts";
-import type { TurnClock } from "../turn/running/turn-ports.ts";
+import type { TurnClock } from "../turn/contract/turn-ports.ts";
 import { countDeath } from "./start/count-death.ts";
 
 /** An output of a turn to the outside, other than a message to a peer. */

@@ -2,7 +2,7 @@
 import type { HeapView } from "../heap/heap.ts";
 import type { Channel } from "../protocol/channel.ts";
 import type { Outbox } from "../protocol/outbox.ts";
-import type { StuckKeys } from "../turn/keys/falling-asleep.ts";
+import type { StuckKeys } from "../turn/sleep/falling-asleep.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
 import type { KeyView } from "../turn/view/key-view.ts";
 import type { KernelCounters, KernelLimits, KernelOptions } from "./contract/kernel-options.ts";

@@ -6,12 +6,12 @@ import { MaceKenError } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { Writer } from "../codec/writer.ts";
 import { failureOutcome } from "../turn/executor.ts";
-import type { TurnInput } from "../turn/running/turn-input.ts";
+import type { TurnInput } from "../turn/contract/turn-input.ts";
 import type { ExternalRequest } from "./contract/kernel-input.ts";
 import type { Kernel } from "./kernel.ts";
 import { coreOf, type KernelCore } from "./kernel-core.ts";
 import type { KernelLoader } from "./kernel-loader.ts";
-import { isDiskNeed, type TurnResult } from "../turn/running/turn-result.ts";
+import { isDiskNeed, type TurnResult } from "../turn/contract/turn-result.ts";
 import { LiveRead } from "../turn/state/live-reads.ts";
 import { StandbyChanges } from "./standby-changes.ts";
 

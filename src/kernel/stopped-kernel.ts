@@ -8,7 +8,7 @@ import type { SortedEntry } from "../base/sorted-files.ts";
 import { everyEffect, flushedEntries } from "../turn/operator-turns.ts";
 import { activeTurn } from "../turn/running/active-turn.ts";
 import { declareTables } from "../turn/state/node-state.ts";
-import { noteRetried } from "../turn/returned-work.ts";
+import { noteRetried } from "../turn/work/returned-work.ts";
 import type { Operation } from "./contract/kernel-input.ts";
 import type { Kernel } from "./kernel.ts";
 import { coreOf, type KernelCore } from "./kernel-core.ts";
@@ -18,7 +18,7 @@ import { operationTurn } from "./operations.ts";
 import type { KernelLoader } from "./kernel-loader.ts";
 import { NameSearch } from "./name-search.ts";
 import type { KernelSnapshot, SnapshotOptions } from "./kernel-snapshot.ts";
-import type { SystemInput } from "../turn/running/turn-input.ts";
+import type { SystemInput } from "../turn/contract/turn-input.ts";
 
 export class StoppedKernel {
   readonly #kernel: KernelCore;

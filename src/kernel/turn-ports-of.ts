@@ -1,5 +1,5 @@
 /** Connects a kernel's turns to its options, limits, channels and sleeping keys. */
-import type { TurnPorts } from "../turn/running/turn-ports.ts";
+import type { TurnPorts } from "../turn/contract/turn-ports.ts";
 import type { KernelCore } from "./kernel-core.ts";
 
 export function turnPortsOf(kernel: KernelCore): TurnPorts {

@@ -5,9 +5,9 @@
 import { assert } from "../base/assert.ts";
 import type { Channel } from "../protocol/channel.ts";
 import { type Parking, parkingOf } from "../turn/parked-inputs.ts";
-import type { SystemInput, TurnInput } from "../turn/running/turn-input.ts";
-import type { OutgoingMessage, TurnOutputs } from "../turn/running/turn-outputs.ts";
-import type { DoneTurn, TurnResult, UndoneTurn } from "../turn/running/turn-result.ts";
+import type { SystemInput, TurnInput } from "../turn/contract/turn-input.ts";
+import type { OutgoingMessage, TurnOutputs } from "../turn/contract/turn-outputs.ts";
+import type { DoneTurn, TurnResult, UndoneTurn } from "../turn/contract/turn-result.ts";
 import { hasRoomForLetter } from "../turn/state/dead-letters.ts";
 import { type Attempt, runOf } from "./contract/crash-note.ts";
 import type { KernelCore } from "./kernel-core.ts";

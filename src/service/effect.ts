@@ -80,7 +80,9 @@ export interface EffectOptions<
 }
 
 /** A call may leave out the `concurrency` of `perKey`. A program that reads the parameter's type still gets a number (widened.ts). */
-type GivenKeyLimit<Read> = [Read] extends [never] ? { readonly concurrency?: number | undefined } : { readonly concurrency: number };
+type GivenKeyLimit<Read> = [Read] extends [never]
+  ? { readonly concurrency?: number | undefined }
+  : { readonly concurrency: number };
 
 type GivenOptions = EffectOptions<any[], DurationLike, GivenKeyLimit<never>>;
 

@@ -8,7 +8,7 @@ import { sharedClockNs } from "../base/timers-node.ts";
 import { BusyHandlers, livelockRemedy } from "../sim/judges/busy-handlers.ts";
 import { TurnLimit } from "../sim/judges/turn-limit.ts";
 import type { TappedTurn } from "../sim/machines/kernel-tap.ts";
-import { handlerOf, type TurnInput } from "../turn/running/turn-input.ts";
+import { handlerOf, type TurnInput } from "../turn/contract/turn-input.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
 
 /** Less than the five seconds after which Vitest and Jest give up. */

@@ -12,8 +12,8 @@ import { bytesOf, valuesOf } from "../sim/world/message-copies.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
 import { readPayload } from "../turn/state/payload.ts";
 import { findAnyService } from "../sim/world/whole-state.ts";
-import type { TurnInput } from "../turn/running/turn-input.ts";
-import type { TurnOutputs } from "../turn/running/turn-outputs.ts";
+import type { TurnInput } from "../turn/contract/turn-input.ts";
+import type { TurnOutputs } from "../turn/contract/turn-outputs.ts";
 import type { Kinds } from "../service/kinds.ts";
 
 interface SentMessage {

@@ -22,7 +22,7 @@ import { callHandler, type HandlerResult, refuseThenable } from "./running/call-
 import { consume } from "./running/consume.ts";
 import { requireReadable, dispatch, guarded, isUnknown, type Dispatch } from "./running/dispatch.ts";
 import { lockGroup } from "./running/exclusive.ts";
-import { hasFailed, keepFailedEffect } from "./failures/failed-effects.ts";
+import { hasFailed, keepFailedEffect } from "./work/failed-effects.ts";
 import type { KeyedServices } from "./keys/keyed-services.ts";
 import { eraseInput } from "./keys/erasing.ts";
 import { serviceOfPromise } from "./work/key-of-work.ts";
@@ -41,13 +41,13 @@ import {
 import { isFinalCall } from "./state/final-calls.ts";
 import { LiveRead } from "./state/live-reads.ts";
 import { hasShare } from "./state/owner-shares.ts";
-import { mayHaveRun } from "./state/outcome-bytes.ts";
+import { mayHaveRun } from "../codec/outcome-bytes.ts";
 import { getOrCreateSuspended, SuspendedCall } from "./state/suspended-call.ts";
 import { TimedPromise } from "./state/timed-promises.ts";
 import type { Batch } from "./state/yielded-values.ts";
-import { callOfInput, outcomeOf, serviceName, type TurnInput } from "./running/turn-input.ts";
+import { callOfInput, outcomeOf, serviceName, type TurnInput } from "./contract/turn-input.ts";
 import type { WaitingReplies } from "./running/waiting-replies.ts";
-import type { TurnPorts } from "./running/turn-ports.ts";
+import type { TurnPorts } from "./contract/turn-ports.ts";
 import { nameOfService } from "./state/service-table.ts";
 
 /** What becomes of a failure (held-calls.ts). */

@@ -5,12 +5,12 @@
 import { touch } from "../heap/changes/barrier.ts";
 import type { SortedFileInfo } from "../base/sorted-files.ts";
 import { forgetKey, listOnly } from "./stored-upkeep.ts";
-import type { TurnInput } from "./running/turn-input.ts";
+import type { TurnInput } from "./contract/turn-input.ts";
 import type { NodeState } from "./state/node-state.ts";
-import { dropEffect, pauseEffect, pauseEffectOf } from "./failures/failed-effects.ts";
-import { dropLetter, retryLetter } from "./failures/letter-operations.ts";
+import { dropEffect, pauseEffect, pauseEffectOf } from "./work/failed-effects.ts";
+import { dropLetter, retryLetter } from "./work/letter-operations.ts";
 import type { KeyIndexes } from "./keys/key-indexes.ts";
-import { cancelCallOfKey, cancelWaiting } from "./keys/sleeper-operations.ts";
+import { cancelCallOfKey, cancelWaiting } from "./sleep/sleeper-operations.ts";
 import type { Sleepers } from "./sorted/sleepers.ts";
 import { removeLetter } from "./state/dead-letters.ts";
 import { beginRebuild, cancelLater, retryLater } from "./keys/upkeep.ts";
@@ -20,7 +20,7 @@ import { absentServiceOf } from "./work/letter-view.ts";
 import { effectEntryKey, type EffectOfSleeper, findEffectOfSleeper } from "./sorted/effect-entries.ts";
 import { sendUpkeep } from "./running/upkeep-messages.ts";
 
-export { everyEffect } from "./failures/failed-effects.ts";
+export { everyEffect } from "./work/failed-effects.ts";
 export { flushedEntries } from "./stored-upkeep.ts";
 
 export type StateOperation =
@@ -37,7 +37,7 @@ export type StateOperation =
   | { readonly kind: "rebuildList"; readonly id: string }
   /** `id` identifies the suspended call, as `maceken calls ls` shows it. */
   | { readonly kind: "cancelCall"; readonly id: number }
-  /** For a key that may be asleep. `token` identifies the call within the key (keys/sleeper-operations.ts). */
+  /** For a key that may be asleep. `token` identifies the call within the key (sleep/sleeper-operations.ts). */
   | { readonly kind: "cancelCallOfKey"; readonly name: string; readonly token: string };
 
 /** What the operations need. The executor has all of it. */

@@ -15,7 +15,7 @@ export interface Parking {
 
 /**
  * For an input whose handler threw at every try. A request from outside is not tried again, because the caller still
- * has it. `retries` is false for such a request. `holds`: the caller waits for an operator (failures/held-calls.ts), if
+ * has it. `retries` is false for such a request. `holds`: the caller waits for an operator (work/held-calls.ts), if
  * there is room for the letter.
  */
 export function parkingOf(

@@ -1,7 +1,7 @@
 /** What an operator does to the sorted files as a whole: forgetting keys whose data are lost, and purging a stopped node. */
 import { isDamage, type SortedEntry, type SortedFileInfo } from "../base/sorted-files.ts";
 import { touch } from "../heap/changes/barrier.ts";
-import { requireRestorable } from "./keys/waking.ts";
+import { requireRestorable } from "./sleep/waking.ts";
 import { RowCounts } from "./lists/row-counts.ts";
 import { isRowKey, tableInKey, tablesOf } from "./lists/row-entries.ts";
 import { forgetExpired } from "./sorted/idempotency-counts.ts";

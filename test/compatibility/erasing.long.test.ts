@@ -50,7 +50,9 @@ function effectsIn(data: string): { running: unknown[]; failed: unknown[] } {
   const { effects, dead } = readDirectory(data).kernel.view.state;
   return {
     running: [...effects.values()].flatMap(({ args }) => args).sort(),
-    failed: [...dead.values()].flatMap(({ input }) => (input as unknown as { effect: { args: unknown[] } }).effect.args).sort(),
+    failed: [...dead.values()]
+      .flatMap(({ input }) => (input as unknown as { effect: { args: unknown[] } }).effect.args)
+      .sort(),
   };
 }
 

@@ -9,7 +9,7 @@ import { RunLedger } from "#maceken/kernel/records/run-ledger.js";
 import type { EffectTimers } from "#maceken/node/effects/effect-try.js";
 import { type EffectPorts, OutsideEffects } from "#maceken/node/effects/outside-effects.js";
 import type { Outside } from "#maceken/service/turn-context.js";
-import { TurnOutputs } from "#maceken/turn/running/turn-outputs.js";
+import { TurnOutputs } from "#maceken/turn/contract/turn-outputs.js";
 import { EffectState, NodeState, ReplyState } from "#maceken/turn/state/node-state.js";
 import type { Batch, YieldPosition } from "#maceken/turn/state/yielded-values.js";
 

@@ -10,12 +10,12 @@ import { declareTables, labelsOfRoot, NodeState } from "#maceken/turn/state/node
 import type { KernelCore } from "#maceken/kernel/kernel-core.js";
 import type { Outcome } from "#maceken/base/rejection.js";
 import { TurnExecutor, type ParkOptions } from "#maceken/turn/executor.js";
-import type { TurnResult } from "#maceken/turn/running/turn-result.js";
-import { stepAside, type StepAside } from "#maceken/turn/set-aside.js";
+import type { TurnResult } from "#maceken/turn/contract/turn-result.js";
+import { stepAside, type StepAside } from "#maceken/turn/work/set-aside.js";
 import { encodeArguments } from "#maceken/turn/state/payload.js";
-import type { TurnInput } from "#maceken/turn/running/turn-input.js";
+import type { TurnInput } from "#maceken/turn/contract/turn-input.js";
 import { stateText } from "./state-text.ts";
-import type { TurnClock } from "#maceken/turn/running/turn-ports.js";
+import type { TurnClock } from "#maceken/turn/contract/turn-ports.js";
 
 /** The input as it was before its turn ran, for another state. */
 export type Planned = (state: NodeState) => TurnInput;

@@ -10,8 +10,8 @@ import { test } from "node:test";
 import { repository } from "../lib/consumer-project.ts";
 
 const planted = [
-  ["turn/running/turn-input.ts", "TurnInput"],
-  ["turn/running/turn-input.ts", "Task"],
+  ["turn/contract/turn-input.ts", "TurnInput"],
+  ["turn/contract/turn-input.ts", "Task"],
   ["kernel/contract/kernel-input.ts", "KernelInput"],
   ["kernel/contract/kernel-input.ts", "Operation"],
   ["kernel/contract/kernel-effect.ts", "KernelEffect"],
@@ -26,7 +26,7 @@ const named = {
   "kernel/waiting/turn-queue.ts": ["#laneOf"],
   "turn/input-runner.ts": ["run"],
   "turn/running/consume.ts": ["consume"],
-  "turn/running/turn-input.ts": [
+  "turn/contract/turn-input.ts": [
     "taskOf",
     "senderOf",
     "traceOfInput",

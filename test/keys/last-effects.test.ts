@@ -7,7 +7,7 @@ import { type TestContext, test } from "node:test";
 import { touch } from "#maceken/heap/changes/barrier.js";
 import { app, effect, type Messages, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { retryLetter } from "#maceken/turn/failures/letter-operations.js";
+import { retryLetter } from "#maceken/turn/work/letter-operations.js";
 import { type ActiveTurn, activeTurn } from "#maceken/turn/running/active-turn.js";
 import { unawaitedEffectOf } from "#maceken/turn/work/letter-view.js";
 import { watchKernels } from "../sleep/watched-kernels.ts";

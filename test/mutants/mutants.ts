@@ -353,7 +353,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "held-call-not-resumed",
-    file: "turn/failures/held-calls.js",
+    file: "turn/work/held-calls.js",
     invariant: "liveness",
     find: "claim(reply, { promise });",
     replace: "",
@@ -361,7 +361,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "held-caller-forgotten",
-    file: "turn/failures/held-calls.js",
+    file: "turn/work/held-calls.js",
     invariant: "liveness",
     find: "sender, origin } });",
     replace: 'sender, origin: { kind: "local", call: 0 } } });',
@@ -369,7 +369,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "held-call-not-dropped",
-    file: "turn/failures/held-calls.js",
+    file: "turn/work/held-calls.js",
     invariant: "liveness",
     find: "turn.work.cancel(call, reason);",
     replace: ";",
@@ -706,7 +706,7 @@ export const ofSleep: readonly Mutant[] = [
   },
   {
     name: "used-key-falls-asleep",
-    file: "turn/keys/falling-asleep.js",
+    file: "turn/sleep/falling-asleep.js",
     invariant: "K1",
     find: "packed.filter((key) => this.#isUnchanged(key))",
     replace: "packed",

@@ -21,7 +21,10 @@ function namesListing(names: () => Iterable<string>, exists: (name: string) => b
 }
 
 function reader(maxEntries: number, yieldsToTurns = false): NodeReader {
-  return { kernel: { state: {}, keys: { asleep: { countWork: () => 0 } } } as never, limits: { maxMeasured: 0, maxSleepers: 0, maxEntries, yieldsToTurns } };
+  return {
+    kernel: { state: {}, keys: { asleep: { countWork: () => 0 } } } as never,
+    limits: { maxMeasured: 0, maxSleepers: 0, maxEntries, yieldsToTurns },
+  };
 }
 
 for (const yieldsToTurns of [false, true])

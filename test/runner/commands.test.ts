@@ -55,7 +55,7 @@ function unknownCommands(text: string): string[] {
 }
 
 test("pages, comments and messages name only commands that exist", () => {
-  const code = ["bench", "examples", "scripts", "test"]
+  const code = ["bench", "examples", "scripts", "src", "test"]
     .flatMap((folder) =>
       readdirSync(join(repository, folder), { recursive: true, encoding: "utf8" }).map((name) => `${folder}/${name}`),
     )

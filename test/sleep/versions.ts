@@ -4,7 +4,7 @@ import { MaceKenError } from "#maceken/base/error.js";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import type { CrashNote } from "#maceken/kernel/contract/crash-note.js";
 import { SimulatedCrashNote } from "#maceken/sim/machines/simulated-crash-note.js";
-import type { TurnWatch } from "#maceken/turn/running/turn-ports.js";
+import type { TurnWatch } from "#maceken/turn/contract/turn-ports.js";
 import { programVersion } from "../lib/program-version.ts";
 import { KernelOnFiles, type KernelSetting } from "./kernel-on-files.ts";
 

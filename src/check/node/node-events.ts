@@ -8,7 +8,7 @@ import { splitHandler } from "../../base/service-key.ts";
 import { formatOutcome, formatReceived, formatInvocation, formatTarget } from "../../sim/world/format-values.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { DeferredRequests } from "../../turn/running/deferred-requests.ts";
-import { handlerOf, messageInput, requestOf, type TurnInput } from "../../turn/running/turn-input.ts";
+import { handlerOf, messageInput, requestOf, type TurnInput } from "../../turn/contract/turn-input.ts";
 import type { EffectState } from "../../turn/state/node-state.ts";
 import type { Batch } from "../../turn/state/yielded-values.ts";
 import { readPayload } from "../../turn/state/payload.ts";

@@ -4,9 +4,9 @@
  * sender to the same service, and a peer's message first leaves its channel.
  */
 import { splitHandler } from "../../base/service-key.ts";
-import { keptFor } from "../../turn/set-aside.ts";
+import { keptFor } from "../../turn/work/set-aside.ts";
 import { incompleteParts } from "../../turn/lists/global-rows.ts";
-import { handlerOf, type TurnInput } from "../../turn/running/turn-input.ts";
+import { handlerOf, type TurnInput } from "../../turn/contract/turn-input.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 
 /** Whether any input can be postponed in this state. In most worlds that never happens. */

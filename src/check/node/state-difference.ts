@@ -11,9 +11,9 @@ import { isTrackingMethod } from "../../heap/changes/tracked-collections.ts";
 import { printView } from "../../observe/format/print-view.ts";
 import { rhythmOf } from "../../observe/state/timers.ts";
 import { defaultBounds, viewOf } from "../../observe/format/view.ts";
-import { serviceName } from "../../turn/running/turn-input.ts";
+import { serviceName } from "../../turn/contract/turn-input.ts";
 import { DeferredState, ReplyState, TimerState, type NodeState } from "../../turn/state/node-state.ts";
-import { whoWaitsFor } from "../../turn/running/who-waits.ts";
+import { whoWaitsFor } from "../../turn/contract/who-waits.ts";
 import { canonicalForm } from "./canonical-form.ts";
 import { formatTarget } from "../../sim/world/format-values.ts";
 

@@ -8,7 +8,7 @@
 import { stackWithWaits } from "../../async/passages.ts";
 import { describeError, MaceKenError, messageOf, nameAndMessageOf, stackOf } from "../../base/error.ts";
 import { splitHandler } from "../../base/service-key.ts";
-import { handlerOf, requestOf } from "../../turn/running/turn-input.ts";
+import { handlerOf, requestOf } from "../../turn/contract/turn-input.ts";
 import type { Chance } from "./chance.ts";
 import type { ClientStates } from "./clients.ts";
 import type { MessageTable } from "./messages.ts";
@@ -26,7 +26,7 @@ import type { NodeStates } from "./node-states.ts";
 import { PairTable } from "../tables/pair-table.ts";
 import { programLocation, locationOfUse, locationOfError, framesOf } from "../verdict/source-location.ts";
 import { stateDifference } from "./state-difference.ts";
-import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
+import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import { classOfService, methodOf } from "../../service/service-class.ts";
 import { allServices, findService } from "../../turn/state/service-table.ts";
 import { moduleWrites } from "../../heap/module-writes.ts";

@@ -1,6 +1,6 @@
 /** One node of a model: the states and turns that are known of it, how it can begin, and what can happen in it. */
 import { policyOf } from "../../service/effect.ts";
-import { handlerOf } from "../../turn/running/turn-input.ts";
+import { handlerOf } from "../../turn/contract/turn-input.ts";
 import { ReplyState, type NodeState, type EffectState } from "../../turn/state/node-state.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import { hasRestartHook, LoadedNode, type NodePorts } from "../node/loaded-node.ts";

@@ -27,7 +27,12 @@ import { MessagesOfPeers, type RefusedMessages } from "./messages-of-peers.ts";
 import type { PendingReport } from "../../observe/state/pending.ts";
 import { pendingOfNode } from "../../observe/state/key-reports.ts";
 import { describeTurns, type TurnsRead } from "../../observe/log/read-turns.ts";
-import { type SuspendedFate, suspendedFates, type ResumeEntry, resumeEntries } from "../../turn/suspended-fates.ts";
+import {
+  type SuspendedFate,
+  suspendedFates,
+  type ResumeEntry,
+  resumeEntries,
+} from "../../turn/start/suspended-fates.ts";
 import {
   changesByClass,
   changesByService,

@@ -2,7 +2,7 @@
 import type { SortedEntry } from "../../base/sorted-files.ts";
 import type { Channel } from "../../protocol/channel.ts";
 import type { TurnExecutor } from "../../turn/executor.ts";
-import type { TurnInput } from "../../turn/running/turn-input.ts";
+import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import type { KernelEffect } from "./kernel-effect.ts";
 import type { ExternalRequest, KernelInput } from "./kernel-input.ts";
 

@@ -7,7 +7,7 @@ import type { SortedReader } from "../../base/sorted-files.ts";
 import type { OutboxLimits } from "../../protocol/outbox-watch.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { CrashNote } from "./crash-note.ts";
-import type { TurnTracer, TurnWatch } from "../../turn/running/turn-ports.ts";
+import type { TurnTracer, TurnWatch } from "../../turn/contract/turn-ports.ts";
 import type { KernelObserver } from "./kernel-observer.ts";
 
 export interface KernelOptions {

@@ -1,5 +1,5 @@
 /** Describes the queues of effects and their runs for operators. It changes nothing in them. */
-import { findEffectOfSleeper, placeOfEffect, sleepingEffectGroups } from "../../turn/keys/sleeper-work.ts";
+import { findEffectOfSleeper, placeOfEffect, sleepingEffectGroups } from "../../turn/sleep/sleeper-work.ts";
 import type { SortedStore } from "../../turn/sorted/sorted-store.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { Run, TryHistory } from "./effect-lane.ts";

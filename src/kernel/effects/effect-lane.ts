@@ -3,7 +3,7 @@
  * waits: that of its `perKey` key, or else of its owner. A backlog may have a million of both, so they are small.
  */
 import { topOfName } from "../../base/service-key.ts";
-import type { LastTry, SleepingEffect } from "../../turn/keys/sleeper-work.ts";
+import type { LastTry, SleepingEffect } from "../../turn/sleep/sleeper-work.ts";
 import type { EffectState } from "../../turn/state/node-state.ts";
 import type { Due } from "./due-heap.ts";
 import { type Linked, LinkedList } from "./linked-list.ts";

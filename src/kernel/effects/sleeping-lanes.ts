@@ -13,7 +13,7 @@ import {
   queueRange,
   type SleepingEffect,
   sleepingEffectsIn,
-} from "../../turn/keys/sleeper-work.ts";
+} from "../../turn/sleep/sleeper-work.ts";
 import type { OnDamage, SortedStore } from "../../turn/sorted/sorted-store.ts";
 import type { EffectLane, LaneWindow } from "./effect-lane.ts";
 

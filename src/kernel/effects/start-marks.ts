@@ -7,7 +7,7 @@
  * restored, and all effects up to then may have run.
  */
 import { touch } from "../../heap/changes/barrier.ts";
-import type { SystemInput } from "../../turn/running/turn-input.ts";
+import type { SystemInput } from "../../turn/contract/turn-input.ts";
 import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
 
 /** `beganAt`: when the process began, according to the ledger (records/run-ledger.ts). */

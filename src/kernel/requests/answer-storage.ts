@@ -22,7 +22,7 @@ import {
 } from "../../turn/state/kept-answers.ts";
 import type { KeyState, NodeState } from "../../turn/state/node-state.ts";
 import type { KernelEffect } from "../contract/kernel-effect.ts";
-import type { SystemInput } from "../../turn/running/turn-input.ts";
+import type { SystemInput } from "../../turn/contract/turn-input.ts";
 import type { UnsentAnswers } from "./unsent-answers.ts";
 
 export interface AnswerLimits {

@@ -21,8 +21,8 @@ import {
   isRepetition,
   sessionKey,
 } from "../../turn/state/request-keys.ts";
-import type { TurnInput } from "../../turn/running/turn-input.ts";
-import type { RequestAnswer } from "../../turn/running/turn-outputs.ts";
+import type { TurnInput } from "../../turn/contract/turn-input.ts";
+import type { RequestAnswer } from "../../turn/contract/turn-outputs.ts";
 import type { AnswerStorage } from "./answer-storage.ts";
 import type { ExternalRequest } from "../contract/kernel-input.ts";
 import type { KeyMemory } from "./key-memory.ts";

@@ -2,7 +2,7 @@
 import { expireOnDisk, oldestOnDiskAt } from "../../turn/sorted/idempotency-counts.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { expireKeys, oldestKeyAt } from "../../turn/state/request-keys.ts";
-import type { SystemInput } from "../../turn/running/turn-input.ts";
+import type { SystemInput } from "../../turn/contract/turn-input.ts";
 import type { KernelClock } from "../time/kernel-clock.ts";
 
 const intervalMs = 60_000;

@@ -7,7 +7,7 @@ import type { Outcome } from "../../base/rejection.ts";
 import { formatName } from "../../base/service-key.ts";
 import { damagedFileOf, isDiskError, type SortedRead } from "../../base/sorted-files.ts";
 import { activeTurn } from "../../turn/running/active-turn.ts";
-import type { SystemInput } from "../../turn/running/turn-input.ts";
+import type { SystemInput } from "../../turn/contract/turn-input.ts";
 import { wakeLater } from "../../turn/running/upkeep-messages.ts";
 import { awaitsUpgrade } from "../../turn/sorted/code-tags.ts";
 import { afterAllTimers, sleeperKey } from "../../turn/sorted/sleeper-format.ts";
@@ -17,7 +17,7 @@ import type { Lane } from "../waiting/lanes.ts";
 import type { SleepPorts } from "./sleep-ports.ts";
 import { type OnListed, SortedFileList } from "./sorted-file-list.ts";
 import { pathOfShared } from "./stuck-notes.ts";
-import type { StuckKeys } from "../../turn/keys/falling-asleep.ts";
+import type { StuckKeys } from "../../turn/sleep/falling-asleep.ts";
 import { HeapSweeper } from "./sweeper.ts";
 import type { Operation } from "../contract/kernel-input.ts";
 

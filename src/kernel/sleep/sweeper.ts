@@ -1,9 +1,9 @@
 /**
  * Decides when a sweep begins, and runs it, one slice for each tick. A *sweep* moves data from the heap into sorted files: idle keys
- * (turn/keys/falling-asleep.ts), idempotency keys (requests/key-memory.ts), and then the tombstones of deleted entries. There is at most one at a time.
+ * (turn/sleep/falling-asleep.ts), idempotency keys (requests/key-memory.ts), and then the tombstones of deleted entries. There is at most one at a time.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { type AwakeReason, FallingAsleep, isPinned, type StuckKeys } from "../../turn/keys/falling-asleep.ts";
+import { type AwakeReason, FallingAsleep, isPinned, type StuckKeys } from "../../turn/sleep/falling-asleep.ts";
 import { moveCopiesToDisk } from "../../turn/lists/copies-on-disk.ts";
 import { maxBatch, type SortedBatch } from "../../turn/sorted/sorted-store.ts";
 import type { SleepPorts } from "./sleep-ports.ts";
@@ -20,7 +20,7 @@ const soonMs = 5_000;
 const timerEntryMs = 1;
 /** A deleted entry gets its tombstone after this time at the latest, so that a merge can remove its data. */
 const maxDeletedMs = 3_600_000;
-/** Sizes are measured as a loader needs them. With their indexes, the orders of `npm run bench:sleep` take 1.7 times as much in a running node. */
+/** Sizes are measured as a loader needs them. With their indexes, the orders of `npm run bench -- sleep` take 1.7 times as much in a running node. */
 const memoryPerLoadByte = 2;
 /** A start knows only the number of the awake keys, and assumes this size for each. */
 const assumedKeyBytes = 2_048;

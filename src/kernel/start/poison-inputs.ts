@@ -14,8 +14,8 @@
  * like any other.
  */
 import { formatName } from "../../base/service-key.ts";
-import { handlerOf, requestOf } from "../../turn/running/turn-input.ts";
-import type { RebuiltKey } from "../../turn/running/turn-ports.ts";
+import { handlerOf, requestOf } from "../../turn/contract/turn-input.ts";
+import type { RebuiltKey } from "../../turn/contract/turn-ports.ts";
 import { keyToWake, isUpkeep } from "../../turn/running/upkeep-messages.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { type Attempt, type CrashNote, isWorthwhile, longRunMs } from "../contract/crash-note.ts";

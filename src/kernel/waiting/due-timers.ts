@@ -1,5 +1,5 @@
 /** The lane of timers: finds the timer that fires next, among those in the heap and those of sleeping keys. */
-import type { SystemInput, TurnInput } from "../../turn/running/turn-input.ts";
+import type { SystemInput, TurnInput } from "../../turn/contract/turn-input.ts";
 import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";

@@ -7,7 +7,7 @@
  */
 import { Queue } from "../../base/queue.ts";
 import { topOfName } from "../../base/service-key.ts";
-import type { TurnInput } from "../../turn/running/turn-input.ts";
+import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
 import { type DueTimers, isCurrent, type TimerCursor, type TimerPorts } from "./due-timers.ts";

@@ -9,7 +9,7 @@
  */
 import { Queue } from "../../base/queue.ts";
 import type { Channel } from "../../protocol/channel.ts";
-import type { TurnInput } from "../../turn/running/turn-input.ts";
+import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import { type Condition, Conditions, type ConditionWait } from "./conditions.ts";
 import { TimerQueue } from "./timer-queue.ts";
 

@@ -1,7 +1,7 @@
 /** The lane of the messages that a node sends to itself: which owner each belongs to, which may begin, and how long they have waited. */
 import { Queue } from "../../base/queue.ts";
-import type { TurnInput } from "../../turn/running/turn-input.ts";
-import { keptFor } from "../../turn/set-aside.ts";
+import type { TurnInput } from "../../turn/contract/turn-input.ts";
+import { keptFor } from "../../turn/work/set-aside.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
 import type { Backlog } from "./backlog.ts";

@@ -1,7 +1,7 @@
-/** Decides what waiting means: for each need of an input that cannot run yet (turn/running/turn-result.ts), how the kernel meets it. */
+/** Decides what waiting means: for each need of an input that cannot run yet (turn/contract/turn-result.ts), how the kernel meets it. */
 import type { MaceKenError } from "../../base/error.ts";
 import type { SortedRead } from "../../base/sorted-files.ts";
-import type { Need } from "../../turn/running/turn-result.ts";
+import type { Need } from "../../turn/contract/turn-result.ts";
 import type { Condition } from "./conditions.ts";
 
 export type Waiting =

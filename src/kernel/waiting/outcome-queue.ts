@@ -6,7 +6,7 @@ import { Queue } from "../../base/queue.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { writeMessageValue } from "../../codec/message-writer.ts";
 import { Writer } from "../../codec/writer.ts";
-import type { TurnInput } from "../../turn/running/turn-input.ts";
+import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import { decodeAnswer, encodeAnswer } from "../../turn/state/kept-answers.ts";
 
 type EffectInput = Extract<TurnInput, { kind: "effect" }>;

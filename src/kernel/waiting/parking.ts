@@ -9,7 +9,7 @@ import { topOfName } from "../../base/service-key.ts";
 import { hasRoomForLetter } from "../../turn/state/dead-letters.ts";
 import type { Parking } from "../../turn/parked-inputs.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import { handlerOf } from "../../turn/running/turn-input.ts";
+import { handlerOf } from "../../turn/contract/turn-input.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import type { KernelLimits } from "../contract/kernel-options.ts";
 import type { Attempt, Ending } from "../contract/crash-note.ts";

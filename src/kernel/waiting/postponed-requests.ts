@@ -4,7 +4,7 @@
  * every request that has had no turn, they are lost with the process.
  */
 import { Queue } from "../../base/queue.ts";
-import type { TurnInput } from "../../turn/running/turn-input.ts";
+import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import type { ExternalRequest } from "../contract/kernel-input.ts";
 import { type Lane, makeLane } from "./lanes.ts";
 

@@ -8,10 +8,10 @@
  */
 import { Queue } from "../../base/queue.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import { keptFor } from "../../turn/set-aside.ts";
+import { keptFor } from "../../turn/work/set-aside.ts";
 import type { LocalMessage, NodeState } from "../../turn/state/node-state.ts";
 import { lengthOfArguments } from "../../turn/state/payload.ts";
-import { callOfInput, serviceName, type TurnInput, requestOf } from "../../turn/running/turn-input.ts";
+import { callOfInput, serviceName, type TurnInput, requestOf } from "../../turn/contract/turn-input.ts";
 import { keyToWake } from "../../turn/running/upkeep-messages.ts";
 import { makeLane, type Lane } from "./lanes.ts";
 

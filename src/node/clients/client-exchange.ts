@@ -10,7 +10,7 @@ import type { Outcome } from "../../base/rejection.ts";
 import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
 import { maxTimerMs } from "../../service/effect.ts";
 import { failureText, rememberingLookup } from "../../transport/host-lookup.ts";
-import { mayHaveRun } from "../../turn/state/outcome-bytes.ts";
+import { mayHaveRun } from "../../codec/outcome-bytes.ts";
 import type { ClientSettings } from "./client.ts";
 import { decodeOutcome, statusHeader, valueMediaType } from "../http/http-protocol.ts";
 

@@ -15,7 +15,7 @@ import { methodProxy } from "./method-proxy.ts";
 import { queryForLostSegments } from "./service-url.ts";
 import { userHeader, valueMediaType } from "../http/http-protocol.ts";
 import { validateIdempotencyKey, keyHeader } from "../http/idempotency-key.ts";
-import { outcomeFrom } from "../../turn/state/outcome-bytes.ts";
+import { outcomeFrom } from "../../codec/outcome-bytes.ts";
 
 export { MaceKenError } from "../../base/error.ts";
 export { Rejection } from "../../base/rejection.ts";

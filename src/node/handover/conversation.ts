@@ -22,7 +22,7 @@ import { Writer } from "../../codec/writer.ts";
 import { type OutsideRequest, type ReceivedRequest, readRequest, writeRequest } from "../../driver/forwarded-frames.ts";
 import { backpressureOutcome } from "../../kernel/contract/kernel-input.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import type { AcceptsAnswer } from "../../turn/running/turn-input.ts";
+import type { AcceptsAnswer } from "../../turn/contract/turn-input.ts";
 import { encodeAnswer } from "../../turn/state/kept-answers.ts";
 import { copiedBytes, copyValue, unreadable } from "../../turn/state/payload.ts";
 import type { HttpAddresses, HttpPort } from "../server/node-http.ts";

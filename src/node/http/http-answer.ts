@@ -6,7 +6,7 @@ import type { ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
 import { bareRejection, type Rejection, type Outcome } from "../../base/rejection.ts";
 import { errorBody, statusOf } from "./http-errors.ts";
-import { withDoubt } from "../../turn/state/outcome-bytes.ts";
+import { withDoubt } from "../../codec/outcome-bytes.ts";
 import type { HttpAnswer, MessageHeaders, HeadFault } from "./http-exchange.ts";
 import { didNotRunHeader, encodeOutcome, statusHeader, valueMediaType } from "./http-protocol.ts";
 import { answerFormat, mayRepeat, type BodyFormat } from "./http-request.ts";

@@ -4,7 +4,7 @@
 import { type ErrorCode, errorCodes } from "../../base/error-codes.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Rejection } from "../../base/rejection.ts";
-import { asksToRepeat } from "../../turn/state/outcome-bytes.ts";
+import { asksToRepeat } from "../../codec/outcome-bytes.ts";
 
 /** Other codes are 503 if they ask the client to repeat, and otherwise 500: the request was fine, but the node or the program was not. */
 const statuses: Partial<Record<ErrorCode, number>> = {

@@ -3,7 +3,7 @@
  * can carry every value, and the header of a client's session. Does no I/O.
  *
  * The body of a request in this media type is the argument array as a message value. An answer is an outcome as
- * turn/state/outcome-bytes.ts writes it.
+ * codec/outcome-bytes.ts writes it.
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
@@ -11,7 +11,7 @@ import { readArguments, readMessageValue } from "../../codec/message-reader.ts";
 import { writeMessageValue } from "../../codec/message-writer.ts";
 import { DecodeError, ExcessError, Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
-import { byteOf, outcomeFrom } from "../../turn/state/outcome-bytes.ts";
+import { byteOf, outcomeFrom } from "../../codec/outcome-bytes.ts";
 import type { ExternalRequest } from "../../kernel/contract/kernel-input.ts";
 import { isPrintable } from "./idempotency-key.ts";
 

@@ -2,7 +2,7 @@
  * What the HTTP edge can know about a message before its turn runs: whether it exists, and whether it only reads. The edge uses this to
  * choose between the node and a framework's own routes, and to refuse a request early. The turn has the last word.
  */
-import { MaceKenError } from "../../base/error.ts";
+import type { MaceKenError } from "../../base/error.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { entryOf, requireEntry, requireMessageEntry } from "../../service/message-table.ts";
 import type { MessageEntry, ServiceClass } from "../../service/messages.ts";

@@ -15,7 +15,7 @@ import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
 import { waitText } from "../../observe/format/phrase.ts";
 import { suspendedCallReport, waitsForOthers } from "../../observe/state/suspended.ts";
-import { sharingRemedy } from "../../turn/keys/falling-asleep.ts";
+import { sharingRemedy } from "../../turn/sleep/falling-asleep.ts";
 import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import { firstKeys } from "../../turn/view/key-view.ts";
 import type { Attention } from "./dashboard-data.ts";

@@ -17,7 +17,7 @@ import { inBatches, inSlices } from "../process/slices.ts";
 import { nameOfLetter } from "../../turn/work/key-of-work.ts";
 import { requireOwners } from "./effect-commands.ts";
 import { canRetry, summarizeLetter, outdatedFramesOf } from "../../turn/work/letter-view.ts";
-import { fateOf } from "../../turn/failures/outdated-frames.ts";
+import { fateOf } from "../../turn/work/outdated-frames.ts";
 
 export interface DeadLetterReport {
   readonly id: number;

@@ -18,7 +18,7 @@ import { formatValueList } from "../../observe/format/print-view.ts";
 import { containerContents, type ContainerContents } from "../../observe/format/view.ts";
 import type { Matches } from "../../observe/format/word-match.ts";
 import { Service } from "../../service/service.ts";
-import { serviceName } from "../../turn/running/turn-input.ts";
+import { serviceName } from "../../turn/contract/turn-input.ts";
 import {
   DeferredState,
   ReplyState,

@@ -10,8 +10,8 @@ import { MaceKenError, messageOf } from "../../base/error.ts";
 import { keyOfName, splitHandler } from "../../base/service-key.ts";
 import { joinTrace, maxTraceStateLength, splitTrace } from "../../protocol/message-traces.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { isDiskNeed, type TurnResult } from "../../turn/running/turn-result.ts";
-import type { TurnTracer } from "../../turn/running/turn-ports.ts";
+import { isDiskNeed, type TurnResult } from "../../turn/contract/turn-result.ts";
+import type { TurnTracer } from "../../turn/contract/turn-ports.ts";
 import { labelOf } from "./service-labels.ts";
 
 /** Every copy of the package keeps here what the program has registered. */

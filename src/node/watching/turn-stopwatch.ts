@@ -11,7 +11,7 @@ import { setImmediate, wallMs } from "../../base/timers-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { rareNotes } from "../../observe/format/rare-notes.ts";
 import type { Watchdog } from "./watchdog.ts";
-import type { TurnWatch } from "../../turn/running/turn-ports.ts";
+import type { TurnWatch } from "../../turn/contract/turn-ports.ts";
 import { messageOf } from "../../base/error.ts";
 
 const noteIntervalMs = 1_000;

@@ -25,8 +25,8 @@ import { handlerInFingerprint, serviceInFingerprint } from "../../turn/state/req
 import { SuspendedCall, promiseOfTimer } from "../../turn/state/suspended-call.ts";
 import { YieldedValues } from "../../turn/state/yielded-values.ts";
 import { allServices } from "../../turn/state/service-table.ts";
-import { maxDescriptionLength } from "../../turn/running/turn-input.ts";
-import { whoWaitsFor } from "../../turn/running/who-waits.ts";
+import { maxDescriptionLength } from "../../turn/contract/turn-input.ts";
+import { whoWaitsFor } from "../../turn/contract/who-waits.ts";
 import { initialFields, PatchDescriber, rootName, type Change, type ChangedObjects } from "../state/describe-patch.ts";
 import { formatValue, formatValueList } from "../format/print-view.ts";
 import { outcomeText, describePayload, requestText, type PayloadDescription } from "../state/describe-payload.ts";
@@ -522,7 +522,7 @@ class SystemDescriber {
   }
 }
 
-/** The input that the label of a record describes (turn/running/turn-input.ts). */
+/** The input that the label of a record describes (turn/contract/turn-input.ts). */
 function labelledInput(label: string): Input {
   return inputFor(label, /^(?:request|set aside) (\S+)$/.exec(label)?.[1] ?? "");
 }

@@ -6,7 +6,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import { formatName, topOfName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import { serviceName } from "../../turn/running/turn-input.ts";
+import { serviceName } from "../../turn/contract/turn-input.ts";
 import { isPausedFor } from "../../turn/state/node-state.ts";
 import { nameOfLetter, serviceOfWork } from "../../turn/work/key-of-work.ts";
 import { isHeldLetter } from "../../turn/work/letter-view.ts";

@@ -7,7 +7,7 @@ import type { NodeState } from "../../turn/state/node-state.ts";
 import { formatValue, formatValueList } from "../format/print-view.ts";
 import { type SuspendedCallReport, suspendedCallReports, suspendedCallText } from "./suspended.ts";
 import { rhythmOf, soonestTimers, type TimerReport } from "./timers.ts";
-import { serviceName } from "../../turn/running/turn-input.ts";
+import { serviceName } from "../../turn/contract/turn-input.ts";
 import { requestText } from "./describe-payload.ts";
 
 /** The first few entries of a list, and how many there are. */

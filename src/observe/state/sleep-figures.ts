@@ -3,7 +3,7 @@
  * the metrics. They are exact, and no file is read.
  */
 import type { KernelView, SleepView } from "../../kernel/kernel-view.ts";
-import type { AwakeReason, StuckKeys } from "../../turn/keys/falling-asleep.ts";
+import type { AwakeReason, StuckKeys } from "../../turn/sleep/falling-asleep.ts";
 import type { SleepFigures, StuckFigures } from "../format/sleep-lines.ts";
 import { joinedBy, merged } from "./merged.ts";
 import { countIdempotencyKeys } from "../../turn/sorted/idempotency-counts.ts";

@@ -4,7 +4,7 @@ import type { NodeState, TimerState } from "../../turn/state/node-state.ts";
 import { promiseOfTimer } from "../../turn/state/suspended-call.ts";
 import { formatValueList } from "../format/print-view.ts";
 import { firstItems } from "../../base/first-items.ts";
-import { serviceName } from "../../turn/running/turn-input.ts";
+import { serviceName } from "../../turn/contract/turn-input.ts";
 
 export interface TimerReport {
   readonly id: number;

@@ -2,7 +2,7 @@
  * Notices messages that go round between nodes without end. That is no violation, because a token in a ring is meant to.
  * But each run then lasts as long as it may, so the user is told why.
  */
-import { handlerOf, type TurnInput } from "../../turn/running/turn-input.ts";
+import { handlerOf, type TurnInput } from "../../turn/contract/turn-input.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { Consumed } from "../machines/kernel-tap.ts";
 import { BusyHandlers } from "./busy-handlers.ts";

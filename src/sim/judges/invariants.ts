@@ -9,7 +9,7 @@
  */
 import { MaceKenError, messageOf, stackOf } from "../../base/error.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
-import { handlerOf, type TurnInput } from "../../turn/running/turn-input.ts";
+import { handlerOf, type TurnInput } from "../../turn/contract/turn-input.ts";
 import type { TapListener, Consumed, TappedTurn } from "../machines/kernel-tap.ts";
 import type { SimulatedMachine } from "../machines/simulated-machine.ts";
 import type { Timeline } from "../time/timeline.ts";
@@ -18,8 +18,8 @@ import type { ChannelHistory, NodeHistory, TurnHistory } from "./turn-history.ts
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 import { formatOutcome, formatReceived, formatInvocation, formatTarget } from "../world/format-values.ts";
-import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
-import type { TurnClock } from "../../turn/running/turn-ports.ts";
+import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
+import type { TurnClock } from "../../turn/contract/turn-ports.ts";
 import { noHandlerThrows } from "../world/world-definition.ts";
 import { listedHandler } from "../world/handlers.ts";
 

@@ -7,8 +7,8 @@
  */
 import { topOfName, upkeepService } from "../../base/service-key.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
-import { handlerOf, type TurnInput } from "../../turn/running/turn-input.ts";
-import { keptFor } from "../../turn/set-aside.ts";
+import { handlerOf, type TurnInput } from "../../turn/contract/turn-input.ts";
+import { keptFor } from "../../turn/work/set-aside.ts";
 import type { LocalMessage, NodeState, TimerState } from "../../turn/state/node-state.ts";
 import { nameOfService } from "../../turn/state/service-table.ts";
 import { formatTarget } from "../world/format-values.ts";

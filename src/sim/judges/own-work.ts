@@ -2,8 +2,8 @@
  * Finds a simulated node that keeps itself busy for ever, with messages to itself or timers without a delay. Virtual time
  * hardly passes then, so the run would take minutes. Messages that circle between nodes take time, and may be intended.
  */
-import { handlerOf, type TurnInput } from "../../turn/running/turn-input.ts";
-import type { TurnClock } from "../../turn/running/turn-ports.ts";
+import { handlerOf, type TurnInput } from "../../turn/contract/turn-input.ts";
+import type { TurnClock } from "../../turn/contract/turn-ports.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { Consumed, TappedTurn } from "../machines/kernel-tap.ts";
 import { BusyHandlers, livelockRemedy } from "./busy-handlers.ts";

@@ -2,7 +2,7 @@
  * Lists the work that is left in a world: to find out whether it is quiet, and to report what is stuck when it should
  * be.
  */
-import { handlerOf } from "../../turn/running/turn-input.ts";
+import { handlerOf } from "../../turn/contract/turn-input.ts";
 import type { SimulatedClient } from "./simulated-client.ts";
 import type { SimulatedMachine } from "../machines/simulated-machine.ts";
 import { formatTarget } from "../world/format-values.ts";

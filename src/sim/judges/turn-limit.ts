@@ -9,7 +9,7 @@ import { refAddress } from "../../codec/ref-value.ts";
 import { childrenOfObject } from "../../heap/heap.ts";
 import { moduleWrites } from "../../heap/module-writes.ts";
 import { classOfService } from "../../service/service-class.ts";
-import { handlerOf, taskOf, type TurnInput } from "../../turn/running/turn-input.ts";
+import { handlerOf, taskOf, type TurnInput } from "../../turn/contract/turn-input.ts";
 import { type NodeState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
 import { everyService, wholeTables } from "../world/whole-state.ts";
 import { SuspendedCall } from "../../turn/state/suspended-call.ts";

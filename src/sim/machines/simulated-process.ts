@@ -21,7 +21,7 @@ import type { SnapshotPolicy } from "../../log/writing/snapshot-policy.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { HostPort } from "../../transport/transport.ts";
-import type { TurnWatch } from "../../turn/running/turn-ports.ts";
+import type { TurnWatch } from "../../turn/contract/turn-ports.ts";
 import type { DiskFaults } from "./disk-faults.ts";
 import type { EventOwner, WorldEvent } from "../time/event-queue.ts";
 import { KernelTap, type TapListener } from "./kernel-tap.ts";

@@ -3,7 +3,7 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { readMessageValue } from "../../codec/message-reader.ts";
 import { Reader } from "../../codec/reader.ts";
-import { byteOf, outcomeFrom } from "../../turn/state/outcome-bytes.ts";
+import { byteOf, outcomeFrom } from "../../codec/outcome-bytes.ts";
 import { encodeArguments } from "../../turn/state/payload.ts";
 
 /** Throws MK_VALUE_NOT_SENDABLE. */

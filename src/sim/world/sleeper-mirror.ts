@@ -8,7 +8,7 @@
  */
 import type { KeyRange, SortedEntry } from "../../base/sorted-files.ts";
 import { completeGroup, watchGroup } from "../../heap/loading/group-reader.ts";
-import { workTablesOf } from "../../turn/keys/sleeper-work.ts";
+import { workTablesOf } from "../../turn/sleep/sleeper-work.ts";
 import { allRowEntries } from "../../turn/lists/row-entries.ts";
 import {
   allSleepers,

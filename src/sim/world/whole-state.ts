@@ -2,7 +2,7 @@
  * Reads the tables of a simulated node as if all keys were in memory. A key that sleeps on disk takes its service,
  * timers, calls and queued effects out of these tables, so they are added from sleeper-mirror.ts.
  */
-import { handlerOf } from "../../turn/running/turn-input.ts";
+import { handlerOf } from "../../turn/contract/turn-input.ts";
 import type { EffectState, NodeState, TimerState, DeadLetter } from "../../turn/state/node-state.ts";
 import { allServices, findService } from "../../turn/state/service-table.ts";
 import type { SuspendedCall } from "../../turn/state/suspended-call.ts";

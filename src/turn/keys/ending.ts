@@ -14,9 +14,9 @@ import { callsAbove, SuspendedCall } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { dropSuspended } from "./erasing.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
-import type { KeyWork } from "./key-work.ts";
+import type { KeyWork } from "../work/key-work.ts";
 import { markEffectsOfEnded } from "./last-effects.ts";
-import { type OpenAnswer, openAnswersAmong, waitingOriginOf } from "./open-answers.ts";
+import { type OpenAnswer, openAnswersAmong, waitingOriginOf } from "../work/open-answers.ts";
 import { serviceOfWork, serviceOfCall, isAwaited, reachableFrom } from "../work/key-of-work.ts";
 import { isHeldLetter } from "../work/letter-view.ts";
 

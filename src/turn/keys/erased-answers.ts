@@ -22,7 +22,7 @@ import {
 } from "../state/kept-answers.ts";
 import { KeyState } from "../state/node-state.ts";
 import { erasedFingerprint } from "../state/request-keys.ts";
-import type { KeyWork } from "./key-work.ts";
+import type { KeyWork } from "../work/key-work.ts";
 
 /** All tombstones of a turn share one error, because making an error costs more than erasing a key. */
 const outcomes = new WeakMap<ActiveTurn, Outcome<unknown>>();

@@ -29,19 +29,19 @@ import {
   type RequestMessage,
   type ReplyState,
 } from "../state/node-state.ts";
-import { mayHaveRun } from "../state/outcome-bytes.ts";
+import { mayHaveRun } from "../../codec/outcome-bytes.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
-import type { TurnInput } from "../running/turn-input.ts";
+import type { TurnInput } from "../contract/turn-input.ts";
 import { erasureRangeBelow, erasureRangeOf } from "../sorted/idempotency-format.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { OnDamage } from "../sorted/sorted-store.ts";
 import { eraseAnswers, eraseAnswersOnDisk } from "./erased-answers.ts";
 import { YieldedValues } from "../state/yielded-values.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
-import { senderWithin } from "./key-work.ts";
+import { senderWithin } from "../work/key-work.ts";
 import { markLastEffects } from "./last-effects.ts";
-import { openAnswersAmong } from "./open-answers.ts";
-import { requireRestorable, restoreKey } from "./waking.ts";
+import { openAnswersAmong } from "../work/open-answers.ts";
+import { requireRestorable, restoreKey } from "../sleep/waking.ts";
 import { mergeSorted } from "../state/sorted-texts.ts";
 import { keyOfInput, serviceOfInput } from "../work/key-of-work.ts";
 

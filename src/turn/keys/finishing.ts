@@ -14,7 +14,7 @@ import { nameOfService } from "../state/service-table.ts";
 import { settleEnded } from "./ending.ts";
 import { beginErasure } from "./erasing.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
-import { requireOnlyRead } from "./read-copies.ts";
+import { requireOnlyRead } from "../sleep/read-copies.ts";
 import { scheduleErasure } from "./upkeep.ts";
 
 /**

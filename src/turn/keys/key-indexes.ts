@@ -6,11 +6,11 @@ import { KeyNames } from "../state/key-names.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { indexServiceNames } from "../state/service-table.ts";
 import { type TableIndex, TableWatcher } from "../state/table-watcher.ts";
-import { KeyWork } from "./key-work.ts";
+import { KeyWork } from "../work/key-work.ts";
 import { AllKeyNames } from "../sorted/all-key-names.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
-import { RecentKeys } from "./recent-keys.ts";
-import { UpgradePassRunner } from "./upgrade-pass.ts";
+import { RecentKeys } from "../sleep/recent-keys.ts";
+import { UpgradePassRunner } from "../sleep/upgrade-pass.ts";
 
 export class KeyIndexes {
   readonly kinds: Kinds;

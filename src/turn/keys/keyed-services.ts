@@ -10,7 +10,7 @@ import { formatName, keyOfName, shardName } from "../../base/service-key.ts";
 import type { Heap } from "../../heap/heap.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { Kinds } from "../../service/kinds.ts";
-import { entryOf } from "../../service/message-table.ts";
+import { entryOf, isInGroup } from "../../service/message-table.ts";
 import type { ServiceClass } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
 import type { Lists } from "../lists/lists.ts";
@@ -21,7 +21,7 @@ import type { EnteredKey } from "../running/entered-keys.ts";
 import { waitFor, waitForDisk } from "../running/needs.ts";
 import { validateService } from "../running/service-check.ts";
 import type { TurnKeys } from "../running/turn-keys.ts";
-import type { AwakeServices } from "../running/turn-ports.ts";
+import type { AwakeServices } from "../contract/turn-ports.ts";
 import type { WaitingReplies } from "../running/waiting-replies.ts";
 import { type Sleeper, sleeperTag } from "../sorted/sleeper-format.ts";
 import { Sleepers } from "../sorted/sleepers.ts";
@@ -35,11 +35,16 @@ import { eraseKey } from "./erasing.ts";
 import { KeyIndexes } from "./key-indexes.ts";
 import { Newborn, requireCreating } from "./newborn.ts";
 import { adoptPromises, serviceOfCall } from "../work/key-of-work.ts";
-import { copyBeforeUpgrade, makeReadCopy, ReadCopies, requireNoCopy, type CopyForReading } from "./read-copies.ts";
+import {
+  copyBeforeUpgrade,
+  makeReadCopy,
+  ReadCopies,
+  requireNoCopy,
+  type CopyForReading,
+} from "../sleep/read-copies.ts";
 import { requireOwner } from "./required-owners.ts";
 import { upgradeLater } from "./upkeep.ts";
-import { wakeKey, type WakingPorts } from "./waking.ts";
-import { isInGroup } from "../running/exclusive.ts";
+import { wakeKey, type WakingPorts } from "../sleep/waking.ts";
 import { awaitsUpgrade } from "../sorted/code-tags.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { AskedSleeper } from "../running/deferred-requests.ts";

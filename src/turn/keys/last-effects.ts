@@ -6,7 +6,7 @@ import { touch } from "../../heap/changes/barrier.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
 import type { EffectState, NodeState, PendingEffect } from "../state/node-state.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
-import type { KeyWork } from "./key-work.ts";
+import type { KeyWork } from "../work/key-work.ts";
 import { unawaitedEffectOf } from "../work/letter-view.ts";
 
 /** In the turn that erases the key. The effects that it has `asked` for are not stored yet, but neither are those of a key that has slept. */

@@ -7,7 +7,7 @@
  * message is a dead letter stops no erasure.
  */
 import { upkeepService } from "../../base/service-key.ts";
-import { failNextCalls, type PeerLoss } from "../failures/lost-peer.ts";
+import { failNextCalls, type PeerLoss } from "../work/lost-peer.ts";
 import { type CopyMessage, receiveCopy } from "../lists/global-rows.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { sendUpkeep } from "../running/upkeep-messages.ts";
@@ -17,7 +17,7 @@ import type { WaitingReplies } from "../running/waiting-replies.ts";
 import type { DeadLetter, RequestMessage } from "../state/node-state.ts";
 import { continueErasure } from "./erasing.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
-import { cancelCallOfKey, dropEffectOfKey, retryLetterOfKey, dropLetterOfKey } from "./sleeper-operations.ts";
+import { cancelCallOfKey, dropEffectOfKey, retryLetterOfKey, dropLetterOfKey } from "../sleep/sleeper-operations.ts";
 
 export function runUpkeep(
   turn: ActiveTurn,

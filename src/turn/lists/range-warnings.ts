@@ -3,7 +3,7 @@
  * The sequence of types is documented, so the range still returns those rows. Each list is reported once in a process.
  */
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { isDiskNeed } from "../running/turn-result.ts";
+import { isDiskNeed } from "../contract/turn-result.ts";
 
 export class RangeWarnings {
   readonly #reported = new Set<string>();

@@ -44,7 +44,7 @@ import {
   type PendingEffect,
   type StateTurn,
 } from "../state/node-state.ts";
-import type { AcceptsAnswer, MustRead } from "./turn-input.ts";
+import type { AcceptsAnswer, MustRead } from "../contract/turn-input.ts";
 import {
   beginRequest,
   copiedLength,
@@ -57,19 +57,19 @@ import {
   shortError,
 } from "../state/payload.ts";
 import type { LiveReads } from "../state/live-reads.ts";
-import { mayHaveRun } from "../state/outcome-bytes.ts";
+import { mayHaveRun } from "../../codec/outcome-bytes.ts";
 import { isNamed, lastNameOf, nameOfService } from "../state/service-table.ts";
 import type { Timetable } from "../state/timetable.ts";
 import { YieldedValues } from "../state/yielded-values.ts";
 import type { Routes } from "./routes.ts";
 import { TurnFacade, WatchedFacade } from "./turn-facade.ts";
-import { TurnOutputs, type OutgoingMessage } from "./turn-outputs.ts";
-import type { TurnClock, TurnPorts } from "./turn-ports.ts";
+import { TurnOutputs, type OutgoingMessage } from "../contract/turn-outputs.ts";
+import type { TurnClock, TurnPorts } from "../contract/turn-ports.ts";
 import { listsOf, type TurnKeys } from "./turn-keys.ts";
 import type { ListDefinition } from "../../service/list.ts";
 import { Kinds } from "../../service/kinds.ts";
 import { EnteredKeys, type Owned } from "./entered-keys.ts";
-import type { Need } from "./turn-result.ts";
+import type { Need } from "../contract/turn-result.ts";
 
 /** A message sent in this turn. Complete, except that it is not yet known whether somebody waits for its outcome. */
 interface PendingSend extends OutgoingMessage {

@@ -26,13 +26,13 @@ import { isFinalCall } from "../state/final-calls.ts";
 import { watchCallsAbove } from "./clean-calls.ts";
 import type { EndedCall } from "../state/letter-inputs.ts";
 import { DeferredState, releaseGroup } from "../state/node-state.ts";
-import { mayHaveRun } from "../state/outcome-bytes.ts";
+import { mayHaveRun } from "../../codec/outcome-bytes.ts";
 import { publicError } from "../state/payload.ts";
 import type { ActiveTurn } from "./active-turn.ts";
 import { requireRoomForLetter } from "../state/dead-letters.ts";
 import { callsAbove, type SuspendedCall } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
-import { whoWaitsFor } from "./who-waits.ts";
+import { whoWaitsFor } from "../contract/who-waits.ts";
 import { withTrueCause } from "./call-handler.ts";
 
 /** Calls that end in this turn with an error. */

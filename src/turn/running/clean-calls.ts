@@ -14,7 +14,7 @@ import { KeyedChanges } from "../../heap/changes/keyed-changes.ts";
 import { childrenOfObject, type Heap } from "../../heap/heap.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
 import { type Origin, ReplyState, TimerState } from "../state/node-state.ts";
-import { withCertainty } from "../state/outcome-bytes.ts";
+import { withCertainty } from "../../codec/outcome-bytes.ts";
 import { callsAbove, type SuspendedCall } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import type { ActiveTurn } from "./active-turn.ts";

@@ -8,7 +8,7 @@ import { touch } from "../../heap/changes/barrier.ts";
 import type { RequestMessage, TimerState } from "../state/node-state.ts";
 import { nextTime } from "../state/timetable.ts";
 import type { ActiveTurn } from "./active-turn.ts";
-import type { TurnInput } from "./turn-input.ts";
+import type { TurnInput } from "../contract/turn-input.ts";
 
 /**
  * Removes the input from its table, whether its handler runs or it is parked. Returns the request, if the input is one.

@@ -14,8 +14,8 @@ import { classOfService } from "../../service/service-class.ts";
 import { isLockedOut } from "./exclusive.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { findService } from "../state/service-table.ts";
-import type { TurnInput } from "./turn-input.ts";
-import type { TurnWatch } from "./turn-ports.ts";
+import type { TurnInput } from "../contract/turn-input.ts";
+import type { TurnWatch } from "../contract/turn-ports.ts";
 
 interface Target {
   readonly service: string;

@@ -3,7 +3,7 @@
  * The mark decides, so the turn is undone even if the program catches what was thrown. The executor then returns "waiting".
  */
 import { MaceKenError } from "../../base/error.ts";
-import type { DiskNeed, LongNeed, Need } from "./turn-result.ts";
+import type { DiskNeed, LongNeed, Need } from "../contract/turn-result.ts";
 
 export interface MayWait {
   need: Need | undefined;

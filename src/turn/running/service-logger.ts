@@ -8,7 +8,7 @@ import { describeAs } from "../../codec/value-path.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import { currentTurn, type TurnLogger } from "../../service/turn-context.ts";
-import type { TurnOutputs } from "./turn-outputs.ts";
+import type { TurnOutputs } from "../contract/turn-outputs.ts";
 
 type Level = keyof TurnLogger;
 

@@ -6,7 +6,7 @@ import type { DurablePromise } from "../../async/durable-promise.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
 import { EventState, type NodeState, type ReplyState } from "../state/node-state.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
-import { callOfInput, type TurnInput } from "./turn-input.ts";
+import { callOfInput, type TurnInput } from "../contract/turn-input.ts";
 
 export class WaitingReplies {
   readonly #stateNow: () => NodeState;

@@ -1,6 +1,6 @@
 /**
  * The table of sleeping keys, which lies in the sorted files. A key is either here or in the heap, never in both: waking and erasing take
- * it out of this table, and a sweep puts it back (keys/waking.ts, keys/falling-asleep.ts).
+ * it out of this table, and a sweep puts it back (sleep/waking.ts, sleep/falling-asleep.ts).
  */
 import { MaceKenError } from "../../base/error.ts";
 import { formatName } from "../../base/service-key.ts";

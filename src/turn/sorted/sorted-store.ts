@@ -21,7 +21,7 @@ import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { stateOf } from "../../heap/objects/mark.ts";
 import { type MayWait, waitFor, waitForDisk } from "../running/needs.ts";
-import type { TurnPorts } from "../running/turn-ports.ts";
+import type { TurnPorts } from "../contract/turn-ports.ts";
 import type { SortedState } from "../state/key-tables.ts";
 import { type NodeState, raiseFormat } from "../state/node-state.ts";
 import { SortedFailures } from "./sorted-failures.ts";

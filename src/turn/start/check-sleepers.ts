@@ -9,7 +9,7 @@ import { formatName } from "../../base/service-key.ts";
 import type { StandInRecord } from "../../heap/classes/class-registry.ts";
 import { movesOf } from "../../heap/loading/field-moves.ts";
 import { classOfService, findMethod } from "../../service/service-class.ts";
-import { fateOf, formatCallFrame, formatFrameMove } from "../failures/outdated-frames.ts";
+import { fateOf, formatCallFrame, formatFrameMove } from "../work/outdated-frames.ts";
 import type { SleeperPlan } from "./sleeper-plan.ts";
 
 /** For people: what becomes of some calls or timers, and how many they are. */

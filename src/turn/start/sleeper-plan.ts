@@ -1,7 +1,7 @@
 /**
  * Works out at a start what the new code means for the sleeping keys, which are on disk and cannot be changed now. The
  * state records what they have missed for each *era*, the period between two such changes in which keys fell asleep. A
- * key catches up when it wakes (turn/keys/woken-upgrade.ts).
+ * key catches up when it wakes (turn/sleep/woken-upgrade.ts).
  *
  * New fields that all objects get alike are noted with their values, and can wait for ever. Every other change needs code that a later
  * version may not have, such as `upgraded` or an entry of `renamedFields`. Those keys are *due*: a background pass wakes them.
@@ -22,7 +22,7 @@ import type { Era, MissedChanges } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import type { SleepingCode, SleepingShape } from "./sleeping-code.ts";
 import { formatSleepers } from "./upgrade-facts.ts";
-import { fateOf } from "../failures/outdated-frames.ts";
+import { fateOf } from "../work/outdated-frames.ts";
 
 /** A shape of a class that the program has. */
 export interface PlannedShape extends SleepingShape {

@@ -11,10 +11,10 @@ import { type FieldRisk, FieldRisks, type LastCode } from "../../heap/loading/fi
 import type { StoredGroup } from "../../heap/loading/group-reader.ts";
 import { copyOfUniform } from "../../heap/loading/uniform-fields.ts";
 import { setOwn } from "../../heap/objects/own-properties.ts";
-import type { ArgumentProblem } from "../failures/outdated-arguments.ts";
+import type { ArgumentProblem } from "../work/outdated-arguments.ts";
 import type { WakingWatch } from "../running/entered-keys.ts";
-import type { TurnOutputs } from "../running/turn-outputs.ts";
-import type { TurnClock } from "../running/turn-ports.ts";
+import type { TurnOutputs } from "../contract/turn-outputs.ts";
+import type { TurnClock } from "../contract/turn-ports.ts";
 import { awaitsUpgrade, methodTagOf, serviceTagOf } from "../sorted/code-tags.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import { EffectState, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";

@@ -11,7 +11,7 @@ import { makeBare } from "../../heap/classes/bare-instances.ts";
 import { setOwn } from "../../heap/objects/own-properties.ts";
 import type { Shape } from "../../heap/objects/shapes.ts";
 import { findMethod } from "../../service/service-class.ts";
-import type { StoredMethodCall } from "../failures/outdated-arguments.ts";
+import type { StoredMethodCall } from "../work/outdated-arguments.ts";
 import { type FrameTag, type MethodTag, parseCodeTag, serviceTagOf } from "../sorted/code-tags.ts";
 import { type Sleeper, sleeperRange, spaceOf } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";

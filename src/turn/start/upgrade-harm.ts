@@ -1,14 +1,14 @@
 /**
  * Judges at the end of the first turn whether new code harms the stored data. Certain harm refuses the start; likely harm,
  * and harm that an earlier start has done already, become warnings. heap/loading/field-risks.ts and
- * turn/failures/outdated-arguments.ts find the facts.
+ * turn/work/outdated-arguments.ts find the facts.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { shortName } from "../../heap/classes/class-record.ts";
 import { childrenOfObject } from "../../heap/heap.ts";
 import type { FieldRisk, FoundRisk } from "../../heap/loading/field-risks.ts";
 import { maxArguments, minArguments, type ParameterList } from "../../service/parameters.ts";
-import type { ArgumentProblem, OutdatedArguments } from "../failures/outdated-arguments.ts";
+import type { ArgumentProblem, OutdatedArguments } from "../work/outdated-arguments.ts";
 import { labelsOfRoot, type NodeState } from "../state/node-state.ts";
 import type { UpgradeWarning } from "./upgrade-facts.ts";
 

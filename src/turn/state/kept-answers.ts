@@ -12,7 +12,7 @@ import { ExcessError, Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { KeyState, NodeState } from "./node-state.ts";
-import { asksToRepeat, byteOf, outcomeFrom } from "./outcome-bytes.ts";
+import { asksToRepeat, byteOf, outcomeFrom } from "../../codec/outcome-bytes.ts";
 import { copiedBytes, copiedLength, unreadable } from "./payload.ts";
 
 /** A shorter answer is stored as a value beside its key: its bytes would take more memory. */

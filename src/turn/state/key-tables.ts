@@ -133,7 +133,7 @@ export interface SleepState {
   era?: number;
   /** The eras that have ended, as long as keys of them sleep. */
   eras?: ReadonlyMap<number, Era>;
-  /** Given while keys sleep that an upgrade has yet to wake (keys/upgrade-pass.ts). */
+  /** Given while keys sleep that an upgrade has yet to wake (sleep/upgrade-pass.ts). */
   pass?: UpgradePass;
   /** A key with the tag `work` has fallen asleep, so releases before 0.5.0 must not open the data. Absent before. */
   hasHadWork?: true;

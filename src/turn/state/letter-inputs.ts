@@ -10,7 +10,7 @@ import type { Sender } from "../../service/turn-context.ts";
 import type { EffectState, Origin } from "./node-state.ts";
 import type { Timetable } from "./timetable.ts";
 
-/** The quota that a refused one-way message counts against (failures/refused-letters.ts), and the size of the message. */
+/** The quota that a refused one-way message counts against (work/refused-letters.ts), and the size of the message. */
 export interface RefusedShare {
   /** The peer's name; empty for this node itself, and "?" for all peers that are not configured. */
   readonly share: string;
@@ -131,7 +131,7 @@ export interface UndeliveredMessage {
   readonly payload: Uint8Array;
 }
 
-/** Stands for a letter that is in the image of its sleeping key (keys/sleeping-letters.ts). work/letter-view.ts describes the fields. */
+/** Stands for a letter that is in the image of its sleeping key (sleep/sleeping-letters.ts). work/letter-view.ts describes the fields. */
 export interface LetterStub {
   readonly kind: "asleep";
   readonly id: number;

@@ -13,7 +13,7 @@ import { refuseWhileWriting, writeArguments, writeMessageValue } from "../../cod
 import { DecodeError, ExcessError, Reader } from "../../codec/reader.ts";
 import { maxUintBytes, Writer } from "../../codec/writer.ts";
 import type { Sender } from "../../service/turn-context.ts";
-import { byteOf, outcomeByte, outcomeFrom } from "./outcome-bytes.ts";
+import { byteOf, outcomeByte, outcomeFrom } from "../../codec/outcome-bytes.ts";
 
 /** Only the parts of one node send each other `passedOn`: a request with the sender that it had at first. */
 const kinds = { request: 1, outcome: 2, failure: 3, passedOn: 4 } as const;

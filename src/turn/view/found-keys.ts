@@ -1,7 +1,7 @@
 /** Reads one key for the view, from the heap or from its image. A copy of a sleeper is not added to the node's state, so no key wakes. */
 import { watchGroup } from "../../heap/loading/group-reader.ts";
-import { callsOfKey, findCallOfKey } from "../keys/sleeper-operations.ts";
-import { workTablesOf } from "../keys/sleeper-work.ts";
+import { callsOfKey, findCallOfKey } from "../sleep/sleeper-operations.ts";
+import { workTablesOf } from "../sleep/sleeper-work.ts";
 import { type Sleeper, workTag, lettersOfSleeper } from "../sorted/sleeper-format.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { noteKeyed } from "../state/service-table.ts";

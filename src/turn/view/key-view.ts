@@ -8,7 +8,7 @@ import type { Scan } from "../../base/first-items.ts";
 import { type KindDefinition, Kinds } from "../../service/kinds.ts";
 import type { Sortable } from "../../service/list.ts";
 import type { KeyIndexes } from "../keys/key-indexes.ts";
-import { countSleepers, countTags, totalsOf } from "../keys/sleeper-work.ts";
+import { countSleepers, countTags, totalsOf } from "../sleep/sleeper-work.ts";
 import { spacesOf } from "../sorted/all-key-names.ts";
 import { sleeperTag, spaceOf, type workTag } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";

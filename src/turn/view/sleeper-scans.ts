@@ -2,7 +2,7 @@
  * The part of the view of keys that only concerns sleepers. A listing of timers or calls takes the heap's tables as they are, but cannot
  * decode a million keys at once, so it reads sleepers in one of these orders for as long as it can afford. Counting reads no file.
  */
-import { countSleepers, countTags } from "../keys/sleeper-work.ts";
+import { countSleepers, countTags } from "../sleep/sleeper-work.ts";
 import { countDueKeys } from "../sorted/code-tags.ts";
 import { queueRange, type SleepingEffect, sleepingEffectGroups, sleepingEffectsIn } from "../sorted/effect-entries.ts";
 import { allCalls, allSleepers, decodeTexts, sleeperKey, sleeperTag, workTag } from "../sorted/sleeper-format.ts";

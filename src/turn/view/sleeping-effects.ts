@@ -1,6 +1,6 @@
 /** The part of the view of keys that concerns the effects which sleep with them. It passes over damaged blocks. */
 import { topOfName } from "../../base/service-key.ts";
-import { countTags } from "../keys/sleeper-work.ts";
+import { countTags } from "../sleep/sleeper-work.ts";
 import {
   type EffectOfSleeper,
   effectsOfSleepers,

@@ -1,6 +1,6 @@
 /**
  * Reads a dead letter: what it is about, who waits for it, and whether it can run again. Writes nothing, and also works for a log that is
- * read without the app's code. failures/letter-operations.ts retries and drops letters.
+ * read without the app's code. work/letter-operations.ts retries and drops letters.
  */
 import type { CallFrame } from "../../async/call-frame.ts";
 import { type DurablePromise, waitersOf } from "../../async/durable-promise.ts";

@@ -2,10 +2,10 @@
  * A peer's message that cannot run yet leaves its channel and becomes a message of the node to itself, so that it blocks no others.
  * The kernel decides when (kernel/waiting/retry-lanes.ts). The simulator and the model checker run the same turn.
  */
-import { assert } from "../base/assert.ts";
-import { activeTurn } from "./running/active-turn.ts";
-import type { SystemInput, TurnInput } from "./running/turn-input.ts";
-import type { LocalMessage } from "./state/node-state.ts";
+import { assert } from "../../base/assert.ts";
+import { activeTurn } from "../running/active-turn.ts";
+import type { SystemInput, TurnInput } from "../contract/turn-input.ts";
+import type { LocalMessage } from "../state/node-state.ts";
 
 /** The peer that sent this message, if it has moved to a retry lane; undefined for the node's own messages. */
 export function keptFor(message: LocalMessage): string | undefined {

@@ -3,14 +3,14 @@
  * the service that it is for, and whatever waits for each other stays together. Every piece gets exactly one part. Needs no code of
  * the program, and changes nothing.
  */
-import { DurablePromise, pending } from "../async/durable-promise.ts";
-import { MaceKenError } from "../base/error.ts";
-import { partOfName } from "../base/part.ts";
-import { upkeepService, splitHandler } from "../base/service-key.ts";
-import { childrenOfObject } from "../heap/heap.ts";
-import { idOf, shapeIn } from "../heap/objects/mark.ts";
-import { keyToWake } from "./running/upkeep-messages.ts";
-import { readLetter } from "./state/letter-inputs.ts";
+import { DurablePromise, pending } from "../../async/durable-promise.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { partOfName } from "../../base/part.ts";
+import { upkeepService, splitHandler } from "../../base/service-key.ts";
+import { childrenOfObject } from "../../heap/heap.ts";
+import { idOf, shapeIn } from "../../heap/objects/mark.ts";
+import { keyToWake } from "../running/upkeep-messages.ts";
+import { readLetter } from "../state/letter-inputs.ts";
 import {
   type DeadLetter,
   DeferredState,
@@ -21,11 +21,11 @@ import {
   ReplyState,
   type RequestMessage,
   TimerState,
-} from "./state/node-state.ts";
-import { partInTombstone, serviceInFingerprint } from "./state/request-keys.ts";
-import { allServices, findService, indexServiceNames, nameOfService } from "./state/service-table.ts";
-import { nameOfLetter } from "./work/key-of-work.ts";
-import { isHeldLetter, promiseOfLetter } from "./work/letter-view.ts";
+} from "../state/node-state.ts";
+import { partInTombstone, serviceInFingerprint } from "../state/request-keys.ts";
+import { allServices, findService, indexServiceNames, nameOfService } from "../state/service-table.ts";
+import { nameOfLetter } from "../work/key-of-work.ts";
+import { isHeldLetter, promiseOfLetter } from "../work/letter-view.ts";
 
 export interface DivisionPlan {
   /** The name of the whole node. */

@@ -6,21 +6,21 @@
  * `SleeperPlan` has a *specimen*, a dummy frame, for each group of their frames that are alike. A *retired* module is
  * an earlier version of a module that the app still loads for its suspended calls.
  */
-import type { CallFrame } from "../async/call-frame.ts";
-import { awaitNumberOf } from "../async/same-awaits.ts";
-import { describeFrame, framesBelow, isSuspended, isOutdated } from "../async/suspended-calls.ts";
-import { shortName } from "../heap/classes/class-record.ts";
-import { classOfInstance } from "../heap/classes/class-registry.ts";
-import { isOfRetiredModule } from "../heap/loading/retired-classes.ts";
-import type { AppDefinition } from "../service/app.ts";
-import { findMethod } from "../service/service-class.ts";
-import { outdatedHeldFrames } from "./failures/held-calls.ts";
-import type { SleeperPlan } from "./start/sleeper-plan.ts";
-import type { NodeState } from "./state/node-state.ts";
-import { fateOf, keptArguments } from "./failures/outdated-frames.ts";
-import { entriesFor, functionOf, resumeEntriesOf } from "./failures/resume-entries.ts";
-import { allServices } from "./state/service-table.ts";
-import { waitingCalls } from "./state/suspended-call.ts";
+import type { CallFrame } from "../../async/call-frame.ts";
+import { awaitNumberOf } from "../../async/same-awaits.ts";
+import { describeFrame, framesBelow, isSuspended, isOutdated } from "../../async/suspended-calls.ts";
+import { shortName } from "../../heap/classes/class-record.ts";
+import { classOfInstance } from "../../heap/classes/class-registry.ts";
+import { isOfRetiredModule } from "../../heap/loading/retired-classes.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import { findMethod } from "../../service/service-class.ts";
+import { outdatedHeldFrames } from "../work/held-calls.ts";
+import type { SleeperPlan } from "./sleeper-plan.ts";
+import type { NodeState } from "../state/node-state.ts";
+import { fateOf, keptArguments } from "../work/outdated-frames.ts";
+import { entriesFor, functionOf, resumeEntriesOf } from "../work/resume-entries.ts";
+import { allServices } from "../state/service-table.ts";
+import { waitingCalls } from "../state/suspended-call.ts";
 
 export interface SuspendedFate {
   /** `Bank.transfer` */
@@ -159,4 +159,3 @@ export function resumeEntries(state: NodeState, asleep: SleeperPlan): ResumeEntr
     }));
   });
 }
-

@@ -3,20 +3,20 @@
  * for it. If the program that starts next does not, a dead letter becomes a dead letter again, and a call that was
  * cancelled ends without its `catch` and `finally` blocks. Neither keeps the node from starting.
  */
-import { framesBelow, outermost } from "../async/suspended-calls.ts";
-import { MaceKenError } from "../base/error.ts";
-import type { Outcome } from "../base/rejection.ts";
-import { appended } from "../base/short-list.ts";
-import { touch } from "../heap/changes/barrier.ts";
-import type { ActiveTurn } from "./running/active-turn.ts";
-import { putLetter } from "./state/dead-letters.ts";
-import type { LostWork } from "./failures/lost-work.ts";
-import { type NodeState, claim, ReplyState, type DeadLetter } from "./state/node-state.ts";
-import { failFrame, formatCallFrame } from "./failures/outdated-frames.ts";
-import { DurablePromise, subscribe } from "../async/durable-promise.ts";
-import type { CallFrame } from "../async/call-frame.ts";
-import { notify, takeJob, type Job } from "../async/ready-jobs.ts";
-import { isOfUnloadedClass } from "../heap/classes/class-registry.ts";
+import { framesBelow, outermost } from "../../async/suspended-calls.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { appended } from "../../base/short-list.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import { putLetter } from "../state/dead-letters.ts";
+import type { LostWork } from "./lost-work.ts";
+import { type NodeState, claim, ReplyState, type DeadLetter } from "../state/node-state.ts";
+import { failFrame, formatCallFrame } from "./outdated-frames.ts";
+import { DurablePromise, subscribe } from "../../async/durable-promise.ts";
+import type { CallFrame } from "../../async/call-frame.ts";
+import { notify, takeJob, type Job } from "../../async/ready-jobs.ts";
+import { isOfUnloadedClass } from "../../heap/classes/class-registry.ts";
 
 /** Records work that this turn has put back. `id`: of the timer, call or message to itself. `letter`: null for a cancelled call. */
 function noteReturned({ state }: ActiveTurn, id: number, letter: DeadLetter | null): void {

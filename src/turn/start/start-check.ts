@@ -2,12 +2,12 @@
  * Checks at a start whether the app fits the stored data, awake or asleep, and plans the restart turn. The loader calls the methods in the
  * order in which they stand here. It builds the heap after `lastCode`, and runs the restart turn after `requireFit`.
  */
-import type { NodePart } from "../base/part.ts";
-import { touch } from "../heap/changes/barrier.ts";
-import type { HeapLoader } from "../heap/heap-loader.ts";
-import type { LastCode } from "../heap/loading/field-risks.ts";
-import type { ClassChange, OutdatedObjects } from "../heap/loading/outdated-objects.ts";
-import type { AppDefinition } from "../service/app.ts";
+import type { NodePart } from "../../base/part.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import type { HeapLoader } from "../../heap/heap-loader.ts";
+import type { LastCode } from "../../heap/loading/field-risks.ts";
+import type { ClassChange, OutdatedObjects } from "../../heap/loading/outdated-objects.ts";
+import type { AppDefinition } from "../../service/app.ts";
 import type { RestartWork } from "./birth-and-restart.ts";
 import { checkApp, describeFit, requireCompatibleVersion, requireSamePart } from "./check-app.ts";
 import {
@@ -15,14 +15,14 @@ import {
   findOutdatedArguments,
   problemOfCall,
   problemOfEffects,
-} from "./failures/outdated-arguments.ts";
-import { applyFates } from "./failures/outdated-frames.ts";
-import { liveRoots } from "./keys/live-roots.ts";
-import type { TurnClock } from "./running/turn-ports.ts";
-import { countDueKeys } from "./sorted/code-tags.ts";
-import { SleeperPlan } from "./start/sleeper-plan.ts";
-import { SleeperTrials, type TrialPorts } from "./start/sleeper-trials.ts";
-import { SleepingCode } from "./start/sleeping-code.ts";
+} from "../work/outdated-arguments.ts";
+import { applyFates } from "../work/outdated-frames.ts";
+import { liveRoots } from "./live-roots.ts";
+import type { TurnClock } from "../contract/turn-ports.ts";
+import { countDueKeys } from "../sorted/code-tags.ts";
+import { SleeperPlan } from "./sleeper-plan.ts";
+import { SleeperTrials, type TrialPorts } from "./sleeper-trials.ts";
+import { SleepingCode } from "./sleeping-code.ts";
 import {
   changedConstantNotes,
   passNotes,
@@ -31,12 +31,12 @@ import {
   upgradeNotes,
   type UpgradeWarning,
   warningNote,
-} from "./start/upgrade-facts.ts";
-import { distinct, judgeHarm } from "./start/upgrade-harm.ts";
-import { hasSameOutline, LastOutline, noteOutline } from "./state/code-outline.ts";
-import type { NodeState } from "./state/node-state.ts";
-import { type KeySource, KeyView } from "./view/key-view.ts";
-import { sleepingEffectGroups } from "./sorted/effect-entries.ts";
+} from "./upgrade-facts.ts";
+import { distinct, judgeHarm } from "./upgrade-harm.ts";
+import { hasSameOutline, LastOutline, noteOutline } from "../state/code-outline.ts";
+import type { NodeState } from "../state/node-state.ts";
+import { type KeySource, KeyView } from "../view/key-view.ts";
+import { sleepingEffectGroups } from "../sorted/effect-entries.ts";
 
 /** What the check needs of the executor. */
 type CheckedExecutor = KeySource & TrialPorts["executor"];
@@ -72,7 +72,12 @@ export class StartCheck {
   readonly #problems = new Map<string, ArgumentProblem>();
   #mayChangeSleepers = false;
 
-  constructor(loader: HeapLoader, executor: CheckedExecutor, options: StartCheckOptions, note: (note: StartNote) => void) {
+  constructor(
+    loader: HeapLoader,
+    executor: CheckedExecutor,
+    options: StartCheckOptions,
+    note: (note: StartNote) => void,
+  ) {
     this.#loader = loader;
     this.#executor = executor;
     this.#options = options;

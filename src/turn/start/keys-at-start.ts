@@ -7,11 +7,11 @@ import { methodOf } from "../../service/service-class.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import type { StoredKind } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
-import { adoptEndedOfOldReleases, settleEnded } from "./ending.ts";
-import { finishEntered } from "./finishing.ts";
-import type { KeyedServices } from "./keyed-services.ts";
-import { adoptLastEffects } from "./last-effects.ts";
-import { scheduleErasure, scheduleRebuild, scheduleUpgrade } from "./upkeep.ts";
+import { adoptEndedOfOldReleases, settleEnded } from "../keys/ending.ts";
+import { finishEntered } from "../keys/finishing.ts";
+import type { KeyedServices } from "../keys/keyed-services.ts";
+import { adoptLastEffects } from "../keys/last-effects.ts";
+import { scheduleErasure, scheduleRebuild, scheduleUpgrade } from "../keys/upkeep.ts";
 import { adoptPromises } from "../work/key-of-work.ts";
 
 /** Before any code of the program runs. */

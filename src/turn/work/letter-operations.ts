@@ -9,7 +9,7 @@ import { rereadArguments } from "../state/payload.ts";
 import { findService } from "../state/service-table.ts";
 import { runEffectAgain } from "./failed-effects.ts";
 import { dropHeld, releaseHeld } from "./held-calls.ts";
-import { isHeldLetter, canRetry } from "../work/letter-view.ts";
+import { isHeldLetter, canRetry } from "./letter-view.ts";
 import { sendUpkeep } from "../running/upkeep-messages.ts";
 
 /** A letter that sleeps is dropped by a later turn, which wakes its key. */

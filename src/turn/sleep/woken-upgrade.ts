@@ -15,8 +15,8 @@ import { completeGroup, type StoredGroup } from "../../heap/loading/group-reader
 import type { OutdatedObjects } from "../../heap/loading/outdated-objects.ts";
 import type { Shape } from "../../heap/objects/shapes.ts";
 import { currentTurn, setRunningTurn } from "../../service/turn-context.ts";
-import { findLostWorkOfKey, lostFrame } from "../failures/lost-work.ts";
-import { applyFates, fateOf, type FrameFate, resumeElsewhere } from "../failures/outdated-frames.ts";
+import { findLostWorkOfKey, lostFrame } from "../work/lost-work.ts";
+import { applyFates, fateOf, type FrameFate, resumeElsewhere } from "../work/outdated-frames.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { causeOf } from "../running/async-turn.ts";
 import { callHook } from "../running/call-handler.ts";

@@ -12,7 +12,7 @@ import { type LetterStub, readLetter } from "../state/letter-inputs.ts";
 import { DeadLetter, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
 import { reachableFrom } from "../work/key-of-work.ts";
 import { effectOf, promiseOfLetter, summarizeLetter } from "../work/letter-view.ts";
-import type { KeyWork } from "./key-work.ts";
+import type { KeyWork } from "../work/key-work.ts";
 
 export type Letters = ReadonlyMap<number, DeadLetter>;
 

@@ -9,7 +9,7 @@ import { touch } from "../../heap/changes/barrier.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { requireRoomForLetter } from "../state/dead-letters.ts";
 import type { EffectState, NodeState } from "../state/node-state.ts";
-import { triesOf } from "../work/letter-view.ts";
+import { triesOf } from "./letter-view.ts";
 
 /** A rejection is an answer, and no failure. */
 export function hasFailed(outcome: Outcome<unknown>): boolean {

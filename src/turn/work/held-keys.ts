@@ -11,7 +11,7 @@ import { type HeldRequest, readLetter } from "../state/letter-inputs.ts";
 import { type DeadLetter, KeyState, type NodeState, type Origin } from "../state/node-state.ts";
 import { fingerprintOf, partialFingerprint } from "../state/request-keys.ts";
 import { callsAbove } from "../state/suspended-call.ts";
-import { isHeldLetter } from "../work/letter-view.ts";
+import { isHeldLetter } from "./letter-view.ts";
 
 /** In the turn of a restart. */
 export function repairHeldKeys(turn: ActiveTurn): void {

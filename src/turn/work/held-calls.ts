@@ -29,9 +29,9 @@ import { setOpenOutcome } from "../state/kept-answers.ts";
 import { findService } from "../state/service-table.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { callsAbove, SuspendedCall } from "../state/suspended-call.ts";
-import { outcomeOf, type TurnInput, requestOf } from "../running/turn-input.ts";
-import { waitingFunction, whoWaitsFor } from "../running/who-waits.ts";
-import { outdatedFramesOf } from "../work/letter-view.ts";
+import { outcomeOf, type TurnInput, requestOf } from "../contract/turn-input.ts";
+import { waitingFunction, whoWaitsFor } from "../contract/who-waits.ts";
+import { outdatedFramesOf } from "./letter-view.ts";
 
 /** Finds the class of a key by its name, because a key whose first message fails does not exist. */
 type TypeOfKey = (name: string) => ServiceClass | undefined;

@@ -8,7 +8,7 @@ import type { Kinds } from "../../service/kinds.ts";
 import { erasureOf } from "../state/erasures.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { indexServiceNames, lastNameOf } from "../state/service-table.ts";
-import { isUnlisted } from "./ending.ts";
+import { isUnlisted } from "../keys/ending.ts";
 import { serviceOfWork } from "../work/key-of-work.ts";
 
 /** `kinds` is undefined if the app has no keys. Services come first, because a search usually ends among them. */

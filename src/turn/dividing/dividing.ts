@@ -9,15 +9,15 @@
  * A *part* is a shard of a node, and the *heirs* of an old part are the new parts into which it is split. An *origin*
  * says where the answer to a request goes, and the *server* of a call is the part that will answer it.
  */
-import { type Address, nodeOfAddress } from "../base/address.ts";
-import { MaceKenError } from "../base/error.ts";
-import { indexOfPart, nameOfPart } from "../base/part.ts";
-import { nameOfKey, upkeepService } from "../base/service-key.ts";
-import { touch } from "../heap/changes/barrier.ts";
-import type { ActiveTurn } from "./running/active-turn.ts";
-import { removeLetter } from "./state/dead-letters.ts";
-import { isFinalCall, withFinalMark } from "./state/final-calls.ts";
-import { forgetKey } from "./state/kept-answers.ts";
+import { type Address, nodeOfAddress } from "../../base/address.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { indexOfPart, nameOfPart } from "../../base/part.ts";
+import { nameOfKey, upkeepService } from "../../base/service-key.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import { removeLetter } from "../state/dead-letters.ts";
+import { isFinalCall, withFinalMark } from "../state/final-calls.ts";
+import { forgetKey } from "../state/kept-answers.ts";
 import {
   type Arrival,
   claim,
@@ -26,12 +26,12 @@ import {
   type Origin,
   ReplyState,
   type RestoredWith,
-} from "./state/node-state.ts";
-import { readPayload } from "./state/payload.ts";
+} from "../state/node-state.ts";
+import { readPayload } from "../state/payload.ts";
 import { type CallRoutes, EntryDivider, type NewFiles, type OldEntries, type OpenCall } from "./dividing-entries.ts";
-import type { Heap } from "../heap/heap.ts";
+import type { Heap } from "../../heap/heap.ts";
 import { type DivisionPlan, heirOf, isLeaving, type Server, type WorkOwners } from "./work-owners.ts";
-import type { StoredList } from "./state/key-tables.ts";
+import type { StoredList } from "../state/key-tables.ts";
 
 /** The calls that an old part has made, by their numbers. */
 interface Calls {

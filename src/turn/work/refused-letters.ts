@@ -9,7 +9,7 @@ import type { ActiveTurn } from "../running/active-turn.ts";
 import { hasRoomForLetter } from "../state/dead-letters.ts";
 import type { RefusedShare } from "../state/letter-inputs.ts";
 import { lengthOfArguments } from "../state/payload.ts";
-import { type TurnInput, requestOf } from "../running/turn-input.ts";
+import { type TurnInput, requestOf } from "../contract/turn-input.ts";
 
 /** The quota of each peer. All peers that are not configured share one quota. */
 const max = { letters: 1_000, bytes: 4 * 1024 * 1024 };

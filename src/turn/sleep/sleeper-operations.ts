@@ -8,13 +8,13 @@ import { hash53 } from "../../base/hash.ts";
 import { splitHandler } from "../../base/service-key.ts";
 import { Writer } from "../../codec/writer.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
-import { retryLetter, dropLetter } from "../failures/letter-operations.ts";
+import { retryLetter, dropLetter } from "../work/letter-operations.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { putLetter } from "../state/dead-letters.ts";
 import { type NodeState, ReplyState, TimerState, type DeadLetter } from "../state/node-state.ts";
 import { type WaitingCall, waitingCalls } from "../state/suspended-call.ts";
 import { serviceOfCall } from "../work/key-of-work.ts";
-import { dropEffect } from "../failures/failed-effects.ts";
+import { dropEffect } from "../work/failed-effects.ts";
 
 /**
  * The suspended calls of a key that is in `state`, each with a *token*. The heap's IDs do not survive a sleep, so the token is a hash of facts

@@ -4,22 +4,22 @@
  * the new parts into which it is split. Parts are never joined, so the heirs keep its table of object shapes, and the
  * *image* of a sleeping key (its encoded objects) is copied as bytes unless the key has open calls.
  */
-import { assert } from "../base/assert.ts";
-import { maxParts, partOfName } from "../base/part.ts";
-import { nameOfKey } from "../base/service-key.ts";
-import type { KeyRange, SortedFileId, SortedFileSize, SortedReader } from "../base/sorted-files.ts";
-import { touch } from "../heap/changes/barrier.ts";
-import type { Heap } from "../heap/heap.ts";
-import { GroupEditor } from "../heap/loading/group-editor.ts";
-import { callingServiceOf, type ServiceOrigin } from "./keys/open-answers.ts";
-import { encodeCount } from "./lists/row-counts.ts";
-import { isRowKey, rowInEntry, tableInKey } from "./lists/row-entries.ts";
-import { groupOfRow, positionOfRow } from "./lists/row-format.ts";
-import { decodeSequence } from "./lists/sortable.ts";
-import type { ActiveTurn } from "./running/active-turn.ts";
-import { IdempotencyShare } from "./sorted/idempotency-counts.ts";
-import { homeOfEntry, isExpiredEntry } from "./sorted/idempotency-format.ts";
-import { divideCounts } from "./sorted/shared-objects.ts";
+import { assert } from "../../base/assert.ts";
+import { maxParts, partOfName } from "../../base/part.ts";
+import { nameOfKey } from "../../base/service-key.ts";
+import type { KeyRange, SortedFileId, SortedFileSize, SortedReader } from "../../base/sorted-files.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import type { Heap } from "../../heap/heap.ts";
+import { GroupEditor } from "../../heap/loading/group-editor.ts";
+import { callingServiceOf, type ServiceOrigin } from "../work/open-answers.ts";
+import { encodeCount } from "../lists/row-counts.ts";
+import { isRowKey, rowInEntry, tableInKey } from "../lists/row-entries.ts";
+import { groupOfRow, positionOfRow } from "../lists/row-format.ts";
+import { decodeSequence } from "../lists/sortable.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import { IdempotencyShare } from "../sorted/idempotency-counts.ts";
+import { homeOfEntry, isExpiredEntry } from "../sorted/idempotency-format.ts";
+import { divideCounts } from "../sorted/shared-objects.ts";
 import {
   allSleepers,
   callInKey,
@@ -32,11 +32,11 @@ import {
   type Sleeper,
   sleeperTag,
   workTag,
-} from "./sorted/sleeper-format.ts";
-import { type NodeState, type Origin, ReplyState } from "./state/node-state.ts";
-import { afterAll } from "./state/sorted-texts.ts";
+} from "../sorted/sleeper-format.ts";
+import { type NodeState, type Origin, ReplyState } from "../state/node-state.ts";
+import { afterAll } from "../state/sorted-texts.ts";
 import { type DivisionPlan, heirOf, type Server } from "./work-owners.ts";
-import { effectEntryKey } from "./sorted/effect-entries.ts";
+import { effectEntryKey } from "../sorted/effect-entries.ts";
 
 /** The live entries of an old part. It refers to no object of that part's heap, so it can be kept while another part is loaded. */
 export class OldEntries {

@@ -6,42 +6,42 @@
  * A *sleeping* key is stored on disk and not in the heap. A *frame* is the stored state of a suspended async function.
  * A *held* call has failed, and waits as a dead letter for an operator.
  */
-import { isSuspended } from "../async/suspended-calls.ts";
-import { MaceKenError } from "../base/error.ts";
-import { isFrameClass } from "../base/frame-class.ts";
-import { type NodePart, partsDiffer } from "../base/part.ts";
-import { isTemporalName, temporalRemedy } from "../codec/temporal.ts";
-import { callOfContent, isContentName, shortTypeName } from "../codec/value-codec.ts";
-import { findPaths } from "../codec/value-path.ts";
-import { classOfInstance, requireProgramClasses, StandInRecord } from "../heap/classes/class-registry.ts";
-import { childrenOfObject } from "../heap/heap.ts";
-import type { ClassChange } from "../heap/loading/outdated-objects.ts";
-import type { AppDefinition } from "../service/app.ts";
-import { findLostWork, lostFrame, type LostWork } from "./failures/lost-work.ts";
-import { outdatedHeldFrames } from "./failures/held-calls.ts";
-import type { NodeState } from "./state/node-state.ts";
-import { lostAgain, lostFramesAgain } from "./returned-work.ts";
+import { isSuspended } from "../../async/suspended-calls.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { isFrameClass } from "../../base/frame-class.ts";
+import { type NodePart, partsDiffer } from "../../base/part.ts";
+import { isTemporalName, temporalRemedy } from "../../codec/temporal.ts";
+import { callOfContent, isContentName, shortTypeName } from "../../codec/value-codec.ts";
+import { findPaths } from "../../codec/value-path.ts";
+import { classOfInstance, requireProgramClasses, StandInRecord } from "../../heap/classes/class-registry.ts";
+import { childrenOfObject } from "../../heap/heap.ts";
+import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import { findLostWork, lostFrame, type LostWork } from "../work/lost-work.ts";
+import { outdatedHeldFrames } from "../work/held-calls.ts";
+import type { NodeState } from "../state/node-state.ts";
+import { lostAgain, lostFramesAgain } from "../work/returned-work.ts";
 import {
   fateOf,
   type FrameFate,
   formatCallFrame,
   formatFrameMove,
   type ResumedFrame,
-} from "./failures/outdated-frames.ts";
-import { allServices, indexServiceNames, namedServices } from "./state/service-table.ts";
-import { promiseOfTimer } from "./state/suspended-call.ts";
-import { checkKeyed } from "./start/check-keys.ts";
+} from "../work/outdated-frames.ts";
+import { allServices, indexServiceNames, namedServices } from "../state/service-table.ts";
+import { promiseOfTimer } from "../state/suspended-call.ts";
+import { checkKeyed } from "./check-keys.ts";
 import {
   findMissingClasses,
   findSleepingWork,
   formatSleepingWork,
   requireUpgradable,
   type SleepingWork,
-} from "./start/check-sleepers.ts";
-import type { SleeperPlan } from "./start/sleeper-plan.ts";
-import type { KeyView } from "./view/key-view.ts";
-import { serviceOfFrame } from "./work/key-of-work.ts";
-import { formatSleepers, type UpgradeFacts } from "./start/upgrade-facts.ts";
+} from "./check-sleepers.ts";
+import type { SleeperPlan } from "./sleeper-plan.ts";
+import type { KeyView } from "../view/key-view.ts";
+import { serviceOfFrame } from "../work/key-of-work.ts";
+import { formatSleepers, type UpgradeFacts } from "./upgrade-facts.ts";
 
 export interface AppFit {
   /** Pending work that the app can no longer do. The app says that this becomes dead letters. */

@@ -3,7 +3,7 @@ import { sleeperTag, workTag } from "../sorted/sleeper-format.ts";
 import { EffectState, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
 import { SuspendedCall, waitingCalls } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
-import { isForwardedEvent } from "./open-answers.ts";
+import { isForwardedEvent } from "../work/open-answers.ts";
 import { effectTagOf } from "../sorted/effect-entries.ts";
 
 // The kernel's queues read the entries of sleeping effects.

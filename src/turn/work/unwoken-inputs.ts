@@ -4,7 +4,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { formatName } from "../../base/service-key.ts";
-import { describeInput, taskOf, type TurnInput } from "../running/turn-input.ts";
+import { describeInput, taskOf, type TurnInput } from "../contract/turn-input.ts";
 import { keyToWake } from "../running/upkeep-messages.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import type { DeadInput } from "../state/letter-inputs.ts";

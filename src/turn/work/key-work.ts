@@ -20,7 +20,7 @@ import { nameOfService } from "../state/service-table.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import type { TableWatcher } from "../state/table-watcher.ts";
 import { WorkTable } from "./work-table.ts";
-import { keyNamed, keyOfWork, type Work, reachableFrom } from "../work/key-of-work.ts";
+import { keyNamed, keyOfWork, type Work, reachableFrom } from "./key-of-work.ts";
 
 type AnyTable = Pick<WorkTable<unknown, unknown>, "watch" | "addUncommitted" | "forgetUncommitted" | "namesWith">;
 

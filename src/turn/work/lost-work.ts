@@ -16,7 +16,7 @@ import type { ActiveTurn } from "../running/active-turn.ts";
 import { findService, isNamed, lastNameOf } from "../state/service-table.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
-import { serviceName } from "../running/turn-input.ts";
+import { serviceName } from "../contract/turn-input.ts";
 
 export interface LostWork {
   /** For people: `timer bank.tick`. */

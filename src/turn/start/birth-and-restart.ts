@@ -2,31 +2,31 @@
  * The turns that no message causes: birth, and the turn after each recovery, which also does the upgrade when the app's
  * version rose, and the rollback when it fell.
  */
-import { MaceKenError, nameAndMessageOf } from "../base/error.ts";
-import { touch } from "../heap/changes/barrier.ts";
-import { AssertionFailure } from "../base/assert.ts";
-import { constructedFields, type ConstructedFields } from "../heap/classes/constructed-fields.ts";
-import type { AppDefinition } from "../service/app.ts";
-import type { ServiceClass } from "../service/messages.ts";
-import { classOfService, methodOf } from "../service/service-class.ts";
-import { callHook } from "./running/call-handler.ts";
-import { checkExclusive } from "./running/exclusive.ts";
-import { namePausedEffects } from "./failures/failed-effects.ts";
-import { repairHeldKeys } from "./failures/held-keys.ts";
-import type { LostWork } from "./failures/lost-work.ts";
-import { resumeElsewhere, type ResumedFrame } from "./failures/outdated-frames.ts";
-import type { ActiveTurn } from "./running/active-turn.ts";
-import { messageInput } from "./running/turn-input.ts";
-import { noteOutline } from "./state/code-outline.ts";
-import type { NodeState, RestoredWith } from "./state/node-state.ts";
-import { readPayload } from "./state/payload.ts";
-import { allServices, namedServices } from "./state/service-table.ts";
-import { validateService } from "./running/service-check.ts";
-import type { KeyedServices } from "./keys/keyed-services.ts";
-import { beginKeys, isBelowErased, rebuildAfterChanges, runAsKey } from "./keys/keys-at-start.ts";
-import { isBeingErased } from "./state/erasures.ts";
-import { formatName } from "../base/service-key.ts";
-import { serviceOfFrame } from "./work/key-of-work.ts";
+import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import { AssertionFailure } from "../../base/assert.ts";
+import { constructedFields, type ConstructedFields } from "../../heap/classes/constructed-fields.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import type { ServiceClass } from "../../service/messages.ts";
+import { classOfService, methodOf } from "../../service/service-class.ts";
+import { callHook } from "../running/call-handler.ts";
+import { checkExclusive } from "../running/exclusive.ts";
+import { namePausedEffects } from "../work/failed-effects.ts";
+import { repairHeldKeys } from "../work/held-keys.ts";
+import type { LostWork } from "../work/lost-work.ts";
+import { resumeElsewhere, type ResumedFrame } from "../work/outdated-frames.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import { messageInput } from "../contract/turn-input.ts";
+import { noteOutline } from "../state/code-outline.ts";
+import type { NodeState, RestoredWith } from "../state/node-state.ts";
+import { readPayload } from "../state/payload.ts";
+import { allServices, namedServices } from "../state/service-table.ts";
+import { validateService } from "../running/service-check.ts";
+import type { KeyedServices } from "../keys/keyed-services.ts";
+import { beginKeys, isBelowErased, rebuildAfterChanges, runAsKey } from "./keys-at-start.ts";
+import { isBeingErased } from "../state/erasures.ts";
+import { formatName } from "../../base/service-key.ts";
+import { serviceOfFrame } from "../work/key-of-work.ts";
 
 /** Errors: MK_START_FAILED, with what the program threw as cause. */
 export function runBirth(turn: ActiveTurn, app: AppDefinition, keys: KeyedServices | undefined): void {

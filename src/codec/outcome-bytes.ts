@@ -4,10 +4,10 @@
  * (`MaceKenError.certainlyDidNotRun`). Answers to peers, to HTTP clients and for idempotency keys have this form.
  * Earlier versions read every byte but 1 as an error.
  */
-import { errorCodes, type ErrorCode } from "../../base/error-codes.ts";
-import { MaceKenError, messageOf } from "../../base/error.ts";
-import { Rejection, type Outcome } from "../../base/rejection.ts";
-import { writtenCode } from "../../codec/coded-error.ts";
+import { errorCodes, type ErrorCode } from "../base/error-codes.ts";
+import { MaceKenError, messageOf } from "../base/error.ts";
+import { Rejection, type Outcome } from "../base/rejection.ts";
+import { writtenCode } from "./coded-error.ts";
 
 export const outcomeByte = { error: 0, value: 1, mayHaveRun: 2, didNotRun: 3 } as const;
 
