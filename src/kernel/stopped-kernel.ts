@@ -5,7 +5,7 @@
  * node was down.
  */
 import type { SortedEntry } from "../base/sorted-files.ts";
-import { everyEffect, flushedEntries } from "../turn/operator-turns.ts";
+import { anyEffectName, flushedEntries } from "../turn/operator-turns.ts";
 import { activeTurn } from "../turn/running/active-turn.ts";
 import { declareTables } from "../turn/state/node-state.ts";
 import { noteRetried } from "../turn/work/returned-work.ts";
@@ -60,7 +60,7 @@ export class StoppedKernel {
   /** Pauses the effects that are pending, and at the next start all others of the app. */
   pauseAllEffects(): void {
     const pending = new Set(Array.from(this.#kernel.state.effects.values(), ({ name }) => name));
-    for (const name of [everyEffect, ...pending]) this.operate({ kind: "pauseEffect", name });
+    for (const name of [anyEffectName, ...pending]) this.operate({ kind: "pauseEffect", name });
   }
 
   /** The entries of a sorted file that makes all deletions final. Errors: MK_LOG_DAMAGED. */

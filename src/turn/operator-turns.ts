@@ -4,7 +4,7 @@
  */
 import { touch } from "../heap/changes/barrier.ts";
 import type { SortedFileInfo } from "../base/sorted-files.ts";
-import { forgetKey, listOnly } from "./stored-upkeep.ts";
+import { forgetKey, listOnly } from "./sleep/stored-upkeep.ts";
 import type { TurnInput } from "./contract/turn-input.ts";
 import type { NodeState } from "./state/node-state.ts";
 import { dropEffect, pauseEffect, pauseEffectOf } from "./work/failed-effects.ts";
@@ -20,8 +20,8 @@ import { absentServiceOf } from "./work/letter-view.ts";
 import { effectEntryKey, type EffectOfSleeper, findEffectOfSleeper } from "./sorted/effect-entries.ts";
 import { sendUpkeep } from "./running/upkeep-messages.ts";
 
-export { everyEffect } from "./work/failed-effects.ts";
-export { flushedEntries } from "./stored-upkeep.ts";
+export { anyEffectName } from "./work/failed-effects.ts";
+export { flushedEntries } from "./sleep/stored-upkeep.ts";
 
 export type StateOperation =
   /** `entries`: the keys of its other entries in the sorted files. */

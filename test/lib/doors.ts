@@ -7,7 +7,6 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
   system: "all",
   codec: [
     "built-in",
-    "coded-error",
     "decoded-values",
     "kept-bytes",
     "message-reader",

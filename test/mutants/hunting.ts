@@ -7,7 +7,15 @@ import type { Hunted } from "./hunted.ts";
 import { type Mutant, ofParts, ofReplicatedLogs, ofSleep } from "./mutants.ts";
 import { ofOwners } from "./order-mutants.ts";
 
-export const detectors = ["checker", "storms", "whole nodes", "replicated logs", "parts", "sleeping keys", "owners"] as const;
+export const detectors = [
+  "checker",
+  "storms",
+  "whole nodes",
+  "replicated logs",
+  "parts",
+  "sleeping keys",
+  "owners",
+] as const;
 export type Detector = (typeof detectors)[number];
 
 export type Hunt = Readonly<Partial<Record<Detector, Hunted>>>;

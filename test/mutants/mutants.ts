@@ -160,7 +160,7 @@ const kernel: readonly Mutant[] = [
     name: "effect-not-run-again",
     file: "kernel/kernel-core.js",
     invariant: "K10",
-    find: "this.#effectStarts.restore(this.executed);",
+    find: "this.effects.restore(this.executed);",
     replace: "",
     why: "an effect that was under way at a crash is never run",
   },
@@ -395,9 +395,9 @@ const turns: readonly Mutant[] = [
     name: "refusal-keeps-outputs",
     file: "turn/executor.js",
     invariant: "K1",
-    find: "if (failure !== undefined)\n                return this.#refused(turn, input, failure, writer, clock, options);",
+    find: "if (refusal !== undefined)\n                return this.#refused(turn, input, refusal, writer, clock, options);",
     replace:
-      'if (failure !== undefined && turn.effects.length > 99)\n                return this.#refused(turn, input, failure, writer, clock, options);\n            if (failure !== undefined)\n                turn.answer(turn.origin, { ok: false, error: failure }, "");',
+      'if (refusal !== undefined && (refusal !== failure || turn.effects.length > 99))\n                return this.#refused(turn, input, refusal, writer, clock, options);\n            if (failure !== undefined)\n                turn.answer(turn.origin, { ok: false, error: failure }, "");',
     why: "a rejection does not undo what its handler did",
   },
   {

@@ -9,7 +9,7 @@ import { storedOwnersOf } from "../../observe/format/typed-keys.ts";
 import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
 import { storedKinds } from "../../turn/view/key-view.ts";
 import type { NodeReader, NodeWriter } from "./command-row.ts";
-import { everyEffect } from "../../turn/operator-turns.ts";
+import { anyEffectName } from "../../turn/operator-turns.ts";
 import { canRetry } from "../../turn/work/letter-view.ts";
 import { topOfName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
@@ -120,7 +120,7 @@ export async function pauseEffects(
     (name) => known.length > 0 && !known.includes(name) && !waiting.has(name) && !paused.has(name),
   );
   if (unknown !== undefined) throw unknownName(unknown, known);
-  if (!isPause && typed === undefined && names.length > 0 && paused.has(everyEffect))
+  if (!isPause && typed === undefined && names.length > 0 && paused.has(anyEffectName))
     throw new MaceKenError("MK_USAGE", "a restore has paused every effect, and only a start tells their names", {
       remedy: "Resume them with --all, or start the node and then resume single ones.",
     });

@@ -35,7 +35,8 @@ import {
 import { distinct, judgeHarm } from "./upgrade-harm.ts";
 import { hasSameOutline, LastOutline, noteOutline } from "../state/code-outline.ts";
 import type { NodeState } from "../state/node-state.ts";
-import { type KeySource, KeyView } from "../view/key-view.ts";
+import type { KeySource } from "../view/key-source.ts";
+import { KeyView } from "../view/key-view.ts";
 import { sleepingEffectGroups } from "../sorted/effect-entries.ts";
 
 /** What the check needs of the executor. */

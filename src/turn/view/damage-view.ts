@@ -5,8 +5,8 @@ import { type KeyRange, type LostRange, lostMarks, rangeInMarkKey } from "../../
 import type { Kinds } from "../../service/kinds.ts";
 import { allRowEntries } from "../lists/row-entries.ts";
 import { afterAllTimers, allCalls, decodeTexts } from "../sorted/sleeper-format.ts";
-import { isUnreadable } from "../stored-upkeep.ts";
-import type { KeySource } from "./key-view.ts";
+import { isUnreadable } from "../sleep/stored-upkeep.ts";
+import type { KeySource } from "./key-source.ts";
 import { findsKeyOfRow } from "./row-pages.ts";
 
 /** A scan must not outlast a merge, so it begins again after this many entries. */

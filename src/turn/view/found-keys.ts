@@ -6,7 +6,8 @@ import { type Sleeper, workTag, lettersOfSleeper } from "../sorted/sleeper-forma
 import type { NodeState } from "../state/node-state.ts";
 import { noteKeyed } from "../state/service-table.ts";
 import { nameOfLetter, serviceOfWork } from "../work/key-of-work.ts";
-import type { FoundKey, FoundSleeper, KeyContent, KeySource, KeyReadOptions, WorkOfKey, WorkSort } from "./key-view.ts";
+import type { KeySource } from "./key-source.ts";
+import type { FoundKey, FoundSleeper, KeyContent, KeyReadOptions, WorkOfKey, WorkSort } from "./key-view.ts";
 import { GroupLock } from "../running/exclusive.ts";
 
 export class AwakeKey implements FoundKey {

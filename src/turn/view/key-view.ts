@@ -11,26 +11,19 @@ import type { KeyIndexes } from "../keys/key-indexes.ts";
 import { countSleepers, countTags, totalsOf } from "../sleep/sleeper-work.ts";
 import { spacesOf } from "../sorted/all-key-names.ts";
 import { sleeperTag, spaceOf, type workTag } from "../sorted/sleeper-format.ts";
-import type { Sleepers } from "../sorted/sleepers.ts";
 import { erasureOf } from "../state/erasures.ts";
 import type { NodeState, DeadLetter } from "../state/node-state.ts";
 import type { WaitingCall } from "../state/suspended-call.ts";
 import { DamageView } from "./damage-view.ts";
 import { AwakeKey, SleepingKey, workOfKey } from "./found-keys.ts";
+import type { KeySource, NameQuery, ViewPage } from "./key-source.ts";
 import { firstNames } from "./name-pages.ts";
 import { countRows, firstRows } from "./row-pages.ts";
 import { SleeperScans } from "./sleeper-scans.ts";
 import { absentServiceOf } from "../work/letter-view.ts";
 import { SleepingEffects, type UnreadEffect } from "./sleeping-effects.ts";
 
-export type { UnreadEffect };
-
-/** What the view reads. The executor has all of it. */
-export interface KeySource {
-  readonly state: NodeState;
-  readonly keyIndexes: KeyIndexes | undefined;
-  readonly sleepers: Sleepers;
-}
+export type { NameQuery, UnreadEffect };
 
 export interface KeyCount {
   readonly awake: number;
@@ -74,18 +67,6 @@ export interface KeyContent {
 /** The work that waits for one key, as the entries that the node's tables would have if the key were awake. */
 export type WorkOfKey = Pick<NodeState, "timers" | "calls" | "local" | "deferred" | "effects" | "dead">;
 
-export interface NameQuery {
-  /** The keys of the kinds with these names whose stored names begin with `prefix`. */
-  readonly ranges: readonly { readonly kind: string; readonly prefix: string }[];
-  /** Adds the keys of `keyed(make)`, which have no kind. */
-  readonly hasUnnamed?: boolean;
-  /** Adds the key with this name, if it exists. */
-  readonly name?: string;
-  /** The last name of the previous page. */
-  readonly after?: string;
-  readonly limit: number;
-}
-
 export interface RowQuery {
   readonly list: string;
   /** The first parameter of the keys, for a list that is not global. */
@@ -107,11 +88,6 @@ export interface FoundRow {
   readonly cursor: string;
   /** Throws if only the program can decode the row. */
   value(): unknown;
-}
-
-export interface ViewPage<T> {
-  readonly items: readonly T[];
-  readonly more: boolean;
 }
 
 /** How many awake keys `anyWithoutKind` looks at. */

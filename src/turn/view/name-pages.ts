@@ -6,7 +6,7 @@ import { compareTexts, FirstItems, type Scan } from "../../base/first-items.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import { spacesOf } from "../sorted/all-key-names.ts";
 import type { KeyNames } from "../state/key-names.ts";
-import type { KeySource, NameQuery, ViewPage } from "./key-view.ts";
+import type { KeySource, NameQuery, ViewPage } from "./key-source.ts";
 
 export async function firstNames(
   { state, sleepers }: KeySource,

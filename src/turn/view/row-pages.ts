@@ -15,7 +15,8 @@ import type { StoredLists } from "../lists/stored-lists.ts";
 import type { StoredList } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { afterAll } from "../state/sorted-texts.ts";
-import type { FoundRow, KeySource, RowQuery, ViewPage } from "./key-view.ts";
+import type { KeySource, ViewPage } from "./key-source.ts";
+import type { FoundRow, RowQuery } from "./key-view.ts";
 
 export async function firstRows(
   { state, sleepers }: KeySource,

@@ -9,7 +9,8 @@ import { allCalls, allSleepers, decodeTexts, sleeperKey, sleeperTag, workTag } f
 import { SleepingTimers } from "../sorted/sleeping-timers.ts";
 import type { SortedFailures } from "../sorted/sorted-failures.ts";
 import { SleepingKey } from "./found-keys.ts";
-import type { FoundSleeper, KeySource, WorkSort } from "./key-view.ts";
+import type { KeySource } from "./key-source.ts";
+import type { FoundSleeper, WorkSort } from "./key-view.ts";
 
 export class SleeperScans {
   readonly #source: KeySource;

@@ -14,7 +14,8 @@ import {
 } from "../sorted/effect-entries.ts";
 import { workTag } from "../sorted/sleeper-format.ts";
 import type { EffectState } from "../state/node-state.ts";
-import type { KeyContent, KeySource } from "./key-view.ts";
+import type { KeySource } from "./key-source.ts";
+import type { KeyContent } from "./key-view.ts";
 
 /** An owner with more effects than this is so large that its effects are found sooner by their numbers. */
 const maxSorted = 20_000;

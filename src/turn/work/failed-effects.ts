@@ -34,12 +34,12 @@ export function runEffectAgain({ state, outputs }: ActiveTurn, effect: EffectSta
 }
 
 /** In `state.paused`, this name stands for all effects of the app, which only a start knows. */
-export const everyEffect = "";
+export const anyEffectName = "";
 
-/** In the first turn of a start: replaces `everyEffect` by the names of the app's effects. */
+/** In the first turn of a start: replaces `anyEffectName` by the names of the app's effects. */
 export function namePausedEffects(state: NodeState, names: Iterable<string>): void {
-  if (state.paused?.has(everyEffect) !== true) return;
-  state.paused.delete(everyEffect);
+  if (state.paused?.has(anyEffectName) !== true) return;
+  state.paused.delete(anyEffectName);
   for (const name of names) state.paused.add(name);
 }
 

@@ -1,14 +1,14 @@
 /** What an operator does to the sorted files as a whole: forgetting keys whose data are lost, and purging a stopped node. */
-import { isDamage, type SortedEntry, type SortedFileInfo } from "../base/sorted-files.ts";
-import { touch } from "../heap/changes/barrier.ts";
-import { requireRestorable } from "./sleep/waking.ts";
-import { RowCounts } from "./lists/row-counts.ts";
-import { isRowKey, tableInKey, tablesOf } from "./lists/row-entries.ts";
-import { forgetExpired } from "./sorted/idempotency-counts.ts";
-import { sleeperKey } from "./sorted/sleeper-format.ts";
-import type { Sleepers } from "./sorted/sleepers.ts";
-import type { SortedStore } from "./sorted/sorted-store.ts";
-import type { NodeState } from "./state/node-state.ts";
+import { isDamage, type SortedEntry, type SortedFileInfo } from "../../base/sorted-files.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import { requireRestorable } from "./waking.ts";
+import { RowCounts } from "../lists/row-counts.ts";
+import { isRowKey, tableInKey, tablesOf } from "../lists/row-entries.ts";
+import { forgetExpired } from "../sorted/idempotency-counts.ts";
+import { sleeperKey } from "../sorted/sleeper-format.ts";
+import type { Sleepers } from "../sorted/sleepers.ts";
+import type { SortedStore } from "../sorted/sorted-store.ts";
+import type { NodeState } from "../state/node-state.ts";
 
 /** Whether the key cannot wake, because an entry that it needs is damaged or lost. */
 export function isUnreadable(state: NodeState, sleepers: Sleepers, name: string): boolean {
