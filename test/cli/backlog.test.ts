@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import type { BacklogReport } from "#maceken/observe/state/backlog.js";
 import { until } from "../lib/until.ts";
 import { call, Folder } from "./harness.ts";
@@ -39,7 +40,10 @@ for (const parts of ["1", "2"])
     void call(url, "/orgs/buggy/renewAll").catch(() => {});
     await until("the held call", async () => (await metric("backlog", "held")) === 1);
     assert.equal(await metric("backlog", "effect:mail"), 35);
-    assert.ok((await metric("backlog_oldest_seconds", "effect:mail")) >= 1);
+    // The age grows although the node has nothing to do.
+    const seconds = await metric("backlog_oldest_seconds", "effect:mail");
+    await delay(100);
+    assert.ok(seconds >= 1 && (await metric("backlog_oldest_seconds", "effect:mail")) >= seconds + 0.09);
 
     const { queues, owners, isPartial } = await backlog();
     assert.deepEqual(

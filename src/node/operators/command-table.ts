@@ -5,8 +5,13 @@
 import { performance } from "node:perf_hooks";
 import { pending } from "../../async/durable-promise.ts";
 import { MaceKenError } from "../../base/error.ts";
-import { wallMs } from "../../base/timers-node.ts";
-import { BacklogCount, type BacklogReport, mergeBacklogs, waitingEntries } from "../../observe/state/backlog.ts";
+import {
+  BacklogCount,
+  type BacklogReport,
+  mergeBacklogs,
+  timeOfBacklog,
+  waitingEntries,
+} from "../../observe/state/backlog.ts";
 import { inSlices } from "../process/slices.ts";
 import { idOf } from "../../heap/objects/mark.ts";
 import { deferredReport } from "../../observe/state/deferred.ts";
@@ -238,7 +243,7 @@ export const commandTable = {
 
 async function backlogOf({ kernel, process }: NodeReader, limit: number): Promise<BacklogReport> {
   const isRunning = process !== undefined;
-  const moment = { isRunning, now: isRunning ? kernel.clock.now : wallMs() };
+  const moment = { isRunning, now: timeOfBacklog(kernel) };
   const count = new BacklogCount();
   for (const entries of waitingEntries(kernel, moment)) {
     const endMs = isRunning ? performance.now() + countBacklogMs : Infinity;

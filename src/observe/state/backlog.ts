@@ -5,6 +5,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { formatName, topOfName } from "../../base/service-key.ts";
+import { wallMs } from "../../base/timers-node.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { serviceName } from "../../turn/contract/turn-input.ts";
 import { isPausedFor } from "../../turn/state/node-state.ts";
@@ -53,13 +54,19 @@ export interface WaitingEntry {
 
 const effectQueue = (name: string): string => `effect:${name}`;
 
+/** The kernel's clock only advances in a step, and a node whose work all waits has none. */
+export function timeOfBacklog({ clock }: KernelView): number {
+  return Math.max(clock.now, wallMs());
+}
+
 /** For a kernel that runs. It reads the dead letters and the due timers, but no other entry. */
 export function queueFigures(kernel: KernelView): QueueFigures[] {
-  const { effects, backlog, clock, state } = kernel;
+  const { effects, backlog, state } = kernel;
+  const now = timeOfBacklog(kernel);
   const figures = (queue: string, count: number, oldestAt: number | undefined): QueueFigures => ({
     queue,
     count,
-    oldestMs: count === 0 || oldestAt === undefined ? null : Math.max(0, clock.now - oldestAt),
+    oldestMs: count === 0 || oldestAt === undefined ? null : Math.max(0, now - oldestAt),
   });
   const { messages } = backlog;
   const dueTimers = dueTimersOf(kernel);
@@ -87,7 +94,6 @@ function dueTimersOf({ backlog }: KernelView): KernelView["backlog"]["dueTimers"
   }
 }
 
-/** A running node's time is its own. Otherwise `now` is the machine's. */
 export interface BacklogMoment {
   readonly now: number;
   readonly isRunning: boolean;
