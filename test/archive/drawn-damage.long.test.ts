@@ -21,6 +21,7 @@ const sample = 20;
 interface Variant extends Partial<Pick<HistoryOptions, "directory" | "start" | "parts">> {
   readonly victim?: Victim;
   readonly sample?: number;
+  readonly only?: "archive" | "backup";
 }
 
 async function tryDamages(title: string, variant: Variant): Promise<void> {
@@ -35,6 +36,7 @@ async function tryDamages(title: string, variant: Variant): Promise<void> {
     ...(variant.victim === undefined && { backup: filesIn(join(directory, "backup")) }),
   };
   for (const [kind, each] of Object.entries(victims)) {
+    if (kind !== (variant.only ?? kind)) continue;
     const { tried, named } = await trials.run(kind as "archive" | "backup", each, variant.sample);
     console.log(
       `# ${title}, ${kind}: ${tried} damages tried, ${named} named, ${tried - named} without harm to an offered turn`,
@@ -43,7 +45,9 @@ async function tryDamages(title: string, variant: Variant): Promise<void> {
   }
 }
 
-test("every object of an archive in a directory, and every file of a backup", () => tryDamages("one piece", {}));
+test("every object of an archive in a directory", () => tryDamages("one piece", { only: "archive" }));
+
+test("every file of a backup", () => tryDamages("one piece", { only: "backup" }));
 
 test("a node in parts", () => tryDamages("parts", { parts: 2, sample }));
 

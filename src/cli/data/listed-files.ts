@@ -23,6 +23,8 @@ import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
 export interface ListedFiles extends SortedView {
   /** The numbers of the files of long answers. */
   readonly answers: readonly number[];
+  /** The turn of the state, if it was loaded. */
+  readonly turn?: number;
 }
 
 export interface ListingOptions {
@@ -47,12 +49,12 @@ export function listedFilesOf(
   if (!alwaysLoads && !mayListSorted(firstChunk, log.entries())) return { files: [], deleted: new Set(), answers: [] };
   const read = readDirectory(path, upTo, pinning);
   if (pinning === undefined) read.sorted.close();
-  const { state } = read.kernel.view;
+  const { state, executed: turn } = read.kernel.view;
   const { sorted } = state;
   // Copies, so that the loaded heap can be collected.
   const files = Array.from(sorted?.files ?? [], ({ number, salt }) => ({ number, salt }));
   const answers = [...(state.answers?.files.keys() ?? [])];
-  return { files, answers, deleted: new Set(sorted?.deleted), isExpired: findsExpired(state) };
+  return { files, answers, turn, deleted: new Set(sorted?.deleted), isExpired: findsExpired(state) };
 }
 
 export interface CheckedFiles {

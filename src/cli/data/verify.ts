@@ -82,7 +82,7 @@ async function verifyDirectory(path: string): Promise<Verified> {
   const report = { name: manifest.name, ...verifyLog(disk, directory, manifest.salt, manifest.born) };
   if (report.problem !== null || report.lastTurn === 0) return report;
   try {
-    const { files: listed, answers } = await pinListedFiles(disk, directory, manifest.backup !== undefined);
+    const { files: listed, answers, turn } = await pinListedFiles(disk, directory, manifest.backup !== undefined);
     const unlisted = withLogErrors(() => listLogFiles(disk, directory)).sorted.flatMap(({ name, number }) => {
       const sizeBytes = disk.pinnedBytes(directory, number);
       return sizeBytes === undefined || listed.some((id) => id.number === number)
@@ -91,7 +91,8 @@ async function verifyDirectory(path: string): Promise<Verified> {
     });
     const { reports, problems } = checkListedFiles(disk, directory, listed);
     const other = await problemOf(async () => {
-      assertComplete(manifest, report.lastTurn);
+      // A start passes over a damaged frame that it does not need, but the reader of a restore stops there.
+      assertComplete(manifest, turn ?? report.lastTurn);
       await checkedKeyFiles(directory, manifest);
       // A running node may have removed a file of answers since its state was read.
       if ((await lockOwner(directory)) === undefined) requireAnswerFiles(disk, directory, answers);
