@@ -4,7 +4,7 @@
  */
 import { formatVisits } from "../test/backlog/small-tenant.ts";
 import { campaignOptions, wrong } from "../test/lib/campaign-command.ts";
-import { measurePaused, measureRenewals } from "./lib/renewals.ts";
+import { measurePaused, measureRenewals, type Renewals } from "./lib/renewals.ts";
 
 const command = "npm run bench -- backlog";
 const options = campaignOptions({
@@ -31,13 +31,13 @@ function judge(target: string, isMet: boolean): void {
   if (!isMet) process.exitCode = 1;
 }
 
-const runs = [];
+const runs: Renewals[] = [];
 for (const size of sizes) {
   runs.push(await measureRenewals(setup, size, runs.at(-1)?.subscribeMs ?? 0.3));
   const { perSecond, visits } = runs.at(-1)!;
   console.log(`${size} renewals due together: ${Math.round(perSecond)} a second\n  ${formatVisits(visits)}`);
 }
-const heaps = [];
+const heaps: number[] = [];
 for (const size of sizes) {
   const { heapUsed, rss } = await measurePaused(setup, size);
   heaps.push(heapUsed / mebibyte);
