@@ -109,7 +109,7 @@ for (const placement of Object.keys(asleepCounts) as Placement[])
         assert.deepEqual([keys.has(task("a", 6)), keys.has(team("c")), keys.has("")], [false, false, false]);
         const counts = Array.from(keys.countByKind(), ([{ name }, count]) => [name, count.awake + count.asleep]);
         assert.deepEqual(Object.fromEntries(counts), { teams: 2, tasks: 10 });
-        assert.deepEqual(keys.totals(), { keys: 12, timers: 4, calls: 0, suspended: 2 });
+        assert.deepEqual(keys.totals(), { keys: 12, timers: 4, calls: 0, suspended: 2, effects: 0 });
         assert.deepEqual(Array.from(keys.all(), ({ name }) => name).sort(), allNames);
         assert.equal([...firstKeys(keys.all(), 5)].length, 5);
         const ranges = ["teams", "tasks"].map((kind) => ({ kind, prefix: "" }));

@@ -147,7 +147,7 @@ test("a key sleeps although its dead letter has one of its objects", async (t) =
   await a.failLater();
   await system.advance("1 min");
   assert.equal(system.deadLetters("shop").length, 1);
-  assert.deepEqual([await counts(), await a.add()], [[0, 1], 1]);
+  assert.deepEqual([await counts(), await a.add()], [[0, 0], 1]);
 });
 
 test("keys that share a service or a buffer stay awake", async (t) => {
