@@ -93,10 +93,11 @@ export async function drawHistory(random: Random, options: HistoryOptions): Prom
       if (random.chance(4)) assert.equal((await start(["compact", data], {}).ended).code, 0);
       await delay(random.below(20));
     }
-    // Only a line that is open gets the rest of the log when the node stops.
+    // Only a line that is open gets the rest of the log when the node stops. A slow server may need longer than a stop waits.
+    const leastTurn = archive.startsWith("s3:") ? steps.at(-1)!.turn : 1;
     await until("the archive has begun", async () => {
       const turns = [...(await (await fetch(`${url}/metrics`)).text()).matchAll(/^maceken_archive_turn\S* (\d+)$/gm)];
-      return turns.length > 0 && turns.every(([, turn]) => Number(turn) > 0);
+      return turns.length > 0 && turns.every(([, turn]) => Number(turn) >= leastTurn);
     });
     if (run === 1 && parts > 1) await until("all parts are archived", async () => (await snapshotsOf()) === parts);
     assert.equal((await node.kill("SIGTERM")).code, 0, node.stderr);

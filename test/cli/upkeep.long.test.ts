@@ -12,8 +12,8 @@ import { call, Folder, type Started } from "./harness.ts";
 
 const program = `import { appendFileSync } from "node:fs";
 import { app, effect, list, Service, type Messages } from "maceken";
-const mail = effect(async (text: string) => appendFileSync("mails", text));
-export class Doc extends Service {
+const effects = { mail: effect(async (_, text: string) => appendFileSync("mails", text)) };
+export class Doc extends Service<typeof effects> {
   static readonly messages: Messages<Doc> = { write: { creates: true }, read: { readOnly: true }, send: true, remove: true };
   static readonly lists = { all: list((doc: Doc) => ({ order: doc.id, row: doc.id }), { global: true }) };
   text = "";
@@ -22,14 +22,14 @@ export class Doc extends Service {
   constructor(id: string) { super(); this.id = id; }
   write(text: string) { this.text = text; this.roles["role of " + this.id] = true; this.turn.schedule(this.send, "900 d"); }
   read() { return this.roles["role of " + this.id] ? this.text : "the role is lost"; }
-  send() { void mail(this.id); }
+  send() { void this.turn.outside("mail", this.id); }
   remove() { this.turn.erase(); }
 }
 export class Index extends Service {
   static readonly messages: Messages<Index> = { count: { readOnly: true } };
   count() { return [Doc.lists.all().count(), Doc.lists.all().page().rows.length]; }
 }
-export default app({ version: 1, effects: { mail } }).service("index", () => new Index()).keyed("docs/:id", Doc);
+export default app({ version: 1 }).service("index", () => new Index()).keyed("docs/:id", Doc).outside(effects);
 `;
 
 const ids = Array.from({ length: 8 }, (_, at) => `person${at}`);
