@@ -74,7 +74,13 @@ export async function purgeRunning(node: NodeWriter, { disk, directory, log }: R
     if (log()?.archive?.trouble) break;
     await delay(pollMs, undefined, { ref: false });
   }
-  return withLogErrors(oldFiles);
+  const remaining = withLogErrors(oldFiles);
+  // A database learns of removals only with the next sync, which an idle node never asks for.
+  const failure = await new Promise<Error | null>((resolve) => disk.syncDirectory(directory, resolve));
+  return withLogErrors(() => {
+    if (failure !== null) throw failure;
+    return remaining;
+  });
 }
 
 export interface StoppedPurge {
