@@ -39,7 +39,8 @@ export const tiers = [
     command: "npm test -- --tier long",
     about: "all other long tests; they take hours",
     short: [],
-    long: [""],
+    // The releases' own test suites alone take longer than all other tests of the kept releases together.
+    long: ["", "compatibility/sources/"],
   },
 ];
 

@@ -127,7 +127,7 @@ test("retry and drop take several IDs, all of a peer, or all; what cannot run ag
     ],
     [["retry", "data", ids[0], ids[5]], exitCode.usage, /^MK_USAGE: dead letter \d+ cannot run again/],
     [["drop", "data", ids[0], "--all"], exitCode.usage, /exclude each other/],
-    [["drop", "data"], exitCode.usage, /needs the ID of a letter, --owner OWNER, --peer NAME or --all/],
+    [["drop", "data"], exitCode.usage, /needs the ID of a letter, --peer NAME or --all/],
     [
       ["ls", "data", "424242"],
       exitCode.usage,

@@ -69,7 +69,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const given = [ids.all.length > 0, peer !== undefined, owner !== undefined, isAll].filter(Boolean).length;
   if (given > 1) throw usage(command, "IDs, --peer, --owner and --all exclude each other");
   if (given === 0 && action !== "ls")
-    throw usage(command, `dead ${action} needs the ID of a letter, --owner OWNER, --peer NAME or --all`);
+    throw usage(command, `dead ${action} needs the ID of a letter, --peer NAME or --all, or else --owner OWNER`);
   if (action === "ls") await list(node, ids, { peer, owner }, input.flags["json"] === true);
   else {
     const request = { command: `dead ${action}`, peer, owner, all: isAll ? true : undefined } as const;
