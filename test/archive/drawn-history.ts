@@ -86,8 +86,12 @@ export async function drawHistory(random: Random, options: HistoryOptions): Prom
       else if (action === "remind") docs[id] = { text: doc!.text, timers: doc!.timers + 1 };
       else if (action === "ask") docs[id] = { ...doc!, text: `${doc!.text} asked` };
       else delete docs[id];
-      const { status, body } = await call(url, `/docs/${id}/${action}`, ...(action === "write" ? [text] : []));
-      assert.equal(status, 200, JSON.stringify(body));
+      // A part that is still starting refuses the request.
+      await until(`${id}.${action} runs`, async () => {
+        const { status, body } = await call(url, `/docs/${id}/${action}`, ...(action === "write" ? [text] : []));
+        assert.ok(status === 200 || body.code === "MK_HELD_BACK", JSON.stringify(body));
+        return status === 200;
+      });
       const metrics = await (await fetch(`${url}/metrics`)).text();
       steps.push({ turn: Number(/^maceken_turn_durable\S* (\d+)$/m.exec(metrics)![1]), docs });
       if (random.chance(4)) assert.equal((await start(["compact", data], {}).ended).code, 0);
