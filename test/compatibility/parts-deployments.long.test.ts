@@ -30,6 +30,16 @@ function runs(url: string, version: number): Promise<void> {
   });
 }
 
+/** A part that is still moving to its machine refuses the request without running it. */
+async function addOne(node: RunningNode, key: string): Promise<unknown> {
+  let body: unknown;
+  await eventually(`an answer of ${key}`, async () => {
+    ({ body } = await node.post(`${key}/add`, [1]));
+    return (body as { code?: string }).code !== "MK_HELD_BACK" || body;
+  });
+  return body;
+}
+
 for (const release of releases().filter(({ hasParts }) => hasParts)) {
   const older = new Installation(release, "0.1.0");
 
@@ -67,7 +77,7 @@ for (const release of releases().filter(({ hasParts }) => hasParts)) {
       const node = await start(installation, version, undefined, "--log", `${server.url}?copies=1`);
       nodes.push(node);
       await runs(urlOf(node), version);
-      for (const key of keys) assert.equal((await node.post(`${key}/add`, [1])).body, version);
+      for (const key of keys) assert.equal(await addOne(node, key), version);
       if (version > 1) assert.equal((await nodes.at(-2)!.process.kill("SIGTERM")).code, 0);
     }
   });
