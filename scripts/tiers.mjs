@@ -39,8 +39,14 @@ export const tiers = [
     command: "npm test -- --tier long",
     about: "all other long tests; they take hours",
     short: [],
-    // The releases' own test suites alone take longer than all other tests of the kept releases together.
-    long: ["", "compatibility/sources/"],
+    // With the four named entries, CI would take far more than its 35 minutes.
+    long: [
+      "",
+      "compatibility/sources/",
+      "compatibility/parts-deployments.",
+      "database/postgres.",
+      "database/sorted-files.",
+    ],
   },
 ];
 

@@ -41,7 +41,8 @@ test("CI runs each file of its tier once: all short ones, the kept releases, Pos
   assert.deepEqual(steps[0], []);
   const run = steps.flatMap((args) => listed(...args)).sort();
   assert.deepEqual(run, listed("--tier", "ci"));
-  const required = /(?<!\.long)\.test\.ts$|^test\/(?:compatibility(?!\/sources\/)|postgres|database|kernel-checking)\//;
+  const required =
+    /(?<!\.long)\.test\.ts$|^test\/(?:compatibility(?!\/sources\/|\/parts-deployments)|postgres|kernel-checking)\//;
   assert.deepEqual(
     all.filter((file) => required.test(file) && !run.includes(file)),
     [],
