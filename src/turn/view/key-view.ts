@@ -6,7 +6,6 @@
 import { MaceKenError } from "../../base/error.ts";
 import type { Scan } from "../../base/first-items.ts";
 import { type KindDefinition, Kinds } from "../../service/kinds.ts";
-import type { Sortable } from "../../service/list.ts";
 import type { KeyIndexes } from "../keys/key-indexes.ts";
 import { countSleepers, countTags, totalsOf } from "../sleep/sleeper-work.ts";
 import { spacesOf } from "../sorted/all-key-names.ts";
@@ -18,12 +17,12 @@ import { DamageView } from "./damage-view.ts";
 import { AwakeKey, SleepingKey, workOfKey } from "./found-keys.ts";
 import type { KeySource, NameQuery, ViewPage } from "./key-source.ts";
 import { firstNames } from "./name-pages.ts";
-import { countRows, firstRows } from "./row-pages.ts";
+import { countRows, firstRows, type FoundRow, type RowQuery } from "./row-pages.ts";
 import { SleeperScans } from "./sleeper-scans.ts";
 import { absentServiceOf } from "../work/letter-view.ts";
 import { SleepingEffects, type UnreadEffect } from "./sleeping-effects.ts";
 
-export type { NameQuery, UnreadEffect };
+export type { FoundRow, NameQuery, RowQuery, UnreadEffect };
 
 export interface KeyCount {
   readonly awake: number;
@@ -66,29 +65,6 @@ export interface KeyContent {
 
 /** The work that waits for one key, as the entries that the node's tables would have if the key were awake. */
 export type WorkOfKey = Pick<NodeState, "timers" | "calls" | "local" | "deferred" | "effects" | "dead">;
-
-export interface RowQuery {
-  readonly list: string;
-  /** The first parameter of the keys, for a list that is not global. */
-  readonly owner?: string | undefined;
-  /** The first values of the group. */
-  readonly group?: readonly Sortable[] | undefined;
-  readonly reverse?: true | undefined;
-  /** The cursor of the last row of the previous page. */
-  readonly after?: string | undefined;
-  readonly limit: number;
-}
-
-export interface FoundRow {
-  /** The stored name of the row's key, and the parameters of its path. */
-  readonly service: string;
-  readonly params: readonly string[];
-  readonly group: readonly Sortable[];
-  readonly order: Sortable;
-  readonly cursor: string;
-  /** Throws if only the program can decode the row. */
-  value(): unknown;
-}
 
 /** How many awake keys `anyWithoutKind` looks at. */
 const maxSampledKeys = 100;

@@ -2,6 +2,7 @@
  * Pages of a list across its owners and groups, with keyset pagination. A running node reads the rows of awake keys from its ordered index,
  * and the state of a stopped node is scanned. The rows of sleepers come from the sorted files.
  */
+import type { Sortable } from "../../service/list.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { compareTexts, FirstItems, type Scan } from "../../base/first-items.ts";
 import { escapeText, unescapeText } from "../../base/service-key.ts";
@@ -16,7 +17,29 @@ import type { StoredList } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { afterAll } from "../state/sorted-texts.ts";
 import type { KeySource, ViewPage } from "./key-source.ts";
-import type { FoundRow, RowQuery } from "./key-view.ts";
+
+export interface RowQuery {
+  readonly list: string;
+  /** The first parameter of the keys, for a list that is not global. */
+  readonly owner?: string | undefined;
+  /** The first values of the group. */
+  readonly group?: readonly Sortable[] | undefined;
+  readonly reverse?: true | undefined;
+  /** The cursor of the last row of the previous page. */
+  readonly after?: string | undefined;
+  readonly limit: number;
+}
+
+export interface FoundRow {
+  /** The stored name of the row's key, and the parameters of its path. */
+  readonly service: string;
+  readonly params: readonly string[];
+  readonly group: readonly Sortable[];
+  readonly order: Sortable;
+  readonly cursor: string;
+  /** Throws if only the program can decode the row. */
+  value(): unknown;
+}
 
 export async function firstRows(
   { state, sleepers }: KeySource,
