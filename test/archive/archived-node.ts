@@ -87,7 +87,8 @@ export class Archived {
       nowMs: () => Date.now() + this.laterMs,
       takeSnapshot: snapshot,
       listedSorted: () => this.listed,
-      onProgress: ({ waitingSinceMs, damage }) => void Object.assign(this, { waitingSinceMs, damage, firstDamage: this.firstDamage ?? damage }),
+      onProgress: ({ waitingSinceMs, damage }) =>
+        void Object.assign(this, { waitingSinceMs, damage, firstDamage: this.firstDamage ?? damage }),
       onLost: (names) => void this.lost.push(...names),
       onCleaned: ({ trouble }) => void (this.uncleaned = trouble),
       onLine: (hasGap) => void (this.gaps += Number(hasGap)),

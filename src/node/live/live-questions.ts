@@ -271,7 +271,14 @@ export class LiveQuestions {
     const { service, method, args } = question.subscription;
     const read = new LiveRead(() => this.#changed.add(asked));
     asked.read = read;
-    const run: QuestionRun = { number: ++this.runs, turn: node.executed(), read, isRefresh, isPersonal: true, tookMs: 0 };
+    const run: QuestionRun = {
+      number: ++this.runs,
+      turn: node.executed(),
+      read,
+      isRefresh,
+      isPersonal: true,
+      tookMs: 0,
+    };
     // A change must not wait for the end of a refresh.
     const finishing = work === this.background ? this.quick : work;
     const beginMs = performance.now();
