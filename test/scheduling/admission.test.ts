@@ -133,3 +133,18 @@ describe("the allowance of a paused node", () => {
     assert.deepEqual(verdicts(paused(120e6, 0)), [false, false, false, false, false]);
   });
 });
+
+for (const fair of [true, false])
+  test(`a key that wakes for its timer fires it although its effects make the owner heavy, ${fair ? "with" : "without"} \`fair\``, () => {
+    const node = new Tenants(fair, { backlogBytes: 8_000, turnsPerStep: 1 });
+    const due = node.now + 60_000;
+    node.operate({ kind: "pauseEffect", name: "mail" });
+    node.call(`${seat("big", 1)}.ring`, [[due]]);
+    node.call(`${seat("big", 1)}.mailAll`, [20]);
+    node.sweep();
+    assert.equal(node.kernel.state.keyed!.size, 0);
+    node.setMemory(shortage);
+    node.control.sleeps = () => true;
+    node.pass(61_000);
+    assert.deepEqual(node.events, [`big/1 ${due}`]);
+  });

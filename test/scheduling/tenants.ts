@@ -10,6 +10,7 @@ const effects = { mail: effect(async (_, text: string) => text) };
 
 export class Seat extends Service<typeof effects> {
   static readonly messages: Messages<Seat> = {
+    mailAll: true,
     ring: true,
     note: true,
     count: true,
@@ -25,6 +26,9 @@ export class Seat extends Service<typeof effects> {
   }
   ring(times: number[]) {
     for (const at of times) this.turn.schedule(this.rung, at - this.turn.now(), at);
+  }
+  mailAll(count: number) {
+    for (let at = 0; at < count; at++) void this.turn.outside("mail", "x".repeat(1_000));
   }
   private rung(at: number) {
     report(`${this.name} ${at}`);

@@ -103,6 +103,11 @@ export class Backlog {
     return true;
   }
 
+  /** The timer fires even if its key's work makes the owner heavy. Otherwise the key could wake and fall asleep for ever. */
+  keyWakesFor(timer: number): void {
+    this.#lastAdmitted.timer = timer;
+  }
+
   /** A periodic timer comes again under the same number, and is then another input. */
   timerTaken(): void {
     this.#lastAdmitted.timer = 0;

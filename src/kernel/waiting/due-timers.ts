@@ -118,7 +118,9 @@ export class OrderedTimers implements DueTimers {
       this.#awake.shift();
     }
     if (asleep === undefined || asleep.dueAt > ports.now()) return undefined;
-    return this.#admits(asleep.id, asleep.name) && ports.requireRoom() ? sleep!.wakingFor(asleep) : undefined;
+    if (!this.#admits(asleep.id, asleep.name) || !ports.requireRoom()) return undefined;
+    ports.backlog.keyWakesFor(asleep.id);
+    return sleep!.wakingFor(asleep);
   }
 
   /** `sleeper`: the name of the timer's key, if that sleeps. */

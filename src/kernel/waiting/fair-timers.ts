@@ -176,6 +176,7 @@ export class FairTimers implements DueTimers {
   #inputFor(owner: TimerOwner, timer: DueEntry | SleepingTimer): TurnInput | undefined {
     if (!("entry" in timer)) return { kind: "timer", id: timer.id };
     if (!this.#ports.requireRoom()) return undefined;
+    this.#ports.backlog.keyWakesFor(timer.id);
     const waking = this.#ports.sleep()!.wakingFor(timer);
     const committed = (): void => {
       this.#pop(owner);
