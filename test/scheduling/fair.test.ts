@@ -103,34 +103,36 @@ describe("timers", () => {
       assert.equal(node.kernel.queue.timers.length, 0);
     });
 
-  for (const fair of [true, false])
-    test(`not all keys wake at once whose timers are due within one millisecond, ${fair ? "with" : "without"} \`fair\``, () => {
-      const node = new Tenants(fair, { turnsPerStep: 1 });
+  for (const fair of [true, false]) {
+    const mode = `${fair ? "with" : "without"} \`fair\``;
+
+    test(`timers within one millisecond fire although their keys do not fit into memory together, ${mode}`, () => {
+      const node = new Tenants(fair, { turnsPerStep: 1, awakeBytes: 400_000 });
       const due = node.now + 60_000;
-      for (const id of range(300)) node.ask(`${seat("big", id)}.ring`, [[due + 0.75, due + 0.5]]);
+      for (const id of range(800)) node.ask(`${seat("big", id)}.ring`, [[due + 0.75, due + 0.5]]);
+      node.settle();
       node.sweep();
       node.jump(70_000);
       node.settleUntil(() => node.events.length > 0);
-      assert.ok(node.kernel.state.keyed!.size < 110, `${node.kernel.state.keyed!.size} keys are awake`);
+      assert.ok(node.kernel.state.keyed!.size < 600, `${node.kernel.state.keyed!.size} keys are awake`);
       node.settle();
-      for (const id of range(300))
+      for (const id of range(800))
         assert.deepEqual(
           node.events.filter((event) => event.startsWith(`big/${id} `)),
           [`big/${id} ${due + 0.5}`, `big/${id} ${due + 0.75}`],
         );
     });
 
-  test("a few sleeping timers within one millisecond fire by their fractions", () => {
-    const node = new Tenants(false);
-    const times = [0.75, 0.25, 0.5].map((fraction) => node.now + 60_000 + fraction);
-    for (const [id, at] of times.entries()) node.ask(`${seat("big", id)}.ring`, [[at]]);
-    node.sweep();
-    node.pass(70_000);
-    assert.deepEqual(
-      node.events,
-      [1, 2, 0].map((id) => `big/${id} ${times[id]}`),
-    );
-  });
+    test(`sleeping timers within one millisecond fire by their fractions if their keys fit, ${mode}`, () => {
+      const node = new Tenants(fair);
+      const times = range(256).map((id) => node.now + 60_000 + (256 - id) / 512);
+      for (const [id, at] of times.entries()) node.ask(`${seat("big", id)}.ring`, [[at]]);
+      node.settle();
+      node.sweep();
+      node.pass(70_000);
+      assert.deepEqual(node.events, times.map((at, id) => `big/${id} ${at}`).reverse());
+    });
+  }
 
   test("the overdue timers of an owner that has to wait stay within its window, however often its keys are read", () => {
     const node = new Tenants(true, { ...tinyWindows, backlogBytes: 20_000 });

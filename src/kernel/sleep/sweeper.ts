@@ -184,7 +184,7 @@ export class HeapSweeper {
       dueBy: () => clock.now + (purpose === "all" ? timerEntryMs : soonMs),
       dueBytes: memory.verdict.shortage === undefined ? this.#maxBytes / 4 : 0,
       isTimerAside: (id) => queue.isTimerAside(id),
-      fellAsleep: (timers) => queue.timers.fellAsleep(timers),
+      fellAsleep: (timers) => queue.fellAsleep(timers),
       placeOf: (effect) => this.#ports.effects.placeOf(effect),
       firstTimerEntry: this.#firstTimerEntry,
     });

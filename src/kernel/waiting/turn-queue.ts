@@ -14,6 +14,7 @@ import type { OutboxWatch } from "../../protocol/outbox-watch.ts";
 import { DeferredRequests, type DeferredPorts } from "../../turn/running/deferred-requests.ts";
 import { requestOf, type SystemInput, type TurnInput } from "../../turn/contract/turn-input.ts";
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
+import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
 import { LiveRead } from "../../turn/state/live-reads.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { Note } from "../contract/kernel-effect.ts";
@@ -217,6 +218,12 @@ export class TurnQueue {
     }
     for (const { kind, topic } of outputs.signals) lanes.conditions.signal(kind, topic);
     if (outputs.unlocked.length > 0) lanes.wake(this.#laneOf.deferred);
+  }
+
+  /** Called when keys have left the heap, with the first timer of each. */
+  fellAsleep(timers: readonly SleepingTimer[]): void {
+    this.#crowded.fellAsleep(timers);
+    this.timers.fellAsleep(timers);
   }
 
   addRequest(request: ExternalRequest): void {
