@@ -300,7 +300,7 @@ export class Driver {
     const { clock, watch } = this.#ports;
     if (input.kind === "closed") this.#forwarded?.closed(input.connection);
     const time = clock.now();
-    watch.stepBegins(clock.readMs);
+    watch.stepBegins(clock.readMs, this.#isTickQueued);
     return this.#node.kernel.step(input, time);
   }
 

@@ -37,7 +37,11 @@ export interface StepClock {
 }
 
 export interface StepWatch {
-  stepBegins(nowMs: number): void;
+  /**
+   * `sharesSlice`: an earlier step has left work for the next round of the event loop, and this one gets only the rest of its time.
+   * Otherwise each input of a round would spend a whole slice on a backlog, and a request would wait for all of them.
+   */
+  stepBegins(nowMs: number, sharesSlice?: boolean): void;
 }
 
 export interface EffectRunner {

@@ -69,8 +69,9 @@ export class TurnStopwatch implements TurnWatch {
   }
 
   /** A step of the kernel begins, and with it its first turn. */
-  stepBegins(nowMs: number): void {
-    this.#sinceMs = this.#stepSinceMs = nowMs;
+  stepBegins(nowMs: number, sharesSlice = false): void {
+    this.#sinceMs = nowMs;
+    if (!sharesSlice) this.#stepSinceMs = nowMs;
   }
 
   get isStepLong(): boolean {
