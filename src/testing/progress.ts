@@ -96,7 +96,9 @@ export class Progress {
       try {
         withTraps(() => this.#round());
       } catch (error) {
-        this.fail(error);
+        // Describing what a node waits for may read its disk, where a crash may be planted.
+        if (error instanceof SimulatedCrash) this.wake();
+        else this.fail(error);
       }
     });
   }

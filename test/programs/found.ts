@@ -73,4 +73,10 @@ export const found: Readonly<Record<string, Program>> = {
       { op: "upgrade", isClean: true },
     ],
   },
+  "a small owner is served while the shortage outlasts a backlog that has moved to disk": {
+    ...plain,
+    sleep: "idle",
+    limits: { backlogBytes: 8_000 },
+    history: [{ op: "backlog", of: "timers", isShort: true }],
+  },
 };

@@ -17,6 +17,8 @@ const recountMs = 250;
 const inputsPerInterval = 5;
 /** During a pause, an outcome's turn may add this much, because it frees about as much. */
 const freedPerOutcomeBytes = 1_024;
+/** When a backlog has left the heap, the shortage that it has caused may last this long, until a garbage collection shows the room. */
+const measuringLagMs = 5_000;
 const noteIntervalMs = 10 * 60_000;
 
 /** What one owner's waiting work takes in the heap. */
@@ -49,6 +51,8 @@ export class Backlog {
   readonly #ports: BacklogPorts;
   readonly #budgetBytes: number;
   #heavy = new Map<string, HeavyOwner>();
+  /** When an owner was last heavy during a shortage. */
+  #heavyUntil = -Infinity;
   #totalBytes = 0;
   /** The next count is due when the kernel's `addedBytes` have reached this, or at the time `dueAt`. */
   #dueAtBytes = 0;
@@ -74,7 +78,8 @@ export class Backlog {
   /** Why all requests are refused. A shortage that heavy owners have caused refuses only theirs, until the node has to pause. */
   get shortageForAll(): string | undefined {
     const { shortage, isPaused } = this.#ports.memory.verdict;
-    return this.#heavy.size > 0 && !isPaused ? undefined : shortage;
+    if (shortage === undefined || isPaused) return shortage;
+    return this.#heavy.size > 0 || this.#ports.now() < this.#heavyUntil + measuringLagMs ? undefined : shortage;
   }
 
   isHeavy(service: string): boolean {
@@ -140,6 +145,7 @@ export class Backlog {
     if (!isTight || this.#ports.now() >= this.#intervalEndsAt) this.#beginInterval();
     this.dueAt = isTight ? this.#intervalEndsAt : Infinity;
     if (!memory.verdict.isPaused) this.#growth.clear();
+    if (hadHeavy && memory.verdict.shortage !== undefined) this.#heavyUntil = this.#ports.now();
     if (this.hasHeavyOwners) this.#noteHeavy();
     if (hadHeavy || this.hasHeavyOwners) this.#ports.release();
   }
