@@ -422,13 +422,13 @@ export class KernelCore implements KernelView {
     this.options.observer?.requested(input);
     // Requests that wait take memory too.
     if (this.memory.verdict.isPaused) this.#setMemory(this.memory.check());
-    const why = this.heldBack ?? this.#refusalOfOwner(input);
+    const why = this.heldBack;
     if (why === undefined) this.queue.addRequest(input);
     else this.#effects.push({ kind: "answer", request: input.request, outcome: backpressureOutcome(input, why) });
   }
 
   /** An owner with too much waiting work may still read. A request of an effect finishes work. */
-  #refusalOfOwner({ service, method, effects }: ExternalRequest): string | undefined {
+  refusalOfOwner({ service, method, effects }: ExternalRequest): string | undefined {
     const { backlog } = this.queue;
     const name = backlog.hasHeavyOwners && effects === undefined ? this.options.app.nameOf(service) : undefined;
     const why = name === undefined ? undefined : backlog.refusalOf(name);

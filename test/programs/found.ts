@@ -79,4 +79,24 @@ export const found: Readonly<Record<string, Program>> = {
     limits: { backlogBytes: 8_000 },
     history: [{ op: "backlog", of: "timers", isShort: true }],
   },
+  "a heavy owner's answered request that its client repeats for days runs once": {
+    ...plain,
+    nightMs: 13 * 3_600_000,
+    limits: { pinnedBytes: 8_000 },
+    history: [
+      { op: "pauseEffects" },
+      { op: "backlog", of: "timers", isShort: true },
+      request("loose", "plain", "effect", "effect", "effect", "effect"),
+    ],
+  },
+  "nothing is left of the failed effect of a sleeper that is erased": {
+    ...plain,
+    sleep: "idle",
+    history: [
+      request("orgs/a", "plain"),
+      { op: "outage" },
+      request(item, "waiting", "awaitEffect"),
+      request("orgs/a", "plain", "erase"),
+    ],
+  },
 };

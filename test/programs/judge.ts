@@ -11,7 +11,7 @@ export interface Violation {
   readonly detail: string;
 }
 
-type Settings = Pick<Program, "parts" | "limits" | "effects" | "fair">;
+type Settings = Pick<Program, "sleep" | "parts" | "limits" | "effects" | "fair">;
 
 /** A service, from its first committed entry. */
 interface Life {
@@ -317,7 +317,7 @@ class Judge {
   }
 
   #checkBacklogs(): void {
-    const { limits, fair } = this.#settings;
+    const { limits, fair, sleep } = this.#settings;
     const { backlogs, effectsDone, dropped } = this.#ledger;
     for (const { id, isAccepted, wasInterrupted, addedEffects, refusal, isServed } of backlogs) {
       const charges = Array.from({ length: isAccepted ? burstLength : 0 }, (_, index) => `${id}.${index}`);
@@ -325,7 +325,9 @@ class Judge {
       this.#expect(hasEnded, "14: accepted work has never ended", id);
       if (wasInterrupted || !("backlogBytes" in limits || "pinnedBytes" in limits)) continue;
       // The bytes are counted between steps, and one long step can begin the whole burst.
-      const isBounded = addedEffects <= maxAddedEffects || (limits["turnsPerStep"] ?? 1) >= burstLength;
+      const isOneStep = (limits["turnsPerStep"] ?? 1) >= burstLength;
+      // The effects of a key that can sleep pin no memory.
+      const isBounded = addedEffects <= maxAddedEffects || isOneStep || sleep !== "never";
       this.#expect(isBounded, "14: a heavy owner's waiting work has grown without bound", `${id}: ${addedEffects}`);
       if ("maxWaitingRequests" in limits) continue;
       this.#expect(refusal === undefined, "14: a small owner was refused because of a heavy one", `${id}: ${refusal}`);

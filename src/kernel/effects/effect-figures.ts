@@ -72,6 +72,20 @@ export class EffectFigures {
     else this.#failedAsleep.delete(effect.name);
   }
 
+  /** An erasure takes sleeping effects away without waking them. Their errors may quote erased data. */
+  forgetErased(): void {
+    for (const [name, { count, error }] of this.#failedAsleep) {
+      const asleep = this.#countAsleep(name);
+      if (asleep === 0) this.#failedAsleep.delete(name);
+      else this.#failedAsleep.set(name, { count: Math.min(count, asleep), error });
+    }
+  }
+
+  #countAsleep(name: string): number {
+    const groups = sleepingEffectGroups(this.#kernel.state);
+    return groups.reduce((sum, group) => sum + (group.name === name ? group.count : 0), 0);
+  }
+
   progressOf(key: string, call?: number): EffectProgress | undefined {
     const run = this.#runs.get(key);
     if (run === undefined) return call === undefined ? undefined : this.#progressAsleep(call);
@@ -109,22 +123,18 @@ export class EffectFigures {
   }
 
   backlog(): EffectBacklog[] {
-    const { options, state } = this.#kernel;
-    for (const name of Object.keys(options.app.effects)) this.#queueOf(name);
-    const groups = sleepingEffectGroups(state);
+    for (const name of Object.keys(this.#kernel.options.app.effects)) this.#queueOf(name);
     return Array.from(this.#queues.values(), (queue) => {
       const { name } = queue;
-      const asleep = groups.reduce((sum, group) => sum + (group.name === name ? group.count : 0), 0);
+      const asleep = this.#countAsleep(name);
       const oldestAt = Math.min(queue.oldestAt, asleep === 0 ? Infinity : queue.sleeping.oldestAt);
-      // An erasure takes sleeping effects away without waking them.
-      const failed = this.#failedAsleep.get(name);
-      const count = Math.min(failed?.count ?? 0, asleep);
+      const failedAsleep = this.#failedAsleep.get(name);
       return {
         name,
         waiting: queue.waitingCount + asleep,
         running: queue.slots.size,
         oldestAt: oldestAt === Infinity ? undefined : oldestAt,
-        ...(count > 0 && { failedAsleep: { count, error: failed!.error } }),
+        ...(failedAsleep !== undefined && { failedAsleep }),
       };
     });
   }

@@ -184,6 +184,8 @@ export class EffectQueues implements QueuedEffectsView {
   /** Call it after a turn has committed. */
   committed({ effectKeys, abandonedKeys, consumedEffect, wokenEffects, sleptEffects }: TurnOutputs): void {
     const { state, executed: turn } = this.#kernel;
+    const hasErasedSleepers = abandonedKeys.some((key) => !this.#runs.has(key));
+    if (hasErasedSleepers) this.#figures.forgetErased();
     for (const key of abandonedKeys) {
       const run = this.#runs.get(key);
       // A try keeps its slot until the driver is told to end it.

@@ -24,7 +24,7 @@ import {
 import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import type { RequestAnswer } from "../../turn/contract/turn-outputs.ts";
 import type { AnswerStorage } from "./answer-storage.ts";
-import type { ExternalRequest } from "../contract/kernel-input.ts";
+import { backpressureOutcome, type ExternalRequest } from "../contract/kernel-input.ts";
 import type { KeyMemory } from "./key-memory.ts";
 import { PageKeys } from "./page-keys.ts";
 import { UnreadableKeys, type UnreadableKeysPorts } from "./unreadable-keys.ts";
@@ -43,6 +43,8 @@ export interface RequestPorts extends UnreadableKeysPorts {
   readonly options: { readonly app: Pick<AppDefinition, "nameOf" | "usualSpelling"> };
   readonly keyMemory: KeyMemory;
   readonly unsentAnswers: UnsentAnswers;
+  /** Why the request's owner may begin no new work; undefined if it may. */
+  refusalOfOwner(request: ExternalRequest): string | undefined;
 }
 
 type AnswerReader = Pick<AnswerStorage, "refusal" | "read">;
@@ -67,6 +69,7 @@ export class ClientRequests {
   isStopping = false;
   readonly #waiters = new Map<string, number[]>();
   readonly #pageKeys = new PageKeys();
+  readonly #ports: RequestPorts;
   readonly #limits: RequestLimits;
   readonly #answers: AnswerReader;
   readonly #app: Pick<AppDefinition, "nameOf" | "usualSpelling">;
@@ -81,6 +84,7 @@ export class ClientRequests {
   #lastAdmitted: number | undefined;
 
   constructor(ports: RequestPorts, answers: AnswerReader) {
+    this.#ports = ports;
     this.#limits = ports.limits;
     this.#answers = answers;
     this.#app = ports.options.app;
@@ -111,7 +115,10 @@ export class ClientRequests {
     const origin = effects === undefined ? plain : { ...plain, effects };
     const sender = caller === undefined ? { kind: via } : { kind: via, user: caller.user };
     const message = withTrace({ service, method: request.method, args: request.args, origin, sender }, trace);
-    if (key === null) return { kind: "run", input: { kind: "request", request: message, accepts, mustRead, context } };
+    if (key === null) {
+      const input: TurnInput = { kind: "request", request: message, accepts, mustRead, context };
+      return this.#refuseHeavyOwner(request) ?? { kind: "run", input };
+    }
     const spelling = this.#app.usualSpelling(request.service);
     const fingerprint = fingerprintOf(spelling === request.service ? request : { ...request, service: spelling });
     const { session } = request;
@@ -134,8 +141,7 @@ export class ClientRequests {
     } catch (error) {
       return this.#afterFailedRead(error);
     }
-    if (known === undefined)
-      return forgetsOne(request, state) ? { kind: "run", input } : this.#admitNew(request, input, state);
+    if (known === undefined) return this.#refuseHeavyOwner(request) ?? this.#admitNew(request, input, state);
     if (!isRepetition(known.fingerprint, fingerprint, service))
       return refuse("MK_KEY_REUSED", "this Idempotency-Key was used for another request");
     if (known.answer !== undefined) return this.#repeatAnswer(request.request, known.answer);
@@ -157,8 +163,14 @@ export class ClientRequests {
     return { kind: "answer", outcome: decodeAnswer(answer) };
   }
 
+  /** A repetition gets its answer in any case, because an owner may stay heavy for longer than answers are kept. */
+  #refuseHeavyOwner(request: ExternalRequest): Admission | undefined {
+    const why = this.#ports.refusalOfOwner(request);
+    return why === undefined ? undefined : { kind: "answer", outcome: backpressureOutcome(request, why) };
+  }
+
   #admitNew(request: ExternalRequest, input: TurnInput, state: NodeState): Admission {
-    if (request.request === this.#lastAdmitted) return { kind: "run", input };
+    if (request.request === this.#lastAdmitted || forgetsOne(request, state)) return { kind: "run", input };
     if (this.#memory.requestRoom()) return { kind: "wait" };
     const why = this.#memory.refusal() ?? this.#answers.refusal(state);
     if (why !== undefined) return refuse("MK_KEYS_FULL", why);
