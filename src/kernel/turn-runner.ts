@@ -119,9 +119,7 @@ export class TurnRunner {
       waking.committed!();
       hasDeferred ||= woken.outputs.unlocked.length > 0;
     }
-    // The deferred messages of a key that has woken go first, so the input returns to its lane.
-    if (hasDeferred && next.input.kind !== "system") return;
-    const again = wakings < maxWakings ? queue.peekAgain(next) : undefined;
+    const again = wakings < maxWakings ? queue.peekAgain(next, hasDeferred) : undefined;
     if (again !== undefined) this.run(again, wakings + 1);
   }
 

@@ -58,7 +58,9 @@ export const ownWorks: readonly OwnWork[] = [
   tooLarge({ by: "messages", makes: "keyed services", steps: 36 }),
 ];
 
-const maxPauseMs = 20_000;
+/** On a busy machine, the garbage collection that ends a pause comes only every half minute. */
+const maxPauseMs = 60_000;
+const heldBackMs = 3_000;
 
 /** Returns what has happened, in words. */
 export async function work({ plan, fits }: OwnWork): Promise<string> {
@@ -132,6 +134,9 @@ async function follow(node: NodeProcess, steps: number): Promise<string | undefi
     if (status === 503 && body.includes("wait too")) return JSON.parse(body).message;
     const growth = /\S+ \S+ of \d+ \w+ cannot grow[^.]*/.exec(node.errors);
     if (growth !== null) return growth[0];
+    // The work of a heavy owner waits before the node has to pause, and its reads are still answered.
+    const isHeldBack = /new work waits for filler[^]*requests are refused(?![^]*enough memory again)/.test(node.errors);
+    if (isHeldBack && body === last && performance.now() - sinceMs > heldBackMs) return "new work waits for its owner";
     if (body !== last) sinceMs = performance.now();
     last = body || last;
   }

@@ -99,4 +99,14 @@ export const found: Readonly<Record<string, Program>> = {
       request("orgs/a", "plain", "erase"),
     ],
   },
+  "an ended key stops waiting for an event of its own that it has asked for through a relay": {
+    ...plain,
+    history: [
+      request("orgs/a", "waiting", {
+        op: "call",
+        ...message("orgs/a", "plain", "end", "returnEvent"),
+        relay: "orgs/a",
+      }),
+    ],
+  },
 };

@@ -404,14 +404,20 @@ export class TurnQueue {
     this.lanes.conditions.broadcast(kind);
   }
 
-  /** The head of the lane after a key has woken for it. The input may now have to stay behind one that has failed. */
-  peekAgain(next: NextTurn): NextTurn | undefined {
+  /**
+   * The head of the lane after a key has woken for it. The input may now have to stay behind one that has failed, or with `hasDeferred`
+   * behind a deferred message of that key. Otherwise it runs at once, because its key could be asleep again at its next turn.
+   */
+  peekAgain(next: NextTurn, hasDeferred: boolean): NextTurn | undefined {
     const { observer } = this.#ports;
-    return observer === undefined ? this.#chooseAgain(next) : observer.aroundChoice(() => this.#chooseAgain(next));
+    const choose = (): NextTurn | undefined => this.#chooseAgain(next, hasDeferred);
+    return observer === undefined ? choose() : observer.aroundChoice(choose);
   }
 
-  #chooseAgain(next: NextTurn): NextTurn | undefined {
+  #chooseAgain(next: NextTurn, hasDeferred: boolean): NextTurn | undefined {
     if (next.input.kind === "system") return next;
+    const { deferred } = this.#laneOf;
+    if (hasDeferred && next.lane !== deferred && deferred.peek() !== undefined) return undefined;
     this.#current = next.lane;
     const input = next.lane.peek();
     return input && { ...next, input };

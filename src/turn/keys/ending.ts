@@ -88,21 +88,23 @@ function noteEnded(state: NodeState, service: object, name: string, hasRejected:
 /** The replies for which the key waits, and which only the key itself could give. They do not keep it going. */
 function callsToItself(state: NodeState, work: KeyWork, name: string, service: object): ReadonlySet<ReplyState> {
   const replies = work.calls.of(name).map(([, reply]) => reply);
-  const candidates = replies.filter((reply) => isCallTo(name, reply) && serviceOfWork(state, reply) === service);
+  const candidates = replies.filter((reply) => isLocalCall(reply) && serviceOfWork(state, reply) === service);
   if (candidates.length === 0) return new Set();
   const received = new Set<number>();
   for (const object of work.objectsOf(name, service)) {
     const origin = waitingOriginOf(object);
     // A later key of the same name may have got the call.
     const owner = object instanceof SuspendedCall ? serviceOfCall(state, object.promise) : service;
-    if (origin?.kind === "local" && owner === service) received.add(origin.call);
+    if (owner !== service) continue;
+    // Handlers on the way may have passed the call on.
+    for (let from = origin; from?.kind === "local"; from = state.calls.get(from.call)?.forward ?? undefined)
+      received.add(from.call);
   }
   return new Set(candidates.filter(({ call }) => received.has(call)));
 }
 
-/** `what` is `NAME.METHOD` after `this.turn.send`, and has the node in front after a call through a ref. */
-function isCallTo(name: string, { node, what }: ReplyState): boolean {
-  return node === "" && splitHandler(what.slice(what.indexOf("/") + 1)).service === name;
+function isLocalCall(reply: ReplyState): boolean {
+  return reply.node === "" && !(reply instanceof EventState);
 }
 
 /** Whether an input will come that runs code of the key. */
