@@ -210,7 +210,7 @@ export class EffectQueue {
 
   /** Call it when an operator has resumed the effects of an owner. */
   resumeOwners(hasSleepers: boolean): void {
-    if (hasSleepers) this.sleeping.searchAgain(true);
+    if (hasSleepers || this.sleeping.hasOpenLanes) this.sleeping.searchAgain(true);
     for (const run of [...this.#paused]) {
       this.detach(run);
       this.enqueue(run);
