@@ -12,6 +12,7 @@ export const tiers = [
       "base/",
       "codec/",
       "compatibility/surface.",
+      "direct/",
       "driver/",
       "effects/",
       "heap/",

@@ -12,7 +12,18 @@ export { finalCall, nodeOf, peer, peerKeys, ref, serviceOf } from "./service/ref
 export { app, type App, type AppOptions } from "./service/app.ts";
 export type { ByKey, IfKnown, IsKind, KeyIn, KindParams, ServiceIn, ServiceKind } from "./service/kind-types.ts";
 export type { KindOptions } from "./service/kinds.ts";
-export { type Bounds, type Group, list, type List, type Listed, type Sortable } from "./service/list.ts";
+export { direct, type Direct } from "./service/direct.ts";
+export {
+  type Bounds,
+  type Group,
+  type KindList,
+  list,
+  type List,
+  type Listed,
+  type Order,
+  type Pageable,
+  type Sortable,
+} from "./service/list.ts";
 export { effect, type EffectOptions } from "./service/effect.ts";
 export { cron, duration, milliseconds, size } from "./service/settings.ts";
 export type { Size } from "./service/size.ts";

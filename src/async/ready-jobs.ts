@@ -73,6 +73,21 @@ export function enqueue(waiter: Waiter, ok: boolean, value: unknown, promise: Du
   queue.push(waiter, ok, value, promise);
 }
 
+/** A queue of jobs that was set aside. */
+export interface Jobs {
+  readonly queue: unknown[];
+  readonly next: number;
+}
+
+/** Replaces the ready jobs by those that an earlier call in this turn has returned. Undefined stands for none. */
+export function swapJobs(jobs: Jobs | undefined): Jobs | undefined {
+  const ready = hasReadyJobs() ? { queue, next } : undefined;
+  if (ready === undefined && jobs === undefined) return undefined;
+  queue = jobs?.queue ?? [];
+  next = jobs?.next ?? 0;
+  return ready;
+}
+
 /** Whether the open turn has used promises. Most turns have not, and need none of the functions below. */
 export function hasAsyncWork(): boolean {
   return turn === turnCount();

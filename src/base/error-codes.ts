@@ -167,8 +167,12 @@ export const errorCodes = {
     "Fix the function that computes the list's rows. It may only read its service, and must return { group, order, row }, an array of such objects, or undefined.",
   ),
   MK_LIST_REFUSED: code(
-    "Move the read to a service that may read the list. An owner's list can be read by that owner and the keyed services below it, and a global list only by named services.",
+    "Move the read to a service that may read the list. An owner's list can be read by that owner and the keyed services below it, and a global list only by named services, unless the app has `parts: false`.",
   ),
+  MK_DIRECT_REFUSED: code(
+    "Send the message with `ref`. `direct` calls only messages that never wait, and only keys of the same owner, unless the app has `parts: false`.",
+  ),
+  MK_NOT_UNIQUE: code("Choose another value: the list that `details.list` names allows only one key in each group."),
   MK_PARKED: code(
     "On the receiving node, `maceken dead ls DIR` shows the message and why it is a dead letter: its handler threw at every try, or the process ended each time it ran. Fix the handler, then run `maceken dead retry DIR ID`.",
     false,

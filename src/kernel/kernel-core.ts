@@ -11,6 +11,7 @@ import { TurnExecutor } from "../turn/executor.ts";
 import type { RestartWork } from "../turn/start/birth-and-restart.ts";
 import { declareTables, labelsOfRoot, NodeState } from "../turn/state/node-state.ts";
 import type { TurnOutputs } from "../turn/contract/turn-outputs.ts";
+import type { GroupCensus } from "../turn/lists/group-census.ts";
 import { KeyView } from "../turn/view/key-view.ts";
 import type { TurnMethods } from "./contract/kernel-observer.ts";
 import { AnswerStorage } from "./requests/answer-storage.ts";
@@ -543,6 +544,10 @@ export class KernelCore implements KernelView {
       this.counters.untrackedWrites++;
       this.note(note);
     });
+  }
+
+  countGroups(): GroupCensus | undefined {
+    return this.executor.countGroups(this.turnClock());
   }
 
   beginSnapshot(options?: SnapshotOptions): KernelSnapshot {

@@ -3,6 +3,7 @@
  * and `view` only reads. The kernel decides the order of everything, so no driver can let anything leave before it is
  * durable. kernel-core.ts implements it.
  */
+import type { GroupCensus } from "../turn/lists/group-census.ts";
 import type { Heap } from "../heap/heap.ts";
 import type { KernelEffect, Note } from "./contract/kernel-effect.ts";
 import type { ExternalRequest, KernelInput, OperatorRequest, TimeOfStep } from "./contract/kernel-input.ts";
@@ -56,6 +57,8 @@ export interface Kernel {
   /** Continues after `end`, when a hand-over has failed and no other process has taken the node. */
   continueAfterEnd(time: TimeOfStep): KernelEffect[];
 
+  /** For the trial of an upgrade: the groups that the awake keys have in unique lists. Undefined if the app has no such list. */
+  countGroups(): GroupCensus | undefined;
   /** Hands the state over to a tool that runs turns itself. The kernel must take no step afterwards. */
   releaseHeap(): Heap;
   /**

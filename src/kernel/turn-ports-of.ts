@@ -2,6 +2,8 @@
 import type { TurnPorts } from "../turn/contract/turn-ports.ts";
 import type { KernelCore } from "./kernel-core.ts";
 
+const maxLoadedBytes = 16 * 1024 * 1024;
+
 export function turnPortsOf(kernel: KernelCore): TurnPorts {
   const { options, limits, channels, outboxes } = kernel;
   const { outboxQuotaBytes } = limits;
@@ -9,6 +11,7 @@ export function turnPortsOf(kernel: KernelCore): TurnPorts {
     nodeName: options.name,
     part: options.part,
     random: () => options.random(),
+    drewAgain: (value) => options.observer?.drewAgain(value),
     maxDeferred: limits.maxDeferred,
     maxSuspended: limits.maxSuspended,
     maxDeadLetters: limits.maxDeadLetters,
@@ -29,6 +32,7 @@ export function turnPortsOf(kernel: KernelCore): TurnPorts {
     // message, an undone try would clear that message's count of crashes. A standby has no queue in which an input
     // could wait.
     mayDeferReads: () => kernel.sleep !== undefined && kernel.filter === undefined && kernel.queue.mayDeferReads,
+    maxLoadedBytes: Math.min(maxLoadedBytes, Math.floor(limits.awakeBytes / 4)),
     hasRoomFor: (bytes) => options.memory?.hasRoomFor(bytes) !== false,
     isCrowded: () => kernel.queue.isCrowded,
   };

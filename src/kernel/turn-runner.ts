@@ -7,12 +7,12 @@ import type { Channel } from "../protocol/channel.ts";
 import { type Parking, parkingOf } from "../turn/parked-inputs.ts";
 import type { SystemInput, TurnInput } from "../turn/contract/turn-input.ts";
 import type { OutgoingMessage, TurnOutputs } from "../turn/contract/turn-outputs.ts";
-import type { DoneTurn, TurnResult, UndoneTurn } from "../turn/contract/turn-result.ts";
+import type { DoneTurn, EarlierRuns, TurnResult, UndoneTurn } from "../turn/contract/turn-result.ts";
 import { hasRoomForLetter } from "../turn/state/dead-letters.ts";
 import { type Attempt, runOf } from "./contract/crash-note.ts";
 import type { KernelCore } from "./kernel-core.ts";
 import type { RunEvent } from "./records/run-ledger.ts";
-import { waitingFor } from "./waiting/needs.ts";
+import { type Waiting, waitingFor } from "./waiting/needs.ts";
 import { failureNote, letterNote, parkingOfPoison, poisonNote, retryOf } from "./waiting/parking.ts";
 import type { NextTurn } from "./waiting/turn-queue.ts";
 
@@ -26,7 +26,7 @@ export class TurnRunner {
     this.#kernel = kernel;
   }
 
-  run(next: NextTurn, wakings = 0): void {
+  run(next: NextTurn, wakings = 0, earlier?: EarlierRuns): void {
     const { input, channel } = next;
     // A record must say that an input was consumed, even if nothing changed, except for a request without a key.
     const mustRecord =
@@ -34,7 +34,7 @@ export class TurnRunner {
       channel !== undefined ||
       (input.request.origin.kind === "external" && input.request.origin.key !== null);
     const parked = input.kind === "effect" && input.isDeadly === true ? this.#parkedEventOf(input.key) : undefined;
-    const result = this.#try(input, mustRecord);
+    const result = this.#try(input, mustRecord, earlier);
     if (result.kind === "failed" || result.kind === "waiting") return this.#afterUndo(next, result, parked, wakings);
     this.#consume(next, result, parked);
     if (input.kind === "system") input.committed?.();
@@ -53,12 +53,12 @@ export class TurnRunner {
     return true;
   }
 
-  #try(input: TurnInput, mustRecord: boolean): TurnResult {
+  #try(input: TurnInput, mustRecord: boolean, earlier?: EarlierRuns): TurnResult {
     const kernel = this.#kernel;
     kernel.recorder.begin(input);
     kernel.executed++;
     kernel.counters.turns++;
-    return kernel.turnMethods.run(input, kernel.recorder.writer, kernel.turnClock(), { mustRecord });
+    return kernel.turnMethods.run(input, kernel.recorder.writer, kernel.turnClock(), { mustRecord, earlier });
   }
 
   #consume(next: NextTurn, result: DoneTurn, event: RunEvent | undefined): void {
@@ -85,7 +85,7 @@ export class TurnRunner {
       case "wake":
         this.#abandonTurn();
         counters.turns--;
-        return this.#wakeAndRun(next, waiting.names, event, wakings);
+        return this.#wakeAndRun(next, waiting, event, wakings);
       case "stay":
         this.#abandonTurn();
         counters.turns--;
@@ -104,7 +104,12 @@ export class TurnRunner {
   }
 
   /** If a key cannot wake, that counts as the result of the input's own turn. */
-  #wakeAndRun(next: NextTurn, names: readonly string[], event: RunEvent | undefined, wakings: number): void {
+  #wakeAndRun(
+    next: NextTurn,
+    { names, earlier }: Extract<Waiting, { how: "wake" }>,
+    event: RunEvent | undefined,
+    wakings: number,
+  ): void {
     const { sleep, recorder, queue } = this.#kernel;
     let hasDeferred = false;
     for (const name of names) {
@@ -119,8 +124,9 @@ export class TurnRunner {
       waking.committed!();
       hasDeferred ||= woken.outputs.unlocked.length > 0;
     }
-    const again = wakings < maxWakings ? queue.peekAgain(next, hasDeferred) : undefined;
-    if (again !== undefined) this.run(again, wakings + 1);
+    // Direct calls have their own limit, which fails the turn.
+    const again = wakings < maxWakings || earlier !== undefined ? queue.peekAgain(next, hasDeferred) : undefined;
+    if (again !== undefined) this.run(again, wakings + 1, earlier);
   }
 
   /** Schedules a retry of an input whose handler has thrown, or parks it. */

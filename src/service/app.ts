@@ -165,6 +165,11 @@ export interface AppOptions {
    * to one service. Default: false, and all messages of a node to itself have one order, as have all timers.
    */
   readonly fair?: boolean | undefined;
+  /**
+   * For an app without tenants: `false` says that the node is never divided into parts, so it uses one core. In return, every service may call
+   * every key with `direct` and read every global list, and global lists may be `unique`. Such an app does not start in parts.
+   */
+  readonly parts?: false | undefined;
 }
 
 /** Called with each app that is made, including the intermediate ones of a chain of calls. */
@@ -178,6 +183,7 @@ export class AppDefinition {
   readonly retired: readonly string[];
   readonly failure: FailureRule;
   readonly fair: boolean;
+  readonly parts: false | undefined;
   /** The file in which `app` was called; empty when no module is retired. */
   readonly file: string;
   /**
@@ -223,6 +229,7 @@ export class AppDefinition {
     this.retired = options.retired ?? [];
     this.failure = options.failure ?? "answer";
     this.fair = options.fair === true;
+    this.parts = options.parts;
     this.file = options.file ?? "";
     this.madeAt = takeMoment(options.madeAt);
     const hasSameServices = options.factories === factories && options.perKey === perKey && options.kinds === kinds;
@@ -260,6 +267,14 @@ export class AppDefinition {
   /** Whether the key with this stored name may sleep. */
   maySleep(name: string): boolean {
     return this.kinds.keyOf(name)?.kind.sleeps ?? this.perKeySleeps;
+  }
+
+  /** Errors: MK_APP_INVALID if the app has `parts: false`. */
+  requireParts(): void {
+    if (this.parts !== false) return;
+    throw new MaceKenError("MK_APP_INVALID", "the app has `parts: false`, so it cannot run in parts", {
+      remedy: "Start it in one piece, or remove the option and give its keys an owner.",
+    });
   }
 
   /** Which of so many parts has the service. A path has its part also while only other parts know its kind. */
@@ -343,6 +358,7 @@ export class AppDefinition {
   ): AppDefinition {
     const { factories, effects, perKey, httpOptions, metricReaders, kinds } = { ...this, ...changes };
     kinds.requireFreeNames([...factories.keys()], httpOptions?.basePath, perKey !== undefined);
+    if (this.parts !== false) kinds.requireDivisible();
     const made = new AppDefinition(this, factories, effects, perKey, httpOptions, metricReaders, kinds);
     made.variant = this.#derived++ === 0 ? this.variant : `${this.variant}.${this.#derived}`;
     return made;
@@ -380,6 +396,10 @@ export function app(options: AppOptions): App {
   if (options.fair !== undefined && typeof options.fair !== "boolean")
     throw new MaceKenError("MK_APP_INVALID", "`fair` must be true or false", {
       remedy: "Write app({ version, fair: true }).",
+    });
+  if (options.parts !== undefined && options.parts !== false)
+    throw new MaceKenError("MK_APP_INVALID", "`parts` of an app can only be false", {
+      remedy: "Leave it out, and give the number of parts to the node: --parts 4.",
     });
   if (!Array.isArray(retired) || !retired.every((each) => typeof each === "string"))
     throw new MaceKenError("MK_APP_INVALID", "`retired` must be a list of modules", {

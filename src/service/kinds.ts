@@ -76,6 +76,7 @@ export class Kinds {
   /** The kind with `wasUnnamed`. */
   readonly unnamed: KindDefinition | undefined;
   readonly lists: ReadonlyMap<string, DeclaredList>;
+  readonly hasUniqueLists: boolean;
   /** The names of the app's named services, which no key can have. */
   readonly #named: ReadonlySet<string>;
   /** The last result of `keyOf`, because a turn asks for its key several times, and parsing a path takes a microsecond. */
@@ -87,6 +88,7 @@ export class Kinds {
     this.all = new Map(kinds.map((kind) => [kind.name, kind]));
     this.unnamed = kinds.find(({ wasUnnamed }) => wasUnnamed);
     this.lists = new Map(kinds.flatMap(({ lists }) => lists.map((list) => [list.id, list])));
+    this.hasUniqueLists = [...this.lists.values()].some(({ definition }) => definition.isUnique);
   }
 
   /** Returns these kinds and one more. Errors: MK_SERVICE_INVALID. */
@@ -134,6 +136,16 @@ export class Kinds {
           "Remove keyed(make): the kind replaces it.",
         );
     }
+  }
+
+  /** Errors: MK_APP_INVALID for a global list with `unique`, because one part cannot know in its turn what another has. */
+  requireDivisible(): void {
+    for (const { id, isGlobal, definition } of this.lists.values())
+      if (isGlobal && definition.isUnique)
+        throw new MaceKenError("MK_APP_INVALID", `the list ${id} is global and unique, which needs \`parts: false\``, {
+          remedy:
+            "Write app({ version, parts: false }), or give the kind an owner, within which the list is then unique.",
+        });
   }
 
   /** The name under which a key is stored. Errors: MK_ADDRESS_INVALID. */

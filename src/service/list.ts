@@ -10,6 +10,19 @@ import { runningTurn } from "./turn-context.ts";
 export type Sortable = null | boolean | number | string;
 
 /**
+ * What rows are ordered by. A Date counts as its `getTime()`. An array is a compound order: by its first value, then by its second. All rows
+ * of a list must have arrays of the same length.
+ * @group Supporting types
+ */
+export type Order = Sortable | Date | readonly [Sortable | Date, ...(Sortable | Date)[]];
+
+/** A bound of a compound order may leave out its last values. */
+type Prefix<O> = O extends readonly [...infer Head, unknown] ? Readonly<O> | Prefix<Head> : O;
+
+/** No value has this type. It makes TypeScript infer a tuple for a compound order in the callback of `map`. */
+type TupleHint = Listed<never, readonly [never], never>;
+
+/**
  * One row of a list, as the function of the list returns it.
  * @group Supporting types
  */
@@ -36,12 +49,17 @@ export interface Bounds<O> {
   readonly reverse?: boolean | undefined;
   /** The cursor `next` of the page before. It is a position within the group, so no cursor leads to another group or owner. */
   readonly after?: string | undefined;
-  /** The number of rows in a page: 100 by default, and at most 1,000. */
+  /**
+   * Ends at a cursor, with the last row of the page that has returned it. Pages that go from cursor to cursor have no gaps and no overlap,
+   * however the rows change, so live pages can be stacked.
+   */
+  readonly until?: string | undefined;
+  /** The number of rows in a page: at most 1,000. The default is 100, and with `until` 1,000. */
   readonly limit?: number | undefined;
 }
 
 /**
- * The rows of a list that have the same group, as they were after the previous turn.
+ * The rows of a list that have the same group, as they were after the previous turn, with the changes of the direct calls that have returned.
  * @group Supporting types
  */
 export interface Group<O, R> {
@@ -65,10 +83,30 @@ export interface Group<O, R> {
  */
 export type List<G extends readonly Sortable[], O, R> = (...group: G) => Group<O, R>;
 
+/**
+ * Rows that are read a page at a time.
+ * @group Supporting types
+ */
+export interface Pageable<O, R> {
+  /** Like `page` of a group. `offset` skips up to 10,000 rows behind `after`, by reading them. */
+  page(bounds?: Bounds<Prefix<O>> & { readonly offset?: number | undefined }): { rows: R[]; next?: string };
+}
+
+/**
+ * What `list` returns. Call it with the values of a group to read that group.
+ * @group Supporting types
+ */
+export interface KindList<G extends readonly Sortable[], O, R> {
+  (...group: G): Pageable<O, R> & Group<O | Prefix<O>, R>;
+  /** The rows of up to 1,000 groups, merged by their order. Rows of one key that have the same order appear once. */
+  anyOf(groups: readonly Readonly<G>[]): Pageable<O, R>;
+}
+
 /** A list as the node reads it. */
 export interface ListDefinition {
   readonly entry: (service: object) => unknown;
   readonly isGlobal: boolean;
+  readonly isUnique: boolean;
 }
 
 const definitions = new WeakMap<object, ListDefinition>();
@@ -84,7 +122,10 @@ export function definitionOfList(value: unknown): ListDefinition | undefined {
  * fails with MK_LIST_FAILED.
  *
  * Each owner has its own list, which the owner and the keys below it read. With `global`, and for a kind without an owner, there is one list for the
- * whole node, which named services read. Other readers get MK_LIST_REFUSED.
+ * whole node, which named services read, and in an app with `parts: false` all services. Other readers get MK_LIST_REFUSED.
+ *
+ * With `unique`, each group has at most one key. A key that enters the group of another is rejected with `{ code: "MK_NOT_UNIQUE", list }`. A global
+ * list can be unique only in an app with `parts: false`.
  * @example
  * class Task extends Service {
  *   static readonly lists = {
@@ -112,11 +153,11 @@ export function definitionOfList(value: unknown): ListDefinition | undefined {
  *   .keyed("tasks/:id", Task)
  *   .service("board", () => new Board());
  */
-export function list<T, R, const G extends readonly Sortable[] = [], O extends Sortable = never>(
-  entry: (service: T) => Listed<G, O, R> | readonly Listed<G, O, R>[] | undefined,
-  options: { readonly global?: true | undefined } = {},
-): List<G, O, R> {
-  const [unknownOption] = Object.keys(options).filter((name) => name !== "global");
+export function list<T, R, const G extends readonly Sortable[] = [], O extends Order = never>(
+  entry: (service: T) => Listed<G, O, R> | readonly (Listed<G, O, R> | TupleHint)[] | undefined,
+  options: { readonly global?: true | undefined; readonly unique?: true | undefined } = {},
+): KindList<G, O, R> {
+  const [unknownOption] = Object.keys(options).filter((name) => name !== "global" && name !== "unique");
   if (typeof entry !== "function" || unknownOption !== undefined) {
     const why = unknownOption === undefined ? "needs a function" : `has no option ${JSON.stringify(unknownOption)}`;
     throw new MaceKenError("MK_SERVICE_INVALID", `list ${why}`, {
@@ -126,8 +167,10 @@ export function list<T, R, const G extends readonly Sortable[] = [], O extends S
   const definition: ListDefinition = {
     entry: entry as (service: object) => unknown,
     isGlobal: options.global === true,
+    isUnique: options.unique === true,
   };
-  const read = (...group: G): Group<O, R> => runningTurn("a list").openList(definition, group) as Group<O, R>;
+  const read = (...group: G): object => runningTurn("a list").openList(definition, group);
+  read.anyOf = (groups: unknown): object => runningTurn("a list").openUnion(definition, groups);
   definitions.set(read, definition);
-  return read;
+  return read as KindList<G, O, R>;
 }

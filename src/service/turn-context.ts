@@ -380,8 +380,18 @@ export interface RunningTurn {
   makeFinal(reply: unknown): boolean;
   addressOf(service: object): Address;
   addressOfKey(type: { readonly name: string }, params: readonly unknown[]): Address;
+  callDirect(call: DirectCall): unknown;
   openList(list: { readonly isGlobal: boolean }, group: readonly unknown[]): object;
+  openUnion(list: { readonly isGlobal: boolean }, groups: unknown): object;
   facadeOf(service: object): Turn<Outside>;
+}
+
+/** A call through `direct`: the class of the callee's kind, the parameters of its path, and the message. */
+export interface DirectCall {
+  readonly type: { readonly name: string };
+  readonly params: readonly unknown[];
+  readonly method: string;
+  readonly args: readonly unknown[];
 }
 
 /** Refs of other copies of maceken send in this turn too. */

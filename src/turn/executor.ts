@@ -42,23 +42,26 @@ import { describeWaiting, holdsFailure, isToBeHeld, postpone } from "./work/held
 import { InputRunner } from "./input-runner.ts";
 import { KeyedServices } from "./keys/keyed-services.ts";
 import { finishKeys } from "./start/keys-at-start.ts";
+import { GroupCensus } from "./lists/group-census.ts";
 import type { SleeperCopy } from "./lists/lists.ts";
-import { finishEntered, keepEntered, settleEndedKeys } from "./keys/finishing.ts";
+import { findDuplicate, finishEntered, keepEntered, settleEndedKeys } from "./keys/finishing.ts";
 import { mustWait, needOf, waitFor } from "./running/needs.ts";
-import type { DoneTurn, TurnResult, UndoneTurn } from "./contract/turn-result.ts";
+import type { DoneTurn, EarlierRuns, TurnResult, UndoneTurn } from "./contract/turn-result.ts";
 import { runBirth, runRestart, type RestartWork } from "./start/birth-and-restart.ts";
 import type { DeadInput, RefusedShare } from "./state/letter-inputs.ts";
 import { type TimerState, type NodeState, raiseFormat, type RequestMessage } from "./state/node-state.ts";
 import { isFinalCall } from "./state/final-calls.ts";
 import { LiveRead, LiveReads } from "./state/live-reads.ts";
-import { publishServices } from "./live-topics.ts";
+import { publishServices } from "./running/live-topics.ts";
 import { mayHaveRun, withCertainty } from "../codec/outcome-bytes.ts";
 import { callsAbove } from "./state/suspended-call.ts";
 import { publicError } from "./state/payload.ts";
 import { endObsoleteEffects } from "./work/obsolete-effects.ts";
 import { losePeer } from "./work/lost-peer.ts";
 import { refusedLetter } from "./work/refused-letters.ts";
-import { ActiveTurn, activeTurn, type TurnHost } from "./running/active-turn.ts";
+import { ActiveTurn, activeTurn } from "./running/active-turn.ts";
+import { Reruns } from "./running/reruns.ts";
+import type { TurnHost } from "./running/turn-host.ts";
 import { findService, isNamed } from "./state/service-table.ts";
 import { Routes } from "./running/routes.ts";
 import { WaitingReplies } from "./running/waiting-replies.ts";
@@ -72,14 +75,19 @@ import { describeUnwoken } from "./work/unwoken-inputs.ts";
 import { describeFailure } from "./sleep/woken-upgrade.ts";
 import { keyToWake, isUpkeep } from "./running/upkeep-messages.ts";
 import { SortedStore } from "./sorted/sorted-store.ts";
-import { keyOfInput, receiverOfInput, serviceOfInput } from "./work/key-of-work.ts";
+import { receiverOfInput, serviceOfInput } from "./work/key-of-work.ts";
 import type { AskedSleeper } from "./running/deferred-requests.ts";
 
 /** `lost`: the suspended calls that have failed, and must end before the input can be consumed. */
 type TriedTurn = TurnResult & { readonly lost?: LostCalls | undefined };
 
-export interface ParkOptions {
+export interface TurnOptions {
+  /** True for a peer's message and for keyed requests: the log must say that they were consumed, even if nothing changed. */
   readonly mustRecord: boolean;
+  readonly earlier?: EarlierRuns | undefined;
+}
+
+export interface ParkOptions extends TurnOptions {
   /** A dead letter to keep. */
   readonly letter?: {
     readonly error: string;
@@ -97,7 +105,7 @@ export class TurnExecutor {
   readonly #heap: Heap;
   readonly #app: AppDefinition;
   readonly #ports: TurnPorts;
-  readonly #host: TurnHost;
+  readonly #host: TurnHost<ActiveTurn>;
   readonly #aspects: AspectWatcher;
   /** Undefined if the app has no keyed services. */
   readonly #keyed: KeyedServices | undefined;
@@ -116,6 +124,7 @@ export class TurnExecutor {
   };
 
   constructor(heap: Heap, app: AppDefinition, ports: TurnPorts) {
+    if (ports.part !== undefined) app.requireParts();
     this.#heap = heap;
     this.#app = app;
     this.#ports = ports;
@@ -165,20 +174,27 @@ export class TurnExecutor {
   /** For simulations: describes a key whose stored rows differ from what the function of a list returns now. Changes nothing. */
   findListDrift(clock: TurnClock, asleep: readonly SleeperCopy[]): string | undefined {
     if (this.#keyed === undefined || this.#app.kinds.lists.size === 0) return undefined;
+    return this.#inUndoneTurn(clock, (turn) => this.#keyed!.lists.findDrift(turn, asleep));
+  }
+
+  /** Undefined if the app has no unique list. Changes nothing. */
+  countGroups(clock: TurnClock): GroupCensus | undefined {
+    if (!this.#app.kinds.hasUniqueLists) return undefined;
+    return this.#inUndoneTurn(clock, (turn) => new GroupCensus(turn, this.#keyed!.lists.stored));
+  }
+
+  #inUndoneTurn<T>(clock: TurnClock, run: (turn: ActiveTurn) => T): T {
     const turn = this.#begin(this.state, { kind: "self" }, clock);
     try {
-      return this.#keyed.lists.findDrift(turn, asleep);
+      return run(turn);
     } finally {
       this.#undo();
       this.#end();
     }
   }
 
-  /**
-   * Runs `input` as one turn. `mustRecord` is true for a peer's message and for keyed requests: they write a record
-   * even when nothing changed, because the log must say that they were consumed.
-   */
-  run(input: TurnInput, writer: Writer, clock: TurnClock, options: { readonly mustRecord: boolean }): TurnResult {
+  /** Runs `input` as one turn. */
+  run(input: TurnInput, writer: Writer, clock: TurnClock, options: TurnOptions): TurnResult {
     // This shortcut saves 0.3 % of the instructions of a request and 0.6 % of a hop. It stays because the other simplifications of a turn
     // have used up the 3 % that plain code may cost (bench/README.md).
     if (input.kind === "request" && this.#ports.tracer === undefined && enterAtOnce(input.context))
@@ -186,22 +202,12 @@ export class TurnExecutor {
     return this.#runInContext(input, writer, clock, options);
   }
 
-  #runInContext(
-    input: TurnInput,
-    writer: Writer,
-    clock: TurnClock,
-    options: { readonly mustRecord: boolean },
-  ): TurnResult {
+  #runInContext(input: TurnInput, writer: Writer, clock: TurnClock, options: TurnOptions): TurnResult {
     const context = contextOfInput(input, this.state, () => this.replies.to(this.replies.callSettledBy(input)));
     return runIn(context, () => this.#runTraced(input, writer, clock, options));
   }
 
-  #runTraced(
-    input: TurnInput,
-    writer: Writer,
-    clock: TurnClock,
-    options: { readonly mustRecord: boolean },
-  ): TurnResult {
+  #runTraced(input: TurnInput, writer: Writer, clock: TurnClock, options: TurnOptions): TurnResult {
     const { tracer } = this.#ports;
     if (tracer === undefined || input.kind === "system" || input.kind === "unusable")
       return this.#run(input, writer, clock, options);
@@ -223,7 +229,7 @@ export class TurnExecutor {
     return type === undefined ? !this.#app.isKeyed(service) : entryOf(type, method) === undefined;
   }
 
-  #run(input: TurnInput, writer: Writer, clock: TurnClock, options: { readonly mustRecord: boolean }): TurnResult {
+  #run(input: TurnInput, writer: Writer, clock: TurnClock, options: TurnOptions): TurnResult {
     const result = this.#try(input, writer, clock, options, undefined);
     if (result.kind === "committed" || result.kind === "read") return result;
     if (this.#passTakes(input, result)) return this.#try(input, writer, clock, options, undefined);
@@ -236,7 +242,7 @@ export class TurnExecutor {
     input: TurnInput,
     writer: Writer,
     clock: TurnClock,
-    options: { readonly mustRecord: boolean },
+    options: TurnOptions,
   ): TurnResult {
     let result = first;
     let threw: unknown;
@@ -275,11 +281,6 @@ export class TurnExecutor {
   #staysWaiting(input: TurnInput, error: unknown): boolean {
     if (error instanceof Rejection) return false;
     return this.replies.promiseSettledBy(input) !== undefined && this.holdsFailure(input);
-  }
-
-  /** The stored name of the key that an input is for, as far as the heap says it (`keyOfInput`). Call it before the input is consumed. */
-  keyOf(input: TurnInput): string | undefined {
-    return keyOfInput(this.state, this.#app.kinds, input, this.replies.to(this.replies.callSettledBy(input)));
   }
 
   /** Whether the call stays as it is when this input has failed at every try. */
@@ -323,24 +324,44 @@ export class TurnExecutor {
     input: TurnInput,
     writer: Writer,
     clock: TurnClock,
-    options: { readonly mustRecord: boolean },
+    options: TurnOptions,
     lost: LostCalls | undefined,
   ): TriedTurn {
-    const state = this.state;
-    const turn = this.#begin(state, this.#senderOf(input), clock, lost);
+    let reruns = lost === undefined && options.earlier ? new Reruns(this.#ports, options.earlier) : undefined;
+    for (;;) {
+      const turn = this.#begin(this.state, this.#senderOf(input), clock, lost);
+      turn.mayRunAgain = true;
+      turn.knownReruns = reruns;
+      const result = this.#runOnce(turn, input, writer, clock, options, lost !== undefined);
+      if (result !== undefined) return result;
+      reruns = turn.knownReruns?.rewind();
+    }
+  }
+
+  /** Undefined if the turn was undone, and has to run again at once. */
+  #runOnce(
+    turn: ActiveTurn,
+    input: TurnInput,
+    writer: Writer,
+    clock: TurnClock,
+    options: TurnOptions,
+    hasLostCalls: boolean,
+  ): TriedTurn | undefined {
     turn.comesAgain = input.kind !== "system" && input.kind !== "request";
     if (this.#host.isFair) turn.runsFor = this.#serviceFor(input);
     const settledCall = this.replies.callSettledBy(input);
     if (input.kind !== "system") this.#heap.growth.room = this.#room;
     try {
-      if (lost !== undefined) turn.work.endLost();
+      if (hasLostCalls) turn.work.endLost();
       const failure = this.#inputs.run(turn, input, settledCall);
-      if (turn.need === undefined && failure === undefined) this.#finishWork(turn);
-      if (turn.need !== undefined) return this.#undone(turn, input, undefined);
-      if (turn.runsAgain) return this.#again(input, writer, clock, options);
+      if (turn.need === undefined && !turn.runsAgain && failure === undefined) this.#finishWork(turn);
+      if (turn.need !== undefined || turn.runsAgain) return this.#undone(turn, input, undefined);
       const refusal = failure ?? turn.unacceptable;
       if (refusal !== undefined) return this.#refused(turn, input, refusal, writer, clock, options);
       if (!keepEntered(turn, this.#heap)) return this.#withoutBirth(turn, input, writer, clock, options);
+      const duplicate = this.#keyed && findDuplicate(turn, this.#keyed.indexes, this.#heap);
+      if (duplicate !== undefined && turn.hasWork && turn.work.continuesCalls) throw duplicate;
+      if (duplicate !== undefined) return this.#refused(turn, input, duplicate, writer, clock, options);
       if (leftPromises().length > 0) endObsoleteEffects(turn, this.#app.effects);
       turn.settleSends();
       if (this.#keyed !== undefined) finishEntered(turn, this.#keyed.indexes, this.#heap);
@@ -354,8 +375,13 @@ export class TurnExecutor {
   }
 
   /** Undoes a turn that did not reach its end. This is the one place that tells an input that has to wait from one that has failed. */
-  #undone(turn: ActiveTurn, input: TurnInput, thrown: unknown): TriedTurn {
+  #undone(turn: ActiveTurn, input: TurnInput, thrown: unknown): TriedTurn | undefined {
     this.#undo();
+    if (turn.runsAgain) {
+      this.#ports.watch?.unready?.();
+      this.#ports.tracer?.runsAgain();
+      return undefined;
+    }
     const { outputs, onlyReads } = turn;
     const error = causeOf(thrown);
     const lost = turn.hasWork && !mustWait(turn, thrown) ? turn.work.lostBy(thrown) : undefined;
@@ -365,13 +391,6 @@ export class TurnExecutor {
     return need === undefined
       ? { kind: "failed", error, outputs, lost }
       : { kind: "waiting", need, onlyReads, outputs };
-  }
-
-  #again(input: TurnInput, writer: Writer, clock: TurnClock, options: { readonly mustRecord: boolean }): TriedTurn {
-    this.#undo();
-    this.#end();
-    this.#ports.watch?.ends();
-    return this.#try(input, writer, clock, options, undefined);
   }
 
   /**

@@ -26,7 +26,7 @@ import { hasFailed, keepFailedEffect } from "./work/failed-effects.ts";
 import type { KeyedServices } from "./keys/keyed-services.ts";
 import { eraseInput } from "./keys/erasing.ts";
 import { serviceOfPromise } from "./work/key-of-work.ts";
-import { subscribeToService } from "./live-topics.ts";
+import { subscribeToService } from "./running/live-topics.ts";
 import { mustWait } from "./running/needs.ts";
 import { runUpkeep } from "./keys/upkeep.ts";
 import {
@@ -113,14 +113,13 @@ export class InputRunner {
   }
 
   /**
-   * A handler that reads a list, runs on a copy of a sleeper, or erases a key with entries on disk may be undone and run again, after it has
-   * changed its arguments. The heap undoes that for stored messages, and those of peers are decoded again. A request from outside is kept as
-   * it is, so the handler gets a copy.
+   * A handler that reads a list, calls a key directly, runs on a copy of a sleeper, or erases a key with entries on disk may be undone and run
+   * again, after it has changed its arguments. The heap undoes that only for stored messages, so the handler of any other gets a copy.
    */
   #withOwnArguments({ state }: ActiveTurn, request: RequestMessage): RequestMessage {
-    if (request.origin.kind !== "external") return request;
+    if (request.origin.kind !== "external" && state.kinds === undefined) return request;
     const { service, args } = request;
-    const mayRunAgain = state.lists !== undefined || (state.sorted !== undefined && !state.services.has(service));
+    const mayRunAgain = state.kinds !== undefined || (state.sorted !== undefined && !state.services.has(service));
     if (!mayRunAgain || args.every((value) => typeof value !== "object")) return request;
     return { ...request, args: ownCopy(args) };
   }
@@ -144,8 +143,9 @@ export class InputRunner {
 
   #settle(turn: ActiveTurn, input: TurnInput, settledCall: number): Rejection | MaceKenError | undefined {
     if (turn.state.sleep !== undefined) this.#requireWaiterAwake(turn, callOfInput(input, turn.state));
-    // The program gets a copy of an effect's outcome, because the turn may change it, then fail, and be retried with the same input.
-    const outcome = input.kind === "effect" ? ownCopy(input.outcome) : outcomeOf(input, turn.state);
+    // The program gets a copy of an outcome that is not stored, because the turn may change it, and then run again with the same input.
+    const isKeptAsItIs = input.kind === "effect" || (input.kind === "outcome" && turn.state.kinds !== undefined);
+    const outcome = isKeptAsItIs ? ownCopy(input.outcome) : outcomeOf(input, turn.state);
     const reply = this.#replies.to(settledCall);
     const effect = input.kind === "effect" ? turn.state.effects.get(input.key) : undefined;
     const failed = effect !== undefined && hasFailed(outcome) ? effect : undefined;
@@ -264,7 +264,8 @@ export class InputRunner {
 
   /** Whether the handler has done nothing except make the call whose reply it returns. */
   #onlyPassesOn(turn: ActiveTurn, reply: ReplyState, dirtyCountBefore: number): boolean {
-    if (this.#heap.dirtyCount !== dirtyCountBefore || turn.entered.hasRemovals) return false;
+    if (this.#heap.dirtyCount !== dirtyCountBefore || turn.entered.hasRemovals || turn.entered.hasWritingCalls)
+      return false;
     // A function that the handler has started may still run in this turn.
     if (hasReadyJobs()) return false;
     const { newborn } = turn.entered;

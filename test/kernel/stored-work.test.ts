@@ -7,9 +7,10 @@ import { test } from "node:test";
 import { DurablePromise } from "#maceken/async/durable-promise.js";
 import { formatName, splitHandler } from "#maceken/base/service-key.js";
 import { app, type Messages, Service } from "#maceken/index.js";
+import type { AppDefinition } from "#maceken/service/app.js";
 import { type DeadInput, type LetterCase, readLetter } from "#maceken/turn/state/letter-inputs.js";
 import { DeadLetter, EffectState, NodeState } from "#maceken/turn/state/node-state.js";
-import { nameOfLetter } from "#maceken/turn/work/key-of-work.js";
+import { keyOfInput, nameOfLetter } from "#maceken/turn/work/key-of-work.js";
 import { canRetry, summarizeLetter } from "#maceken/turn/work/letter-view.js";
 import { TestWorld } from "../lib/test-world.ts";
 
@@ -89,7 +90,15 @@ test("requests, messages, timers and outcomes have the key that they are for, an
   let seen: string[] = [];
   t.mock.method(executor, "run", (...args: Parameters<typeof run>) => {
     const [input] = args;
-    if (input.kind !== "system") seen.push(`${input.kind} ${formatName(executor.keyOf(input) ?? "none")}`);
+    if (input.kind === "system") return run(...args);
+    const { state, replies } = executor;
+    const key = keyOfInput(
+      state,
+      (workers as unknown as AppDefinition).kinds,
+      input,
+      replies.to(replies.callSettledBy(input)),
+    );
+    seen.push(`${input.kind} ${formatName(key ?? "none")}`);
     return run(...args);
   });
   for (const [service, key] of [

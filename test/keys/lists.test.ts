@@ -145,7 +145,7 @@ class Item extends Service {
     pushes: (item) => ({ row: item.seen.add(1).size }),
     clock: (item) => ({ row: item.turn.now() }),
     reads: () => ({ row: Item.lists.odd().count() }),
-    date: () => ({ order: new Date(0), row: 1 }),
+    date: () => ({ order: new Date(Number.NaN), row: 1 }),
     large: () => ({ row: "x".repeat(5_000) }),
     sortsNew: (item) => ({ row: item.fresh.sort().length }),
     sends: (item) => ({ row: ref(item).set("fine") }),
@@ -234,6 +234,6 @@ test("a row can be any value of a message, and a wrong bound is refused", async 
   const shelf = system.client("shop/shelf");
   assert.deepEqual(await shelf.read(), values);
   const limits = [0, -1, 1.5, Number.NaN, Infinity, "5", 5n].map((limit) => ({ limit }));
-  for (const bounds of [...limits, { from: new Date(0) }, { below: {} }, { offset: 1 }])
+  for (const bounds of [...limits, { from: new Date(Number.NaN) }, { below: {} }, { offset: -1 }, { skip: 1 }])
     assert.equal(await outcomeOf(shelf.read(bounds)), "MK_USAGE");
 });

@@ -18,6 +18,7 @@ export interface KernelSetting {
   readonly limits?: Partial<KernelLimits>;
   readonly sleepsNow?: () => boolean;
   readonly audit?: "off";
+  readonly random?: () => number;
 }
 
 export type RequestOptions = Partial<Pick<ExternalRequest, "key" | "caller" | "session" | "repetition">>;

@@ -261,6 +261,7 @@ export const otherCoverage: {
     retired: "unseen",
     failure: "explored",
     fair: "explored",
+    parts: "explored",
   },
   world: {
     nodes: "sometimes absent",

@@ -126,6 +126,11 @@ export class LogDivider {
     for (const [index, log] of this.#logs.entries()) {
       const { kernel, loader, entries } = this.#load(index);
       const { state, channels } = kernel.view;
+      if (state.isUndivided === true)
+        throw new MaceKenError("MK_PARTS_DIFFER", `the app of ${node} has \`parts: false\`, so it cannot be divided`, {
+          remedy:
+            "Restore it without --parts. To divide it, first deploy a version without that option, and back that up.",
+        });
       if (index === 0) restoredWith = state.restoredWith?.id;
       else if (state.restoredWith?.id !== restoredWith)
         throw new MaceKenError(

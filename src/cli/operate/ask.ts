@@ -74,7 +74,7 @@ export async function ask<T>(
  * A function that sends one command to the node and returns its answer. Errors: all errors that the node returns,
  * MK_NODE_SILENT.
  */
-export type Order = <T>(request: ControlRequest) => Promise<T>;
+export type SendOrder = <T>(request: ControlRequest) => Promise<T>;
 
 export interface Done<T> {
   readonly result: T;
@@ -91,7 +91,7 @@ export function runningField(running: boolean): { readonly running?: false } {
  * Carries out commands that change something: the running node does, one after the other. On a node that does not run,
  * either all of them are done or none. Errors: MK_NODE_SILENT, those of `Order`, and those of a start.
  */
-export async function operate<T>(path: string, action: (order: Order) => Promise<T>): Promise<Done<T>> {
+export async function operate<T>(path: string, action: (order: SendOrder) => Promise<T>): Promise<Done<T>> {
   const { directory } = requireDirectory(new NodeDisk(), path);
   let stopped: StoppedNode | undefined;
   let remote: Send | undefined;
@@ -115,7 +115,7 @@ export async function operate<T>(path: string, action: (order: Order) => Promise
     return stopped.answer(request);
   };
   try {
-    const result = await action(order as Order);
+    const result = await action(order as SendOrder);
     await stopped?.commit();
     return { result, running: stopped === undefined };
   } finally {

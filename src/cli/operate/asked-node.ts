@@ -23,7 +23,7 @@ import { exitCode } from "../command/exit-codes.ts";
 import { type CopyNeeds, withNode } from "../command/log-option.ts";
 import { errorAsJson } from "../command/output.ts";
 import { usage, wholeNumber } from "../command/parse.ts";
-import { ask, type LoadedState, type NodeAnswer, type Done, operate, type Order } from "./ask.ts";
+import { ask, type LoadedState, type NodeAnswer, type Done, operate, type SendOrder } from "./ask.ts";
 import { KeyProgress } from "./long-output.ts";
 
 /** A part, or all of a node in one piece. */
@@ -32,7 +32,7 @@ export interface AskedPart {
   readonly index: number | undefined;
   /** `timeoutMs`: for the answer of a process on this machine. */
   ask<T>(request: ControlRequest, app?: string, timeoutMs?: number): Promise<NodeAnswer<T>>;
-  operate<T>(action: (order: Order) => Promise<T>): Promise<Done<T>>;
+  operate<T>(action: (order: SendOrder) => Promise<T>): Promise<Done<T>>;
 }
 
 /** An entry of a list. Each part counts its IDs by itself. */
@@ -134,7 +134,7 @@ export class AskedNode {
    */
   async write<N extends WriteCommand>(
     command: N,
-    action: (order: Order, part: AskedPart) => Promise<CommandAnswer<N>>,
+    action: (order: SendOrder, part: AskedPart) => Promise<CommandAnswer<N>>,
     parts = this.parts,
   ): Promise<Done<CommandAnswer<N>>> {
     const { result, running } = await this.operate(
@@ -145,7 +145,7 @@ export class AskedNode {
   }
 
   /** Changes one part after the other. `running` says whether all of these parts are running. */
-  async operate<T>(action: (order: Order, part: AskedPart) => Promise<T>, parts = this.parts): Promise<Done<T[]>> {
+  async operate<T>(action: (order: SendOrder, part: AskedPart) => Promise<T>, parts = this.parts): Promise<Done<T[]>> {
     const all = await this.each((part) => part.operate((order) => action(order, part)), parts, 1);
     return { result: all.map(({ result }) => result), running: all.every(({ running }) => running) };
   }

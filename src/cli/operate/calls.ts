@@ -7,7 +7,7 @@ import type { EntryId, InPart } from "../../node/operators/listing.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
 import { type DeferredReport, deferredText } from "../../observe/state/deferred.ts";
 import { suspendedCallText, type SuspendedCallReport } from "../../observe/state/suspended.ts";
-import { type Order, runningField } from "./ask.ts";
+import { type SendOrder, runningField } from "./ask.ts";
 import { type AskedNode, type AskedPart, type ChosenIds, idText, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson } from "../command/output.ts";
@@ -56,7 +56,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
       throw usage(command, "a deferred call has not begun, and cannot be cancelled");
     if (ids.all.length === 0) throw usage(command, "calls cancel needs the ID of a call");
     if (ids.parts.length > 1) node.assertListed(ids, await chosenCalls(node, ids, undefined), "suspended call");
-    const cancel = async (order: Order, part: AskedPart): Promise<void> => {
+    const cancel = async (order: SendOrder, part: AskedPart): Promise<void> => {
       for (const id of ids.of(part)) await order({ command: "frames cancel", id });
     };
     const { running } = await node.operate(cancel, ids.parts);

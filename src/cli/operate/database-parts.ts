@@ -7,7 +7,7 @@ import { ownersOfLogs } from "../../database/read-copy.ts";
 import type { ControlRequest } from "../../node/operators/command-table.ts";
 import { callControl } from "../../node/operators/control-socket.ts";
 import { type CopyNeeds, withDirectory } from "../command/log-option.ts";
-import { ask, asUnknown, type NodeAnswer, type Done, operate, type Order } from "./ask.ts";
+import { ask, asUnknown, type NodeAnswer, type Done, operate, type SendOrder } from "./ask.ts";
 import type { AskedPart } from "./asked-node.ts";
 
 /** `names` are those of the parts' logs. Errors: those of reading the database. */
@@ -42,7 +42,7 @@ export async function partsWithLog(
           fetchesOnDemand,
         });
       },
-      async operate<T>(action: (order: Order) => Promise<T>): Promise<Done<T>> {
+      async operate<T>(action: (order: SendOrder) => Promise<T>): Promise<Done<T>> {
         if ((await forward({ command: "status" })) === undefined)
           return withDirectory(name, log, (directory) => operate(directory, action), { skipsSorted: true });
         const order = async (request: ControlRequest): Promise<unknown> => {
@@ -54,7 +54,7 @@ export async function partsWithLog(
             remedy: "Check the result with the command's `ls`, and repeat it for what is left.",
           });
         };
-        return { result: await action(order as Order), running: true };
+        return { result: await action(order as SendOrder), running: true };
       },
     };
   });

@@ -9,7 +9,7 @@ import type { InPart } from "../../node/operators/listing.ts";
 import { formatErrorText, formatNames } from "../../observe/format/format-names.ts";
 import { letterText } from "../../observe/format/phrase.ts";
 import { printView } from "../../observe/format/print-view.ts";
-import { type Order, runningField } from "./ask.ts";
+import { type SendOrder, runningField } from "./ask.ts";
 import { type AskedNode, type AskedPart, type ChosenIds, idText, type Numbered, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson, table } from "../command/output.ts";
@@ -137,7 +137,7 @@ export function listText(letters: readonly InPart<DeadLetterReport>[], columns =
 
 /** Sends one part as many requests as its letters need, and adds up the answers. */
 async function operateOn(
-  order: Order,
+  order: SendOrder,
   request: ControlRequest<"dead retry" | "dead drop">,
   ids: readonly number[],
 ): Promise<DeadAnswer> {

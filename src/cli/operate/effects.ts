@@ -10,7 +10,7 @@ import { visibleLine } from "../../base/visible-text.ts";
 import { formatName } from "../../base/service-key.ts";
 import { formatErrorText, formatNames } from "../../observe/format/format-names.ts";
 import { merged } from "../../observe/state/merged.ts";
-import { type Order, runningField } from "./ask.ts";
+import { type SendOrder, runningField } from "./ask.ts";
 import { type AskedNode, type AskedPart, idText, onNode, type PartResult, readAllPages } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson, table } from "../command/output.ts";
@@ -87,7 +87,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
     return print(`${shown.length === 0 ? "no effects\n" : listText(shown)}${hasIds ? callsText(shown) : ""}${note}`);
   }
   if (hasIds && ids.parts.length > 1) node.assertListed(ids, (await list()).shown, "effect");
-  const operateOn = async (order: Order, part: AskedPart): Promise<EffectAnswer> => {
+  const operateOn = async (order: SendOrder, part: AskedPart): Promise<EffectAnswer> => {
     const listed = hasIds ? [] : (await readAllPages("effects ls", ofOwner, order)).effects;
     const meant = listed.filter(({ effect }) => isNamed(effect)).filter(isMeant(action));
     const chosen = ids.of(part);

@@ -21,6 +21,7 @@ export function mergeTrialFindings(findings: readonly [UpgradeTrial, ...Partial<
     suspended: joinedBy(({ count: _, ...fate }) => JSON.stringify(fate), { await: firstValue, number: firstValue }),
     resume: joinedBy((each) => `${each.class} ${each.entry}`, { others: (lists) => [...new Set(lists.flat())] }),
     rebuiltLists: joinedBy(({ name }) => name),
+    duplicates: joinedBy(({ list }) => list),
     heldLists: joinedBy((held) => `${held.function} ${held.list}`),
     messages: joinedBy(({ to }) => to),
     refused: joinedBy(({ what }) => what),

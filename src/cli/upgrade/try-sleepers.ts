@@ -59,8 +59,11 @@ export class SleeperFindings {
    * (turn/sorted/code-tags.ts). `objects` counts the objects that were seen.
    */
   readonly #classes = new Map<string, ClassChange>();
+  readonly #onWoken: (name: string) => void;
 
-  constructor(state: NodeState, app: AppDefinition, trials: SleeperTrials) {
+  /** `onWoken` is called in the turn of each key that could wake. */
+  constructor(state: NodeState, app: AppDefinition, trials: SleeperTrials, onWoken: (name: string) => void) {
+    this.#onWoken = onWoken;
     this.heldLists = new HeldLists(app);
     this.#state = state;
     this.#trials = trials;
@@ -96,6 +99,7 @@ export class SleeperFindings {
       done: (_, outputs) => {
         if (changes !== undefined) this.#addChanges(changes.take());
         this.#addOutputs(outputs);
+        this.#onWoken(sleeper.name);
       },
     });
     if (error !== undefined) this.#fail(formatName(sleeper.name), error);

@@ -63,6 +63,8 @@ export interface UpgradeTrial {
   readonly classes: UpgradeFacts["changes"];
   /** The lists that would be rebuilt after the start, with the number of their keys. */
   readonly rebuiltLists: readonly { readonly name: string; readonly keys: number; readonly reason: string }[];
+  /** The unique lists that would have duplicates, with the number of keys that are too many. Empty in a quick trial. */
+  readonly duplicates: readonly { readonly list: string; readonly keys: number }[];
   /** The suspended functions that hold a list; empty in a quick trial. The command reports only those whose list is removed, or rebuilt in any part. */
   readonly heldLists: readonly HeldList[];
   readonly deadLetters: readonly string[];
@@ -218,6 +220,7 @@ function tryWith(
     },
     classes: facts.changes,
     rebuiltLists: error === null ? rebuiltLists(kernel.view) : [],
+    duplicates: [],
     heldLists: heldLists.all,
     deadLetters: facts.lost,
     suspended,
@@ -239,19 +242,23 @@ function tryWith(
     ),
   };
   const trials = loader.findings.sleeperTrials;
-  if (trials !== undefined && onProgress !== undefined)
-    return mergeTrialFindings([ofHeap, trySleepers(kernel.view, app, trials, onProgress)]);
+  const census = error === null && onProgress !== undefined ? kernel.countGroups() : undefined;
+  const onWoken = (name: string): void => census?.addWoken(kernel.view.state, name);
   // Without a trial, each key counts as one object.
-  return facts.changesAsleep.length === 0 ? ofHeap : mergeTrialFindings([ofHeap, { classes: facts.changesAsleep }]);
+  const asleep =
+    trials === undefined || onProgress === undefined
+      ? { classes: facts.changesAsleep }
+      : trySleepers(new SleeperFindings(kernel.view.state, app, trials, onWoken), trials, onProgress);
+  const duplicates = Array.from(census?.duplicates ?? [], ([list, keys]) => ({ list, keys }));
+  const isComplete = !("sleeping" in asleep) && facts.changesAsleep.length === 0;
+  return { ...(isComplete ? ofHeap : mergeTrialFindings([ofHeap, asleep])), duplicates };
 }
 
 function trySleepers(
-  { state }: KernelView,
-  app: AppDefinition,
+  findings: SleeperFindings,
   trials: SleeperTrials,
   onProgress: TrialProgress,
 ): Partial<UpgradeTrial> {
-  const findings = new SleeperFindings(state, app, trials);
   const sleeping = findings.tryAll(onProgress);
   return {
     sleeping,

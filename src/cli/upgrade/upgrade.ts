@@ -35,7 +35,7 @@ export const command: CommandSpec = {
     "",
     "`changes` counts, by class, the objects that this turn would change, for instance in `upgraded`, and shows the first few values.",
     "`lists` names the lists that would be rebuilt in the background after the start, and why,",
-    "and the suspended calls that hold a rebuilt or removed list.",
+    `and the suspended calls that hold a rebuilt or removed list. If a unique list would have duplicates, the exit code is ${exitCode.appFailed}.`,
     "`classes` also counts objects that were removed from the state after the last snapshot.",
     "`warnings` names likely problems that do not prevent the start, such as a field that seems to be renamed. Use --strict in scripts.",
     "Every sleeping key is woken on the copy, one at a time. `sleeping` names the keys that could not wake; if there are any,",
@@ -97,7 +97,7 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
     if (error !== null) printError(error, false);
   }
   if (error !== null) return exitCodeOf(error);
-  if ((trial.sleeping?.failed ?? 0) > 0) return exitCode.appFailed;
+  if ((trial.sleeping?.failed ?? 0) > 0 || trial.duplicates.length > 0) return exitCode.appFailed;
   return input.flags["strict"] === true && trial.warnings.length > 0 ? exitCode.appFailed : exitCode.ok;
 }
 
@@ -121,6 +121,9 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
   section("lists", [
     ...trial.rebuiltLists.map(
       ({ name, keys, reason }) => `${name}  rebuilt from ${countOf(keys, "key")}, because ${reason}`,
+    ),
+    ...trial.duplicates.map(
+      ({ list, keys }) => `! ${list} is unique, but has duplicates: ${countOf(keys, "key")} too many`,
     ),
     ...trial.heldLists.map(formatHeldList),
   ]);
@@ -175,7 +178,8 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
       : ` There ${trial.warnings.length === 1 ? "is" : "are"} ${countOf(trial.warnings.length, "warning")}.`;
   const failed = trial.sleeping?.failed ?? 0;
   const unwoken = failed === 0 ? "" : `, but ${countOf(failed, "sleeping key")} could not wake`;
-  const starts = `It would start${isRollback ? " with --take-back" : ""}${unwoken}.${warned}`;
+  const duplicates = trial.duplicates.length === 0 ? "" : " A unique list would have duplicates.";
+  const starts = `It would start${isRollback ? " with --take-back" : ""}${unwoken}.${duplicates}${warned}`;
   lines.push(error === null ? `${starts} Nothing was changed.` : "It would be refused. Nothing was changed.");
   if (error === null && peers.length > 0)
     lines.push(

@@ -4,7 +4,7 @@ import type { ControlRequest } from "../../node/operators/command-table.ts";
 import type { SortedAnswer, SortedSize } from "../../node/operators/sorted-commands.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import { progressLine } from "../command/progress-line.ts";
-import type { Done, Order } from "../operate/ask.ts";
+import type { Done, SendOrder } from "../operate/ask.ts";
 import type { AskedNode, AskedPart } from "../operate/asked-node.ts";
 import { type LostData, lossOfRange } from "../data/losses.ts";
 
@@ -23,7 +23,7 @@ export async function runJob(
   const line = progressLine(process.stderr);
   const beganMs = performance.now();
   const lost: LostData[] = [];
-  const runInPart = async (order: Order, { index }: AskedPart): Promise<SortedAnswer> => {
+  const runInPart = async (order: SendOrder, { index }: AskedPart): Promise<SortedAnswer> => {
     for (let job: string | undefined; ; ) {
       const answer = await order<SortedAnswer>({ ...request, job });
       job = answer.job;

@@ -70,6 +70,22 @@ export function whileReading<T>(message: string, run: () => T): T {
   }
 }
 
+/** Runs code that may write, although a handler that only reads has caused it. */
+export function whileWriting(run: () => void): void {
+  const outer = reader;
+  reader = undefined;
+  try {
+    run();
+  } finally {
+    reader = outer;
+    forgetLast();
+  }
+}
+
+export function isReading(): boolean {
+  return reader !== undefined;
+}
+
 /** Called before something that leaves a trace although it writes to no object, such as sending a message. */
 export function requireWritingTurn(what: string): void {
   if (reader !== undefined) throw new MaceKenError("MK_READ_ONLY", `${reader} is declared readOnly, and ${what}`);

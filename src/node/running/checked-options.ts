@@ -174,6 +174,7 @@ function partIn(
 ): NodePart | undefined {
   const part = text === undefined ? undefined : parsePart(name, text);
   if (part === undefined) return undefined;
+  app.requireParts();
   if (!app.hasKeys)
     throw new MaceKenError(
       "MK_USAGE",

@@ -5,6 +5,7 @@
  * `run` and `effect` make the span the active one, so that the program can add to it, and its own spans are below.
  */
 import { createRequire } from "node:module";
+import { performance } from "node:perf_hooks";
 import type * as Otel from "@opentelemetry/api";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { keyOfName, splitHandler } from "../../base/service-key.ts";
@@ -57,6 +58,16 @@ class Context implements Otel.Context {
 
 const root = new Context();
 
+/** A direct call that may write. Its times are those of `performance.now()`. */
+interface TracedCall {
+  readonly handler: string;
+  readonly caller: TracedCall | undefined;
+  readonly beganMs: number;
+  endedMs?: number;
+  failure?: { readonly error: unknown };
+  span?: Otel.Span;
+}
+
 export class Tracer implements TurnTracer {
   readonly #context: Otel.ContextAPI;
   readonly #trace: Otel.TraceAPI;
@@ -66,6 +77,10 @@ export class Tracer implements TurnTracer {
   readonly #app: AppDefinition;
   /** The span of the running turn. */
   #turn: Otel.Span | undefined;
+  /** The writing calls of the running turn get their spans at its end, because it may yet be undone and run again. */
+  #calls: TracedCall[] = [];
+  #runningCall: TracedCall | undefined;
+  #readCount = 0;
 
   private constructor({ context, trace, createTraceState }: typeof Otel, node: string, app: AppDefinition) {
     this.#node = node;
@@ -94,9 +109,11 @@ export class Tracer implements TurnTracer {
     try {
       const result = this.#context.with(this.#trace.setSpan(root, span), turn);
       this.#describeResult(span, result);
+      if (result.kind !== "waiting") this.#describeCalls(span);
       return result;
     } finally {
       this.#turn = undefined;
+      this.runsAgain();
       span.end();
     }
   }
@@ -107,6 +124,40 @@ export class Tracer implements TurnTracer {
     if (result.kind === "failed") this.#fail(span, result.error);
     const failure = result.kind === "committed" ? (result.threw ?? result.callFailure) : undefined;
     if (failure !== undefined) this.#fail(span, failure);
+  }
+
+  call<T>(handler: string, run: () => T): T {
+    const call: TracedCall = { handler, caller: this.#runningCall, beganMs: performance.now() };
+    if (this.#turn !== undefined) this.#calls.push(call);
+    this.#runningCall = call;
+    try {
+      return run();
+    } catch (error) {
+      call.failure = { error };
+      throw error;
+    } finally {
+      call.endedMs = performance.now();
+      this.#runningCall = call.caller;
+    }
+  }
+
+  countRead(): void {
+    if (this.#turn !== undefined) this.#readCount++;
+  }
+
+  runsAgain(): void {
+    if (this.#calls.length > 0) this.#calls = [];
+    this.#readCount = 0;
+  }
+
+  #describeCalls(turn: Otel.Span): void {
+    if (this.#readCount > 0) turn.setAttribute("maceken.direct.reads", this.#readCount);
+    for (const call of this.#calls) {
+      const options = { kind: internal, startTime: call.beganMs };
+      call.span = this.#beginTurn(call.handler, nameOf(call.caller?.span ?? turn), options);
+      if (call.failure !== undefined) this.#fail(call.span, call.failure.error);
+      call.span.end(call.endedMs);
+    }
   }
 
   get current(): string | undefined {
@@ -142,10 +193,10 @@ export class Tracer implements TurnTracer {
   }
 
   /** `handler`: `service.method`, or words for a turn that has none. Viewers list all names of spans, so keys are not in them. */
-  #beginTurn(handler: string, cause: string | undefined): Otel.Span {
+  #beginTurn(handler: string, cause: string | undefined, options: Otel.SpanOptions = { kind: consumer }): Otel.Span {
     const attributes: Otel.Attributes = { "maceken.node": this.#node };
     const { service: name, method } = splitHandler(handler);
-    if (name === "") return this.#begin(handler, { kind: consumer, attributes }, cause);
+    if (name === "") return this.#begin(handler, { ...options, attributes }, cause);
     const isKeyed = this.#app.isKeyed(name);
     const service = labelOf(this.#app, name);
     attributes["maceken.service"] = service;
@@ -155,7 +206,7 @@ export class Tracer implements TurnTracer {
     if (params !== undefined) attributes["maceken.params"] = [...params];
     attributes["rpc.system.name"] = "maceken";
     attributes["rpc.method"] = `${service}/${method}`;
-    return this.#begin(isKeyed ? `${service}.${method}` : handler, { kind: consumer, attributes }, cause);
+    return this.#begin(isKeyed ? `${service}.${method}` : handler, { ...options, attributes }, cause);
   }
 
   #begin(name: string, options: Otel.SpanOptions, cause: string | undefined): Otel.Span {

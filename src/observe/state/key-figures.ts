@@ -73,5 +73,6 @@ export function listFigures(kernel: KernelView, name: string): ListFigures {
     ...(list.rebuild !== undefined && { rebuilding: list.rebuild.reason }),
     ...(waitsForPart !== undefined && { waitsForPart }),
     ...(list.hasFailed === true && { failed: true }),
+    ...(list.duplicates?.isFound === true && { hasDuplicates: true }),
   };
 }

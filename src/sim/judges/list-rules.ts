@@ -1,6 +1,6 @@
 /**
- * The invariants of lists, which the simulator and the model checker assert in every world: the stored rows equal their functions, the
- * index that readers use has the stored rows, and part 0's copy of a global list is right whenever no rows are on their way.
+ * The invariants of lists, which the simulator and the model checker assert in every world: the stored rows equal their functions, a
+ * unique list has one key in each group, the index that readers use has the stored rows, and part 0's copy of a global list is right whenever no rows are on their way.
  *
  * A list is a secondary index: a function computes *rows* from each key. A *global* list covers all parts of a sharded
  * node. A *sleeper* is a key that was moved from memory into the node's sorted files, with its rows.
@@ -27,7 +27,7 @@ export function findDrift(executor: TurnExecutor, nowMs: number): string | undef
     // A function that uses chance must not draw from the choices of the world, or checking would change the run.
     const asleep = [...sleepersOf(executor.state)];
     const drift = runTrapped({ wallMs: nowMs, random: () => 1 / Math.PI }, () => executor.findListDrift(clock, asleep));
-    return drift && `${drift}; the function may only read stored fields of its own key`;
+    return drift;
   } catch (error) {
     if (error instanceof MaceKenError && error.code === "MK_LIST_FAILED") return error.message;
     throw error;

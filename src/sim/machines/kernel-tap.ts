@@ -174,6 +174,10 @@ export class KernelTap implements KernelObserver {
     this.#listener.settled();
   }
 
+  drewAgain(value: number): void {
+    this.#randoms.push(value);
+  }
+
   aroundTurns(executor: TurnExecutor): TurnMethods {
     this.executor = executor;
     return {

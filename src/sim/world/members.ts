@@ -56,10 +56,11 @@ export function kindOfCall(
   return nodes.get(call.node)?.app.kinds.keyOf(call.service)?.kind.name;
 }
 
-/** Why the nodes cannot have these parts; undefined if they can. */
+/** Why the nodes cannot have these parts; undefined if they can. Errors: MK_APP_INVALID for an app with `parts: false`. */
 export function mistakeInParts(nodes: Nodes): { readonly what: string; readonly remedy: string } | undefined {
   for (const [node, { app, parts }] of nodes) {
     if (parts === undefined) continue;
+    app.requireParts();
     if (!app.hasKeys)
       return {
         what: `${node} cannot have parts, because its app has no keyed services`,

@@ -34,6 +34,12 @@ export interface TurnWatch {
 export interface TurnTracer {
   /** Calls `turn`. `cause`: the trace of what the handler runs for. */
   run(handler: string, cause: string | undefined, turn: () => TurnResult): TurnResult;
+  /** Calls `run`, which is a direct call that may write. `handler`: `service.method`. */
+  call<T>(handler: string, run: () => T): T;
+  /** The turn makes a direct call that only reads. */
+  countRead(): void;
+  /** The turn was undone and runs again, so its calls so far do not count. */
+  runsAgain(): void;
   /** The trace of the turn that runs; undefined if it has none. */
   readonly current: string | undefined;
 }
@@ -60,6 +66,8 @@ export interface TurnPorts extends LetterLimits {
   readonly nodeName: string;
   readonly part?: NodePart | undefined;
   random(): number;
+  /** Notified when a turn uses a number that `random` has given to an earlier turn of the same input. */
+  drewAgain?(value: number): void;
   /** Returns an integer from 0 up to, but not including, `options`. Default: by `random`. */
   choose?(options: number): number;
   /** Given by the model checker: reads a member of `this.turn` for a handler, so that each use is seen. */
@@ -101,6 +109,8 @@ export interface TurnPorts extends LetterLimits {
   mayDeferReads?(): boolean;
   /** Whether the running turn has to wait before it brings another key into the heap. Default: no. */
   isCrowded?(): boolean;
+  /** The limit for the images of the sleepers that the direct calls of one input copy or wake. Default: none. */
+  readonly maxLoadedBytes?: number;
   /** Whether a large collection can allocate this much at once. Default: yes. */
   hasRoomFor?(bytes: number): boolean;
   /** Absent unless the program is traced. */

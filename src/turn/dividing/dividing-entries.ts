@@ -14,7 +14,7 @@ import { GroupEditor } from "../../heap/loading/group-editor.ts";
 import { callingServiceOf, type ServiceOrigin } from "../work/open-answers.ts";
 import { encodeCount } from "../lists/row-counts.ts";
 import { isRowKey, rowInEntry, tableInKey } from "../lists/row-entries.ts";
-import { groupOfRow, positionOfRow } from "../lists/row-format.ts";
+import { groupOfRow, positionOfRow, splitPosition } from "../lists/row-format.ts";
 import { decodeSequence } from "../lists/sortable.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { IdempotencyShare } from "../sorted/idempotency-counts.ts";
@@ -151,7 +151,8 @@ export class EntryDivider {
   readonly #files: NewFiles;
   readonly #editor: GroupEditor;
   /** Whether each list is global, by the number of its table. */
-  readonly #isGlobal: ReadonlyMap<number, boolean>;
+  /** By table: how many parameters of their keys the positions of a global list have. 0 for the list of an owner. */
+  readonly #paramCounts: ReadonlyMap<number, number>;
   readonly #tags = new PartCounts<string>();
   readonly #rowsByTable = new PartCounts<number>();
   /** By new part: how many rows it has got of the group that is being read. */
@@ -163,8 +164,9 @@ export class EntryDivider {
     this.#whole = whole;
     this.#files = files;
     this.#editor = new GroupEditor(heap);
-    const lists = whole.lists?.values() ?? [];
-    this.#isGlobal = new Map(Array.from(lists, ({ table, isGlobal }) => [table, isGlobal]));
+    const countOf = (id: string): number => whole.kinds!.get(id.split(".", 1)[0]!)!.path.split(":").length - 1;
+    const lists = [...(whole.lists ?? [])];
+    this.#paramCounts = new Map(lists.map(([id, { table, isGlobal }]) => [table, isGlobal ? countOf(id) : 0]));
   }
 
   /** Writes the entries of all heirs. Call it once, before `list`. */
@@ -248,10 +250,11 @@ export class EntryDivider {
   /** Leaves out the rows of removed lists, and part 0's copies of other parts' rows. */
   #divideRow(key: string, value: Uint8Array): void {
     const table = tableInKey(key);
-    const isGlobal = this.#isGlobal.get(table);
-    if (isGlobal === undefined) return;
+    const paramCount = this.#paramCounts.get(table);
+    if (paramCount === undefined) return;
     const row = rowInEntry(key, value);
-    const parameter = isGlobal ? decodeSequence(positionOfRow(row, groupOfRow(row)))[1] : decodeSequence(row)[0];
+    const [parameter] =
+      paramCount === 0 ? decodeSequence(row) : splitPosition(positionOfRow(row, groupOfRow(row)), paramCount).params;
     const part = this.#old.heirOfHome(partOfName(nameOfKey(parameter as string)!, maxParts));
     this.#files.add(part, key, value);
     this.#rowsByTable.add(part, table);

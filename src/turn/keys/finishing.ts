@@ -1,44 +1,67 @@
 /** What the end of a turn does for each key that the turn has entered: keeps a new key, ends or erases keys, and writes their rows. */
-import { isName } from "../../base/address.ts";
-import { isPathName } from "../../base/service-key.ts";
+import type { Rejection } from "../../base/rejection.ts";
 import { appended } from "../../base/short-list.ts";
-import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { hasUnstoredObjects, UnstoredImage } from "../../heap/images/unstored-image.ts";
 import { entryOf } from "../../service/message-table.ts";
 import { classOfService } from "../../service/service-class.ts";
+import { replicateTogether } from "../lists/global-rows.ts";
 import { listFailed } from "../lists/row-format.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import type { EnteredKey } from "../running/entered-keys.ts";
 import { nameOfService } from "../state/service-table.ts";
 import { settleEnded } from "./ending.ts";
-import { beginErasure } from "./erasing.ts";
+import { beginErasure, eraseKey } from "./erasing.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
+import { addKey } from "./newborn.ts";
 import { requireOnlyRead } from "../sleep/read-copies.ts";
-import { scheduleErasure } from "./upkeep.ts";
+import { scheduleErasure, scheduleRebuild } from "./upkeep.ts";
 
 /**
  * Puts a key that the turn has made into the table. Returns false if that key is not kept: then the turn must be undone. Has the turn
  * wait if it has done more with the copy of a sleeper than read it.
  */
 export function keepEntered(turn: ActiveTurn, heap: Heap): boolean {
-  const { state } = turn;
   for (const key of turn.entered.all) {
     const { origin } = key;
-    if (origin.kind === "copy") requireOnlyRead(turn, heap);
+    if (origin.kind === "copy" && key.role === "own") requireOnlyRead(turn, heap, key.name!);
     if (origin.kind !== "new") continue;
     if (!origin.newborn.isKept()) return false;
-    const name = key.name!;
-    state.keyed!.set(name, key.service);
-    if (state.minFormat === undefined && (isPathName(name) || !isName(name))) touch(state).minFormat = "kinds";
+    addKey(turn.state, key.name!, key.service);
   }
   return true;
 }
 
+/** The Rejection for the turn's own key, if it enters an occupied group of a unique list. Errors: MK_LIST_FAILED. */
+export function findDuplicate(
+  turn: ActiveTurn,
+  { kinds, lists, isLive }: KeyIndexes,
+  heap: Heap,
+): Rejection | undefined {
+  if (!kinds.hasUniqueLists || !isLive || heap.dirtyCount === 0) return undefined;
+  const own = turn.entered.all.find((key) => key.role === "own" && isToBlame(turn, key));
+  const isKept = own?.fate === "kept" && turn.state.keyed!.get(own.name!) === own.service;
+  return isKept && !turn.entered.isErasing(own.name!, kinds) ? lists.findDuplicate(turn, own) : undefined;
+}
+
+/** Whether the turn fails if the key's rows are not in order. It does not if it has only woken the key, or read it. */
+function isToBlame({ entered }: ActiveTurn, { service, origin, method, role }: EnteredKey): boolean {
+  // A trial is strict, because it is there to find failures before a deployment.
+  if (origin.kind === "woken") return entered.trial !== undefined;
+  if (role !== "own") return role === "written";
+  return method === undefined || entryOf(classOfService(service), method)?.readOnly !== true;
+}
+
 /** After the turn's messages were put into the tables. Errors: MK_LIST_FAILED. */
 export function finishEntered(turn: ActiveTurn, indexes: KeyIndexes, heap: Heap): void {
-  const { entered, outputs } = turn;
   if (!indexes.isLive) return;
+  if (turn.entered.hasWritingCalls) replicateTogether(turn, () => finishEach(turn, indexes, heap));
+  else finishEach(turn, indexes, heap);
+  if (indexes.lists.stored.takeNewSearch()) scheduleRebuild(turn, indexes);
+}
+
+function finishEach(turn: ActiveTurn, indexes: KeyIndexes, heap: Heap): void {
+  const { entered, outputs } = turn;
   if (entered.hasRemovals) removeKeys(turn, indexes);
   settleEndedKeys(turn, indexes);
   if (heap.dirtyCount === 0 || indexes.kinds.all.size === 0) return;
@@ -54,6 +77,7 @@ export function finishEntered(turn: ActiveTurn, indexes: KeyIndexes, heap: Heap)
 function removeKeys(turn: ActiveTurn, indexes: KeyIndexes): void {
   const { state, entered } = turn;
   indexes.work.addUncommitted();
+  if (entered.hasWritingCalls) eraseEnteredBelow(turn, indexes);
   for (const name of entered.erasedNames ?? []) beginErasure(turn, indexes, name);
   if (entered.erasedNames !== undefined) scheduleErasure(turn, indexes);
   for (const { service, fate } of entered.all) {
@@ -62,6 +86,15 @@ function removeKeys(turn: ActiveTurn, indexes: KeyIndexes): void {
     state.keyed!.delete(name);
     indexes.lists.remove(turn, name);
     settleEnded(turn, indexes, name, service);
+  }
+}
+
+/** The batches of an erasure would miss the keys that this turn has made, and would abort the last effects of the others. */
+function eraseEnteredBelow(turn: ActiveTurn, indexes: KeyIndexes): void {
+  const { all, erasedNames } = turn.entered;
+  for (const { name, mayHaveChanged } of erasedNames === undefined ? [] : all) {
+    const owner = mayHaveChanged ? indexes.kinds.ownerOf(name!) : undefined;
+    if (owner !== undefined && erasedNames!.has(owner)) eraseKey(turn, indexes, name!, owner);
   }
 }
 
@@ -75,17 +108,15 @@ export function settleEndedKeys(turn: ActiveTurn, indexes: KeyIndexes): void {
 }
 
 function updateRows(turn: ActiveTurn, { kinds, lists }: KeyIndexes, heap: Heap, key: EnteredKey, name: string): void {
-  const { service, origin, method } = key;
+  const { service } = key;
   const path = kinds.keyOf(name);
   if (path === undefined || path.kind.lists.length === 0 || turn.state.keyed!.get(name) !== service) return;
   const listed = { name, params: path.params, service };
   const before = hasUnstoredObjects(service) ? new UnstoredImage(heap, service) : undefined;
-  // A trial is strict, because it is there to find failures before a deployment.
-  const onlyWakes = origin.kind === "woken" && turn.entered.trial === undefined;
-  const onlyReads = method !== undefined && entryOf(classOfService(service), method)?.readOnly === true;
+  const isStrict = isToBlame(turn, key);
   for (const list of path.kind.lists) {
-    if (onlyWakes || onlyReads) lists.refresh(turn, list, listed);
-    else lists.update(turn, list, listed);
+    if (isStrict) lists.update(turn, list, listed);
+    else lists.refresh(turn, list, listed);
     if (before?.hasOtherValues() === true) throw listFailed(list, name, "may only read, and changed its service");
   }
 }

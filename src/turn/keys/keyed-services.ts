@@ -5,14 +5,14 @@
  */
 import type { DurablePromise } from "../../async/durable-promise.ts";
 import { hasAsyncWork } from "../../async/ready-jobs.ts";
-import { assert } from "../../base/assert.ts";
+import { assert, AssertionFailure } from "../../base/assert.ts";
 import { formatName, keyOfName, shardName } from "../../base/service-key.ts";
 import type { Heap } from "../../heap/heap.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import { entryOf, isInGroup } from "../../service/message-table.ts";
 import type { ServiceClass } from "../../service/messages.ts";
-import { classOfService } from "../../service/service-class.ts";
+import { classOfService, methodOf } from "../../service/service-class.ts";
 import type { Lists } from "../lists/lists.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { watchedBy } from "../running/aspects.ts";
@@ -30,10 +30,13 @@ import { erasureOf, formatErasure, isBeingErased } from "../state/erasures.ts";
 import { LiveRead } from "../state/live-reads.ts";
 import type { NodeState, RequestMessage, TimerState } from "../state/node-state.ts";
 import { indexServiceNames, isNamed, nameOfService, noteKeyed } from "../state/service-table.ts";
+import type { PendingSend } from "../running/pending-send.ts";
+import type { CalleeSource } from "./callees.ts";
+import { DirectCalls } from "./direct-calls.ts";
 import { endedOfOldReleases } from "./ending.ts";
 import { eraseKey } from "./erasing.ts";
 import { KeyIndexes } from "./key-indexes.ts";
-import { Newborn, requireCreating } from "./newborn.ts";
+import { addKey, Newborn, requireCreating } from "./newborn.ts";
 import { adoptPromises, serviceOfCall } from "../work/key-of-work.ts";
 import {
   copyBeforeUpgrade,
@@ -49,7 +52,7 @@ import { awaitsUpgrade } from "../sorted/code-tags.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { AskedSleeper } from "../running/deferred-requests.ts";
 
-export class KeyedServices implements TurnKeys<ActiveTurn> {
+export class KeyedServices implements TurnKeys<ActiveTurn>, CalleeSource {
   readonly kinds: Kinds;
   indexes: KeyIndexes;
   readonly #app: AppDefinition;
@@ -101,6 +104,10 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     return this.indexes.lists;
   }
 
+  get isUndivided(): boolean {
+    return this.#app.parts === false;
+  }
+
   isKeyed(name: string): boolean {
     return this.#app.isKeyed(name);
   }
@@ -136,7 +143,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     if (!this.indexes.isLive) noteKeyed(known, name);
     const key = turn.entered.enter(known);
     key.method = request.method;
-    this.#prepare(turn, key);
+    this.prepare(turn, key);
     return known;
   }
 
@@ -157,7 +164,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
       throw waitForDisk(turn, { kind: "keys", names: [name] });
     const key = turn.entered.enter(copy.service);
     key.origin = { kind: "copy", imageBytes: copy.imageBytes, isLocked: copy.isLocked };
-    this.#prepare(turn, key);
+    this.prepare(turn, key);
     return copy.service;
   }
 
@@ -170,7 +177,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     requireOwner(turn, this.indexes, request);
     const firstDirty = this.#heap.dirty.count;
     turn.constructing = name;
-    const key = turn.entered.construct(() => this.#construct(name));
+    const key = turn.entered.construct(() => this.#construct(name), "own");
     const { service } = key;
     const type = classOfService(service);
     // Only its factory knows the class of a key without a kind.
@@ -182,7 +189,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     const entry = entryOf(type, request.method);
     // What `born()` has made ready must not count as the doing of a handler that only reads.
     if (entry?.readOnly === true && hasAsyncWork()) turn.work.run();
-    this.#watch(turn, key);
+    this.#watch(key);
     key.hasStarted = true;
     key.origin = { kind: "new", newborn: new Newborn(turn, this.#heap, service, entry, firstDirty) };
     return service;
@@ -197,14 +204,14 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
 
   /** Call it before a timer or continuation of any service runs. */
   enter(turn: ActiveTurn, service: object): void {
-    if (!isNamed(turn.state, service)) this.#prepare(turn, turn.entered.enter(service));
+    if (!isNamed(turn.state, service)) this.prepare(turn, turn.entered.enter(service));
   }
 
   /** Call it before a call of a key goes on. If the key has ended, it has neither aspects nor a `restarted()` any more. */
   resume(turn: ActiveTurn, service: object | undefined): void {
     if (service === undefined) return;
     const key = turn.entered.enter(service);
-    if (nameOfService(turn.state, service) !== undefined) this.#prepare(turn, key);
+    if (nameOfService(turn.state, service) !== undefined) this.prepare(turn, key);
   }
 
   resumeCall(turn: ActiveTurn, call: DurablePromise): boolean {
@@ -215,19 +222,67 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
   }
 
   /** Before the key's code runs. Runs its `restarted()` if this is its first use since the process began or the key woke. */
-  #prepare(turn: ActiveTurn, key: EnteredKey): void {
+  prepare(turn: ActiveTurn, key: EnteredKey): void {
     if (key.isPrepared) return;
     this.lists.enter(turn, key);
-    this.#watch(turn, key);
+    this.#watch(key);
     if (this.#started.has(key.service)) return;
     callHook(key.service, "restarted");
     key.hasStarted = true;
   }
 
-  #watch({ entered }: ActiveTurn, key: EnteredKey): void {
+  #watch(key: EnteredKey): void {
     key.isPrepared = true;
-    const watched = watchedBy(key.service);
-    if (watched.length > 0) entered.watched = [...entered.watched, ...watched];
+    key.watched = watchedBy(key.service);
+  }
+
+  // ---- direct calls
+
+  directCallsOf(turn: ActiveTurn): DirectCalls {
+    return new DirectCalls(turn, this, this.#app, this.#heap);
+  }
+
+  hasPendingRestart({ service, isPrepared }: EnteredKey): boolean {
+    return !isPrepared && methodOf(service, "restarted") !== undefined && !this.#started.has(service);
+  }
+
+  copyOfCallee(turn: ActiveTurn, name: string): ReturnType<CalleeSource["copyOfCallee"]> {
+    if (turn.state.sleep === undefined) return undefined;
+    const kept = this.#copies.take(name);
+    const sleeper = kept === undefined ? this.#sleepers.find(name, turn) : undefined;
+    if (sleeper === undefined) return kept;
+    const copy = makeReadCopy(turn.state, this.#waking, sleeper);
+    if (copy !== undefined) return copy;
+    try {
+      return {
+        name,
+        service: this.copyOf(sleeper),
+        imageBytes: sleeper.image.length,
+        isLocked: false,
+        isOutdated: true,
+      };
+    } catch (error) {
+      if (error instanceof AssertionFailure) throw error;
+      // The turn that wakes the key succeeds, or reports the true cause.
+      throw waitForDisk(turn, { kind: "keys", names: [name] });
+    }
+  }
+
+  makeCallee(turn: ActiveTurn, name: string): EnteredKey {
+    const { constructing } = turn;
+    let key: EnteredKey;
+    turn.constructing = name;
+    try {
+      key = turn.entered.construct(() => this.#construct(name), "written");
+    } finally {
+      turn.constructing = constructing;
+    }
+    key.origin = { kind: "made" };
+    addKey(turn.state, name, key.service);
+    callHook(key.service, "born");
+    this.#watch(key);
+    key.hasStarted = true;
+    return key;
   }
 
   // ---- sleeping keys
@@ -285,17 +340,23 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
   // ---- while the program runs
 
   timersOf(turn: ActiveTurn, name: string): readonly TimerState[] | undefined {
-    requireNoCopy(turn);
+    requireNoCopy(turn, name);
     return this.indexes.isLive ? this.indexes.work.timers.of(name).map(([, timer]) => timer) : undefined;
   }
 
-  describeSender(turn: ActiveTurn, receiver: string, isOwn: boolean): { sentBy?: string; target?: object } | undefined {
-    const { currentKey, currentName: name, erasedNames } = turn.entered;
-    if (currentKey === undefined || name === undefined) return undefined;
-    if (isOwn)
-      return name === receiver && turn.state.ended?.has(currentKey) === true ? { target: currentKey } : undefined;
+  describeSender(turn: ActiveTurn, send: PendingSend): { sentBy?: string; target?: object } | undefined {
+    const { entered, state } = turn;
+    const { service: receiver, callee } = send;
+    const name = callee ?? entered.currentName;
+    if (name === undefined) return undefined;
+    if (send.own) {
+      const isOfEnded = callee === undefined && name === receiver && state.ended?.has(entered.currentKey!) === true;
+      return isOfEnded ? { target: entered.currentKey! } : undefined;
+    }
     // The messages of an erasing turn are for what comes after the erasure.
-    return erasedNames === undefined && shardName(name) === shardName(receiver) ? { sentBy: name } : undefined;
+    return !entered.isErasing(name, this.kinds) && shardName(name) === shardName(receiver)
+      ? { sentBy: name }
+      : undefined;
   }
 
   // ---- after the turn
@@ -316,7 +377,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     for (const key of entered.all) {
       const { service, origin } = key;
       if (key.hasStarted) this.#started.add(service);
-      if (origin.kind === "copy") this.#keepCopy(key, origin);
+      if (origin.kind === "copy" && entered.erasedNames === undefined) this.#keepCopy(key, origin);
       else if (isUse) this.#noteUseOf(key, state);
     }
   }

@@ -1,13 +1,15 @@
 /** Decides whether a message may make its key, and whether the key is kept at the end of that turn. If it is not, the whole turn is undone. */
 import { MaceKenError } from "../../base/error.ts";
-import { formatName } from "../../base/service-key.ts";
+import { isName } from "../../base/address.ts";
+import { formatName, isPathName } from "../../base/service-key.ts";
+import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { UnstoredImage } from "../../heap/images/unstored-image.ts";
 import { entryOf, requireEntry } from "../../service/message-table.ts";
 import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import type { NewKey } from "../running/entered-keys.ts";
-import type { RequestMessage } from "../state/node-state.ts";
+import type { NodeState, RequestMessage } from "../state/node-state.ts";
 
 const creatingMessages = new WeakMap<ServiceClass, readonly string[]>();
 
@@ -30,7 +32,12 @@ export function requireCreating(type: ServiceClass, request: RequestMessage): vo
   throw new MaceKenError("MK_NO_SUCH_KEY", `there is no key ${formatName(request.service)}`);
 }
 
-/** A keyed service that the running turn has made. */
+export function addKey(state: NodeState, name: string, service: object): void {
+  state.keyed!.set(name, service);
+  if (state.minFormat === undefined && (isPathName(name) || !isName(name))) touch(state).minFormat = "kinds";
+}
+
+/** A keyed service that the running turn has made for its own request. */
 export class Newborn implements NewKey {
   readonly #turn: ActiveTurn;
   /** The service as `born()` has left it. Undefined if the key is kept in any case. */
@@ -69,7 +76,7 @@ export class Newborn implements NewKey {
     // A deferred message needs the service whose guard it waits for, even if it will only read.
     if (outputs.deferredIds.length > 0) return true;
     if (this.#isReadOnly) return false;
-    if (entered.hasRemovals || sends.length + effects.length > 0) return true;
+    if (entered.hasRemovals || entered.hasWritingCalls || sends.length + effects.length > 0) return true;
     if (outputs.timers.length > this.#timerCount || this.#heap.dirtyCount > this.#dirtyCount) return true;
     return this.isChanged() !== false;
   }

@@ -10,6 +10,14 @@ import { LiveRead, topics } from "../state/live-reads.ts";
 import type { RequestMessage } from "../state/node-state.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 
+/** Undefined if the key is not in the heap. The caller of a direct call may have made the owner in this turn, or have ended it. */
+function existsInTurn({ state, entered }: ActiveTurn, name: string): boolean | undefined {
+  const service = state.keyed!.get(name);
+  if (service !== undefined) return (entered.find(service)?.fate ?? "kept") === "kept";
+  const made = entered.all.find((key) => key.origin.kind === "new" && key.name === name);
+  return made && made.fate === "kept";
+}
+
 /** For a request that would make its key. Does not wake the owner. Errors: MK_NO_SUCH_KEY; MK_LOG_DAMAGED. */
 export function requireOwner(turn: ActiveTurn, { kinds, sleepers }: KeyIndexes, request: RequestMessage): void {
   const key = kinds.keyOf(request.service);
@@ -18,7 +26,7 @@ export function requireOwner(turn: ActiveTurn, { kinds, sleepers }: KeyIndexes, 
   // The answer of a live query changes when the owner comes or goes.
   if (turn.mustRead instanceof LiveRead) turn.liveReads.subscribe(turn.mustRead, topics.key(owner));
   // An owner leaves the tables in the first turn of its erasure, and cannot return before the last.
-  if (turn.state.keyed!.has(owner) || sleepers.find(owner, turn) !== undefined) return;
+  if (existsInTurn(turn, owner) ?? sleepers.find(owner, turn) !== undefined) return;
   // As for any key that does not exist, an unknown message is the better explanation.
   const { sender } = request;
   if (sender.kind !== "self" || sender.name === undefined) requireEntry(request, key.kind.type);

@@ -2,6 +2,9 @@
  * Global lists in a node in parts. Each part stores the rows of its own keys, and replicates them to part 0, where the named
  * services read them. Rows travel as messages of the turn that changed them, so they arrive once and in order (K3, K4).
  *
+ * The rows of a turn with direct calls are still one message each, so they have no limit, and a part 0 that runs 0.4.0 can read them. All
+ * but the last say that more follow. Part 0 holds them back until it has the last, so no reader sees half of that turn.
+ *
  * A part that rebuilds a list sends `begin`, all its rows, and `end`. Part 0 asks for that whenever it starts without a
  * copy that fits its own function. So no order of deployments, rollbacks and restores leaves a copy wrong for good.
  */
@@ -24,9 +27,14 @@ import { listTopic } from "./batches.ts";
 /** What another part says to part 0 about the list `id`. */
 export type CopyMessage =
   | readonly [method: "begin", id: string, part: number, source: string]
-  | readonly [method: "rows", id: string, part: number, name: string, rows: StoredRows | undefined]
+  | readonly [method: "rows", id: string, part: number, name: string, rows: StoredRows | undefined, hasMore?: true]
   // A part that runs 0.4.0 does not say whether its rebuild has moved a row.
   | readonly [method: "end", id: string, part: number, hasMoved?: boolean];
+
+type RowsMessage = Extract<CopyMessage, { 0: "rows" }>;
+
+/** Given while `replicateTogether` runs. */
+let together: RowsMessage[] | undefined;
 
 /** Whether this part sends the rows of the list to part 0. */
 export function isReplicated({ part }: NodeState, { isGlobal }: StoredList): boolean {
@@ -45,12 +53,30 @@ export function replicateRows(
   name: string,
   rows: StoredRows | undefined,
 ): void {
-  if (isReplicated(turn.state, list)) sendToFirstPart(turn, ["rows", id, turn.state.part!.index, name, rows]);
+  if (!isReplicated(turn.state, list)) return;
+  const message = ["rows", id, turn.state.part!.index, name, rows] as const;
+  if (together === undefined) sendToFirstPart(turn, message);
+  else together.push(message);
+}
+
+/** Part 0 applies all rows that `write` replicates in one turn. */
+export function replicateTogether(turn: ActiveTurn, write: () => void): void {
+  const messages: RowsMessage[] = [];
+  together = messages;
+  try {
+    write();
+  } finally {
+    together = undefined;
+  }
+  for (const [method, id, part, name, rows] of messages.slice(0, -1))
+    sendToFirstPart(turn, [method, id, part, name, rows, true]);
+  if (messages.length > 0) sendToFirstPart(turn, messages.at(-1)!);
 }
 
 /** In part 0. A message about a list that it does not have is dropped, because it asks again when it gets the list. */
 export function receiveCopy(turn: ActiveTurn, store: SortedStore, message: CopyMessage): void {
   const { state, outputs } = turn;
+  if (message[0] === "rows") return receiveRows(turn, store, message);
   const [method, id, part] = message;
   const list = state.lists?.get(id);
   const copies = list?.copies;
@@ -61,13 +87,34 @@ export function receiveCopy(turn: ActiveTurn, store: SortedStore, message: CopyM
   }
   const copy = copies?.get(part);
   if (copy === undefined) return;
-  if (method === "end") {
-    touch(copy).isComplete = true;
-    outputs.signal("list", listTopic(id));
-    turn.liveReads.publish(topics.lists);
+  touch(copy).isComplete = true;
+  outputs.signal("list", listTopic(id));
+  turn.liveReads.publish(topics.lists);
+}
+
+function receiveRows(turn: ActiveTurn, store: SortedStore, [, id, part, name, rows, hasMore]: RowsMessage): void {
+  const lists = turn.state.lists ?? new Map<string, StoredList>();
+  if (hasMore === true) {
+    const copy = lists.get(id)?.copies?.get(part);
+    if (copy === undefined) return;
+    if (copy.pending === undefined) touch(copy).pending = [];
+    touch(copy.pending!).push([name, rows]);
     return;
   }
-  const [, , , name, rows] = message;
+  for (const [heldId, { copies }] of lists) {
+    const copy = copies?.get(part);
+    if (copy?.pending === undefined) continue;
+    for (const held of copy.pending) applyRows(turn, store, ["rows", heldId, part, ...held]);
+    delete touch(copy).pending;
+  }
+  applyRows(turn, store, ["rows", id, part, name, rows]);
+}
+
+function applyRows(turn: ActiveTurn, store: SortedStore, [, id, part, name, rows]: RowsMessage): void {
+  const { state, outputs } = turn;
+  const copies = state.lists?.get(id)?.copies;
+  const copy = copies?.get(part);
+  if (copy === undefined) return;
   try {
     takeCopiedRows(turn, store, copy, name);
   } catch (error) {

@@ -4,7 +4,7 @@
  */
 import type { RowSource } from "../running/turn-keys.ts";
 import { decodeTexts } from "../sorted/sleeper-format.ts";
-import type { NumberedRows, RowTable, Sleeper, StoredList } from "../state/key-tables.ts";
+import type { NumberedRows, RowTable, Sleeper, StoredList, StoredRows } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { afterAll } from "../state/sorted-texts.ts";
 import { decodeCount, type DeletedRows } from "./row-counts.ts";
@@ -75,6 +75,20 @@ function rowsOnDisk(disk: DiskContents, { table, hasWithdrawnRows }: NumberedRow
   for (const [key, value] of disk.rowEntries())
     if (key.startsWith(prefix)) found.set(key.slice(prefix.length), storedRowsOf(decodeTexts(value))!);
   return found;
+}
+
+/** The names of the first two keys that have rows in the same group. */
+export function findKeysInOneGroup(
+  keys: Iterable<readonly [name: string, rows: StoredRows | undefined]>,
+): string[] | undefined {
+  const holders = new Map<string, string>();
+  for (const [name, rows] of keys)
+    for (const group of rowsIn(rows).map(groupOfRow)) {
+      const holder = holders.get(group) ?? name;
+      if (holder !== name) return [holder, name];
+      holders.set(group, name);
+    }
+  return undefined;
 }
 
 /** The first key that has other rows in a list than in part 0's copy of that list. */

@@ -1,5 +1,5 @@
 /**
- * What a program holds when it reads a list: a group, and the iterator of `pages()`. Both can be kept over an `await`, so they are
+ * What a program holds when it reads a list: a group, several groups, and the iterator of `pages()`. All can be kept over an `await`, so they are
  * objects of the heap. They contain only the list's name and a position, and no rows.
  */
 import { DurablePromise, settle, subscribe } from "../../async/durable-promise.ts";
@@ -8,7 +8,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { describeAs } from "../../codec/value-path.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
-import type { Bounds, Group } from "../../service/list.ts";
+import type { Bounds, Group, Pageable } from "../../service/list.ts";
 import { activeTurn } from "../running/active-turn.ts";
 import { startSleep } from "../running/turn-facade.ts";
 import { listsOf, type RowSource } from "../running/turn-keys.ts";
@@ -18,15 +18,20 @@ import {
   countRows,
   cursorOf,
   invalidCursor,
+  type PageBounds,
   type PageOfRows,
   type Range,
   rangeAfter,
   rangeOf,
+  rangeOfPage,
   rangeToLastRow,
   readPage,
+  withinGroup,
 } from "./list-pages.ts";
 import { noteRowsRead } from "./live-rows.ts";
 import { storedList } from "./stored-lists.ts";
+
+type Page = { rows: unknown[]; next?: string };
 
 export class ListGroup implements Group<unknown, unknown> {
   readonly list: string;
@@ -47,14 +52,11 @@ export class ListGroup implements Group<unknown, unknown> {
     return count;
   }
 
-  page(bounds?: Bounds<unknown>): { rows: unknown[]; next?: string } {
-    const range = rangeOf(this.list, bounds);
-    const turn = activeTurn("a list");
-    const sources = sourcesOf(this);
-    if (isOutdated(turn.state, this, range)) throw outdatedCursor(this);
-    const { rows, last, read } = readAndWarn(this, sources, range);
-    noteRowsRead(turn, this.list, this.group, read);
-    return last === undefined ? { rows } : { rows, next: cursorOf(last, currentGeneration(turn.state)) };
+  page(bounds?: PageBounds): Page {
+    const range = rangeOfPage(this.list, bounds);
+    const page = readSinglePage(this, sourcesOf(this), range);
+    noteRowsRead(activeTurn("a list"), this.list, this.group, page.read);
+    return withCursor(page);
   }
 
   pages(options?: Bounds<unknown> & { readonly fixedEnd?: boolean | undefined }): AsyncIterable<unknown[]> {
@@ -62,6 +64,38 @@ export class ListGroup implements Group<unknown, unknown> {
     const range: LoopRange = { ...rangeOf(this.list, bounds), ...(Boolean(fixedEnd) && { fixedEnd: true }) };
     return new ListPages(this, range) as unknown as AsyncIterable<unknown[]>;
   }
+}
+
+/** What `anyOf` returns. */
+export class ListUnion implements Pageable<unknown, unknown> {
+  /** Its group is "", which stands for all of `groups` (`withinGroup`). */
+  readonly merged: ListGroup;
+  readonly groups: readonly string[];
+
+  constructor(list: string, owner: string | undefined, groups: readonly string[]) {
+    this.merged = new ListGroup(list, owner, "");
+    this.groups = groups;
+  }
+
+  page(bounds?: PageBounds): Page {
+    const { merged, groups } = this;
+    const range = rangeOfPage(merged.list, bounds);
+    const sources = sourcesOf(merged).flatMap((source) => groups.map((group) => withinGroup(source, group)));
+    const page = readSinglePage(merged, sources, range);
+    const { first, last } = page.read;
+    for (const group of groups)
+      noteRowsRead(activeTurn("a list"), merged.list, group, { first: group + first, last: group + last });
+    return withCursor(page);
+  }
+}
+
+function readSinglePage(group: ListGroup, sources: readonly RowSource[], range: Range): PageOfRows {
+  if (isOutdated(activeTurn("a list").state, group, range)) throw outdatedCursor(group);
+  return readAndWarn(group, sources, range);
+}
+
+function withCursor({ rows, last }: PageOfRows): Page {
+  return last === undefined ? { rows } : { rows, next: cursorOf(last, currentGeneration(activeTurn("a list").state)) };
 }
 
 function sourcesOf({ list, owner }: ListGroup): readonly RowSource[] {
@@ -95,6 +129,7 @@ function outdatedLoop({ list }: ListGroup): Error {
 /** The group that a value of the program is, or whose pages it reads. */
 export function groupIn(value: unknown): ListGroup | undefined {
   if (value instanceof ListPages) return value.group;
+  if (value instanceof ListUnion) return value.merged;
   return value instanceof ListGroup ? value : undefined;
 }
 
@@ -198,6 +233,8 @@ class PageRead implements Waiter {
   }
 }
 
-for (const [name, type] of Object.entries({ ListGroup, ListPages, PageRead })) registerClass(type, `maceken#${name}`);
+for (const [name, type] of Object.entries({ ListGroup, ListUnion, ListPages, PageRead }))
+  registerClass(type, `maceken#${name}`);
 describeAs(ListGroup, "a group of a list; return its page() or count()");
+describeAs(ListUnion, "groups of a list; return their page()");
 describeAs(ListPages, "the pages of a list, which are read with `for await`");

@@ -14,6 +14,7 @@ import { endOfSequence, terminator, typeOfSortable } from "./sortable.ts";
 
 const defaultLimit = 100;
 const maxLimit = 1_000;
+const maxOffset = 10_000;
 
 /** Checked bounds. The texts are relative to the group, so no value of them reaches another group. */
 export interface Range {
@@ -21,11 +22,15 @@ export interface Range {
   readonly below: string;
   readonly reverse: boolean;
   readonly limit: number;
+  /** How many rows are skipped. Only a single page has it. */
+  readonly offset?: number;
   /** The generation of the position from which the range goes on. Absent without such a position, and if 0.4.0 has made it. */
   readonly generation?: number;
   /** The types of the program's bounds, which positions may have replaced. Absent if 0.4.0 has made the range. */
   readonly types?: BoundTypes;
 }
+
+export type PageBounds = Bounds<unknown> & { readonly offset?: number | undefined };
 
 interface BoundTypes {
   readonly from: string | undefined;
@@ -45,12 +50,10 @@ export interface PageOfRows {
 /** `id`: of the list. Errors: MK_USAGE, and a Rejection for a cursor that no page has returned. */
 export function rangeOf(id: string, bounds: Bounds<unknown> | undefined): Range {
   const refuse = (what: string): Error =>
-    new MaceKenError("MK_USAGE", `a page of the list ${id} was asked for with ${what}`, {
-      remedy: `Pass { from, below, reverse, after, limit }, with a limit from 1 to ${maxLimit}.`,
-    });
-  const { from, below, reverse, after, limit, ...others } = bounds ?? {};
+    invalidBounds(id, what, `Pass { from, below, reverse, after, limit }, with a limit from 1 to ${maxLimit}.`);
+  const { from, below, reverse, after, until, limit, ...others } = bounds ?? {};
   for (const name in others) throw refuse(`the unknown option ${JSON.stringify(name)}`);
-  const size = limit ?? defaultLimit;
+  const size = limit ?? (isCursorGiven(until) ? maxLimit : defaultLimit);
   if (!Number.isInteger(size) || size < 1 || size > maxLimit)
     throw refuse(typeof size === "number" ? `the limit ${size}` : "a limit that is not a number");
   // JSON turns an argument that was left out into null, so null means no bound.
@@ -58,7 +61,37 @@ export function rangeOf(id: string, bounds: Bounds<unknown> | undefined): Range 
   const end = below === undefined || below === null ? afterAll : encodeOrder(below, refuse);
   const types = { from: typeOfSortable(start), below: typeOfSortable(end) };
   const range: Range = { from: start, below: end, reverse: Boolean(reverse), limit: size, types };
-  return after === undefined || after === null || after === "" ? range : rangeAfterCursor(id, range, after);
+  const rest = isCursorGiven(after) ? rangeAtCursor(id, range, "after", after) : range;
+  return isCursorGiven(until) ? rangeAtCursor(id, rest, "until", until) : rest;
+}
+
+/** Like `rangeOf`, for a single page, which may have an offset. */
+export function rangeOfPage(id: string, bounds: PageBounds | undefined): Range {
+  const { offset, ...others } = bounds ?? {};
+  const count = offset ?? 0;
+  if (count === 0) return rangeOf(id, others);
+  if (Number.isInteger(count) && count > 0 && count <= maxOffset) return { ...rangeOf(id, others), offset: count };
+  const what = typeof count === "number" ? `the offset ${count}` : "an offset that is not a number";
+  throw invalidBounds(
+    id,
+    what,
+    `Pass an offset from 0 to ${maxOffset}. To go further, pass the cursor \`next\` as \`after\`.`,
+  );
+}
+
+function invalidBounds(id: string, what: string, remedy: string): MaceKenError {
+  return new MaceKenError("MK_USAGE", `a page of the list ${id} was asked for with ${what}`, { remedy });
+}
+
+function isCursorGiven(cursor: unknown): boolean {
+  return cursor !== undefined && cursor !== null && cursor !== "";
+}
+
+/** The range up to and including a position, in the direction of reading. */
+function rangeUntil(range: Range, position: string): Range {
+  if (range.reverse) return position > range.from ? { ...range, from: position } : range;
+  const below = `${position}\x01`;
+  return below < range.below ? { ...range, below } : range;
 }
 
 /** The rest of the range behind a position, in the direction of reading. */
@@ -76,43 +109,45 @@ export function rangeToLastRow(sources: readonly RowSource[], group: string, ran
     range.reverse ? source.first(1, from, below) : source.last(1, from, below),
   );
   const position = positionOfRow(merged(ends, !range.reverse)[0]!, group);
-  return range.reverse ? { ...range, from: position } : { ...range, below: `${position}\x01` };
+  return rangeUntil(range, position);
 }
 
 export function cursorOf(position: string, generation: number): string {
   return `${generation}${escapeText(position)}`;
 }
 
-function rangeAfterCursor(id: string, range: Range, cursor: unknown): Range {
+function rangeAtCursor(id: string, range: Range, bound: "after" | "until", cursor: unknown): Range {
   const text = typeof cursor === "string" ? cursor : "";
   // An escaped position never begins with a digit.
   const [digits] = /^\d{0,15}/.exec(text)!;
   const position = unescapeText(text.slice(digits.length));
   if (position === "" || endOfSequence(position + terminator, 0) !== position.length + 1)
-    throw invalidCursor(`is not a cursor of the list ${id}`);
-  const rest = rangeAfter(range, position);
-  return digits === "" ? rest : { ...rest, generation: Number(digits) };
+    throw invalidCursor(`is not a cursor of the list ${id}`, bound);
+  const rest = bound === "after" ? rangeAfter(range, position) : rangeUntil(range, position);
+  return digits === "" ? rest : { ...rest, generation: Math.min(Number(digits), range.generation ?? Infinity) };
 }
 
 /** A cursor comes from callers, so a wrong one is no fault of the handler. `why` continues the sentence "`after` …". */
-export function invalidCursor(why: string): Rejection {
-  return new Rejection(`\`after\` ${why}`, { code: "MK_CURSOR_INVALID" });
+export function invalidCursor(why: string, bound = "after"): Rejection {
+  return new Rejection(`\`${bound}\` ${why}`, { code: "MK_CURSOR_INVALID" });
 }
 
 export function readPage(sources: readonly RowSource[], group: string, range: Range): PageOfRows {
-  const { from, below, reverse, limit } = range;
+  const { from, below, reverse, offset = 0 } = range;
+  const limit = offset + range.limit;
   let start = group + from;
   let end = group + below;
   let found: string[] = [];
   for (const source of sources) {
     // One more row shows whether there is a next page.
     const read = reverse ? source.last(limit + 1, start, end) : source.first(limit + 1, start, end);
-    found = found.length === 0 ? read : merged([...found, ...read], reverse);
+    if (read.length === 0) continue;
+    found = found.length === 0 ? read : withoutRepeats(merged([...found, ...read], reverse), group, limit + 1);
     // Later sources need not search beyond a full page.
     if (found.length > limit && reverse) start = found[limit]!;
     else if (found.length > limit) end = found[limit]!;
   }
-  const inPage = found.slice(0, limit);
+  const inPage = found.slice(offset, limit);
   const rows = inPage.map((row) => valueOfRow(row, group));
   const last = found.length > limit ? positionOfRow(found[limit - 1]!, group) : undefined;
   return { rows, last, read: { first: start, last: end }, mismatch: findMismatch(inPage, group, range) };
@@ -139,6 +174,30 @@ function typesOfOldLoop({ from, below, reverse }: Range): BoundTypes {
 function merged(rows: string[], reverse: boolean): string[] {
   rows.sort();
   return reverse ? rows.reverse() : rows;
+}
+
+/** The first rows with different positions. Only the groups of `anyOf` can have the same one. */
+function withoutRepeats(rows: readonly string[], group: string, max: number): string[] {
+  if (group !== "") return rows.slice(0, max);
+  const kept: string[] = [];
+  let last: string | undefined;
+  for (const row of rows) {
+    if (last !== undefined && row.startsWith(last)) continue;
+    last = row.slice(0, endOfSequence(row, 0));
+    if (kept.push(row) === max) break;
+  }
+  return kept;
+}
+
+/** The rows of one group without that group. Positions mean the same in all groups, so such sources can be read together, as the group "". */
+export function withinGroup(source: RowSource, group: string): RowSource {
+  const read = (end: "first" | "last", limit: number, from: string, below: string): string[] =>
+    source[end](limit, group + from, group + below).map((row) => row.slice(group.length));
+  return {
+    count: () => source.count(group),
+    first: (limit, from, below) => read("first", limit, from, below),
+    last: (limit, from, below) => read("last", limit, from, below),
+  };
 }
 
 export function countRows(sources: readonly RowSource[], group: string): number {

@@ -14,6 +14,7 @@ import { waitForDisk } from "../running/needs.ts";
 import type { Rebuild, StoredList } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { afterAll } from "../state/sorted-texts.ts";
+import { isSearching, searchBatch, searchFrom } from "./duplicates.ts";
 import { nextGeneration, noteMoveOfAll } from "./generations.ts";
 import { isReplicated, planRequests, sendRequests, sendToFirstPart, startWithEmptyCopies } from "./global-rows.ts";
 import { findChangedLists } from "./list-samples.ts";
@@ -62,6 +63,7 @@ export class ListRebuild {
         this.#beginEdited(turn, list, "its function has changed");
       } else if (stored.hasFailed === true) this.begin(turn, list, "its last rebuild failed for some keys");
       planRequests(state, lists.get(list.id)!);
+      reviewDuplicates(list, lists.get(list.id)!);
     }
   }
 
@@ -122,8 +124,8 @@ export class ListRebuild {
 
   hasWork({ lists }: NodeState): boolean {
     if (lists === undefined) return false;
-    for (const { rebuild, partsToAsk } of lists.values())
-      if (rebuild !== undefined || partsToAsk !== undefined) return true;
+    for (const list of lists.values())
+      if (list.rebuild !== undefined || list.partsToAsk !== undefined || isSearching(list)) return true;
     return false;
   }
 
@@ -141,6 +143,11 @@ export class ListRebuild {
     for (const list of this.#lists.kinds.lists.values()) {
       const { rebuild } = storedList(state, list.id);
       if (rebuild !== undefined) return this.#stepInOrder(turn, list, rebuild);
+    }
+    for (const list of this.#lists.kinds.lists.values()) {
+      const stored = storedList(state, list.id);
+      if (isSearching(stored))
+        return searchBatch(turn, list, stored, this.#lists.indexOf(stored.rows), this.#lists.sleepers.store);
     }
   }
 
@@ -165,9 +172,17 @@ export class ListRebuild {
       return;
     }
     delete touch(stored).rebuild;
+    if (list.definition.isUnique) searchFrom(stored, "");
     turn.outputs.signal("list", listTopic(list.id));
     if (part !== undefined) sendToFirstPart(turn, ["end", list.id, part, rebuild.hasMoved === true]);
   }
+}
+
+/** At a start. A restore may have given the group with duplicates to another part, so it is looked at again. */
+function reviewDuplicates({ definition }: DeclaredList, stored: StoredList): void {
+  if (stored.duplicates === undefined) return;
+  if (definition.isUnique) searchFrom(stored, stored.duplicates.from);
+  else delete touch(stored).duplicates;
 }
 
 /** The name up to which the keys with this prefix are done. */
@@ -176,9 +191,10 @@ function doneUpTo({ after, ahead }: Rebuild, prefix: string): string {
   return afterOfOwner > after ? afterOfOwner : after;
 }
 
-/** A hash of the text of a list's function. White space does not count, so that a formatter starts no rebuild. */
-export function hashOfFunction({ entry }: ListDefinition): string {
+/** A hash of the text of a list's function. White space does not count, so that a formatter starts no rebuild. `unique` does. */
+export function hashOfFunction({ entry, isUnique }: ListDefinition): string {
   const writer = new Writer();
   writer.string(Function.prototype.toString.call(entry).replace(/\s+/g, ""));
+  if (isUnique) writer.string("unique");
   return hash53(writer.view()).toString(36);
 }

@@ -3,6 +3,7 @@
  * functions of its kind: they are written in the key's own turn, so both are in one record (K1).
  */
 import { MaceKenError } from "../../base/error.ts";
+import { Rejection } from "../../base/rejection.ts";
 import { formatName } from "../../base/service-key.ts";
 import { type DeclaredList, type KindKey, type Kinds, prefixBelow } from "../../service/kinds.ts";
 import type { ListDefinition } from "../../service/list.ts";
@@ -20,13 +21,19 @@ import { mergeSorted } from "../state/sorted-texts.ts";
 import type { TableWatcher } from "../state/table-watcher.ts";
 import { computedRows, ScannedRows } from "./computed-rows.ts";
 import { listTopic } from "./batches.ts";
+import { enteredGroups } from "./duplicates.ts";
 import { isMove, noteMove } from "./generations.ts";
 import { incompleteParts, isReplicated, sendToFirstPart } from "./global-rows.ts";
-import { ListGroup } from "./list-group.ts";
+import { findKeysInOneGroup } from "./list-audit.ts";
+import { ListGroup, ListUnion } from "./list-group.ts";
+import { countRows } from "./list-pages.ts";
 import { ListRebuild, hashOfFunction } from "./list-rebuild.ts";
 import { RangeWarnings } from "./range-warnings.ts";
 import { areSameRows, computeRows, encodeGroup, type ListedKey, rowsIn } from "./row-format.ts";
+import { StagedRows } from "./staged-rows.ts";
 import { awaitsRebuild, noteLeftOut, storedList, StoredLists, tryComputeRows } from "./stored-lists.ts";
+
+const maxGroups = 1_000;
 
 export interface SleeperCopy extends Pick<Sleeper, "name" | "rows"> {
   readonly service: object;
@@ -41,6 +48,8 @@ export class Lists implements TurnLists<ActiveTurn> {
   readonly #isIndexed: boolean;
   /** The rows that a turn which cannot wait has computed for its readers, by list and owner. */
   readonly #computed = new WeakMap<ActiveTurn, Map<string, RowSource>>();
+  /** The rows of the callees whose direct calls have returned. */
+  readonly #staged = new WeakMap<ActiveTurn, Map<DeclaredList, StagedRows>>();
   /** The lists in which the rebuild would have moved rows of an entered key, had it come before the turn. */
   readonly #movedAtEntry = new WeakMap<EnteredKey, readonly DeclaredList[]>();
 
@@ -104,7 +113,58 @@ export class Lists implements TurnLists<ActiveTurn> {
     if (hasFailed && (stored.rows.has(key.name) || stored.hasFailed !== true))
       noteLeftOut(turn, stored, rows, `This key is missing from the list ${list.id} until the function is repaired`);
     if (isAhead && !hasFailed && isMove(stored.rows.get(key.name), rows)) this.#noteMoveAhead(turn, list, key);
+    if (list.definition.isUnique && !hasFailed)
+      for (const group of enteredGroups(stored.rows.get(key.name), rows)) this.stored.search(stored, group);
     this.stored.write(turn, list, key.name, hasFailed ? undefined : rows);
+  }
+
+  /** When the outermost direct call of a key returns: shows its rows to the rest of the turn. Throws a Rejection for a duplicate. Errors: MK_LIST_FAILED. */
+  stage(turn: ActiveTurn, entered: EnteredKey): void {
+    const name = entered.name!;
+    const { kind, params } = this.#kinds.keyOf(name)!;
+    const key = { name, params, service: entered.service };
+    const isKept = entered.fate === "kept" && !turn.entered.isErasing(name, this.#kinds);
+    for (const list of kind.lists) {
+      const rows = isKept ? computeRows(turn, list, key) : undefined;
+      const staged = this.#stagedRows(turn, list);
+      if (list.definition.isUnique && this.#entersOccupied(turn, list, key, staged.rowsOf(name), rows))
+        throw notUnique(list);
+      staged.set(name, rows);
+    }
+  }
+
+  #stagedRows(turn: ActiveTurn, list: DeclaredList): StagedRows {
+    const ofTurn = this.#staged.get(turn) ?? new Map<DeclaredList, StagedRows>();
+    this.#staged.set(turn, ofTurn);
+    const { rows } = storedList(turn.state, list.id);
+    const staged = ofTurn.get(list) ?? new StagedRows(rows, this.stored.indexOf(rows));
+    ofTurn.set(list, staged);
+    return staged;
+  }
+
+  /** At the end of the turn, for its own key. Errors: MK_LIST_FAILED. */
+  findDuplicate(turn: ActiveTurn, { name, service }: EnteredKey): Rejection | undefined {
+    for (const list of this.#kinds.keyOf(name!)?.kind.lists ?? []) {
+      if (!list.definition.isUnique) continue;
+      const key = this.stored.listedKey(name!, service);
+      const before = storedList(turn.state, list.id).rows.get(name!);
+      if (this.#entersOccupied(turn, list, key, before, computeRows(turn, list, key))) return notUnique(list);
+    }
+    return undefined;
+  }
+
+  /** During a rebuild, a key that enters a group waits like a reader. */
+  #entersOccupied(
+    turn: ActiveTurn,
+    list: DeclaredList,
+    key: ListedKey,
+    before: StoredRows | undefined,
+    after: StoredRows | undefined,
+  ): boolean {
+    const groups = areSameRows(before, after) ? [] : enteredGroups(before, after);
+    if (groups.length === 0) return false;
+    const sources = this.sources(turn, list.id, list.isGlobal ? undefined : key.params[0]);
+    return groups.some((group) => countRows(sources, group) > 0);
   }
 
   /** Returns how many rows the key had. */
@@ -118,12 +178,13 @@ export class Lists implements TurnLists<ActiveTurn> {
   }
 
   /**
-   * Describes the first key whose stored rows are not what the function returns now, in lists that are not being rebuilt. `asleep`: copies of
+   * Describes the first key whose stored rows are not what the function returns now, in lists that are not being rebuilt, or the first
+   * duplicate that a unique list does not know of. `asleep`: copies of
    * the sleeping keys. The simulator has them, and must not read the disk.
    */
   findDrift(turn: ActiveTurn, asleep: readonly SleeperCopy[]): string | undefined {
     for (const list of this.#kinds.lists.values()) {
-      const { table, rows, rebuild, hasFailed } = storedList(turn.state, list.id);
+      const { table, rows, rebuild, hasFailed, duplicates } = storedList(turn.state, list.id);
       if (rebuild !== undefined || hasFailed === true) continue;
       const differs = (name: string, service: object | undefined, stored: StoredRows | undefined): boolean => {
         if (this.stored.isBeingErased(turn.state, name)) return false;
@@ -135,7 +196,11 @@ export class Lists implements TurnLists<ActiveTurn> {
         awake.find((each) => differs(each, turn.state.keyed!.get(each), rows.get(each))) ??
         ofKind.find((copy) => differs(copy.name, copy.service, copy.rows.get(table)))?.name;
       if (name !== undefined)
-        return `the list ${list.id} has other rows for ${formatName(name)} than its function returns`;
+        return `the list ${list.id} has other rows for ${formatName(name)} than its function returns; the function may only read stored fields of its own key`;
+      if (!list.definition.isUnique || duplicates !== undefined) continue;
+      const pair = findKeysInOneGroup([...rows, ...ofKind.map((copy) => [copy.name, copy.rows.get(table)] as const)]);
+      if (pair !== undefined)
+        return `${pair.map(formatName).join(" and ")} are in one group of the unique list ${list.id}`;
     }
     return undefined;
   }
@@ -143,14 +208,30 @@ export class Lists implements TurnLists<ActiveTurn> {
   // ---- reading
 
   open(turn: ActiveTurn, definition: ListDefinition, group: readonly unknown[]): ListGroup {
-    const reader = this.#readerOf(turn);
-    const list = this.#listFor(definition, reader);
-    const owner = list.isGlobal ? undefined : (reader as KindKey).params[0];
+    const { id, owner } = this.#choose(turn, definition);
+    return new ListGroup(id, owner, groupText(id, owner, group));
+  }
+
+  openUnion(turn: ActiveTurn, definition: ListDefinition, groups: unknown): ListUnion {
+    const { id, owner } = this.#choose(turn, definition);
     const refuse = (what: string): Error =>
-      new MaceKenError("MK_USAGE", `the list ${list.id} was asked for ${what}`, {
-        remedy: "Pass the values that the list's function returns as `group`.",
+      new MaceKenError("MK_USAGE", `anyOf of the list ${id} was given ${what}`, {
+        remedy: `Pass up to ${maxGroups} groups, each as an array: anyOf([["open"], ["waiting"]]).`,
       });
-    return new ListGroup(list.id, owner, encodeGroup(owner, group, refuse));
+    if (!Array.isArray(groups)) throw refuse("no array of groups");
+    if (groups.length > maxGroups) throw refuse(`${groups.length} groups`);
+    const texts = Array.from(groups, (group: unknown) => {
+      if (!Array.isArray(group)) throw refuse("a group that is not an array");
+      return groupText(id, owner, group);
+    });
+    return new ListUnion(id, owner, [...new Set(texts)]);
+  }
+
+  /** The list that the running service means, and whose it is. */
+  #choose(turn: ActiveTurn, definition: ListDefinition): { readonly id: string; readonly owner: string | undefined } {
+    const reader = this.#readerOf(turn);
+    const { id, isGlobal } = this.#listFor(definition, reader, turn.keys!.isUndivided);
+    return { id, owner: isGlobal ? undefined : (reader as KindKey).params[0] };
   }
 
   /** Whether a global list cannot be read until more rows of this part have arrived. */
@@ -166,9 +247,9 @@ export class Lists implements TurnLists<ActiveTurn> {
   }
 
   /** Subclasses inherit lists, so several kinds may have the same one. */
-  #listFor(definition: ListDefinition, reader: Reader): DeclaredList {
+  #listFor(definition: ListDefinition, reader: Reader, isUndivided: boolean): DeclaredList {
     const declared = this.#declaredAs(definition);
-    const readable = declared.filter((list) => mayRead(reader, list));
+    const readable = declared.filter((list) => (isUndivided && list.isGlobal) || mayRead(reader, list));
     if (readable.length === 1) return readable[0]!;
     if (readable.length > 1)
       throw refused(
@@ -182,7 +263,7 @@ export class Lists implements TurnLists<ActiveTurn> {
     if (list.isGlobal)
       throw refused(
         `${who} cannot read the global list ${list.id}`,
-        "Read it in a named service, and call that service.",
+        "Read it in a named service, and call that service. In an app without tenants, write app({ version, parts: false }).",
       );
     throw refused(
       `${who} cannot read the list ${list.id}, which belongs to each key of ${list.kind.owner!.path}`,
@@ -225,7 +306,9 @@ export class Lists implements TurnLists<ActiveTurn> {
     if (!isDone) throw waitFor(turn, awaited, `the list ${id} is being rebuilt, because ${stored.rebuild!.reason}`);
     const [part] = incompleteParts(turn.state, stored);
     if (part !== undefined) throw waitFor(turn, awaited, `the list ${id} waits for the rows of part ${part}`);
-    return this.stored.sourcesOf(turn, [stored, ...copies]);
+    const sources = this.stored.sourcesOf(turn, [stored, ...copies]);
+    const staged = this.#staged.get(turn)?.get(list);
+    return staged === undefined ? sources : sources.with(0, staged);
   }
 
   #sourcesAtStart(turn: ActiveTurn, list: DeclaredList, prefix: string): RowSource[] {
@@ -298,6 +381,19 @@ type Reader = KindKey | "unnamed" | "named";
 function mayRead(reader: Reader, { isGlobal, kind }: DeclaredList): boolean {
   if (isGlobal) return reader === "named";
   return typeof reader === "object" && (reader.kind.owner ?? reader.kind) === kind.owner;
+}
+
+function groupText(id: string, owner: string | undefined, group: readonly unknown[]): string {
+  const refuse = (what: string): Error =>
+    new MaceKenError("MK_USAGE", `the list ${id} was asked for ${what}`, {
+      remedy: "Pass the values that the list's function returns as `group`.",
+    });
+  return encodeGroup(owner, group, refuse);
+}
+
+/** It says neither the value nor the key that has it. */
+function notUnique({ id }: DeclaredList): Rejection {
+  return new Rejection(`another key already has this value in the list ${id}`, { code: "MK_NOT_UNIQUE", list: id });
 }
 
 function refused(message: string, remedy: string): MaceKenError {

@@ -1,7 +1,7 @@
 /**
  * Runs the function of a list for one key, and writes each row as one text that sorts into its place:
  *
- *   [owner] group… END   order parameter… [duplicate] END   the row as a message value, a character for each byte
+ *   [owner] group… END   order… parameter… [duplicate] END   the row as a message value, a character for each byte
  *
  * The first sequence is the *group*, and the second the *position* (sortable.ts). The state and the index in memory share these texts,
  * so a row costs no objects, and a changed row is found by comparing texts.
@@ -16,14 +16,15 @@ import { temporalNameOf } from "../../codec/temporal.ts";
 import { Writer } from "../../codec/writer.ts";
 import { whileReading } from "../../heap/changes/barrier.ts";
 import type { DeclaredList } from "../../service/kinds.ts";
+import type { Sortable } from "../../service/list.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { refuseThenable } from "../running/call-handler.ts";
 import type { StoredRows } from "../state/key-tables.ts";
-import { encodeSortable, endOfSequence, terminator } from "./sortable.ts";
+import { decodeSequence, encodeSortable, endOfSequence, terminator } from "./sortable.ts";
 import { listFunction } from "../running/turn-keys.ts";
 
 const maxRowBytes = 4096;
-const maxRowsPerKey = 1_000;
+export const maxRowsPerKey = 1_000;
 /** The limit for the group and the order of a row together, in UTF-16 code units. */
 const maxSortLength = 4096;
 
@@ -112,6 +113,7 @@ function checkedRow(listed: unknown): {
   const { group = [], order, row, ...others } = listed as { group?: unknown; order?: unknown; row: unknown };
   for (const name in others) throw new InvalidRow(`returned the unknown field ${JSON.stringify(name)} beside \`row\``);
   if (!Array.isArray(group)) throw new InvalidRow("returned a group that is not an array");
+  if (Array.isArray(order) && order.length === 0) throw new InvalidRow("returned an empty array as an order");
   return { group, order, row };
 }
 
@@ -131,7 +133,14 @@ export function encodeGroup(
 }
 
 export function encodeOrder(order: unknown, refuse: (what: string) => Error): string {
-  return encodeOrRefuse(order, "an order that is", refuse);
+  if (!Array.isArray(order)) return encodeOrRefuse(withoutDate(order, refuse), "an order that is", refuse);
+  return Array.from(order, (value) => encodeOrRefuse(withoutDate(value, refuse), "an order with", refuse)).join("");
+}
+
+function withoutDate(value: unknown, refuse: (what: string) => Error): unknown {
+  if (!(value instanceof Date)) return value;
+  if (Number.isNaN(value.getTime())) throw refuse("an invalid Date as an order");
+  return value.getTime();
 }
 
 function encodeOrRefuse(value: unknown, where: string, refuse: (what: string) => Error): string {
@@ -165,6 +174,15 @@ export function groupOfRow(row: string): string {
 /** The position of a row of this group, without its terminator. */
 export function positionOfRow(row: string, group: string): string {
   return row.slice(group.length, endOfSequence(row, group.length) - 1);
+}
+
+/** The values of a position. `paramCount`: how many parameters of its key it has, which are all but the owner's in an owner's list. */
+export function splitPosition(position: string, paramCount: number): { order: Sortable[]; params: string[] } {
+  const order = decodeSequence(position);
+  // Parameters are texts, so a number at the end counts the duplicates.
+  if (typeof order.at(-1) === "number") order.pop();
+  const params = order.splice(-paramCount) as string[];
+  return { order, params };
 }
 
 /** A new copy of the value in a row of this group. */

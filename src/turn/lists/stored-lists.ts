@@ -14,6 +14,7 @@ import { erasureOf } from "../state/erasures.ts";
 import type { NumberedRows, RowTable, StoredList, StoredRows } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import type { TableWatcher } from "../state/table-watcher.ts";
+import { isInFoundGroup, searchFrom } from "./duplicates.ts";
 import { replicateRows } from "./global-rows.ts";
 import { publishRows } from "./live-rows.ts";
 import { RowCounts } from "./row-counts.ts";
@@ -27,6 +28,7 @@ export class StoredLists {
   readonly sleepers: Sleepers;
   readonly counts: RowCounts;
   readonly #watcher: TableWatcher;
+  #hasNewSearch = false;
 
   constructor(kinds: Kinds, names: AllKeyNames, watcher: TableWatcher, sleepers: Sleepers) {
     this.sleepers = sleepers;
@@ -99,10 +101,24 @@ export class StoredLists {
   write(turn: ActiveTurn, { id }: DeclaredList, name: string, rows: StoredRows | undefined, resends = false): void {
     const list = storedList(turn.state, id);
     const isChanged = !areSameRows(list.rows.get(name), rows);
+    if (isChanged && isInFoundGroup(list, list.rows.get(name))) this.search(list, list.duplicates!.from);
     if (isChanged) publishRows(turn, id, list.rows.get(name), rows);
     if (isChanged && rows === undefined) list.rows.delete(name);
     else if (isChanged) list.rows.set(name, rows!);
     if (isChanged || (resends && rows !== undefined)) replicateRows(turn, id, list, name, rows);
+  }
+
+  /** Has a unique list searched for duplicates, from this group on. */
+  search(list: StoredList, group: string): void {
+    searchFrom(list, group);
+    this.#hasNewSearch = true;
+  }
+
+  /** Whether a search may have begun since the last call. It then needs its first batch. */
+  takeNewSearch(): boolean {
+    const had = this.#hasNewSearch;
+    this.#hasNewSearch = false;
+    return had;
   }
 }
 

@@ -5,7 +5,7 @@
  */
 import { DurablePromise, settle } from "../../async/durable-promise.ts";
 import type { Address, MethodAddress } from "../../base/address.ts";
-import { type AsyncContext, contextToKeep, keepContext } from "../../base/async-context.ts";
+import { contextToKeep, keepContext } from "../../base/async-context.ts";
 import { appended, none } from "../../base/short-list.ts";
 import { formatHandler, ownerOfMessage } from "../../base/service-key.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -16,9 +16,15 @@ import { writeArguments } from "../../codec/message-writer.ts";
 import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import { requireWritingTurn, touch } from "../../heap/changes/barrier.ts";
-import type { Heap } from "../../heap/heap.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
-import { runningTurn, type RunningTurn, type Outside, type Sender, type Turn } from "../../service/turn-context.ts";
+import {
+  type DirectCall,
+  runningTurn,
+  type RunningTurn,
+  type Outside,
+  type Sender,
+  type Turn,
+} from "../../service/turn-context.ts";
 import type { Reply } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { TurnWork, type LostCalls } from "./async-turn.ts";
@@ -61,38 +67,17 @@ import { mayHaveRun } from "../../codec/outcome-bytes.ts";
 import { isNamed, lastNameOf, nameOfService } from "../state/service-table.ts";
 import type { Timetable } from "../state/timetable.ts";
 import { YieldedValues } from "../state/yielded-values.ts";
-import type { Routes } from "./routes.ts";
+import { bytesByNode, type PendingSend, tooLarge } from "./pending-send.ts";
+import { Reruns } from "./reruns.ts";
+import type { TurnHost } from "./turn-host.ts";
 import { TurnFacade, WatchedFacade } from "./turn-facade.ts";
 import { TurnOutputs, type OutgoingMessage } from "../contract/turn-outputs.ts";
 import type { TurnClock, TurnPorts } from "../contract/turn-ports.ts";
-import { listsOf, type TurnKeys } from "./turn-keys.ts";
+import { directRefused, listsOf, type TurnKeys } from "./turn-keys.ts";
 import type { ListDefinition } from "../../service/list.ts";
 import { Kinds } from "../../service/kinds.ts";
 import { EnteredKeys, type Owned } from "./entered-keys.ts";
 import type { Need } from "../contract/turn-result.ts";
-
-/** A message sent in this turn. Complete, except that it is not yet known whether somebody waits for its outcome. */
-interface PendingSend extends OutgoingMessage {
-  /** Made at the end of the turn, for another node. */
-  payload: Uint8Array;
-  readonly service: string;
-  readonly method: string;
-  readonly isLocal: boolean;
-  /** Where its arguments are in `sentBytes`, and for another node, where the call's number ends. */
-  readonly callEnd: number;
-  readonly start: number;
-  readonly end: number;
-  readonly reply: ReplyState;
-  /** Sent with this.turn.send, which may name any method of the service itself. */
-  readonly own: boolean;
-  /** The original sender of a request that is forwarded to another part. Undefined if the node itself has sent it. */
-  readonly sender: Sender | undefined;
-  /** Whether its address or its arguments have something that older nodes cannot read (codec/newer-content.ts). */
-  readonly needsFallback: boolean;
-  /** The owner that sends it, if it is for this node and the app is `fair`. */
-  readonly by: string | undefined;
-  readonly context: AsyncContext | undefined;
-}
 
 /**
  * All requests that the running turn sends; of those to the node itself, only the arguments. They are encoded at the
@@ -117,23 +102,6 @@ const maxWithContext = 10_000;
  */
 export function activeTurn(what: string): ActiveTurn {
   return runningTurn(what) as ActiveTurn;
-}
-
-/** What all turns of a node have in common. */
-export interface TurnHost {
-  readonly ports: TurnPorts;
-  readonly heap: Heap;
-  /** For each effect of the app, whether it yields. */
-  readonly effectYields: ReadonlyMap<string, boolean>;
-  /** Undefined in a node in one piece. */
-  readonly routes: Routes | undefined;
-  /** Undefined if the app has no keyed services. */
-  readonly keys: TurnKeys<ActiveTurn> | undefined;
-  readonly liveReads: LiveReads;
-  /** Whether the messages of the node to itself store which owner has sent them. */
-  readonly isFair: boolean;
-  /** Whether something on this node waits for the call's outcome: a continuation, a forward, or a stored reply. */
-  isWaitedFor(call: number): boolean;
 }
 
 export class ActiveTurn implements RunningTurn, StateTurn {
@@ -163,8 +131,14 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   onlyReads = false;
   /** Why the input cannot run yet (needs.ts). */
   need: Need | undefined;
-  /** The turn is undone and tried again at once, because it has learnt that its message must be deferred. */
+  /** The turn is undone and runs again at once, because a direct call has failed, or its message must be deferred. */
   runsAgain = false;
+  /** False for a start, and for the other turns that the executor cannot repeat. */
+  mayRunAgain = false;
+  /** What the earlier runs of this turn have left. Made on first use (`reruns`). */
+  knownReruns: Reruns | undefined;
+  /** Names the hook that runs now. */
+  hook: string | undefined;
   /** Names the guard, selector or list function that runs now. Such code may depend on nothing but its service. */
   pureCode: string | undefined;
   /** The outcome that the running request has got in this turn. */
@@ -188,13 +162,14 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   #effectIndex = 0;
   /** The timers with a name that this turn has set, by service. */
   #namedTimers: Map<object, readonly TimerState[]> | undefined;
-  readonly #host: TurnHost;
+  readonly #host: TurnHost<ActiveTurn>;
   #work: TurnWork | undefined;
   #cleanCalls: CleanCalls | undefined;
+  #directCalls: { call(call: DirectCall): unknown } | undefined;
   readonly #lost: LostCalls | undefined;
 
   constructor(
-    host: TurnHost,
+    host: TurnHost<ActiveTurn>,
     state: NodeState,
     sender: Sender,
     { now, turnNumber, lastId }: TurnClock,
@@ -224,6 +199,10 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   /** Made on first use: only suspended calls that were made with `finalCall` need it (clean-calls.ts). */
   get cleanCalls(): CleanCalls {
     return (this.#cleanCalls ??= new CleanCalls(this, this.#host.heap));
+  }
+
+  get reruns(): Reruns {
+    return (this.knownReruns ??= new Reruns(this.ports, undefined));
   }
 
   get liveReads(): LiveReads {
@@ -260,6 +239,17 @@ export class ActiveTurn implements RunningTurn, StateTurn {
 
   openList(list: ListDefinition, group: readonly unknown[]): object {
     return listsOf(this).open(this, list, group);
+  }
+
+  openUnion(list: ListDefinition, groups: unknown): object {
+    return listsOf(this).openUnion(this, list, groups);
+  }
+
+  callDirect(call: DirectCall): unknown {
+    // This throws the error of `ref` for a class that is no kind.
+    if (this.keys === undefined) this.addressOfKey(call.type, call.params);
+    this.#directCalls ??= this.keys!.directCallsOf(this);
+    return this.#directCalls.call(call);
   }
 
   /** Where a request for this service has to be forwarded; undefined if it is for this part, or the node has no parts. */
@@ -314,6 +304,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
       needsFallback: newerContentCount() !== newerBefore,
       context: isLocal ? contextToKeep() : undefined,
       by: isLocal ? this.#sendingOwner(service) : undefined,
+      callee: this.entered.calleeName,
     });
     return reply as unknown as Reply<unknown>;
   }
@@ -340,6 +331,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
       needsFallback: false,
       context: contextToKeep(),
       by: this.#sendingOwner(name),
+      callee: this.entered.calleeName,
     });
     return reply as unknown as Reply<unknown>;
   }
@@ -464,6 +456,13 @@ export class ActiveTurn implements RunningTurn, StateTurn {
 
   deferReply(): DeferredState {
     requireWritingTurn("deferred its answer");
+    const { calleeName } = this.entered;
+    if (calleeName !== undefined)
+      throw directRefused(
+        `${calleeName}.deferReply`,
+        "its message defers the answer",
+        "Send the message with `ref` instead.",
+      );
     if (this.origin === undefined || this.originTaken) {
       // There is no request to answer (in a timer, say), or its reply is deferred already. That is not an error of the
       // service: the reply goes nowhere.
@@ -614,7 +613,9 @@ export class ActiveTurn implements RunningTurn, StateTurn {
 
   /** Undefined unless the app is `fair`. */
   #sendingOwner(receiver: string | undefined): string | undefined {
-    return this.#host.isFair ? ownerOfMessage(this.entered.currentName ?? this.runsFor, receiver) : undefined;
+    return this.#host.isFair
+      ? ownerOfMessage(this.entered.calleeName ?? this.entered.currentName ?? this.runsFor, receiver)
+      : undefined;
   }
 
   addLocal(message: LocalMessage, sentBy?: string): void {
@@ -671,7 +672,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     };
     const message = withTrace(request, this.ports.tracer?.current);
     keepContext(message, send.context);
-    this.addLocal({ request: message, ...this.keys?.describeSender(this, send.service, send.own) }, send.by);
+    this.addLocal({ request: message, ...this.keys?.describeSender(this, send) }, send.by);
   }
 
   /** After the patch is written. `waits` is called for each reply, and returns whether it has been claimed or stored. */
@@ -687,14 +688,4 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     }
     this.outputs.messages = this.#outgoing;
   }
-}
-
-function tooLarge(what: string, bytes: number, limit: number): MaceKenError {
-  return new MaceKenError("MK_TOO_LARGE", `${what} has ${bytes} bytes; the limit for a message is ${limit}`);
-}
-
-function bytesByNode(sends: readonly PendingSend[]): Map<string, number> {
-  const bytes = new Map<string, number>();
-  for (const { node, start, end } of sends) bytes.set(node, (bytes.get(node) ?? 0) + end - start);
-  return bytes;
 }

@@ -6,18 +6,39 @@ import { MaceKenError } from "../../base/error.ts";
 import { none } from "../../base/short-list.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { classOfService } from "../../service/service-class.ts";
+import { withoutDirectCalls } from "./call-handler.ts";
 import { withoutWrites } from "./dispatch.ts";
 import type { WatchedValue } from "./entered-keys.ts";
 
 const maxRounds = 100;
+const selector = "an aspect's selector";
 
 /** The present values that the aspects of a service watch. */
 export function watchedBy(service: object): readonly WatchedValue[] {
   const { aspects } = classOfService(service);
   if (aspects === undefined) return none;
   return aspects.map((watch) => {
-    const value = watch.select(service);
+    const value = withoutDirectCalls(selector, () => watch.select(service));
     return { service, watch, value, before: value };
+  });
+}
+
+/** Runs the reactions of the values that have changed, until none changes any more. */
+export function settleAspects(heap: Heap, all: readonly WatchedValue[]): void {
+  for (let round = 0; round < maxRounds; round++) {
+    let quiet = true;
+    for (const each of all) {
+      const value = withoutWrites(heap, () => each.watch.select(each.service), selector);
+      if (isSame(value, each.value)) continue;
+      const old = each.value;
+      each.value = value;
+      quiet = false;
+      each.watch.run(each.service, old);
+    }
+    if (quiet) return;
+  }
+  throw new MaceKenError("MK_GUARD_WROTE", `aspects still change the values they watch after ${maxRounds} rounds`, {
+    remedy: "Make sure that the reactions come to an end: an aspect must not always change the value it watches.",
   });
 }
 
@@ -37,26 +58,13 @@ export class AspectWatcher {
 
   /** `keys`: those that the turn has entered. The heap does not notice the changes of one that the turn has made. */
   run(keys: { readonly watched: readonly WatchedValue[]; readonly newborn: object | undefined }): void {
-    if (this.#named.length + keys.watched.length === 0) return;
+    const { watched } = keys;
+    if (this.#named.length + watched.length === 0) return;
     if (this.#heap.dirtyCount === 0 && keys.newborn === undefined) return;
-    const all = keys.watched.length === 0 ? this.#named : [...this.#named, ...keys.watched];
-    for (const each of all) each.before = each.value;
+    const all = watched.length === 0 ? this.#named : [...this.#named, ...watched];
+    if (!this.#changed) for (const each of all) each.before = each.value;
     this.#changed = true;
-    for (let round = 0; round < maxRounds; round++) {
-      let quiet = true;
-      for (const each of all) {
-        const value = withoutWrites(this.#heap, () => each.watch.select(each.service), "an aspect's selector");
-        if (isSame(value, each.value)) continue;
-        const old = each.value;
-        each.value = value;
-        quiet = false;
-        each.watch.run(each.service, old);
-      }
-      if (quiet) return;
-    }
-    throw new MaceKenError("MK_GUARD_WROTE", `aspects still change the values they watch after ${maxRounds} rounds`, {
-      remedy: "Make sure that the reactions come to an end: an aspect must not always change the value it watches.",
-    });
+    settleAspects(this.#heap, all);
   }
 
   committed(): void {

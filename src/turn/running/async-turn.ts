@@ -214,6 +214,30 @@ export class TurnWork {
     }
   }
 
+  /** Whether the input has resumed or cancelled calls, which then get the errors of the turn's end. */
+  get continuesCalls(): boolean {
+    return this.#resumed !== undefined || this.#cancelled.length > 0;
+  }
+
+  /** The promises that have failed so far, and whose errors nobody has caught. Undefined if there are none. */
+  uncaughtSoFar(): ReadonlySet<DurablePromise> | undefined {
+    const unhandled = unhandledRejections();
+    if (unhandled.length === 0 && this.#uncaught === undefined) return undefined;
+    return new Set([...unhandled, ...(this.#uncaught?.keys() ?? [])]);
+  }
+
+  /** At the end of a direct call: runs its jobs, and throws the first error that its functions have not caught. */
+  finishCallee(earlier: ReadonlySet<DurablePromise> | undefined): void {
+    this.run();
+    for (const [promise, error] of this.#uncaught ?? []) if (earlier?.has(promise) !== true) throw error;
+    for (const promise of unhandledRejections()) {
+      if (earlier?.has(promise) === true) continue;
+      noteHandled(promise);
+      if (this.#undoes(promise, promise.value)) throw promise.value;
+      this.#reportUnawaited(promise, promise.value);
+    }
+  }
+
   /** To be called when nothing is ready any more. Throws if there are errors that nobody caught. */
   demandCaught(): void {
     for (const promise of unhandledRejections()) {

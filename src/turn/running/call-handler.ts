@@ -11,6 +11,7 @@ import { Rejection } from "../../base/rejection.ts";
 import { ReplyState } from "../state/node-state.ts";
 import type { ActiveTurn } from "./active-turn.ts";
 import { classOfService, methodOf, type Handler, type HookName } from "../../service/service-class.ts";
+import { currentTurn } from "../../service/turn-context.ts";
 import { noteCopyOf, oneCopyRemedy } from "../../base/other-copy.ts";
 
 export type HandlerResult = { readonly value: unknown } | { readonly rejection: Rejection };
@@ -41,7 +42,24 @@ export function refuseThenable(value: unknown, what: string): void {
 export function callHook(service: object, name: HookName, ...args: unknown[]): void {
   const hook = methodOf(service, name);
   if (hook === undefined) return;
-  refuseThenable(hook.apply(service, args), `${classOfService(service).name}.${name}`);
+  const what = `${classOfService(service).name}.${name}`;
+  refuseThenable(
+    withoutDirectCalls(what, () => hook.apply(service, args)),
+    what,
+  );
+}
+
+/** Runs code that may not call other keys. `what` names it for people. */
+export function withoutDirectCalls<T>(what: string, run: () => T): T {
+  const turn = currentTurn() as ActiveTurn | undefined;
+  if (turn === undefined) return run();
+  const outer = turn.hook;
+  turn.hook = what;
+  try {
+    return run();
+  } finally {
+    turn.hook = outer;
+  }
 }
 
 const isPrototypeOf = Object.prototype.isPrototypeOf;

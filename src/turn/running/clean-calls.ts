@@ -91,7 +91,8 @@ export class CleanCalls {
   #isTurnClean(): boolean {
     const turn = this.#turn;
     const { state, outputs } = turn;
-    if (turn.hasOutgoing || turn.entered.hasRemovals || outputs.localIds.length > 0) return false;
+    const { hasRemovals, hasWritingCalls } = turn.entered;
+    if (turn.hasOutgoing || hasRemovals || hasWritingCalls || outputs.localIds.length > 0) return false;
     const tables = [state.calls, state.local, state.deferred, state.suspended, state.holds, state.keyed, state.dead];
     const own = new Set<unknown>([state, ...tables]);
     for (const [call, { objects }] of this.#watched) {

@@ -5,6 +5,7 @@
 import { appended, none } from "../../base/short-list.ts";
 import type { StoredGroup } from "../../heap/loading/group-reader.ts";
 import type { Watch } from "../../service/aspect.ts";
+import type { Kinds } from "../../service/kinds.ts";
 import type { ReplyState } from "../state/node-state.ts";
 import { lastNameOf } from "../state/service-table.ts";
 
@@ -12,7 +13,9 @@ import { lastNameOf } from "../state/service-table.ts";
 export type KeyOrigin =
   | { readonly kind: "awake" }
   | { readonly kind: "new"; readonly newborn: NewKey }
-  /** A copy of a sleeper, which may only be read. */
+  /** A direct call has made the key, which is in the table already. */
+  | { readonly kind: "made" }
+  /** A copy of a sleeper. Nothing that is written to it counts. */
   | { readonly kind: "copy"; readonly imageBytes: number; readonly isLocked: boolean }
   /** The turn wakes the key. `runsCode`: an upgrade runs code of the program for it. */
   | { readonly kind: "woken"; readonly replies: readonly ReplyState[]; readonly runsCode: boolean };
@@ -49,11 +52,19 @@ export interface Owned {
   owner?: object | null;
 }
 
+/** "own": the turn's input is for the key. The others are callees of direct calls, which have only read it, or may have changed it. */
+export type KeyRole = "own" | "read" | "written";
+
 const awake: KeyOrigin = { kind: "awake" };
 
 export class EnteredKey {
   readonly service: object;
+  role: KeyRole;
   origin: KeyOrigin = awake;
+  /** How many direct calls of it are running. */
+  depth = 0;
+  /** The values that its aspects watch. */
+  watched: readonly WatchedValue[] = none;
   fate: "kept" | "ended" | "erased" = "kept";
   /** The method of the request, if the key existed before the turn. */
   method: string | undefined;
@@ -62,8 +73,9 @@ export class EnteredKey {
   /** The key needs no `restarted()` after this turn. */
   hasStarted = false;
 
-  constructor(service: object) {
+  constructor(service: object, role: KeyRole) {
     this.service = service;
+    this.role = role;
   }
 
   /** The name that the key has, or had before it ended. Undefined for a service that has never had one. */
@@ -73,6 +85,7 @@ export class EnteredKey {
 
   get mayHaveChanged(): boolean {
     const { origin } = this;
+    if (this.role === "read" && !this.hasStarted) return false;
     return origin.kind === "woken" ? origin.runsCode : origin.kind !== "copy";
   }
 }
@@ -82,8 +95,10 @@ export class EnteredKeys {
   all: readonly EnteredKey[] = none;
   /** The keyed service whose code runs, and to which new work belongs. Undefined while a named service runs. */
   currentKey: object | undefined;
-  /** The values that the aspects of these keys watch. */
-  watched: readonly WatchedValue[] = none;
+  /** The name of the key whose direct call runs; undefined outside of direct calls. */
+  calleeName: string | undefined;
+  /** Whether the turn has made a direct call that may write. */
+  hasWritingCalls = false;
   /** Whether the turn ends or erases a key. */
   hasRemovals = false;
   /** The names of the keys that the turn erases. Undefined if there are none. */
@@ -101,16 +116,33 @@ export class EnteredKeys {
     return this.currentKey && lastNameOf(this.currentKey);
   }
 
+  get isConstructing(): boolean {
+    return this.#unowned !== undefined;
+  }
+
+  /** The values that are watched until the end of the turn. The aspects of a callee run when its call returns. */
+  get watched(): readonly WatchedValue[] {
+    let all: readonly WatchedValue[] = none;
+    for (const { role, watched } of this.all) if (role === "own" && watched.length > 0) all = [...all, ...watched];
+    return all;
+  }
+
+  /** Whether the turn erases this key, or its owner. */
+  isErasing(name: string, kinds: Kinds): boolean {
+    const { erasedNames } = this;
+    return erasedNames !== undefined && (erasedNames.has(name) || erasedNames.has(kinds.ownerOf(name) ?? name));
+  }
+
   find(service: object): EnteredKey | undefined {
     if (this.#byService !== undefined) return this.#byService.get(service);
     return this.all[0]?.service === service ? this.all[0] : undefined;
   }
 
   /** Adds the key, but does not make it the current one. */
-  getOrAdd(service: object): EnteredKey {
+  getOrAdd(service: object, role: KeyRole = "own"): EnteredKey {
     const known = this.find(service);
     if (known !== undefined) return known;
-    const key = new EnteredKey(service);
+    const key = new EnteredKey(service, role);
     if (this.all.length === 1) this.#byService = new Map([[this.all[0]!.service, this.all[0]!]]);
     this.#byService?.set(service, key);
     this.all = appended(this.all, key);
@@ -135,13 +167,16 @@ export class EnteredKeys {
   }
 
   /** Enters the service that `make` constructs, and gives it the work that the constructor has started. */
-  construct(make: () => object): EnteredKey {
+  construct(make: () => object, role: KeyRole): EnteredKey {
     const unowned: Owned[] = [];
     this.#unowned = unowned;
-    const service = make();
-    this.#unowned = undefined;
-    for (const work of unowned) work.owner = service;
-    return this.enter(service);
+    try {
+      this.currentKey = make();
+    } finally {
+      this.#unowned = undefined;
+    }
+    for (const work of unowned) work.owner = this.currentKey;
+    return this.getOrAdd(this.currentKey, role);
   }
 
   /** Stores in a new promise or deferred reply which key it belongs to. Where that is unknown, keys/promise-owners.ts finds it later. */
@@ -150,7 +185,7 @@ export class EnteredKeys {
     else if (this.currentKey !== undefined || !this.runsUnknownCode) work.owner = this.currentKey ?? null;
   }
 
-  /** The key that the turn has made, if any. A turn makes at most one. */
+  /** The key that the turn has made for its own request, if any. */
   get newborn(): NewKey | undefined {
     for (const { origin } of this.all) if (origin.kind === "new") return origin.newborn;
     return undefined;

@@ -3,7 +3,7 @@
  * The mark decides, so the turn is undone even if the program catches what was thrown. The executor then returns "waiting".
  */
 import { MaceKenError } from "../../base/error.ts";
-import type { DiskNeed, LongNeed, Need } from "../contract/turn-result.ts";
+import type { DiskNeed, EarlierRuns, LongNeed, Need } from "../contract/turn-result.ts";
 
 export interface MayWait {
   need: Need | undefined;
@@ -20,6 +20,13 @@ export function waitForDisk(turn: MayWait, need: DiskNeed): object {
   turn.need ??= need;
   turn.ports?.watch?.unready?.();
   return unwinding;
+}
+
+/** Adds a sleeping key to those that the turn waits for. The turn may go on, to find further ones. */
+export function waitForKey(turn: MayWait, name: string, earlier: EarlierRuns): void {
+  const { need } = turn;
+  if (need?.kind === "keys") turn.need = { kind: "keys", names: [...need.names, name], earlier };
+  else waitForDisk(turn, { kind: "keys", names: [name], earlier });
 }
 
 /** Marks the turn, and returns the error to throw. `why` is for a caller that cannot wait. */

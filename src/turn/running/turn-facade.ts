@@ -64,6 +64,11 @@ function requireTurnOutsideList(member: string): ActiveTurn {
   throw new MaceKenError("MK_USAGE", `${listFunction} cannot use this.turn.${member}; store the value in a field`);
 }
 
+/** A turn that may run again because of direct calls gets the same numbers again. */
+function draw(turn: ActiveTurn, make: () => number): number {
+  return turn.keys === undefined ? make() : turn.reruns.draw(make);
+}
+
 /** A method that was taken from `this.turn`, as in `const { outside } = this.turn`, is called without it. */
 function serviceOf(facade: unknown): object {
   if (facade instanceof TurnFacade) return facade.service;
@@ -87,21 +92,28 @@ export class TurnFacade {
   }
 
   random(): number {
-    return requireTurnOutsideList("random()").ports.random();
+    const turn = requireTurnOutsideList("random()");
+    return draw(turn, () => turn.ports.random());
   }
 
   choose(values: readonly unknown[]): unknown {
-    const { ports } = requireTurnOutsideList("choose()");
+    const turn = requireTurnOutsideList("choose()");
+    const { ports } = turn;
     if (!Array.isArray(values) || values.length === 0)
       throw new MaceKenError("MK_USAGE", "this.turn.choose was given no values to choose from", {
         remedy: "Pass an array with at least one value.",
       });
-    return values[ports.choose?.(values.length) ?? Math.floor(ports.random() * values.length)];
+    const { length } = values;
+    const share = draw(turn, () =>
+      ports.choose === undefined ? ports.random() : (ports.choose(length) + 0.5) / length,
+    );
+    return values[Math.floor(share * length)];
   }
 
   /** The sender of the call that runs now: several calls may continue in one turn. */
   get sender(): Sender {
     const turn = requireTurnOutsideList("sender");
+    if (turn.entered.calleeName !== undefined) return { kind: "self" };
     turn.sawSender = true;
     const frame = runningFrame();
     const call = frame === undefined ? undefined : waiterAbove(frame, isCall);
@@ -197,7 +209,9 @@ export class TurnFacade {
   end(): void {
     const service = serviceOf(this);
     requireKey(service, "end");
-    requireTurn().entered.end(service);
+    const { entered } = requireTurn();
+    if (entered.calleeName !== undefined) requireWritingTurn("ended its key");
+    entered.end(service);
   }
 
   erase(): void {

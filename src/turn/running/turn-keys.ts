@@ -2,15 +2,22 @@
 import type { DurablePromise } from "../../async/durable-promise.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import type { ListDefinition } from "../../service/list.ts";
+import type { DirectCall } from "../../service/turn-context.ts";
 import type { Sleeper } from "../state/key-tables.ts";
+import type { PendingSend } from "./pending-send.ts";
 import type { TimerState } from "../state/node-state.ts";
 import { MaceKenError } from "../../base/error.ts";
+import { formatHandler } from "../../base/service-key.ts";
 
 /** `Turn` is the class of the running turn. */
 export interface TurnKeys<Turn> {
   readonly kinds: Kinds;
   readonly lists: TurnLists<Turn>;
+  /** Whether the app has `parts: false`. */
+  readonly isUndivided: boolean;
   isKeyed(name: string): boolean;
+  /** Makes what runs the direct calls of this turn. */
+  directCallsOf(turn: Turn): { call(call: DirectCall): unknown };
   /** The committed timers of a key, or those with a name of a named service. Undefined on a standby, which has no index of them. */
   timersOf(turn: Turn, name: string): readonly TimerState[] | undefined;
   /** Has the turn undone and run again with this key awake, if the key sleeps. */
@@ -21,8 +28,8 @@ export interface TurnKeys<Turn> {
   upgradeLater(turn: Turn, name: string): boolean;
   /** A new copy of a sleeper's service, which may only be read. It has the new fields of its classes, but `upgraded` has not run. */
   copyOf(sleeper: Sleeper): object;
-  /** What a message of the node to itself must say about the key that sends it. `isOwn`: it was sent with `this.turn.send`. */
-  describeSender(turn: Turn, receiver: string, isOwn: boolean): { sentBy?: string; target?: object } | undefined;
+  /** What a message of the node to itself must say about the key that sends it. */
+  describeSender(turn: Turn, send: PendingSend): { sentBy?: string; target?: object } | undefined;
   /** Call it before an operator's turn lets this call run. Returns false if its key is being erased. */
   resumeCall(turn: Turn, call: DurablePromise): boolean;
 }
@@ -31,6 +38,8 @@ export interface TurnLists<Turn> {
   readonly rangeWarnings: { warn(turn: Turn, list: string, what: string): void };
   /** Returns the group for the program. Errors: MK_LIST_REFUSED. */
   open(turn: Turn, list: ListDefinition, group: readonly unknown[]): object;
+  /** Like `open`, for `anyOf`. */
+  openUnion(turn: Turn, list: ListDefinition, groups: unknown): object;
   /** The rows from which a group is read: those of this part, and in part 0 those of the others. Postpones the turn during a rebuild. */
   sources(turn: Turn, id: string, owner: string | undefined): readonly RowSource[];
 }
@@ -52,6 +61,13 @@ export function listOfNoKind(): MaceKenError {
   return new MaceKenError("MK_LIST_REFUSED", "a list was read that belongs to no kind of this node's app", {
     remedy:
       'Put the list into `static readonly lists` of a class, and declare that class with keyed("things/:id", Thing).',
+  });
+}
+
+/** `handler`: the stored name of the callee, and its message. */
+export function directRefused(handler: string, why: string, remedy: string): MaceKenError {
+  return new MaceKenError("MK_DIRECT_REFUSED", `${formatHandler(handler)} cannot be called directly: ${why}`, {
+    remedy,
   });
 }
 

@@ -56,17 +56,17 @@ function completeCopy({ name }: Sleeper, group: StoredGroup): object {
   return service;
 }
 
-/** Has the turn run again with its keys awake, if it runs on copies. */
-export function requireNoCopy(turn: ActiveTurn): void {
-  const names = turn.entered.all.flatMap(({ origin, name }) => (origin.kind === "copy" ? [name!] : []));
-  if (names.length > 0) throw waitForDisk(turn, { kind: "keys", names });
+/** Has the turn run again with this key awake, if it has a copy of the key. */
+export function requireNoCopy(turn: ActiveTurn, name: string): void {
+  const isCopy = turn.entered.all.some((key) => key.origin.kind === "copy" && key.name === name);
+  if (isCopy) throw waitForDisk(turn, { kind: "keys", names: [name] });
 }
 
-/** At the end of a turn on a copy. Its `restarted()` may have done something, or its request may have to wait. */
-export function requireOnlyRead(turn: ActiveTurn, heap: Heap): void {
+/** At the end of a turn whose own key is a copy. Its `restarted()` may have done something, or its request may have to wait. */
+export function requireOnlyRead(turn: ActiveTurn, heap: Heap, name: string): void {
   const startedCount = turn.sends.length + turn.effects.length + turn.outputs.timers.length;
   const hasWritten = turn.entered.hasRemovals || startedCount > 0 || hasTouchedCopy(heap);
-  if (hasWritten || turn.givenOutcome === undefined) requireNoCopy(turn);
+  if (hasWritten || turn.givenOutcome === undefined) requireNoCopy(turn, name);
 }
 
 function hasTouchedCopy({ dirty }: Heap): boolean {

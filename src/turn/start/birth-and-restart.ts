@@ -137,6 +137,7 @@ function dropKeyTables(state: NodeState): void {
   const written = touch(state);
   delete written.keyed;
   delete written.kinds;
+  delete written.isUndivided;
   delete written.lists;
   delete written.erasing;
   delete written.sleep;

@@ -18,6 +18,8 @@ import { adoptPromises } from "../work/key-of-work.ts";
 export function beginKeys(turn: ActiveTurn, keys: KeyedServices, isBirth: boolean): void {
   const { state } = turn;
   storeKinds(state, keys.kinds);
+  if (keys.isUndivided && state.isUndivided !== true) touch(state).isUndivided = true;
+  else if (!keys.isUndivided && state.isUndivided === true) delete touch(state).isUndivided;
   // An older release would change keys without their rows.
   if (keys.kinds.lists.size > 0 && state.minFormat === undefined) touch(state).minFormat = "kinds";
   keys.lists.rebuild.declare(turn, isBirth);

@@ -44,6 +44,8 @@ export interface StoredList extends NumberedRows {
   rebuild?: Rebuild;
   /** During the last rebuild the function threw, or a sleeper could not be read or upgraded, so the next start tries again. */
   hasFailed?: true;
+  /** Only in a unique list: where the search for duplicates goes on, or with `isFound` a group that has some (lists/duplicates.ts). */
+  duplicates?: { readonly from: string; readonly isFound?: true };
   /** A rebuild has deleted the entries of a sleeper that could not wake, so a header may have rows that no longer count. */
   hasWithdrawnRows?: true;
   /** Cursors and loops from before this generation are outdated (lists/generations.ts). Absent for 0. */
@@ -77,6 +79,8 @@ export interface ListCopy extends NumberedRows {
   readonly source: string;
   /** False while that part rebuilds the list. */
   isComplete: boolean;
+  /** Rows of a turn of that part whose further rows are on their way. Absent otherwise. */
+  pending?: [name: string, rows: StoredRows | undefined][];
 }
 
 export interface SortedState {

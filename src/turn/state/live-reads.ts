@@ -1,8 +1,8 @@
 /**
  * What live queries have read, so that each runs again only when that has changed. A run subscribes to *topics*: its
- * key, the named services, or a range of a list. Turns publish the topics that they change. Nothing here is stored.
+ * key, the keys that it calls directly, the named services, or a range of a list. Turns publish the topics that they change. Nothing here is stored.
  *
- * A key gets only copies from other services, so its answers depend on no other key. Named services may share objects,
+ * A key gets only copies from other services, so its answers depend only on the keys that it calls. Named services may share objects,
  * so they are one topic.
  */
 

@@ -44,6 +44,8 @@ export class NodeState {
   declare keyed?: Map<string, object>;
   /** The kinds of keys, by name. Absent if the app has none. */
   declare kinds?: ReadonlyMap<string, StoredKind>;
+  /** The app of the last start had keys and `parts: false`, so a restore must not divide the node. Absent otherwise. */
+  declare isUndivided?: true;
   /** The services of keys that have ended, while calls go on in them (keys/ending.ts). Absent until there is one. */
   declare ended?: Map<object, EndedKey>;
   /** The names of erased keys below which keys are left to be removed (keys/erasing.ts). Absent while there are none. */

@@ -9,7 +9,7 @@ import { escapeText, unescapeText } from "../../base/service-key.ts";
 import type { KindDefinition, Kinds } from "../../service/kinds.ts";
 import { type Range, rangeAfter } from "../lists/list-pages.ts";
 import { isRowKey, rowInEntry, tableInKey } from "../lists/row-entries.ts";
-import { groupOfRow, positionOfRow, rowsIn, valueOfRow } from "../lists/row-format.ts";
+import { groupOfRow, positionOfRow, rowsIn, splitPosition, valueOfRow } from "../lists/row-format.ts";
 import { scanRowsOnDisk } from "../lists/rows-on-disk.ts";
 import { decodeSequence, encodeSortable, endOfSequence, terminator } from "../lists/sortable.ts";
 import type { StoredLists } from "../lists/stored-lists.ts";
@@ -35,7 +35,8 @@ export interface FoundRow {
   readonly service: string;
   readonly params: readonly string[];
   readonly group: readonly Sortable[];
-  readonly order: Sortable;
+  /** An array for a compound order. */
+  readonly order: Sortable | readonly Sortable[];
   readonly cursor: string;
   /** Throws if only the program can decode the row. */
   value(): unknown;
@@ -113,8 +114,9 @@ function decodeRow(row: string, { isGlobal }: StoredList, kinds: Kinds, kind: Ki
   const position = positionOfRow(row, groupText);
   const group = decodeSequence(groupText);
   const owner = isGlobal ? [] : group.splice(0, 1);
-  const [order = null, ...rest] = decodeSequence(position);
-  const params = [...owner, ...rest].slice(0, kind.params.length) as string[];
+  const values = splitPosition(position, kind.params.length - owner.length);
+  const order = values.order.length === 1 ? values.order[0]! : values.order;
+  const params = [...owner, ...values.params] as string[];
   const service = kinds.nameOf({ kind, params });
   const cursor = escapeText(groupText + position);
   return { service, params, group, order, cursor, value: () => valueOfRow(row, groupText) };

@@ -1,6 +1,6 @@
 /** The topics of services for live queries (state/live-reads.ts). lists/live-rows.ts has those of lists. */
-import type { ActiveTurn } from "./running/active-turn.ts";
-import { type LiveRead, topics } from "./state/live-reads.ts";
+import type { ActiveTurn } from "./active-turn.ts";
+import { type LiveRead, topics } from "../state/live-reads.ts";
 
 /** Call it before the run, so that a refusal is watched too, such as that of a key which does not exist yet. */
 export function subscribeToService({ liveReads, keys }: ActiveTurn, read: LiveRead, name: string): void {

@@ -1,0 +1,41 @@
+/** A message that the running turn has sent, until the end of that turn (active-turn.ts). */
+import type { AsyncContext } from "../../base/async-context.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { Sender } from "../../service/turn-context.ts";
+import type { OutgoingMessage } from "../contract/turn-outputs.ts";
+import type { ReplyState } from "../state/node-state.ts";
+
+/** It is complete, except that it is not yet known whether somebody waits for its outcome. */
+export interface PendingSend extends OutgoingMessage {
+  /** Made at the end of the turn, for another node. */
+  payload: Uint8Array;
+  readonly service: string;
+  readonly method: string;
+  readonly isLocal: boolean;
+  /** Where its arguments are in `sentBytes`, and for another node, where the call's number ends. */
+  readonly callEnd: number;
+  readonly start: number;
+  readonly end: number;
+  readonly reply: ReplyState;
+  /** Sent with this.turn.send, which may name any method of the service itself. */
+  readonly own: boolean;
+  /** The original sender of a request that is forwarded to another part. Undefined if the node itself has sent it. */
+  readonly sender: Sender | undefined;
+  /** Whether its address or its arguments have something that older nodes cannot read (codec/newer-content.ts). */
+  readonly needsFallback: boolean;
+  /** The owner that sends it, if it is for this node and the app is `fair`. */
+  readonly by: string | undefined;
+  /** The name of the key that sends it, if that is the callee of a direct call. */
+  readonly callee: string | undefined;
+  readonly context: AsyncContext | undefined;
+}
+
+export function tooLarge(what: string, bytes: number, limit: number): MaceKenError {
+  return new MaceKenError("MK_TOO_LARGE", `${what} has ${bytes} bytes; the limit for a message is ${limit}`);
+}
+
+export function bytesByNode(sends: readonly PendingSend[]): Map<string, number> {
+  const bytes = new Map<string, number>();
+  for (const { node, start, end } of sends) bytes.set(node, (bytes.get(node) ?? 0) + end - start);
+  return bytes;
+}
