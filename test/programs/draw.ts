@@ -3,6 +3,7 @@
  * meet each other often. No program waits for ever or runs for ever: every wait ends by a time limit or by `release`.
  */
 import { Random } from "../lib/random.ts";
+import { callees } from "./program.ts";
 import type {
   Action,
   Client,
@@ -41,7 +42,7 @@ const words = <T extends string>(text: string) => text.split(/\s+/) as T[];
 const actions =
   words<Action>(`write write write bulk replaceEvent throw bug bug refuse tooLong unstorable release close read read
   tell tell keep when send flood effect effect onEvent timer every everyByName cancelTimer spawn spawn cancel cancel onRestart onUpgrade onChange
-  crowd end end erase erase`);
+  crowd end end erase erase direct direct tryDirect tryDirect join label`);
 const returns = words<Return>(
   "forward forward forward returnEvent returnEffect returnSend returnLong returnUnsendable defer deferLater",
 );
@@ -60,11 +61,13 @@ const themes = [
   "read pages write bulk flood flood erase onUpgrade onUpgrade",
   "onRestart onUpgrade onChange write erase end tell",
   "close release tell call keep awaitKept end",
+  "direct direct tryDirect tryDirect write write read join refuse throw",
+  "direct direct tryDirect label erase end timer effect tell spawn cancel onChange onRestart",
   "timer every everyByName cancelTimer throw bug end erase",
 ].map((theme) => words<Operation>(theme));
 const failures = new Set(words<Operation>("throw bug refuse tooLong unstorable"));
 /** A block that cannot be committed would rightly leave no trace. */
-const notInCleanup = new Set(words<Operation>("tooLong unstorable bulk"));
+const notInCleanup = new Set(words<Operation>("tooLong unstorable bulk label direct tryDirect"));
 /** A hook that always fails would rightly stop a start, or lock its key. */
 const inHooks = new Set(
   words<Operation>("write read release close tell flood keep when send timer everyByName effect cancel end erase"),
@@ -263,6 +266,8 @@ class Drawing {
         ...(this.#random.chance(50) && { to: "hub" }),
         body: [{ op: "read" }],
       };
+    if (op === "direct" || op === "tryDirect")
+      return { op, callee: this.#random.from(callees), body: this.#script(depth, this.#actions) };
     if (withMessage.has(op)) return { op, ...this.#message(depth) };
     if (withCleanup.has(op) && this.#random.chance(40)) {
       const allowed = [

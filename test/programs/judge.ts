@@ -19,12 +19,16 @@ interface Life {
   readonly born: Entry;
   count: number;
   text: string;
+  label: string;
   /** Its row may be too large, and then it is left out of a list. */
   hadBulk: boolean;
   /** The entry with which it ended or was erased. */
   gone?: Entry;
   erased?: Entry;
 }
+
+/** What the lists show of a service while a turn runs. */
+type Shown = Pick<Life, "key" | "text" | "hadBulk" | "gone" | "erased">;
 
 /** These errors come from the end of the caller's own turn, so they say nothing about the call that it has awaited. */
 const ownErrors = new Set(["MK_LIST_FAILED", "MK_VALUE_NOT_PERSISTENT"]);
@@ -73,6 +77,8 @@ class Judge {
   violations(final: FinalState): Violation[] {
     this.#checkTurns();
     this.#followKeys();
+    this.#checkDirectCalls();
+    this.#checkWholeTurns();
     this.#checkErased();
     this.#checkMessages();
     this.#checkOrder();
@@ -142,15 +148,82 @@ class Judge {
   /** Replays the committed turns on a model of the keys. */
   #followKeys(): void {
     for (const entries of groupBy(this.#committed, ({ attempt }) => attempt).values()) {
-      const differing = entries.filter((entry) => entry.what === "read" && !this.#hasRightRows(entry));
-      for (const entry of entries) {
+      const shown = new Map<number, Shown>(Array.from(this.#lives, ([number, life]) => [number, { ...life }]));
+      for (const [index, entry] of entries.entries()) {
         this.#follow(entry);
-        if (!differing.includes(entry)) continue;
+        const before = entries.slice(0, index);
+        if (entry.what === "returned") this.#showCallee(entry, before, shown);
+        if (entry.what === "peeked") this.#checkPeek(entry, before);
+        if (entry.what !== "read" || this.#hasRightRows(entry, shown.values())) continue;
         // For `upgraded()`, the node computes an unfinished list from the keys as they are at that moment.
-        const isComputed = this.#turnHas(entry, "upgraded") && this.#hasRightRows(entry);
+        const isComputed = this.#turnHas(entry, "upgraded") && this.#hasRightRows(entry, this.#lives.values());
         this.#expect(isComputed, "12: a handler has read rows that differ from the keys", entry);
       }
       for (const entry of entries) if (entry.what === "end" || entry.what === "erase") this.#remove(entry);
+      const labelled = this.#living().filter(({ key, label }) => label !== "" && key.includes("/items/"));
+      const groups = new Set(labelled.map(({ key, label }) => `${ownerOf(key)} ${label}`));
+      this.#expect(groups.size === labelled.length, "15: two keys are in one group of a unique list", entries[0]!);
+    }
+  }
+
+  /** The entry with which the turn has ended or erased the service so far. */
+  #removalOf({ key, born }: Life, before: readonly Entry[]): Entry | undefined {
+    return before.find((entry) =>
+      entry.what === "end" ? entry.life === born.life : entry.what === "erase" && isAtOrBelow(key, entry.key),
+    );
+  }
+
+  /** Lists show a callee when its outermost call has returned, unless the turn is its own. */
+  #showCallee({ id }: Entry, before: readonly Entry[], shown: Map<number, Shown>): void {
+    const number = this.#commit("called", id)?.life;
+    const life = this.#lives.get(number!);
+    const isOpen = (call: Entry) =>
+      call.what === "called" &&
+      call.id !== id &&
+      !before.some((each) => each.what === "returned" && each.id === call.id);
+    const open = before.filter(isOpen);
+    const own = this.#commit("returned", open[0]?.id ?? id)?.life;
+    if (life === undefined || number === own || open.some((call) => call.life === number)) return;
+    const gone = this.#removalOf(life, before);
+    shown.set(number!, gone === undefined ? { ...life } : { ...life, gone });
+  }
+
+  /** A join sees each key as all committed turns, and this one so far, have left it. */
+  #checkPeek(entry: Entry, before: readonly Entry[]): void {
+    const life = this.#living().find((each) => each.key === entry.to && this.#removalOf(each, before) === undefined);
+    // The caller has counted this entry after it has read itself.
+    const count = life && life.count - Number(life.born.life === entry.life);
+    const expected = life && { life: life.born.life, count, text: life.text };
+    const isRight = JSON.stringify(entry.value) === JSON.stringify(expected);
+    // The `restarted()` of a callee may remove it while it is being read.
+    const isRemovedMeanwhile = life === undefined && this.#turnHas(entry, "restarted");
+    this.#expect(isRight || isRemovedMeanwhile, "15: a join has seen another state than the turns have left", entry);
+  }
+
+  #checkDirectCalls(): void {
+    for (const entry of this.#all("returned")) {
+      const isRight = this.#commit("called", entry.id)?.attempt === entry.attempt && entry.value === entry.id;
+      this.#expect(isRight, "15: a direct call has returned without running in that turn", entry);
+    }
+    for (const entry of this.#all("called"))
+      this.#expect(
+        this.#commit("returned", entry.id) !== undefined,
+        "15: a failed direct call has left a trace",
+        entry,
+      );
+  }
+
+  /** A global list may be late in parts, but it shows all keys of a turn with direct calls or none. */
+  #checkWholeTurns(): void {
+    const writes = this.#all("write");
+    for (const read of this.#all("read").filter(({ key }) => key === "hub")) {
+      const seen = writes.filter(({ key, value }) => (read.value as string[]).includes(`${key} ${value}`));
+      for (const newer of seen.filter((write) => this.#turnHas(write, "returned"))) {
+        const isInTurn = ({ life }: Entry) =>
+          writes.some((each) => each.life === life && each.attempt === newer.attempt);
+        const older = seen.find((write) => write.attempt < newer.attempt && isInTurn(write));
+        this.#expect(older === undefined, "15: a read has seen half of a turn", read);
+      }
     }
   }
 
@@ -168,7 +241,7 @@ class Judge {
         "13: a key has appeared below an owner that does not exist",
         entry,
       );
-      this.#lives.set(entry.life, { key, born: entry, count: 0, text: "", hadBulk: false });
+      this.#lives.set(entry.life, { key, born: entry, count: 0, text: "", label: "", hadBulk: false });
     }
     const life = this.#lives.get(entry.life);
     if (life === undefined) return this.#expect(false, "1: a service has run whose birth was undone", entry);
@@ -179,6 +252,7 @@ class Judge {
     );
     life.count = entry.count!;
     if (what === "write") life.text = value as string;
+    if (what === "label") life.label = value as string;
     if (what === "bulk") life.hadBulk = true;
   }
 
@@ -193,14 +267,14 @@ class Judge {
     }
   }
 
-  #hasRightRows({ key, value }: Entry): boolean {
+  #hasRightRows({ key, value }: Entry, services: Iterable<Shown>): boolean {
     if (key === "peer" || key === "loose" || (key === "hub" && this.#settings.parts > 1)) return true;
-    const isListed = (life: Life) =>
+    const isListed = (life: Shown) =>
       key === "hub" ? life.key.startsWith("orgs/") : life.key.startsWith(`${ownerOf(key)}/`);
-    const rowOf = (life: Life) => `${life.key} ${life.text}`;
-    const listed = [...this.#lives.values()].filter(isListed);
+    const rowOf = (life: Shown) => `${life.key} ${life.text}`;
+    const listed = [...services].filter(isListed);
     // A global list shows the keys of a large owner until their erasure has reached them.
-    const lingers = (life: Life) => key === "hub" && life.erased !== undefined && this.#all("crowd").length > 0;
+    const lingers = (life: Shown) => key === "hub" && life.erased !== undefined && this.#all("crowd").length > 0;
     const possible = listed.filter((life) => life.gone === undefined || lingers(life)).map(rowOf);
     const certain = listed.filter((life) => life.gone === undefined && !life.hadBulk).map(rowOf);
     const rows = value as string[];

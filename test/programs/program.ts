@@ -11,6 +11,9 @@ export const maxLockMs = 40_000;
 /** How many effects the heavy tenant of a `backlog` asks for. */
 export const burstLength = 60;
 
+/** The keys that direct calls reach, by their paths behind that of their owner. */
+export const callees = ["", "/items/1", "/items/2", "/tasks/1"];
+
 /** The operations that need no `await`. They can stand in any script. */
 export type Action =
   // Changes of the service's fields. `bulk` makes a row that only the lists of even versions find too large.
@@ -46,6 +49,12 @@ export type Action =
   | "onRestart"
   | "onUpgrade"
   | "onChange"
+  // Direct calls of a key of the same owner. `tryDirect` catches the error, and `join` reads all those keys.
+  | "direct"
+  | "tryDirect"
+  | "join"
+  // `label` enters one of two groups of a unique list.
+  | "label"
   // `crowd` makes so many keys below the owner that its erasure takes several turns.
   | "crowd"
   | "end"
@@ -99,6 +108,8 @@ export interface Message {
 export interface Step extends Partial<Message> {
   readonly op: Action | Return | Wait;
   readonly ms?: number;
+  /** The path of a direct call's key behind that of its owner; empty for the owner. */
+  readonly callee?: string;
   /** What the `catch` or `finally` block does. */
   readonly cleanup?: Script;
 }

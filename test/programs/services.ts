@@ -4,6 +4,7 @@
  */
 import {
   app,
+  direct,
   effect,
   finalCall,
   list,
@@ -19,7 +20,7 @@ import {
 import { Cell } from "./first-writes.ts";
 import type { Facts, Failure, Ledger } from "./ledger.ts";
 import { Meter, meterEffects } from "./meters.ts";
-import { maxLockMs, type Message, type Program, type Script, type Step, streamLength } from "./program.ts";
+import { callees, maxLockMs, type Message, type Program, type Script, type Step, streamLength } from "./program.ts";
 
 /** What the services know of the present run. */
 export const outside = {
@@ -50,6 +51,7 @@ const messages = {
   alone: true,
   guarded: { guard: (actor: Actor) => actor.isOpen, otherwise: "defer" },
   relay: true,
+  now: true,
   finish: true,
   reset: true,
   show: { readOnly: true },
@@ -80,12 +82,18 @@ function refTo(path: string, from: string): any {
   return ref(kind === "items" ? Item : Task, org, id!);
 }
 
+function directTo(path: string): any {
+  const [, org, kind, id] = path.split("/") as [string, string, string?, string?];
+  return kind === undefined ? direct(Org, org) : direct(kind === "items" ? Item : Task, org, id!);
+}
+
 class Actor extends Service<typeof effects> {
   readonly path: string;
   readonly life = outside.ledger.newLife();
   count = 0;
   text = "";
   bulk = "";
+  label = "";
   /** Its property names are data too. */
   names: Record<string, true> = {};
   isOpen = false;
@@ -172,6 +180,12 @@ class Actor extends Service<typeof effects> {
     this.note("lock", id);
     await this.waiting(id, body);
     this.note("unlock", id);
+    return id;
+  }
+
+  now(id: string, body: Script): string {
+    this.note("called", id);
+    this.actAll(id, body);
     return id;
   }
 
@@ -406,8 +420,49 @@ class Actor extends Service<typeof effects> {
     }
   }
 
-  actAsKey(id: string, { op }: Step): void {
+  callDirectly(id: string, to: string, { op, body }: Step): void {
+    let value: unknown;
+    try {
+      value = directTo(to).now(id, body);
+    } catch (error) {
+      // A remembered error comes without the entries of its callee.
+      this.trace(error instanceof Rejection ? "refusal" : "fault", id);
+      if (op === "direct") throw error;
+      return this.note("failed", id, { to, error: { code: (error as Rejection).code, didNotRun: true } });
+    }
+    this.note("returned", id, { to, value });
+  }
+
+  /** Undefined if the key does not exist. */
+  peek(path: string): unknown {
+    try {
+      return directTo(path).show();
+    } catch (error) {
+      if ((error as Rejection).code !== "MK_NO_SUCH_KEY") throw error;
+      return undefined;
+    }
+  }
+
+  actAsKey(id: string, step: Step): void {
+    const { op } = step;
+    const owner = this.path.split("/", 2).join("/");
+    if (this.path === "loose" && ["direct", "tryDirect", "join", "label"].includes(op)) return;
     switch (op) {
+      case "direct":
+      case "tryDirect":
+        return this.callDirectly(id, owner + step.callee, step);
+      case "join":
+        for (const callee of callees) {
+          const to = owner + callee;
+          this.trace("mayFail", id);
+          this.note("peeked", `${id} ${callee}`, { to, value: this.peek(to) });
+        }
+        return;
+      case "label":
+        this.label = `${secret}-${id.length % 2}`;
+        this.trace("mayFail", id);
+        this.trace("badRow", id);
+        return this.note("label", id, { value: this.label });
       case "bulk":
         this.bulk = tooLong;
         return this.note("bulk", id);
@@ -593,9 +648,14 @@ export class Item extends Actor {
   }
 }
 
-/** A task needs its owner, and only two of its messages create it. */
+/** A task needs its owner, and only three of its messages create it. */
 export class Task extends Actor {
-  static readonly messages = { ...messages, plain: { creates: true }, waiting: { creates: true } } as const;
+  static readonly messages = {
+    ...messages,
+    plain: { creates: true },
+    waiting: { creates: true },
+    now: { creates: true },
+  } as const;
   static readonly exclusive = exclusive;
   static readonly aspects = aspects;
   static lists: any;
@@ -634,9 +694,12 @@ const rowFunctions = [
   (actor: Actor) => ({ order: 1, row: rowOf(actor, actor.bulk) }),
   (actor: Actor) => ({ row: rowOf(actor, "") }),
 ];
+const byLabel = list(({ label }: Actor) => (label === "" ? undefined : { group: [label], row: null }), {
+  unique: true,
+});
 const lists = rowFunctions.map((row) => ({
   orgs: { all: list(row) },
-  items: { own: list(row), all: list(row, { global: true }) },
+  items: { own: list(row), all: list(row, { global: true }), byLabel },
   tasks: { own: list(row), all: list(row, { global: true }) },
 }));
 const listsOf = (version: number) => lists[version % 2]!;

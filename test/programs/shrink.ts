@@ -35,7 +35,7 @@ function* shorter<T>(items: readonly T[]): Iterable<readonly T[]> {
 function* simplerScripts(script: Script): Iterable<Script> {
   yield* shorter(script);
   for (const [index, step] of script.entries()) {
-    if (["try", "rescue", "finally", "using", "within", "stream", "pages"].includes(step.op))
+    if (["try", "rescue", "finally", "using", "within", "stream", "pages", "direct"].includes(step.op))
       yield script.toSpliced(index, 1, ...step.body!);
     for (const simpler of simplerSteps(step)) yield script.with(index, simpler);
   }
