@@ -124,6 +124,11 @@ export function formatName(name: string): string {
   return key === undefined ? name : formatSegment(key);
 }
 
+/** Like `formatName`, for the segments of a path. */
+export function formatPath(segments: readonly string[]): string {
+  return segments.map(formatSegment).join("/");
+}
+
 function formatSegment(text: string): string {
   // Without quotes, a text with `.-` would look like the stored name of another key.
   if (/^[^\s\p{C}"\\/]+$/u.test(text) && !text.includes(".-")) return text;

@@ -72,7 +72,7 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
    * Adds a kind of keys: a service of this class for each key of the path, made when it is first used. A path is `"orgs/:org"`, or below an owner
    * `"orgs/:org/tickets/:id"`. The constructor gets the parameters, which are texts of up to 512 UTF-16 code units. `ref(Ticket, org, id)` leads to a key, and
    * over HTTP `/orgs/acme/tickets/17/METHOD`. The first parameter chooses the part, so a key lies with its owner. With
-   * `needsOwner: true`, a key is created only while its owner exists.
+   * `needsOwner: true`, a key is created only while its owner exists. To rename a kind, give its earlier path as `was`.
    *
    * A key is not stored if its first message only reads. Idle keys sleep on disk when memory gets short, unless the options say
    * `sleep: false`. `restarted()` runs when a key is next used after a restart or a sleep. Throws MK_SERVICE_INVALID if the path is invalid, or its name is taken.
@@ -307,7 +307,7 @@ export class AppDefinition {
     if (isPathName(name)) return name;
     // A key of the kind with `wasUnnamed` is given as it is, unless `nameOf` would take it for the path of another key.
     const bare = keyOfName(name)!;
-    return isPathName(bare) && this.kinds.keyOf(bare) !== undefined ? nameOfPath([key.kind.name, bare]) : bare;
+    return isPathName(bare) && this.kinds.keyOf(bare) !== undefined ? nameOfPath([key.kind.storedAs, bare]) : bare;
   }
 
   /** The one spelling by which an idempotency key knows the service, however the caller has written it. */

@@ -19,8 +19,14 @@ import type { ServiceClass } from "./messages.ts";
  * Options of a kind of keys.
  * @example
  * app({ version: 2 }).keyed("carts/:customer", Cart, { wasUnnamed: true });
+ * app({ version: 3 }).keyed("baskets/:customer", Cart, { was: "carts/:customer" });
  */
 export interface KindOptions {
+  /**
+   * The path that the kind had before it was renamed, or all its earlier paths, the oldest first. No data are rewritten, and the earlier paths
+   * keep working. `authenticate` always gets the present one. The kinds below a renamed owner need no option.
+   */
+  readonly was?: string | readonly string[] | undefined;
   /** This is the kind that `keyed(make)` had. Its keys keep their stored names, their addresses, and the route `/KEY/method`. */
   readonly wasUnnamed?: true | undefined;
   /** Whether idle keys move to disk when memory gets short. Default: true, and false with `wasUnnamed`. */
@@ -39,6 +45,10 @@ export interface KindDefinition {
   readonly name: string;
   /** Such as `orgs/:org/tickets/:id`. */
   readonly path: string;
+  /** The kind's name in stored names and in addresses: the first one that it had. */
+  readonly storedAs: string;
+  /** All names that the kind has had, from `storedAs` to `name`. */
+  readonly names: readonly string[];
   /** The names of the path's parameters. */
   readonly params: readonly string[];
   readonly owner: KindDefinition | undefined;
@@ -51,7 +61,7 @@ export interface KindDefinition {
 
 /** A list of one kind. */
 export interface DeclaredList {
-  /** Such as `tickets.byStatus`. The list is stored under this name. */
+  /** Such as `tickets.byStatus`. The list is stored under this name, which begins with the kind's `storedAs`. */
   readonly id: string;
   readonly kind: KindDefinition;
   readonly definition: ListDefinition;
@@ -77,6 +87,8 @@ export class Kinds {
   readonly unnamed: KindDefinition | undefined;
   readonly lists: ReadonlyMap<string, DeclaredList>;
   readonly hasUniqueLists: boolean;
+  /** By their present and their earlier names. */
+  readonly #byAnyName: ReadonlyMap<string, KindDefinition>;
   /** The names of the app's named services, which no key can have. */
   readonly #named: ReadonlySet<string>;
   /** The last result of `keyOf`, because a turn asks for its key several times, and parsing a path takes a microsecond. */
@@ -86,9 +98,15 @@ export class Kinds {
   constructor(kinds: readonly KindDefinition[] = [], named: Iterable<string> = []) {
     this.#named = new Set(named);
     this.all = new Map(kinds.map((kind) => [kind.name, kind]));
+    this.#byAnyName = new Map(kinds.flatMap((kind) => kind.names.map((name) => [name, kind])));
     this.unnamed = kinds.find(({ wasUnnamed }) => wasUnnamed);
     this.lists = new Map(kinds.flatMap(({ lists }) => lists.map((list) => [list.id, list])));
     this.hasUniqueLists = [...this.lists.values()].some(({ definition }) => definition.isUnique);
+  }
+
+  /** The kind that has this name, or had it before it was renamed. */
+  find(name: string): KindDefinition | undefined {
+    return this.#byAnyName.get(name);
   }
 
   /** Returns these kinds and one more. Errors: MK_SERVICE_INVALID. */
@@ -99,7 +117,9 @@ export class Kinds {
     const name = second ?? first;
     if (this.all.has(name) || name === "then")
       throw invalid(path, `cannot be called ${name}, because that name is taken`);
+    this.#requireNotEarlier(path, name);
     const owner = second === undefined ? undefined : this.all.get(first);
+    if (second !== undefined && owner === undefined) this.#requireNotEarlier(path, first);
     if (second !== undefined && (owner === undefined || owner.owner !== undefined))
       throw invalid(path, `has no owner ${first}`, `Declare the owner first: keyed("${first}/:${firstParam}", …).`);
     if (owner !== undefined && owner.params[0] !== firstParam)
@@ -114,21 +134,54 @@ export class Kinds {
       throw invalid(path, "cannot have `wasUnnamed`", "Only one kind can have it, and its path has one parameter.");
     const params = secondParam === undefined ? [firstParam] : [firstParam, secondParam];
     const lists: DeclaredList[] = [];
-    const kind: KindDefinition = { name, path, params, owner, type: type as KindClass, ...settings, lists };
+    const names = [...this.#earlierNames(path, owner, options.was), name];
+    // A kind that gets its first name back has been stored under it all along.
+    const naming = { name, names, storedAs: names[0]! };
+    const kind: KindDefinition = { ...naming, path, params, owner, type: type as KindClass, ...settings, lists };
     for (const [listName, value] of Object.entries((type as { readonly lists?: object }).lists ?? {})) {
       const definition = definitionOfList(value);
       if (definition === undefined) continue;
-      lists.push({ id: `${name}.${listName}`, kind, definition, isGlobal: definition.isGlobal || owner === undefined });
+      lists.push({ id: `${kind.storedAs}.${listName}`, kind, definition, isGlobal: definition.isGlobal || owner === undefined });
     }
     return new Kinds([...this.all.values(), kind], this.#named);
   }
 
+  #requireNotEarlier(path: string, name: string): void {
+    const renamed = this.find(name);
+    if (renamed !== undefined)
+      throw invalid(
+        path,
+        `uses the name ${name}, which ${renamed.path} had before`,
+        `Write ${renamed.name} if you mean that kind, and otherwise choose another name: earlier paths keep working.`,
+      );
+  }
+
+  #earlierNames(path: string, owner: KindDefinition | undefined, was: unknown = []): string[] {
+    return (Array.isArray(was) ? was : [was]).map((earlier: unknown) => {
+      const [, first, , second] = (typeof earlier === "string" ? pathPattern.exec(earlier) : null) ?? [];
+      if (first === undefined)
+        throw invalid(path, "has a `was` that is not a path", 'Write the whole path, as in { was: "orgs/:org" }.');
+      if ((second === undefined) !== (owner === undefined) || (owner !== undefined && this.find(first) !== owner))
+        throw invalid(
+          path,
+          `cannot have been ${String(earlier)}, because a kind keeps its owner`,
+          "If the owner was renamed, give `was` to the owner.",
+        );
+      const name = second ?? first;
+      const other = this.find(name);
+      if (other !== undefined)
+        throw invalid(path, `cannot have been ${String(earlier)}, because the name ${name} belongs to ${other.path}`);
+      return name;
+    });
+  }
+
   /** Errors: MK_SERVICE_INVALID if a route or an address could mean a kind and something else of the app. */
   requireFreeNames(services: readonly string[], basePath: string | undefined, hasFactory: boolean): void {
-    for (const { name, path, wasUnnamed } of this.all.values()) {
-      if (services.includes(name)) throw invalid(path, "has the name of a service", "Rename one of them.");
+    for (const [name, { name: present, path, wasUnnamed }] of this.#byAnyName) {
+      const how = name === present ? "" : `was called ${name}, and so `;
+      if (services.includes(name)) throw invalid(path, `${how}has the name of a service`, "Rename one of them.");
       if (basePath?.split("/")[1] === name)
-        throw invalid(path, `begins like the base path ${basePath}`, "Rename one of them.");
+        throw invalid(path, `${how}begins like the base path ${basePath}`, "Rename one of them.");
       if (wasUnnamed && hasFactory)
         throw invalid(
           path,
@@ -157,10 +210,10 @@ export class Kinds {
       });
     }
     const [first, second] = params;
-    if (kind.owner !== undefined) return nameOfPath([kind.owner.name, first, kind.name, second]);
+    if (kind.owner !== undefined) return nameOfPath([kind.owner.storedAs, first, kind.storedAs, second]);
     // `keyed(make)` takes the empty text as a key.
     if (kind.wasUnnamed && first === "") return nameOfKey(first)!;
-    const name = nameOfPath([kind.name, first]);
+    const name = nameOfPath([kind.storedAs, first]);
     const unnamed = kind.wasUnnamed ? nameOfKey(first as string)! : undefined;
     return unnamed === undefined || this.#named.has(unnamed) ? name : unnamed;
   }
@@ -168,6 +221,7 @@ export class Kinds {
   /**
    * The key that a name stands for; undefined if it is of no kind. Besides stored names, it takes the name of a kind followed by its
    * parameters, such as `tickets.--acme.--17`: callers that have only the types of an app know neither owners nor `wasUnnamed`.
+   * A kind may stand there by any name that it has had.
    */
   keyOf(name: string): KindKey | undefined {
     if (this.all.size === 0) return undefined;
@@ -187,10 +241,10 @@ export class Kinds {
     if (segments === undefined || segments.length > 4) return undefined;
     const [first, ...rest] = segments as [string, ...string[]];
     const isWhole = segments.length === 4;
-    const kind = this.all.get(isWhole ? rest[1]! : first);
+    const kind = this.find(isWhole ? rest[1]! : first);
     const params = isWhole ? [rest[0]!, rest[2]!] : rest;
     if (kind === undefined || params.length !== kind.params.length) return undefined;
-    return isWhole && kind.owner!.name !== first ? undefined : { kind, params };
+    return isWhole && this.find(first) !== kind.owner ? undefined : { kind, params };
   }
 
   /** The stored name of the key that a name stands for; any other name stays as it is. */
@@ -208,6 +262,17 @@ export class Kinds {
   ownerOf(name: string): string | undefined {
     const key = this.keyOf(name);
     return key && this.ownerName(key);
+  }
+
+  /** The kind in the name of a list, such as `tickets.byStatus`. */
+  ofList(list: string): KindDefinition | undefined {
+    return this.find(list.split(".", 1)[0]!);
+  }
+
+  /** The name of a list with its kind's present name, or with the one under which the list is stored. */
+  spellList(list: string, spelling: "name" | "storedAs"): string {
+    const kind = this.ofList(list);
+    return kind === undefined ? list : list.replace(/^[^.]*/, kind[spelling]);
   }
 
   /** The kinds whose keys lie below those of `owner`. */
@@ -235,11 +300,21 @@ export class Kinds {
 
 /** What the stored names of all keys of this kind below one owner begin with. `owner`: the first parameter. */
 export function prefixBelow(kind: KindDefinition, owner: string): string {
-  return [kind.owner!.name, escapeText(owner), kind.name, ""].join(pathSeparator);
+  return [kind.owner!.storedAs, escapeText(owner), kind.storedAs, ""].join(pathSeparator);
+}
+
+/** The segments of a key's path, with the present names of its kinds: `["orgs", "acme", "tickets", "17"]`. */
+export function segmentsOfKey({ kind: { owner, name }, params }: KindKey): string[] {
+  return owner === undefined ? [name, params[0]!] : [owner.name, params[0]!, name, params[1]!];
+}
+
+/** The path that the kind would have under this name, below the first name of its owner. By default, the path of its stored names. */
+export function storedPathOf({ owner, params, storedAs }: KindDefinition, name = storedAs): string {
+  return owner === undefined ? `${name}/:${params[0]}` : `${owner.storedAs}/:${params[0]}/${name}/:${params[1]}`;
 }
 
 function readOptions(path: string, options: KindOptions): Pick<KindDefinition, "wasUnnamed" | "sleeps" | "needsOwner"> {
-  const { wasUnnamed, sleep = wasUnnamed !== true, needsOwner = false, ...others } = options;
+  const { wasUnnamed, sleep = wasUnnamed !== true, needsOwner = false, was: _, ...others } = options;
   const [other] = Object.keys(others);
   if (other !== undefined) throw invalid(path, `has no option ${JSON.stringify(other)}`);
   if (typeof sleep !== "boolean") throw invalid(path, "was given a `sleep` that is neither true nor false");

@@ -1,6 +1,7 @@
 /** `maceken inspect`: prints the state of a node's services, whether the node is running or not. Changes nothing. */
 import { MaceKenError } from "../../base/error.ts";
 import { partOfName } from "../../base/part.ts";
+import { pathOfName } from "../../base/service-key.ts";
 import type { CommandArgs } from "../../node/operators/command-table.ts";
 import type { Inspection } from "../../observe/state/inspect.ts";
 import { printPending } from "../../observe/state/pending.ts";
@@ -78,8 +79,8 @@ async function askPartOfService(
       const result = found.get(part) ?? (await parts[part]!.ask<Inspection>(request, app).catch(ifUnknown(part)));
       found.set(part, result);
       if (!(result instanceof MaceKenError)) {
-        if (result.answer.service === name) return { ...result, answer: { ...result.answer, part } };
-      } else if (detailsOf(result).service === name) throw result;
+        if (isSameKey(result.answer.service, name)) return { ...result, answer: { ...result.answer, part } };
+      } else if (isSameKey(detailsOf(result).service, name)) throw result;
     }
   const near = [...found.values()].map((error) => detailsOf(error as MaceKenError).near).find(Boolean) ?? null;
   const hint = near === null ? "" : `; did you mean ${near}?`;
@@ -122,4 +123,11 @@ function asleepText(asleep: Inspection["asleep"]): string {
   return asleep.version === undefined
     ? "// asleep\n"
     : `// asleep since version ${asleep.version}: it is upgraded when it wakes\n`;
+}
+
+/** Only the parameters of two paths are compared, because a renamed kind is stored under its first name. */
+function isSameKey(stored: string | null | undefined, typed: string): boolean {
+  const paramsOf = (name: string): string =>
+    JSON.stringify(pathOfName(name)?.filter((_, index) => index % 2 === 1) ?? name);
+  return typeof stored === "string" && paramsOf(stored) === paramsOf(typed);
 }

@@ -47,8 +47,8 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   );
   const { entries: keys, next } = listed;
   if (input.flags["json"] === true) return printJson({ keys, next });
-  const rows = keys.map(({ service, kind, part, erasing }) => [
-    formatName(service),
+  const rows = keys.map(({ service, path, kind, part, erasing }) => [
+    path ?? formatName(service),
     `${kind ?? "-"}${erasing ? " (being erased)" : ""}`,
     ...(part === undefined ? [] : [part]),
   ]);

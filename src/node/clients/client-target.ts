@@ -7,7 +7,7 @@ import { forCaller } from "./call-errors.ts";
  * that `AppDefinition.nameOf` takes. Errors: MK_ADDRESS_INVALID.
  */
 export function clientOrKeys(app: AppDefinition, target: string, clientOf: (service: string) => object): object {
-  const kind = app.kinds.all.get(target);
+  const kind = app.kinds.find(target);
   if (kind === undefined) return clientOf(target);
   return function clientOfKey(...params: unknown[]): object {
     let service: string;

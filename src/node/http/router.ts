@@ -5,14 +5,14 @@
  *     /orgs/acme/tickets/17/METHOD   the path of a kind
  *     /tickets/acme/17/METHOD        the same without the owner's name, which a page cannot know from types alone
  *
- * All spellings of a key become one canonical name here. `authenticate` and the kernel both get their key from that name, so
+ * A renamed kind also answers to its earlier names. All spellings of a key become one canonical name here. `authenticate` and the kernel both get their key from that name, so
  * the key that was authorised is the key that runs.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { segmentsInUrl } from "../../base/service-key.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { AskedMessage } from "../../service/http-options.ts";
-import type { KindDefinition, KindKey } from "../../service/kinds.ts";
+import { type KindDefinition, type KindKey, segmentsOfKey } from "../../service/kinds.ts";
 import { noKeyParameter } from "./http-protocol.ts";
 import { decodedSegments, targetOf, withoutBase, type Target } from "./http-request.ts";
 
@@ -55,7 +55,7 @@ export class Router {
     const names = new URLSearchParams(url.slice(url.indexOf("?"))).getAll(noKeyParameter);
     // A slash may follow the last parameter of a whole path, and that parameter may be the name of a kind.
     if (depth !== undefined && names.at(-1) === this.#keyOf(service)?.params.at(-1)) names.pop();
-    return [...this.#app.kinds.all.values()].find(({ name }) => names.includes(name));
+    return [...this.#app.kinds.all.values()].find((kind) => kind.names.some((name) => names.includes(name)));
   }
 
   #match(path: string): Route | undefined {
@@ -69,9 +69,9 @@ export class Router {
     const method = segments.pop()!;
     const [first, ...rest] = segments as [string, ...string[]];
     const hasOwnerName = depth === 5;
-    const kind = kinds.all.get(hasOwnerName ? rest[1]! : first);
+    const kind = kinds.find(hasOwnerName ? rest[1]! : first);
     const params = hasOwnerName ? [rest[0]!, rest[2]!] : rest;
-    if (kind?.params.length !== params.length || (hasOwnerName && kind.owner!.name !== first)) return undefined;
+    if (kind?.params.length !== params.length || (hasOwnerName && kinds.find(first) !== kind.owner)) return undefined;
     try {
       return { service: this.#app.askedFor({ kind, params }), method, kind, depth };
     } catch (refusal) {
@@ -84,14 +84,14 @@ export class Router {
   ofQuery(service: NamedService, method: string): Route {
     if (typeof service === "string") return this.#ofName(service, method);
     const [name, ...params] = service;
-    const kind = this.#app.kinds.all.get(name);
+    const kind = this.#app.kinds.find(name);
     if (kind === undefined) throw new MaceKenError("MK_ADDRESS_INVALID", `there is no kind ${name} on this node`);
     return { service: this.#app.askedFor({ kind, params }), method, kind };
   }
 
   #ofName(name: string, method: string): Route {
     const app = this.#app;
-    const withoutKey = app.hasUnnamedKeys ? undefined : app.kinds.all.get(name);
+    const withoutKey = app.hasUnnamedKeys ? undefined : app.kinds.find(name);
     if (withoutKey !== undefined) return { service: name, method, refusal: keyIsMissing(withoutKey) };
     const service = app.usualSpelling(name);
     return { service, method, kind: this.#keyOf(service)?.kind };
@@ -124,8 +124,7 @@ export class Router {
     const key = this.#keyOf(service);
     if (key === undefined) return [service];
     const { kind, params } = key;
-    const { owner, name } = kind;
-    const path = owner === undefined ? [name, ...params] : [owner.name, params[0]!, name, params[1]!];
+    const path = segmentsOfKey(key);
     const isBare = kind.wasUnnamed && service === params[0];
     // The empty key of `keyed(make)` has no path.
     if (isBare && service === "") return [service];

@@ -55,11 +55,10 @@ export const keyCommands = {
 
   "list rebuild": writes({
     arguments: { list: optional(text) },
-    async answer({ kernel: { state }, operate }, { list }) {
-      if (list !== undefined) requireList(state, list);
-      const lists = list === undefined ? [...(state.lists?.keys() ?? [])] : [list];
-      await Promise.all(lists.map((id) => operate({ kind: "rebuildList", id })));
-      return { lists };
+    async answer({ kernel, operate }, { list }) {
+      const ids = list === undefined ? [...(kernel.state.lists?.keys() ?? [])] : [requireList(kernel, list)];
+      await Promise.all(ids.map((id) => operate({ kind: "rebuildList", id })));
+      return { lists: ids.map((id) => kernel.keys.kinds.spellList(id, "name")) };
     },
     merge: (answers) => merged(answersIn(answers)),
     isBroadcast: true,

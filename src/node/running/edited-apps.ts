@@ -171,7 +171,7 @@ function areAlike({ factories, kinds, hasUnnamedKeys }: AppDefinition, other: Ap
   if (hasUnnamedKeys) return other.hasUnnamedKeys;
   return (
     [...factories.keys()].some((name) => other.factories.has(name)) ||
-    [...kinds.all.keys()].some((name) => other.kinds.all.has(name))
+    [...kinds.all.values()].some(({ storedAs }) => other.kinds.find(storedAs) !== undefined)
   );
 }
 

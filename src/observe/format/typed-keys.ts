@@ -59,7 +59,8 @@ export function storedOwnersOf(typed: string, kinds: Kinds): string[] {
   const segments = typedSegments(typed);
   const [name] = segments.length > 2 ? [] : storedNamesOf(typed, kinds);
   if (name === undefined || segments.length === 1) return name === undefined ? [] : [name];
-  return kinds.keyOf(name) === undefined ? [] : [...new Set([name, nameOfPath(segments)])];
+  const key = kinds.keyOf(name);
+  return key === undefined ? [] : [...new Set([name, nameOfPath([key.kind.storedAs, segments[1]])])];
 }
 
 /**

@@ -67,7 +67,7 @@ export function listFigures(kernel: KernelView, name: string): ListFigures {
   const list = kernel.state.lists!.get(name)!;
   const waitsForPart = incompleteParts(kernel.state, list)[0];
   return {
-    name,
+    name: kernel.keys.kinds.spellList(name, "name"),
     global: list.isGlobal,
     rows: kernel.keys.countRows(name),
     ...(list.rebuild !== undefined && { rebuilding: list.rebuild.reason }),

@@ -1,9 +1,9 @@
 /** Pages of a node's keys in the order of their stored names, for the path that an operator has typed. */
 import { MaceKenError } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
-import { keyOfName, pathOfName } from "../../base/service-key.ts";
+import { formatPath, keyOfName, pathOfName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import { type KindDefinition, type Kinds, prefixBelow } from "../../service/kinds.ts";
+import { type KindDefinition, type Kinds, prefixBelow, segmentsOfKey, storedPathOf } from "../../service/kinds.ts";
 import type { KeyView, NameQuery } from "../../turn/view/key-view.ts";
 import { typedSegments, storedNamesOf } from "../format/typed-keys.ts";
 import type { Scan } from "../../base/first-items.ts";
@@ -15,6 +15,8 @@ export interface KeyReport {
   readonly kind: string | null;
   /** The parameters of the path as the caller wrote them, or the one key of `keyed(make)`. */
   readonly params: readonly string[];
+  /** Only if its kind or that of its owner was renamed: the present path, which the stored name does not show. */
+  readonly path?: string;
   /** Its owner was erased, and the key is about to be removed. */
   readonly erasing?: true;
 }
@@ -65,8 +67,9 @@ function select(kinds: Kinds, path: string | undefined): Selection {
   return { name: kinds.nameOf({ kind: inner, params: [owner, id] }), ranges: [] };
 }
 
-function kindNamed({ all }: Kinds, name: string): KindDefinition {
-  const kind = all.get(name);
+function kindNamed(kinds: Kinds, name: string): KindDefinition {
+  const { all } = kinds;
+  const kind = kinds.find(name);
   if (kind !== undefined) return kind;
   const near = nearestName(name, all.keys());
   const paths = Array.from(all.values(), ({ path }) => path).join(", ");
@@ -79,5 +82,13 @@ function kindNamed({ all }: Kinds, name: string): KindDefinition {
 function keyReport(keys: KeyView, kinds: Kinds, service: string): KeyReport {
   const key = kinds.keyOf(service);
   if (key === undefined) return { service, kind: null, params: [keyOfName(service) ?? service] };
-  return { service, kind: key.kind.name, params: key.params, ...(keys.isErasing(service) && { erasing: true }) };
+  const { kind, params } = key;
+  const isRenamed = kind.path !== storedPathOf(kind);
+  return {
+    service,
+    kind: kind.name,
+    params,
+    ...(isRenamed && { path: formatPath(segmentsOfKey(key)) }),
+    ...(keys.isErasing(service) && { erasing: true }),
+  };
 }

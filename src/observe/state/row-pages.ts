@@ -6,7 +6,6 @@ import { MaceKenError, messageOf } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
 import { unescapeText } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
 import type { FoundRow, RowQuery } from "../../turn/view/key-view.ts";
 import { plainOf } from "../format/plain-value.ts";
 import { compareTexts, type Scan } from "../../base/first-items.ts";
@@ -23,10 +22,11 @@ export interface RowPage {
   readonly more: boolean;
 }
 
-/** Errors: MK_USAGE. */
-export function requireList({ lists = new Map() }: Pick<NodeState, "lists">, name: string): void {
-  if (lists.has(name)) return;
-  const names = [...lists.keys()];
+/** Returns the name under which the list is stored. Errors: MK_USAGE. */
+export function requireList({ state, keys: { kinds } }: KernelView, name: string): string {
+  const id = kinds.spellList(name, "storedAs");
+  if (state.lists?.has(id) === true) return id;
+  const names = Array.from(state.lists?.keys() ?? [], (each) => kinds.spellList(each, "name"));
   const near = names.find((each) => each.endsWith(`.${name}`)) ?? nearestName(name, names);
   const hint = near === undefined ? "" : `; did you mean ${near}?`;
   throw new MaceKenError("MK_USAGE", `the app has no list ${JSON.stringify(name)}${hint}`, {
@@ -36,9 +36,9 @@ export function requireList({ lists = new Map() }: Pick<NodeState, "lists">, nam
 
 /** Errors: MK_USAGE. */
 export async function rowPage(kernel: KernelView, query: RowQuery, scan: Scan): Promise<RowPage> {
-  requireList(kernel.state, query.list);
-  const { items, more } = await kernel.keys.rows(query, scan);
-  return { list: listFigures(kernel, query.list), rows: items.map(rowReport), more };
+  const list = requireList(kernel, query.list);
+  const { items, more } = await kernel.keys.rows({ ...query, list }, scan);
+  return { list: listFigures(kernel, list), rows: items.map(rowReport), more };
 }
 
 /** The order of the rows of several parts. */

@@ -138,7 +138,7 @@ function* namesBelow({ kinds, names, work, sleepers }: KeyIndexes, root: string,
   for (const kind of below) {
     const prefix = prefixBelow(kind, key!.params[0]!);
     // The order must not depend on which keys sleep.
-    yield* mergeSorted(names.withPrefix(kind, prefix), sleepers.names(kind.name, prefix, "", damaged));
+    yield* mergeSorted(names.withPrefix(kind, prefix), sleepers.names(kind.storedAs, prefix, "", damaged));
   }
 }
 

@@ -7,11 +7,11 @@ import { sleeperTag } from "./sleeper-format.ts";
 import type { Sleepers } from "./sleepers.ts";
 
 /**
- * The name spaces in which the sleeping keys of a kind are stored: the kind's name, and "" for names without a path. A key
+ * The name spaces in which the sleeping keys of a kind are stored: the kind's first name, and "" for names without a path. A key
  * of a kind with `wasUnnamed` has a path as its name only if a named service has its plain name.
  */
-export function spacesOf({ name, wasUnnamed }: KindDefinition): string[] {
-  return wasUnnamed ? [name, ""] : [name];
+export function spacesOf({ storedAs, wasUnnamed }: KindDefinition): string[] {
+  return wasUnnamed ? [storedAs, ""] : [storedAs];
 }
 
 export class AllKeyNames {

@@ -2,6 +2,8 @@
 import { MaceKenError } from "../../base/error.ts";
 import { formatName, pathOfName } from "../../base/service-key.ts";
 import type { AppDefinition } from "../../service/app.ts";
+import { storedPathOf } from "../../service/kinds.ts";
+import type { StoredKind } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import type { KeyView } from "../view/key-view.ts";
 import type { SleepingCode } from "./sleeping-code.ts";
@@ -50,8 +52,8 @@ export function checkKeyed(state: NodeState, app: AppDefinition, keys: KeyView, 
 function* sleepersToCheck({ kinds, services }: NodeState, app: AppDefinition, asleep: SleepingCode): Iterable<string> {
   for (const space of asleep.services.keys()) {
     const before = kinds?.get(space);
-    const now = app.kinds.all.get(space);
-    const isSame = space === "" ? app.hasUnnamedKeys : before?.path === now?.path && now?.wasUnnamed === false;
+    const now = app.kinds.find(space);
+    const isSame = space === "" ? app.hasUnnamedKeys : now?.wasUnnamed === false && before?.path === storedPathOf(now);
     if (isSame) continue;
     // A kind with `wasUnnamed` has paths only for the keys that are called like a named service.
     let left = services.size + 1;
@@ -76,8 +78,23 @@ function unreachableKey(name: string, stored: NodeState["kinds"], app: AppDefini
     );
   const kind = segments.at(-2)!;
   const path = stored?.get(kind)?.path ?? kind;
-  const how = app.kinds.all.has(kind) ? "declares that kind in another way" : "does not have that kind";
+  const how = app.kinds.find(kind) === undefined ? "does not have that kind" : "declares that kind in another way";
+  // If the owner was renamed, the kinds below it need no option.
+  const lost = [segments[0]!, kind].find((each) => app.kinds.find(each)?.storedAs !== each);
+  const renaming = lost === undefined ? "" : ` ${formatRenaming(lost, stored?.get(lost), app)}`;
   return new MaceKenError("MK_APP_INVALID", `the data have keys of ${path}, such as ${example}, and this app ${how}`, {
-    remedy: "Declare the kind as before. To remove or rename it, first erase its keys under the previous version.",
+    remedy: `Declare the kind as before.${renaming} To remove it, first erase its keys under the previous version.`,
   });
+}
+
+/** Says which `was` leads to the keys that are stored under this name of a kind. */
+function formatRenaming(name: string, stored: StoredKind | undefined, { kinds }: AppDefinition): string {
+  if (stored === undefined) return "";
+  if (kinds.all.has(name)) return `Remove \`was\` from ${name}: its keys are stored under that name.`;
+  const { path, renamed = { path, was: [] } } = stored;
+  const present = renamed.path.split("/").at(-2)!;
+  const isRenamedAgain = renamed.was.length > 0 && !kinds.all.has(present);
+  const paths = renamed.was.length === 0 ? [path] : [...renamed.was, ...(isRenamedAgain ? [renamed.path] : [])];
+  const quoted = paths.map((each) => JSON.stringify(each)).join(", ");
+  return `If you have renamed ${name}, give that kind the option { was: ${paths.length === 1 ? quoted : `[${quoted}]`} }.`;
 }

@@ -2,7 +2,7 @@
 import { hasAsyncWork } from "../../async/ready-jobs.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
-import type { Kinds } from "../../service/kinds.ts";
+import { type Kinds, storedPathOf } from "../../service/kinds.ts";
 import { methodOf } from "../../service/service-class.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import type { StoredKind } from "../state/key-tables.ts";
@@ -33,7 +33,12 @@ export function beginKeys(turn: ActiveTurn, keys: KeyedServices, isBirth: boolea
 
 function storeKinds(state: NodeState, { all }: Kinds): void {
   const now = new Map<string, StoredKind>();
-  for (const { name, path, wasUnnamed } of all.values()) now.set(name, { path, wasUnnamed });
+  for (const kind of all.values()) {
+    const { path, wasUnnamed } = kind;
+    const was = kind.names.slice(0, -1).map((name) => storedPathOf(kind, name));
+    const isRenamed = was.length > 0 || path !== storedPathOf(kind);
+    now.set(kind.storedAs, { path: storedPathOf(kind), wasUnnamed, ...(isRenamed && { renamed: { path, was } }) });
+  }
   if (JSON.stringify([...now]) === JSON.stringify([...(state.kinds ?? [])])) return;
   if (now.size === 0) delete touch(state).kinds;
   else touch(state).kinds = now;

@@ -6,10 +6,13 @@ import type { SortedFileInfo } from "../../base/sorted-files.ts";
 import type { ConstructedFields } from "../../heap/classes/constructed-fields.ts";
 import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 
-/** A kind as the app declared it at the last start, for tools that read the data without the app. */
+/** A kind as the app declared it at the last start, for tools that read the data without the app. It is kept under its first name. */
 export interface StoredKind {
+  /** With the first names of the kind and its owner, as in the stored names of its keys. */
   readonly path: string;
   readonly wasUnnamed: boolean;
+  /** Only if the kind or its owner was renamed: the present path, and the kind's own earlier ones, the oldest first. */
+  readonly renamed?: { readonly path: string; readonly was: readonly string[] };
 }
 
 /** A key that has called `end()`, while calls still go on in it. */

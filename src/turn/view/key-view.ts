@@ -240,8 +240,8 @@ class UnknownClass {}
 /** The kinds that the app declared at its last start. They translate names, and have neither classes nor lists. */
 export function storedKinds({ kinds, services }: Pick<NodeState, "kinds" | "services">): Kinds {
   let all = new Kinds([], services.keys());
-  for (const { path, wasUnnamed } of kinds?.values() ?? [])
-    all = all.with(path, UnknownClass, wasUnnamed ? { wasUnnamed } : {});
+  for (const { path, wasUnnamed, renamed } of kinds?.values() ?? [])
+    all = all.with(renamed?.path ?? path, UnknownClass, { wasUnnamed: wasUnnamed || undefined, was: renamed?.was });
   return all;
 }
 

@@ -65,7 +65,7 @@ export async function firstRows(
     await scan(list.rows.values(), (rows) => {
       for (const row of rowsIn(rows)) if (row >= from && row < below) found.add(row);
     });
-  const kind = kinds.all.get(query.list.split(".", 1)[0]!)!;
+  const kind = kinds.ofList(query.list)!;
   const items = found.first.slice(0, limit).map((row) => decodeRow(row, list, kinds, kind));
   return { items, more: found.count > limit };
 }
@@ -85,7 +85,7 @@ export function findsKeyOfRow(
   const tables = new Map(Array.from(state.lists ?? [], ([id, list]) => [list.table, { id, list }]));
   return (entryKey, value) => {
     const { id, list } = (isRowKey(entryKey) ? tables.get(tableInKey(entryKey)) : undefined) ?? {};
-    return list && decodeRow(rowInEntry(entryKey, value), list, kinds, kinds.all.get(id!.split(".", 1)[0]!)!).service;
+    return list && decodeRow(rowInEntry(entryKey, value), list, kinds, kinds.ofList(id!)!).service;
   };
 }
 
