@@ -1,24 +1,45 @@
 /**
- * Evaluates the expression of `maceken query`: TypeScript, in which each service is a variable. Private fields can be read
+ * Evaluates the expression of `maceken query`: TypeScript, in which each service and each kind is a variable. Private fields can be read
  * from outside of their class, and iterators have the methods of newer versions of Node.
  */
+import { isName } from "../../base/address.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { stripTypes } from "../../compile/text/strip-types.ts";
 import { fieldsOf } from "../../observe/format/view.ts";
 
 /** Errors: MK_QUERY_FAILED. */
-export function evaluate(given: string, services: ReadonlyMap<string, object>): unknown {
+export function evaluate(given: string, services: ReadonlyMap<string, object>, kinds: object = {}): unknown {
   supplyIteratorMethods();
   const expression = given.replace(/[;\s]+$/, "");
   const words = new Set(expression.match(/[\p{ID_Start}$_][\p{ID_Continue}$]*/gu));
-  const names = [...words].filter((word) => services.has(word) && canBeVariable(word));
+  const variables = new Map<string, unknown>();
+  for (const word of words) {
+    const value = canBeVariable(word) ? variableOf(word, services, kinds) : undefined;
+    if (value !== undefined) variables.set(word, value);
+  }
   try {
     const code = compiled(withPrivates(expression));
-    const run = new Function("services", ...names, `${code}\nreturn $result;`);
-    return run(services, ...names.map((name) => services.get(name)));
+    const run = new Function("services", ...variables.keys(), `${code}\nreturn $result;`);
+    return run(services, ...variables.values());
   } catch (error) {
     throw asQueryError(error);
   }
+}
+
+/** A service hides a global, and both hide a kind. Undefined if the word names no variable of the query. */
+function variableOf(word: string, services: ReadonlyMap<string, object>, kinds: object): unknown {
+  // `services` would also find a key by a text that is not its stored name, such as `_`.
+  const service = isName(word) ? services.get(word) : undefined;
+  if (word === "kinds") return service === undefined ? kinds : withKinds(service, kinds);
+  if (service !== undefined || word in globalThis) return service;
+  return Object.getOwnPropertyDescriptor(kinds, word)?.value;
+}
+
+/** A service that is called `kinds` keeps its variable, and gets the kinds as properties that are not printed. */
+function withKinds(service: object, kinds: object): object {
+  for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(kinds)))
+    if (!(name in service)) Reflect.defineProperty(service, name, { value, configurable: true, writable: true });
+  return service;
 }
 
 /** Iterators are lazy, so the expression may also fail while its result is read. Errors: MK_QUERY_FAILED. */

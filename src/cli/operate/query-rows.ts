@@ -2,6 +2,7 @@
  * The result of a query as rows: one for each item, with a column for each field, private ones too. Also writes rows
  * as CSV. Reads, and changes nothing.
  */
+import { visibleLine } from "../../base/visible-text.ts";
 import { builtInOf } from "../../codec/built-in.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { plainOf } from "../../observe/format/plain-value.ts";
@@ -48,6 +49,14 @@ function hasFields(value: unknown): value is object {
   if (typeof value !== "object" || value === null || refAddress(value) !== undefined) return false;
   const kind = builtInOf(value);
   return kind === undefined || kind === "object" || kind === "nullObject" || value instanceof Error;
+}
+
+const cellWidth = 60;
+
+/** A text as one short line, for a table in the terminal. */
+export function shortCell(text: string): string {
+  const line = visibleLine(text).replace(/ {2,}/g, " ");
+  return line.length > cellWidth ? `${line.slice(0, cellWidth - 1)}…` : line;
 }
 
 /**

@@ -2,28 +2,24 @@
  * `maceken query`: evaluates an expression over a node's last durable state, in a process of its own. The node may be running and
  * is not disturbed.
  */
-import { installRuntime } from "../../async/install.ts";
-import { MaceKenError } from "../../base/error.ts";
-import { visibleLine } from "../../base/visible-text.ts";
-import { stopTracking } from "../../heap/changes/tracked-collections.ts";
 import { printView } from "../../observe/format/print-view.ts";
 import { plainOf } from "../../observe/format/plain-value.ts";
-import { csvCell, csvLine, itemsOf, rowOfItem, rowsOf } from "./query-rows.ts";
+import { csvCell, csvLine, itemsOf, rowOfItem, rowsOf, shortCell } from "./query-rows.ts";
 import { viewOf } from "../../observe/format/view.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { inPart, type NodeLogs, onlyForOnePart } from "../command/each-part.ts";
-import { withDirectory, withNode } from "../command/log-option.ts";
+import type { NodeLogs } from "../command/each-part.ts";
+import { withNode } from "../command/log-option.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { loadApp } from "../command/load-app.ts";
-import { parseMoment, type TurnOrTime } from "../command/moment-option.ts";
+import { parseMoment } from "../command/moment-option.ts";
+import { atOption, statesOf, warnOfOutdated } from "../command/node-states.ts";
 import { print, printJson, table } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { batchesOf, KeyProgress, printJsonItems } from "./long-output.ts";
-import { servicesOfParts } from "./query-services.ts";
+import { kindsOfParts, servicesOfParts } from "./query-services.ts";
 import { Spool } from "./spool.ts";
 import { evaluate, evaluateItems } from "./query-expression.ts";
-import { readDirectory, turnAt, whileRunning } from "../../observe/log/read-directory.ts";
 
 export const command: CommandSpec = {
   name: "query",
@@ -31,6 +27,8 @@ export const command: CommandSpec = {
   description: [
     "EXPRESSION is TypeScript. Each service is a variable, and `services` is a Map of all services, including the keyed ones. A",
     "list, Map or iterator is printed as a table with a column for each field. Private fields can be read.",
+    'Each kind is a variable too, and is also in `kinds`: a Map by path, as in `tickets.get("orgs/acme/tickets/17")`. It reads',
+    "only the keys of that kind, and has none that are being erased. `services.get` takes paths as well.",
     "The command reads the last durable state from disk, and discards any changes that the expression makes. It needs as much",
     "memory as the node, and delays none of the node's turns. It takes about 4 s for a million objects.",
     "`services` reads sleeping keys one at a time, after the awake ones. Iterate over it: `[...services]` needs memory for all of them.",
@@ -47,11 +45,7 @@ export const command: CommandSpec = {
       value: "FILE",
       help: "the app's module, so that methods and getters of its classes can be used",
     },
-    at: {
-      type: "string",
-      value: "TURN|TIME",
-      help: "query the state after this turn, or at this time, if `maceken log` still shows it",
-    },
+    at: atOption,
     skip: { type: "number", value: "N", min: 0, help: "leave out the first N items" },
     limit: { type: "number", value: "N", help: "show at most N items; default 100 for a table, otherwise all" },
     csv: { type: "boolean", help: "print CSV; strings that a spreadsheet would run get a leading apostrophe" },
@@ -62,57 +56,19 @@ export const command: CommandSpec = {
 };
 
 const tableRows = 100;
-const cellWidth = 60;
 const csvRowsInMemory = 5_000;
-/** Each part that is read on demand keeps a connection to the database. With more parts, their files are copied. */
-const maxConnections = 16;
-
-/** The state keeps its sorted files open, so they can be read after the node has replaced them, or the directory is gone. */
-async function stateIn(directory: string, at: TurnOrTime | undefined): Promise<KernelView> {
-  const { kernel } = await whileRunning(directory, () =>
-    readDirectory(directory, at && ("turn" in at ? at.turn : turnAt(directory, at.ms))),
-  );
-  return kernel.view;
-}
-
-/** Fails if a part cannot be read, because a count or a sum would be wrong without it. */
-async function statesOf({ parts, log, whole }: NodeLogs, at: TurnOrTime | undefined): Promise<KernelView[]> {
-  if (whole !== undefined && at !== undefined && "turn" in at) {
-    const { message, remedy } = onlyForOnePart(whole, "--at TURN");
-    throw new MaceKenError("MK_USAGE", message, {
-      remedy: `${remedy} For the whole node, give --at a time, as \`maceken log\` shows it.`,
-    });
-  }
-  const states: KernelView[] = [];
-  const needs = { fetchesOnDemand: parts.length <= maxConnections };
-  for (const { index, place } of parts) {
-    const read = withDirectory(place, log, (directory) => stateIn(directory, at), needs);
-    states.push(await read.catch((error: unknown) => Promise.reject(inPart(index, error))));
-  }
-  return states;
-}
-
-function warnOfOutdated(states: readonly KernelView[]): void {
-  const count = states.reduce((sum, { keys }) => sum + keys.asleep.countOutdated(), 0);
-  if (count === 0) return;
-  process.stderr.write(
-    `sleeping keys that are read as an earlier version has stored them: ${count.toLocaleString("en")}\n`,
-  );
-}
 
 async function run({ arguments: given, values, numbers, flags }: CommandInput, node: NodeLogs): Promise<number> {
   if (flags["csv"] === true && flags["json"] === true) throw usage(command, "use either --csv or --json");
   const at = parseMoment(command, values["at"]);
   if (values["app"] !== undefined) await loadApp(values["app"]);
-  installRuntime();
-  stopTracking();
-  const states = await statesOf(node, at);
-  warnOfOutdated(states);
+  const states: KernelView[] = [];
+  for await (const { kernel } of statesOf(node, at)) states.push(kernel.view);
+  warnOfOutdated(states.reduce((sum, { keys }) => sum + keys.asleep.countOutdated(), 0));
   const progress = new KeyProgress();
-  const services = servicesOfParts(states, (count, total) =>
-    count < total ? progress.show(count, total) : progress.end(),
-  );
-  const result = evaluate(given["EXPRESSION"]!, services);
+  const onProgress = (count: number, total: number): void =>
+    count < total ? progress.show(count, total) : progress.end();
+  const result = evaluate(given["EXPRESSION"]!, servicesOfParts(states, onProgress), kindsOfParts(states, onProgress));
   const found = itemsOf(result);
   if (found === undefined) {
     if (flags["csv"] === true) await print(csvLine([result]));
@@ -178,6 +134,5 @@ function cellText(value: unknown): string | number {
   if (typeof value === "number") return value;
   const text =
     typeof value === "string" ? value : printView(viewOf(value, { depth: 1, items: 5, stringUnits: 40, total: 50 }));
-  const line = visibleLine(text).replace(/ {2,}/g, " ");
-  return line.length > cellWidth ? `${line.slice(0, cellWidth - 1)}…` : line;
+  return shortCell(text);
 }

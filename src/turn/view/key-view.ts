@@ -14,7 +14,7 @@ import { erasureOf } from "../state/erasures.ts";
 import type { NodeState, DeadLetter } from "../state/node-state.ts";
 import type { WaitingCall } from "../state/suspended-call.ts";
 import { DamageView } from "./damage-view.ts";
-import { AwakeKey, SleepingKey, workOfKey } from "./found-keys.ts";
+import { AwakeKey, awakeKeys, mergeByName, SleepingKey, workOfKey } from "./found-keys.ts";
 import type { KeySource, NameQuery, ViewPage } from "./key-source.ts";
 import { firstNames } from "./name-pages.ts";
 import { countRows, firstRows, type FoundRow, type RowQuery } from "./row-pages.ts";
@@ -104,7 +104,11 @@ export class KeyView {
   /** Whether the key or its owner was erased, so that it is about to be removed. */
   isErasing(name: string): boolean {
     const { state } = this.#source;
-    return state.erasing !== undefined && erasureOf(state, this.kinds, name) !== undefined;
+    return this.hasErasures && erasureOf(state, this.kinds, name) !== undefined;
+  }
+
+  get hasErasures(): boolean {
+    return (this.#source.state.erasing?.size ?? 0) > 0;
   }
 
   count(): KeyCount {
@@ -144,6 +148,23 @@ export class KeyView {
     const { state } = this.#source;
     for (const [name, service] of state.keyed ?? []) yield new AwakeKey(state, name, service);
     yield* this.asleep.after("");
+  }
+
+  /**
+   * The keys of one kind, or those without a kind, whose stored names begin with `prefix`, in the order of those names. It reads no other
+   * sleepers, and leaves out the keys that are being erased. No turn may run meanwhile.
+   */
+  *ofKind(kinds: Kinds, kind: KindDefinition | undefined, prefix = ""): Generator<FoundKey, void> {
+    if (kind === undefined && kinds.unnamed !== undefined) return;
+    const { state } = this.#source;
+    const awake: string[] = [];
+    for (const name of state.keyed?.keys() ?? [])
+      if (name.startsWith(prefix) && kinds.keyOf(name)?.kind === kind) awake.push(name);
+    const sources: Iterable<FoundKey>[] = [
+      awakeKeys(state, awake.sort()),
+      ...(kind === undefined ? [""] : spacesOf(kind)).map((space) => this.asleep.withPrefix(space, prefix)),
+    ];
+    for (const key of sources.reduce(mergeByName)) if (erasureOf(state, kinds, key.name) === undefined) yield key;
   }
 
   read(name: string, options?: KeyReadOptions): KeyContent | undefined {

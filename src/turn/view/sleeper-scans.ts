@@ -2,10 +2,19 @@
  * The part of the view of keys that only concerns sleepers. A listing of timers or calls takes the heap's tables as they are, but cannot
  * decode a million keys at once, so it reads sleepers in one of these orders for as long as it can afford. Counting reads no file.
  */
+import type { KeyRange } from "../../base/sorted-files.ts";
 import { countSleepers, countTags } from "../sleep/sleeper-work.ts";
 import { countDueKeys } from "../sorted/code-tags.ts";
 import { queueRange, type SleepingEffect, sleepingEffectGroups, sleepingEffectsIn } from "../sorted/effect-entries.ts";
-import { allCalls, allSleepers, decodeTexts, sleeperKey, sleeperTag, workTag } from "../sorted/sleeper-format.ts";
+import {
+  allCalls,
+  allSleepers,
+  decodeTexts,
+  sleeperKey,
+  sleeperRange,
+  sleeperTag,
+  workTag,
+} from "../sorted/sleeper-format.ts";
 import { SleepingTimers } from "../sorted/sleeping-timers.ts";
 import type { SortedFailures } from "../sorted/sorted-failures.ts";
 import { SleepingKey } from "./found-keys.ts";
@@ -44,13 +53,23 @@ export class SleeperScans {
    * The sleepers behind the one with this name, in the order of the files; all of them for the empty name. Turns may run between
    * two of them, although a merge then removes the files that were being read.
    */
-  *after(name: string): Generator<FoundSleeper, void> {
+  after(name: string): Generator<FoundSleeper, void> {
+    return this.#inRange(allSleepers, name);
+  }
+
+  /** Like `after`, for the sleepers of one space (sorted/sleeper-format.ts) whose names begin with `prefix`. It reads no others. */
+  *withPrefix(space: string, prefix: string): Generator<FoundSleeper, void> {
+    if (countTags(this.#source.state, sleeperTag.space(space)) > 0)
+      yield* this.#inRange(sleeperRange(space, prefix), "");
+  }
+
+  *#inRange(whole: KeyRange, after: string): Generator<FoundSleeper, void> {
     const { state, sleepers } = this.#source;
-    let last = name;
+    let last = after;
     let files: unknown;
     while (state.sleep !== undefined && files !== state.sorted!.files) {
       files = state.sorted!.files;
-      const range = last === "" ? allSleepers : { ...allSleepers, from: `${sleeperKey(last)}\0` };
+      const range = last === "" ? whole : { ...whole, from: `${sleeperKey(last)}\0` };
       for (const sleeper of sleepers.all(range)) {
         last = sleeper.name;
         yield new SleepingKey(this.#source, sleeper);
