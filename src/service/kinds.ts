@@ -141,7 +141,12 @@ export class Kinds {
     for (const [listName, value] of Object.entries((type as { readonly lists?: object }).lists ?? {})) {
       const definition = definitionOfList(value);
       if (definition === undefined) continue;
-      lists.push({ id: `${kind.storedAs}.${listName}`, kind, definition, isGlobal: definition.isGlobal || owner === undefined });
+      lists.push({
+        id: `${kind.storedAs}.${listName}`,
+        kind,
+        definition,
+        isGlobal: definition.isGlobal || owner === undefined,
+      });
     }
     return new Kinds([...this.all.values(), kind], this.#named);
   }

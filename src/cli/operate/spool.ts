@@ -23,13 +23,16 @@ interface Run {
 export class Spool<T> {
   count = 0;
   readonly #compare: ((a: T, b: T) => number) | undefined;
+  readonly #directory: string;
   #runLength: number;
   readonly #runs: Run[] = [];
   #values: T[] = [];
   #file: number | undefined;
   #fileBytes = 0;
 
-  constructor(compare?: (a: T, b: T) => number, runLength = 20_000) {
+  /** `directory`: where the temporary file is made. */
+  constructor(compare?: (a: T, b: T) => number, runLength = 20_000, directory = tmpdir()) {
+    this.#directory = directory;
     this.#compare = compare;
     this.#runLength = runLength;
   }
@@ -47,7 +50,7 @@ export class Spool<T> {
   }
 
   #spill(): void {
-    this.#file ??= openNameless();
+    this.#file ??= openNameless(this.#directory);
     const values = this.#sortedValues();
     const chunks: Buffer[] = [];
     for (let at = 0; at < values.length; at += chunkLength) chunks.push(serialize(values.slice(at, at + chunkLength)));
@@ -85,8 +88,8 @@ export class Spool<T> {
 }
 
 /** The file holds the data of services, so it is removed at once, and goes with the process however that ends. */
-function openNameless(): number {
-  const path = join(tmpdir(), `maceken-${randomUUID()}`);
+function openNameless(directory: string): number {
+  const path = join(directory, `maceken-${randomUUID()}`);
   const file = openSync(path, "wx+", 0o600);
   unlinkSync(path);
   return file;

@@ -1,0 +1,150 @@
+/** `maceken sql`: runs a statement over a copy of a node's last durable state, in DuckDB. The node may be running and is not disturbed. */
+import { tmpdir, totalmem } from "node:os";
+import type * as DuckDb from "@duckdb/node-api";
+import { MaceKenError, messageOf } from "../../base/error.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode } from "../command/exit-codes.ts";
+import { withNode } from "../command/log-option.ts";
+import { parseMoment } from "../command/moment-option.ts";
+import { atOption } from "../command/node-states.ts";
+import { print, printJson, table } from "../command/output.ts";
+import { usage } from "../command/parse.ts";
+import { csvText } from "./cells.ts";
+import { MemoryDatabase, quoteName, storedType } from "./duckdb.ts";
+import { type NodeTables, readTables, type TableRequest } from "./read-tables.ts";
+import { formatRows, printAsCsv, printAsJson, printAsPlan, printAsTable, resultOf } from "./sql-result.ts";
+import type { SpooledTable } from "./table.ts";
+
+export const command: CommandSpec = {
+  name: "sql",
+  summary: "run SQL over a node's state, also while it is running",
+  description: [
+    "Each kind is a table, with a column for each parameter of its path and for each field. A named service is a table with",
+    "one row. Dates are timestamps in UTC, Sets and arrays are lists, and other objects and columns of mixed types are JSON.",
+    "The command reads the last durable state from disk, with the sleeping keys and without those that are being erased. It",
+    "changes nothing, and a statement can neither read nor write files. The SQL is that of DuckDB, which has to be installed:",
+    "`npm install @duckdb/node-api`. For a node with parts, --at needs a time.",
+  ].join("\n"),
+  arguments: [
+    { name: "DIR", help: "the data directory, or a backup" },
+    { name: "STATEMENT", optional: true, help: "one query; without it, the tables and their columns are listed" },
+  ],
+  options: {
+    at: atOption,
+    csv: { type: "boolean", help: "print CSV; strings that a spreadsheet would run get a leading apostrophe" },
+    json: { type: "boolean", help: "print a JSON array of rows: dates, bigints and refs as strings" },
+  },
+  example: 'maceken sql ./desk-data "SELECT plan, sum(minutes) FROM tickets JOIN orgs USING (org) GROUP BY 1"',
+  run,
+};
+
+/** The node may run on the same machine, so DuckDB gets only this share of its memory. */
+const memoryShare = 1 / 4;
+
+async function run(input: CommandInput): Promise<number> {
+  const { csv = false, json = false } = input.flags;
+  if (csv && json) throw usage(command, "use either --csv or --json");
+  const at = parseMoment(command, input.values["at"]);
+  const read = (request: Omit<TableRequest, "at">): Promise<NodeTables> =>
+    withNode(input, (node) => readTables(node, { ...request, at }), { fetchesOnDemand: true });
+  const statement = input.arguments["STATEMENT"];
+  if (statement === undefined) {
+    await printTables((await read({ spoolDirectory: undefined })).tables, input);
+    return exitCode.ok;
+  }
+  const database = await MemoryDatabase.open("`maceken sql`");
+  // A mistake of syntax is reported before a million keys are read.
+  const statements = await database.connection.extractStatements(statement).catch((error: unknown) => {
+    throw /Error: /.test(messageOf(error)) ? asSqlError(error) : usage(command, "the statement is empty");
+  });
+  const found = await read({ spoolDirectory: tmpdir(), choose: (names) => tablesIn(statement, names) });
+  const maxBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity) * memoryShare;
+  const answer = await database
+    .withMemoryLimit(maxBytes, tmpdir(), async () => {
+      for (const each of found.tables) await createTable(database, each);
+      await database.seal();
+      return runQuery(database, statements);
+    })
+    .catch((error: unknown) => Promise.reject(asSqlError(error, found)));
+  const result = resultOf(database.api, answer);
+  if (json) await printAsJson(result);
+  else if (csv) await printAsCsv(result);
+  else if (answer.statementType === database.api.StatementType.EXPLAIN) await printAsPlan(result);
+  else await printAsTable(result);
+  return exitCode.ok;
+}
+
+/** With these words, a statement can reach a table that it does not name. */
+const readsCatalog = /\b(?:show|pragma|information_schema|(?:duckdb|pg|pragma|sqlite)_\w+|query(?:_table)?\s*\()/i;
+
+/** The tables that the statement may read. A name in a string or a comment only costs time. */
+function tablesIn(statement: string, names: readonly string[]): readonly string[] {
+  if (readsCatalog.test(statement)) return names;
+  return names.filter((name) => new RegExp(`(?<!\\w)${name.replaceAll(".", "\\.")}(?!\\w)`, "i").test(statement));
+}
+
+/** A column without any value is an untyped NULL in a view, so that a report also runs on a day when no row has a date or a number there. */
+async function createTable(database: MemoryDatabase, source: SpooledTable): Promise<void> {
+  const name = quoteName(source.name);
+  const { columns } = source;
+  if (columns.every(({ type }) => type !== "NULL")) return database.load(name, source);
+  await database.connection.run("CREATE SCHEMA IF NOT EXISTS stored");
+  await database.load(`stored.${name}`, source);
+  const selected = columns.map((column) => (column.type === "NULL" ? "NULL AS " : "") + quoteName(column.name));
+  await database.connection.run(`CREATE VIEW ${name} AS SELECT ${selected.join(", ")} FROM stored.${name}`);
+}
+
+/** A change would only reach the copy, and would look as if it had worked. DuckDB turns a PIVOT into a CREATE and a query. */
+async function runQuery(
+  { api: { StatementType } }: MemoryDatabase,
+  statements: DuckDb.DuckDBExtractedStatements,
+): Promise<DuckDb.DuckDBMaterializedResult> {
+  const { SELECT, EXPLAIN, CALL, MULTI, CREATE } = StatementType;
+  for (let index = 0; ; index++) {
+    const prepared = await statements.prepare(index);
+    const isLast = index === statements.count - 1;
+    if (!(isLast ? [SELECT, EXPLAIN, CALL, MULTI] : [CREATE]).includes(prepared.statementType))
+      throw new MaceKenError("MK_QUERY_FAILED", "`maceken sql` runs one query, and changes nothing", {
+        remedy: "Give one SELECT. To change the state, send a message; to write files, use `maceken export`.",
+      });
+    const result = await prepared.run();
+    if (isLast) return result;
+  }
+}
+
+function asSqlError(error: unknown, found?: NodeTables): MaceKenError {
+  if (error instanceof MaceKenError) return error;
+  // DuckDB would advise to install an extension, which this command never does.
+  const message = messageOf(error)
+    .replace(/^Failed to extract statements: /, "")
+    .replace(/\s*Please try installing and loading[^]*/, " `maceken sql` loads no extensions.");
+  const remedy = ["Correct the statement; `maceken sql DIR` lists the tables and their columns."];
+  if (found !== undefined && message.includes("Table with name"))
+    remedy.push(`The tables are: ${found.names.join(", ")}.`);
+  for (const { name, rowCount } of found?.tables ?? [])
+    if (rowCount === 0) remedy.push(`${name} has no rows, so its fields are not known.`);
+  return new MaceKenError("MK_QUERY_FAILED", message.trim(), { remedy: remedy.join(" "), cause: error });
+}
+
+function printTables(tables: readonly SpooledTable[], { flags }: CommandInput): Promise<void> {
+  const listed = tables.map(({ name, path = null, rowCount, columns }) => ({
+    name,
+    path,
+    rows: rowCount,
+    columns: columns.map((column) => ({ name: column.name, type: storedType(column) })),
+  }));
+  if (flags["json"] === true) return printJson(listed);
+  if (flags["csv"] === true) {
+    const rows = listed.flatMap(({ name, columns }) => columns.map((column) => [name, column.name, column.type]));
+    return print([["table", "column", "type"], ...rows].map((row) => `${row.map(csvText).join(",")}\n`).join(""));
+  }
+  const texts = listed.map(({ name, path, rows, columns }) => {
+    const head = `${name}${path === null ? "" : ` (${path})`}: ${formatRows(rows)}`;
+    const lines = table(
+      ["  COLUMN", "TYPE"],
+      columns.map((column) => [`  ${column.name}`, column.type]),
+    );
+    return `${head}\n${lines}`;
+  });
+  return print(texts.length === 0 ? "no tables\n" : texts.join("\n"));
+}
