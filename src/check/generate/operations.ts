@@ -11,7 +11,7 @@ import { isYielding } from "../../service/effect.ts";
 import { type Parameter, parameterWithSchema, usersOf, valuesOfParameter } from "./parameters.ts";
 import { hasChoice, isKnown, unknownShape, unsupportedIn, type ValueShape } from "./shapes.ts";
 import { Sources } from "./sources.ts";
-import { type CallTarget, servicesToCall, targetsOf } from "./targets.ts";
+import { type CallTarget, keysAsHints, servicesToCall, targetsOf } from "./targets.ts";
 import { combinations, type Hints, noHints, valuesOfShape } from "./values.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 
@@ -46,6 +46,8 @@ export interface LeftOut {
 
 /** The limit for the calls of one operation in one state, for each user. */
 const maxCalls = 24;
+/** The limit for the further calls that pass one pair of existing keys. */
+const maxCallsWithKeys = 4;
 /** The limit for the successful results of one effect. Each result multiplies the runs. */
 const maxResults = 4;
 
@@ -196,9 +198,36 @@ export function callsToTry(
   const { target, method, parameters, literals, users } = operation;
   const hints = { ...ofState, literals };
   const lists = [servicesToCall(target, hints, state), ...parameters.map((each) => valuesOfParameter(each, hints))];
-  return combinations(lists, maxCalls).flatMap(([service, ...args]) => {
+  const withKeys = listsWithTwoKeys(operation, lists, state).flatMap((each) => combinations(each, maxCallsWithKeys));
+  const ordinary = combinations(lists, maxCalls);
+  const isNew = (values: unknown[]): boolean => !ordinary.some((each) => each.every((one, at) => one === values[at]));
+  return [...ordinary, ...withKeys.filter(isNew)].flatMap(([service, ...args]) => {
     const call = { node: target.node, service: service as string, method, args };
     return users.length === 0 ? [call] : users.map((user) => ({ ...call, user }));
+  });
+}
+
+/**
+ * A transfer gets past its checks only with two different keys that exist, and the first combinations of values seldom have both. So for each
+ * kind and each direction, this returns `lists` with two such keys in turn for the parameters that accept them.
+ */
+function listsWithTwoKeys(
+  { target, parameters }: ModelOperation,
+  [services, ...values]: readonly (readonly unknown[])[],
+  state: NodeState,
+): (readonly unknown[])[][] {
+  return keysAsHints(state, target.app).flatMap((first, _, all) => {
+    const second = all.find(({ where, value }) => where === first.where && value !== first.value);
+    if (second === undefined) return [];
+    const accepts = (parameter: Parameter): boolean =>
+      [first, second].every((key) => valuesOfParameter(parameter, { ...noHints, keys: [key] }).includes(key.value));
+    const accepting = parameters.filter(accepts);
+    if (accepting.length < 2) return [];
+    const withKeys = parameters.map((parameter, at) => {
+      const position = accepting.indexOf(parameter);
+      return position < 0 ? values[at]! : [(position % 2 === 0 ? first : second).value];
+    });
+    return [[services!, ...withKeys]];
   });
 }
 
