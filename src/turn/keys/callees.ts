@@ -12,7 +12,7 @@ import { waitFor, waitForDisk, waitForKey } from "../running/needs.ts";
 import type { CopyForReading } from "../sleep/read-copies.ts";
 import { erasureOf, formatErasure } from "../state/erasures.ts";
 import type { RequestMessage } from "../state/node-state.ts";
-import { asRejection, directLimits, overLimit, unrepeatable } from "./direct-rules.ts";
+import { asRejection, directLimits, overLimit, tooMuchLoaded, unrepeatable } from "./direct-rules.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { requireOwner } from "./required-owners.ts";
 
@@ -94,8 +94,7 @@ export class Callees {
 
   #countBytes(bytes: number, what: string): void {
     const { maxLoadedBytes = Infinity } = this.#turn.ports;
-    if (this.#loadedBytes > 0 && this.#loadedBytes + bytes > maxLoadedBytes)
-      throw overLimit(what, `a turn can load at most ${maxLoadedBytes} bytes of sleeping keys`);
+    if (this.#loadedBytes > 0 && this.#loadedBytes + bytes > maxLoadedBytes) throw tooMuchLoaded(what, maxLoadedBytes);
     this.#loadedBytes += bytes;
   }
 

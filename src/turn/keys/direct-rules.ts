@@ -23,6 +23,15 @@ export function overLimit(what: string, limit: string): MaceKenError {
   return directRefused(what, limit, "Do the work in several turns, for example one for each page of a list.");
 }
 
+/** This limit strikes only when keys sleep, and also in a join, which cannot be divided into turns. */
+export function tooMuchLoaded(what: string, maxBytes: number): MaceKenError {
+  return directRefused(
+    what,
+    `a turn can load at most ${maxBytes} bytes of sleeping keys`,
+    "Call fewer keys, or keep large values in keys of their own. The limit is a quarter of --awake-memory, up to 16 MiB.",
+  );
+}
+
 /** For a turn that calls other keys each time it runs, and so never comes to an end. */
 export function unrepeatable(what: string, limit: string): MaceKenError {
   const why = `${limit}, because it has called other keys in each of its runs. Its choice depends on Math.random(), the clock or a variable outside of the state`;
