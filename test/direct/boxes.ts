@@ -1,5 +1,15 @@
 /** An app whose keys run the functions that a test gives them, so that each test shows its whole program. */
-import { app, type AppOptions, direct, effect, list, type Messages, Service, watch } from "#maceken/index.js";
+import {
+  app,
+  type AppOptions,
+  direct,
+  effect,
+  list,
+  type Messages,
+  type Outcome,
+  Service,
+  watch,
+} from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { z } from "zod";
 
@@ -14,7 +24,7 @@ export const hooks: Partial<Record<"made" | "born" | "restarted" | "reaction" | 
   {};
 
 export class Box extends Service<typeof effects> {
-  static readonly messages: Messages<Box, Omit<Box, "background" | "unlisted">> = {
+  static readonly messages: Messages<Box, Omit<Box, "background" | "unlisted" | "runOutcome">> = {
     make: { creates: true },
     run: true,
     read: { readOnly: true },
@@ -65,6 +75,9 @@ export class Box extends Service<typeof effects> {
   }
   read(code: number): any {
     return codes[code]!(this);
+  }
+  runOutcome({ value }: Outcome<number>) {
+    this.run(value!);
   }
   async later(before: number, after: number) {
     codes[before]!(this);

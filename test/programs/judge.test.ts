@@ -13,6 +13,8 @@ import { runProgram } from "./run.ts";
 const item = "orgs/a/items/1";
 const tell = { op: "tell", to: "hub", via: "plain", body: [] } as const;
 const timers = [5, 10].map((ms) => ({ op: "timer", ms, body: [] }) as const);
+const write = { op: "write" } as const;
+const transaction = ["/items/1", "/items/2"].map((callee) => ({ op: "direct", callee, body: [write] }) as const);
 const program: Program = {
   ...{ seed: 1, parts: 1, sleep: "never", holds: false, nightMs: 15_000, born: [] },
   ...{ fair: true, limits: { backlogBytes: 8_000 } },
@@ -31,6 +33,10 @@ const program: Program = {
     { op: "request", client: "key", to: item, via: "plain", body: [{ op: "read" }, { op: "erase" }] },
     { op: "request", client: "key", to: "orgs/b", via: "plain", body: [tell, { ...tell, to: "loose" }, ...timers] },
     { op: "backlog", of: "timers", isShort: true },
+    { op: "request", client: "key", to: "orgs/c/items/1", via: "plain", body: [write, { op: "label" }] },
+    { op: "request", client: "key", to: "orgs/c/items/2", via: "plain", body: [write, write] },
+    { op: "request", client: "key", to: "orgs/c", via: "plain", body: [...transaction, { op: "join" }] },
+    { op: "request", client: "key", to: "hub", via: "plain", body: [{ op: "read" }] },
   ],
 };
 const run = await runProgram(program);
@@ -92,6 +98,17 @@ const plants: Readonly<Record<string, Plant>> = {
   "13: code of an erased key has run": (entry) => set(entry("left", "r2.0"), { attempt: 999 }),
   "13: a key has appeared below an owner that does not exist": (_, ledger) =>
     set(bornOf(ledger, "orgs/a"), { key: "orgs/z" }),
+  "15: two keys are in one group of a unique list": (entry) =>
+    set(entry("write", "r8.0"), { what: "label", value: entry("label", "r7.1").value }),
+  "15: a join has seen another state than the turns have left": (entry) =>
+    Object.assign(entry("peeked", "r9.2 /items/1").value!, { text: entry("write", "r7.0").value }),
+  "15: a direct call has returned without running in that turn": (entry) =>
+    set(entry("called", "r9.1"), { what: "other" }),
+  "15: a failed direct call has left a trace": (entry) => set(entry("returned", "r9.1"), { what: "failed" }),
+  "15: a read has seen half of a turn": (entry) => {
+    const rows = [entry("write", "r9.0.0"), entry("write", "r8.1")].map(({ key, value }) => `${key} ${value}`);
+    set(entry("read", "r10.0"), { value: rows });
+  },
 };
 
 test("the judge accepts the real run", () => {

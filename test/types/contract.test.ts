@@ -39,6 +39,7 @@ before(() => {
   cpSync(join(repository, "test/types/generic-uses.ts"), join(project, "generic-uses.ts"));
   cpSync(join(repository, "test/types/temporal-uses.ts"), join(project, "temporal-uses.ts"));
   cpSync(join(repository, "test/types/option-readers.ts"), join(project, "option-readers.ts"));
+  cpSync(join(repository, "test/types/direct-uses.ts"), join(project, "direct-uses.ts"));
   writeFiles(project, {
     "unmarked.ts": uses.replaceAll("@ts-expect-error", "refused:"),
     "kind-clients.ts": kindClients,
@@ -58,6 +59,7 @@ before(() => {
       "generic-uses.ts",
       "temporal-uses.ts",
       "option-readers.ts",
+      "direct-uses.ts",
       "signal.ts",
     ],
     {
@@ -89,7 +91,7 @@ test("the package's own declarations are whole", () => {
 });
 
 test("an app's own declarations can be emitted", () => {
-  const { ok, output } = typeCheck(project, ["uses.ts", "kind-clients.ts", "generic-uses.ts"], {
+  const { ok, output } = typeCheck(project, ["uses.ts", "kind-clients.ts", "generic-uses.ts", "direct-uses.ts"], {
     noEmit: false,
     declaration: true,
     emitDeclarationOnly: true,

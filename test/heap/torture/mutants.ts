@@ -109,8 +109,8 @@ export const mutants: readonly Mutant[] = [
   {
     name: "recovery of a Set forgets what was deleted",
     file: "heap/loading/change-reader.js",
-    text: "delete: (key) => void setDelete.call(object, key)",
-    fault: "delete: () => undefined",
+    text: "setDelete.call(object, key);",
+    fault: "",
   },
 ];
 
