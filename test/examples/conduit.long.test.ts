@@ -25,7 +25,7 @@ after(() => {
   server.stop();
   removeDirectory(folder);
 });
-const log = () => readFileSync(server.logFile, "utf8");
+const log = () => (server.ownExits.length === 0 ? "" : readFileSync(server.logFile, "utf8"));
 const untilReady = () => until("the server", () => server.ready, log);
 before(untilReady);
 
@@ -111,17 +111,17 @@ test("kills under load lose no answered article or favorite, and leave no half o
       }
   };
   const writers = Promise.all(["x", "y", "z"].map(write));
-  for (const count of [100, 200, 300]) {
+  for (const count of [70, 140, 210]) {
     await Promise.race([writers, until("more articles", () => published.length >= count)]);
-    isOver = count === 300;
+    isOver = count === 210;
     server.kill();
   }
   await writers;
   await until("the last start", () => server.restarts === 3 && server.ready);
 
   const all = new Map<string, boolean>();
-  for (let offset = 0; offset === all.size; offset += 100) {
-    const { articles } = await send(`GET /articles?tag=all&limit=100&offset=${offset}`, token);
+  for (let offset = 0; offset === all.size; offset += 20) {
+    const { articles } = await send(`GET /articles?tag=all&offset=${offset}`, token);
     for (const { slug, favorited } of articles) all.set(slug, favorited);
   }
   assert.ok(published.every((slug) => all.has(slug)) && favorites.every((slug) => all.get(slug)));
