@@ -1,4 +1,4 @@
-import { app, ref, Service, type Messages } from "maceken";
+import { app, direct, ref, Service, type Messages } from "maceken";
 import { Order } from "./order.ts";
 import type { Item, Stock } from "./stock.ts";
 
@@ -20,7 +20,8 @@ export class Customer extends Service {
     await ref<Stock>("stock/stock").take(item, count);
     const id = ++this.placed; // continues here, also after a restart
     this.items += count;
-    await ref(Order, this.name, `${id}`).create(`${count} × ${item}`);
+    // The customer and the new order change in one transaction.
+    direct(Order, this.name, `${id}`).create(`${count} × ${item}`);
     return id; // sent when all of this is on disk
   }
   latest(after?: string) {
