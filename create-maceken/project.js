@@ -66,13 +66,14 @@ function copyFiles(here, folder, framework) {
   const copy = (from, to = "") => copyTree(join(here, from), join(folder, to));
   if (framework === undefined) copy("template");
   else {
-    for (const name of ["gitignore", "tsconfig.json"]) copy(`template/${name}`, name);
+    for (const name of ["gitignore", "run-tests.js", "tsconfig.json"]) copy(`template/${name}`, name);
     if (framework === "agent") for (const name of ["dev.js", "upgrade-check.js"]) copy(`with/shared/${name}`, name);
     else copy("with/shared");
     copy(`with/${framework}`);
   }
   // npm leaves files called .gitignore out of packages.
   renameSync(join(folder, "gitignore"), join(folder, ".gitignore"));
+  copy("page/steady.js", "public/steady.js");
   if (framework === "agent") return appendFileSync(join(folder, ".gitignore"), ".env\n");
   if (framework === "next") {
     appendFileSync(join(folder, ".gitignore"), ".next/\nnext-env.d.ts\n*.tsbuildinfo\n");

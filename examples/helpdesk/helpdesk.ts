@@ -1,5 +1,5 @@
 // A help desk for many customers. Each customer is an organisation, and its tickets are keys below it.
-import { app, list, type Messages, ref, Service } from "maceken";
+import { app, direct, list, type Messages, Service, type Timer } from "maceken";
 import { z } from "zod";
 import { toCsv } from "./csv.ts";
 import { effects } from "./effects.ts";
@@ -43,29 +43,32 @@ export class Org extends Service<typeof effects> {
   }
 
   /** Returns the ID of the new ticket. */
-  open(title: string, priority: Priority) {
+  open(title: string, priority: Priority): string {
     this.lastTicket++;
-    return ref(Ticket, this.id, `${this.lastTicket}`).create(title, priority);
+    // `direct` runs the ticket's message in this turn, so the counter and the ticket are stored together or not at all.
+    return direct(Ticket, this.id, `${this.lastTicket}`).create(title, priority);
   }
 
   /** Everything that the page shows, in one answer, so that the rows and the counts agree. */
   overview(status: Status, after?: string) {
     const { byStatus } = Ticket.lists; // has only the tickets of this organisation
+    const { rows, next } = byStatus(status).page({ reverse: true, limit: 10, after });
     return {
       name: this.name,
       counts: { open: byStatus("open").count(), late: byStatus("late").count(), closed: byStatus("closed").count() },
-      ...byStatus(status).page({ reverse: true, limit: 10, after }),
+      rows: this.ticketsOf(rows),
+      next,
     };
   }
 
   /** One piece of the export. The caller asks for the next piece with `next`, until there is none. */
   csv(after?: string) {
     const { rows, next } = Ticket.lists.all().page({ limit: 1000, after });
-    return { text: toCsv(rows, { hasHeader: after === undefined }), next };
+    return { text: toCsv(this.ticketsOf(rows), { hasHeader: after === undefined }), next };
   }
 
-  async escalate(id: string, title: string): Promise<void> {
-    await this.turn.outside("mail", this.email, `Ticket ${id} is late`, title);
+  escalate(id: string, title: string): void {
+    this.turn.outside("mail", this.email, `Ticket ${id} is late`, title);
   }
 
   /** Stores a last export, and then deletes the customer. After a crash, the loop continues where it was. */
@@ -76,7 +79,7 @@ export class Org extends Service<typeof effects> {
     try {
       for await (const rows of Ticket.lists.all().pages({ limit: 1000 })) {
         files++;
-        await this.turn.outside("store", folder, `${files}.csv`, toCsv(rows, { hasHeader: true }));
+        await this.turn.outside("store", folder, `${files}.csv`, toCsv(this.ticketsOf(rows), { hasHeader: true }));
       }
     } finally {
       this.isLeaving = false; // if the export fails, the customer stays and can try again
@@ -84,14 +87,24 @@ export class Org extends Service<typeof effects> {
     this.turn.outside("mail", this.email, "Your help desk is deleted", `Your last export is ${folder}.`);
     this.turn.erase(); // the organisation, its tickets and their timers
   }
+
+  /** A join: the lists have only IDs, and the tickets supply the rest. It wakes no ticket, and a live page follows each of them. */
+  private ticketsOf(ids: readonly string[]): TicketRow[] {
+    return ids.map((id) => direct(Ticket, this.id, id).summary());
+  }
 }
 
 export class Ticket extends Service {
-  static readonly messages: Messages<Ticket> = { create: { creates: true, from: "peers" }, close: true };
+  static readonly messages: Messages<Ticket> = {
+    create: { creates: true, from: "peers" },
+    summary: { readOnly: true, from: "peers" },
+    close: true,
+    reopen: true,
+  };
   // The node stores the rows in the same turn as the ticket, so no code has to update them.
   static readonly lists = {
-    all: list((ticket: Ticket) => ({ order: Number(ticket.id), row: rowOf(ticket) })),
-    byStatus: list((ticket: Ticket) => ({ group: [ticket.status], order: Number(ticket.id), row: rowOf(ticket) })),
+    all: list((ticket: Ticket) => ({ order: Number(ticket.id), row: ticket.id })),
+    byStatus: list((ticket: Ticket) => ({ group: [ticket.status], order: Number(ticket.id), row: ticket.id })),
   };
   readonly org: string;
   readonly id: string;
@@ -99,6 +112,7 @@ export class Ticket extends Service {
   priority: Priority = "normal";
   status: Status = "open";
   openedAt = 0;
+  deadline: Timer | undefined;
 
   constructor(org: string, id: string) {
     super();
@@ -110,26 +124,35 @@ export class Ticket extends Service {
     this.title = title;
     this.priority = priority;
     this.openedAt = this.turn.now();
-    this.turn.schedule(this.escalateIfOpen, timeToClose[priority]);
+    this.deadline = this.turn.schedule(this.escalateIfOpen, timeToClose[priority]);
     return this.id;
+  }
+
+  summary(): TicketRow {
+    const { id, title, priority, status, openedAt } = this;
+    return { id, title, priority, status, openedAt };
   }
 
   close(): void {
     this.status = "closed";
+    this.deadline?.cancel();
+  }
+
+  /** The time to close the ticket begins again. */
+  reopen(): void {
+    if (this.status !== "closed") return;
+    this.status = "open";
+    this.deadline = this.turn.schedule(this.escalateIfOpen, timeToClose[this.priority]);
   }
 
   private escalateIfOpen(): void {
     if (this.status !== "open") return;
     this.status = "late";
-    ref(Org, this.org).escalate(this.id, this.title);
+    direct(Org, this.org).escalate(this.id, this.title);
   }
 }
 
 export type TicketRow = Pick<Ticket, "id" | "title" | "priority" | "status" | "openedAt">;
-
-function rowOf({ id, title, priority, status, openedAt }: Ticket): TicketRow {
-  return { id, title, priority, status, openedAt };
-}
 
 export default app({ version: 1, fair: true })
   .keyed("orgs/:org", Org)

@@ -39,7 +39,7 @@ const maceken = "node_modules/maceken/dist/bundle/maceken.js";
 const { NODE_TEST_CONTEXT: _, NODE_OPTIONS: __, MODEL_URL: ___, HOST: ____, CHAT_DATA: _____, ...env } = process.env;
 
 before(async () => {
-  const packages = ["ai", "@ai-sdk", "esbuild", "react", "react-dom", "zod", "@types"];
+  const packages = ["ai", "@ai-sdk", "esbuild", "react", "react-dom", "zod", "@types", "markdown-it"];
   installedProject(root, packInto(root), packages);
   await runNode([maceken, "new", "chat", "--with", "agent"], root);
   renameSync(join(root, "node_modules"), join(folder, "node_modules"));
@@ -401,7 +401,7 @@ describe("the chat in Chromium", { skip: chromium === undefined }, () => {
 });
 
 test("the project's own tests pass, and its types", async () => {
-  const printed = await runNode(["--import", "maceken/register", "--test", "chat.test.ts", "model.test.ts"]);
-  assert.match(printed, /pass 15\n/);
+  const printed = await runNode(["run-tests.js"]);
+  assert.match(printed, /pass 26\n/);
   await runNode([join(repository, "node_modules/typescript/bin/tsc")]);
 });

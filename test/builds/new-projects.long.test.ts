@@ -63,7 +63,7 @@ for (const framework of [undefined, "express", "hono", "next"]) {
     await shows(/No\. 1\b[^]*shipped/);
     if (framework === undefined) await demandOnlyThePage(url);
     await project.kill();
-    assert.match(await project.run(["--import", "maceken/register", "--test", "shop.test.ts"]), /pass [23]\n/);
+    assert.match(await project.run(["run-tests.js"]), /pass [23]\n/);
     if (framework === "next") await project.build();
   });
 }

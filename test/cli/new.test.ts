@@ -108,3 +108,8 @@ test("`npm create` takes a framework in each way that npm passes it on, and refu
     assert.equal(/^\.env$/m.test(readFileSync(join(cwd, "shop/.gitignore"), "utf8")), dependency === "ai");
   }
 });
+
+test("the help desk has the templates' protection against misplaced clicks", () => {
+  const read = (path: string): string => readFileSync(join(repository, path, "steady.js"), "utf8").replace(/\s+/g, "");
+  assert.equal(read("examples/helpdesk/public"), read("create-maceken/page"));
+});

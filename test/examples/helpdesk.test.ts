@@ -65,6 +65,19 @@ for (const parts of [1, 4])
       assert.deepEqual((await desk.acme.overview("late")).counts, { open: 1, late: 1, closed: 1 });
     });
 
+    test("a reopened ticket gets its whole time again, and a second reopening changes nothing", async () => {
+      await using desk = await startHelpdesk(parts);
+      await desk.acme.open("printer", "normal");
+      await desk.ticket("1").close();
+      await desk.system.advance("3 h");
+      await desk.ticket("1").reopen();
+      await desk.system.advance("3 h");
+      await desk.ticket("1").reopen();
+      assert.deepEqual((await desk.acme.overview("open")).counts, { open: 1, late: 0, closed: 0 });
+      await desk.system.advance("2 h");
+      assert.deepEqual(desk.mails, ["help@acme.test: Ticket 1 is late"]);
+    });
+
     test("a request reaches only the organisation of its access key, and only the messages for customers", async () => {
       await using desk = await startHelpdesk(parts);
       await desk.acme.open("secret", "normal");

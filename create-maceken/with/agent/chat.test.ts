@@ -54,6 +54,31 @@ test("a tool that is declined does not run, and the model learns why", async () 
   assert.match(JSON.stringify(think.mock.calls[1]!.arguments[1].at(-1)), /the user has declined/);
 });
 
+test("a message during an approval declines it with that reason", async () => {
+  const think = mock.fn(using(refundCall));
+  await using system = await startSystem({ app }, { effects: { app: { think } } });
+  const chat = system.client("app/chats")("ann", "1");
+  await chat.say("Refund it");
+  await chat.decide(2, false, "Only half of it");
+  assert.match(JSON.stringify(think.mock.calls[1]!.arguments[1].at(-1)), /declined.*Only half of it/);
+});
+
+test("a refund that is never confirmed may have been paid, and its repetition has the same key", async () => {
+  const refund = mock.fn(async (): Promise<string> => Promise.reject(new Error("socket hang up")));
+  await using system = await startSystem({ app }, { effects: { app: { think: using(refundCall), refund } } });
+  const chat = system.client("app/chats")("ann", "1");
+  for (const position of [2, 6, 10]) {
+    await chat.say("Refund it");
+    await chat.decide(position, true);
+    await system.advance("1 h");
+    refund.mock.mockImplementation(async () => "Refunded.");
+  }
+  const [first, second, third] = (await chat.view(20)).entries.filter((entry) => entry.type === "tool");
+  assert.match(first!.result, /socket hang up[^]*may have been done/);
+  assert.equal(second!.idempotencyKey, first!.idempotencyKey);
+  assert.notEqual(third!.idempotencyKey, first!.idempotencyKey);
+});
+
 test("Stop while a tool waits for approval runs no tool, and leaves a result for each call", async () => {
   await using system = await startSystem({ app }, { effects: { app: { think: using(refundCall, findCall) } } });
   const chat = system.client("app/chats")("ann", "1");

@@ -1,19 +1,20 @@
 // The call of the model, as an effect that yields its tokens. MODEL_URL chooses the provider; without it, a stand-in answers.
 import { createOpenAICompatible } from "@ai-sdk/openai-compatible";
-import { APICallError, streamText, type LanguageModel, type ModelMessage } from "ai";
+import { APICallError, asSchema, jsonSchema, streamText, type LanguageModel, type ModelMessage, type ToolSet } from "ai";
 import { effect, Rejection, type EffectContext } from "maceken";
+import { messagesFor, sizeOf, type Limits } from "./history.ts";
 import { listenOnLoopback, standInModel } from "./stand-in-model.ts";
 import { tools, type ToolCall } from "./tools.ts";
 
-const instructions = "You help the support team of a shop. Use the tools, and answer briefly in plain text.";
+const instructions = "You help the support team of a shop. Use the tools, and answer briefly. You may use Markdown.";
 
 export interface Reply {
   readonly type: "reply";
   readonly messages: ModelMessage[];
   readonly calls: ToolCall[];
 }
-/** "again" takes back all text so far. A reply is the last part. */
-export type Part = { readonly type: "text"; readonly text: string } | { readonly type: "again" } | Reply;
+/** "waiting" says why nothing comes, or with an empty text that the model is alive. "again" takes back all text so far. A reply is the last part. */
+export type Part = { readonly type: "text" | "reasoning" | "waiting"; readonly text: string } | { readonly type: "again" } | Reply;
 
 export const think = effect(
   async function* ({ signal, last }: EffectContext<Part>, _user: string, history: ModelMessage[]): AsyncGenerator<Part> {
@@ -21,10 +22,30 @@ export const think = effect(
     if (last?.type === "reply") return;
     // A model cannot continue where it was. The old text stays on the page until the new one begins.
     let hasOldText = last !== undefined;
-    for await (const part of ask(await chooseModel(), history, signal)) {
-      if (hasOldText) yield { type: "again" };
-      hasOldText = false;
-      yield part;
+    const model = await chooseModel();
+    let limits: Limits | undefined = { maxCharacters: 200_000, hasReasoning: true };
+    while (true) {
+      try {
+        for await (const part of ask(model, messagesFor(history, limits), signal)) {
+          if (hasOldText && part.type !== "waiting") {
+            yield { type: "again" };
+            hasOldText = false;
+          }
+          yield part;
+        }
+        return;
+      } catch (error) {
+        if (error instanceof Rejection || signal.aborted) throw error;
+        const { reason, isRefusal, isFinal, retryAfterMs } = readError(error);
+        limits = isRefusal ? lessThan(limits, history, reason) : undefined;
+        hasOldText = true;
+        if (limits !== undefined) continue;
+        // The node does not repeat a Rejection, and it waits for `retryAfterMs` before it repeats another error.
+        if (isRefusal || isFinal) throw new Rejection(reason);
+        const wait = retryAfterMs > 90_000 ? `in ${Math.round(retryAfterMs / 60_000)} minutes` : "shortly";
+        yield { type: "waiting", text: `Trying again ${wait}, after this error: ${reason}` };
+        throw Object.assign(new Error(reason), retryAfterMs > 0 && { retryAfterMs });
+      }
     }
   },
   {
@@ -36,28 +57,62 @@ export const think = effect(
   },
 );
 
+/** The SDK checks each input, but passes it on as the model has written it, so that tools.ts can check it again. */
+const toolsForModel: ToolSet = {};
+for (const [name, tool] of Object.entries(tools)) {
+  const schema = asSchema<unknown>(tool.inputSchema);
+  const validate = async (value: unknown) => ({ ...(await schema.validate!(value)), value });
+  toolsForModel[name] = { description: tool.description, inputSchema: jsonSchema(() => schema.jsonSchema, { validate }) } as ToolSet[string];
+}
+
 async function* ask(model: LanguageModel, messages: ModelMessage[], abortSignal: AbortSignal): AsyncGenerator<Part> {
   // The node repeats failed calls and reports their errors, so the SDK does neither.
-  const result = streamText({ model, instructions, tools, messages, abortSignal, maxRetries: 0, onError() {} });
+  const settings = { maxRetries: 0, onError() {}, include: { rawChunks: true } };
+  const result = streamText({ model, instructions, tools: toolsForModel, messages, abortSignal, ...settings });
   const calls: ToolCall[] = [];
+  let aliveAt = 0;
   for await (const part of result.stream) {
-    if (part.type === "error") throw errorForNode(part.error);
+    if (part.type === "error") throw part.error;
     if (part.type === "text-delta") yield { type: "text", text: part.text };
+    if (part.type === "reasoning-delta") yield { type: "reasoning", text: part.text };
+    // Anything else that arrives, such as the long input of a tool, also shows that the model is not silent.
+    if (part.type === "raw" && performance.now() > aliveAt + 1_000) {
+      aliveAt = performance.now();
+      yield { type: "waiting", text: "" };
+    }
     // The SDK itself answers a call of an unknown tool, or with invalid input. It marks these as dynamic.
     if (part.type === "tool-call" && !part.dynamic)
-      calls.push({ toolCallId: part.toolCallId, toolName: part.toolName, input: part.input });
+      calls.push({ toolCallId: part.toolCallId, toolName: part.toolName, input: part.input } as ToolCall);
   }
   abortSignal.throwIfAborted();
+  // No call of an unfinished answer may run.
+  const end = await result.finishReason;
+  if (end === "length") throw new Rejection("the answer was cut off at its limit of length");
+  if (end === "content-filter") throw new Rejection("the provider's content filter has stopped the answer");
+  if (end !== "stop" && end !== "tool-calls") throw new Rejection(`the answer has ended early (${await result.rawFinishReason})`);
   yield { type: "reply", messages: await result.responseMessages, calls };
 }
 
-/** The node does not repeat a Rejection, and it waits for `retryAfterMs` before it repeats another error. */
-function errorForNode(error: unknown): unknown {
-  if (!APICallError.isInstance(error)) return error;
-  const status = error.statusCode ?? 0;
-  if (status >= 400 && !error.isRetryable) return new Rejection(`status ${status}: ${error.message}`);
-  const seconds = Number(error.responseHeaders?.["retry-after"]);
-  return seconds > 0 ? Object.assign(error, { retryAfterMs: seconds * 1_000 }) : error;
+/** `isRefusal`: the provider may accept other messages. `isFinal`: another try would fail too. */
+function readError(error: unknown) {
+  const call = APICallError.isInstance(error) ? error : undefined;
+  const status = call?.statusCode ?? 0;
+  // The SDK understands only errors of OpenAI's shape, and an error in a stream need not be an Error.
+  const body = call?.data === undefined ? call?.responseBody : undefined;
+  const said = /"message":\s*"([^"\\]+)"/.exec(body ?? "")?.[1] || body || ((error as Error | null)?.message ?? JSON.stringify(error));
+  const reason = (status >= 400 ? `status ${status}: ${said}` : said).slice(0, 1_000);
+  const isRefusal = [400, 413, 422].includes(status) || /context.(length|size|window)|prompt is too long/i.test(reason);
+  const isFinal = (status >= 400 && !call!.isRetryable) || /insufficient_quota/.test(call?.responseBody ?? "");
+  const after = call?.responseHeaders?.["retry-after"] ?? "";
+  return { reason, isRefusal, isFinal, retryAfterMs: Number(after) * 1_000 || Date.parse(after) - Date.now() };
+}
+
+/** The limits for the next request after a refusal. Undefined if there is nothing more to leave out. */
+function lessThan(limits: Limits, history: ModelMessage[], reason: string): Limits | undefined {
+  const size = sizeOf(messagesFor(history, limits));
+  const choices = [{ ...limits, maxCharacters: size / 2 }, { ...limits, hasReasoning: false }];
+  if (/reasoning|thinking/i.test(reason)) choices.reverse();
+  return choices.find((choice) => sizeOf(messagesFor(history, choice)) < size);
 }
 
 let standIn: Promise<string> | undefined;
@@ -84,5 +139,7 @@ function readProvider() {
   const model = url?.searchParams.get("model");
   if (!url?.protocol.startsWith("http") || !model)
     throw new Rejection("MODEL_URL must have the form https://KEY@HOST/PATH?model=NAME");
-  return { name: "provider", baseURL: url.origin + url.pathname, apiKey: decodeURIComponent(url.username), model };
+  url.searchParams.delete("model");
+  const queryParams = Object.fromEntries(url.searchParams); // such as api-version
+  return { name: "provider", baseURL: url.origin + url.pathname, apiKey: decodeURIComponent(url.username), queryParams, model };
 }

@@ -20,6 +20,7 @@ const { outputFiles } = await build({
 const files = new Map([
   ["/", { type: "text/html", read: () => readFileSync("public/index.html", "utf8") }],
   ["/page.css", { type: "text/css", read: () => readFileSync("public/page.css", "utf8") }],
+  ["/steady.js", { type: "text/javascript", read: () => readFileSync("public/steady.js", "utf8") }],
   ["/page.js", { type: "text/javascript", read: () => outputFiles[0]!.text }],
 ]);
 

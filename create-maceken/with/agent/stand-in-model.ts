@@ -16,11 +16,11 @@ export interface Answer {
 }
 
 const openings = ["Gladly.", "Of course.", "Certainly.", "Here you are."];
-const explanation = `I am not a language model, but a script that stands in for one, so this is all that I can say.
+const explanation = `I am not a language model, but a script that stands in for one, so this is **all** that I can say.
 
 Each of these words was written to disk before you saw it. Reload the page now, and the answer goes on. Kill the server, and the chat is still there when it comes back. A model cannot continue in the middle of a sentence, so it is asked again, and the new answer replaces this one. The two are never mixed.
 
-I also react to the words "order", "refund" and "mail". A refund waits for your approval for as long as you like, and is paid once, whenever you kill the server.`;
+I also react to the words \`order\`, \`refund\` and \`mail\`. A refund waits for your approval for as long as you like, and is paid once, whenever you kill the server.`;
 
 export function preparedAnswer({ messages }: Request): Answer {
   const { role, content } = messages.at(-1)!;

@@ -12,7 +12,7 @@ let timer;
 function start() {
   server = spawn(process.execPath, args.slice(watches ? 1 : 0), {
     stdio: ["inherit", "inherit", "pipe"],
-    env: { ...process.env, MAY_BE_KILLED: "1" },
+    env: { NODE_ENV: "development", ...process.env, MAY_BE_KILLED: "1" },
   });
   let lastErrorAt = 0;
   server.stderr.on("data", (text) => {

@@ -22,7 +22,8 @@ const action = (run) => async (event) => {
   try {
     await run(event.target);
   } catch (error) {
-    notify(error.message);
+    const mayHaveRun = error.code === "MK_CLIENT_UNREACHABLE" && !error.certainlyDidNotRun;
+    notify(mayHaveRun ? `There was no answer, so check whether this was done. (${error.message})` : error.message);
   } finally {
     button.disabled = false;
   }
@@ -81,7 +82,12 @@ async function showDesk(accessKey) {
       tab.ariaPressed = `${tab.dataset.status === status}`;
       tab.querySelector("b").textContent = counts[tab.dataset.status].toLocaleString();
     }
-    $("tickets").replaceChildren(...rows.map(drawTicket));
+    // Rows that stay are not touched, because a click is lost if its button is replaced while the mouse button is down.
+    const list = $("tickets");
+    const wanted = rows.map(drawTicket);
+    for (const row of [...list.children]) if (!wanted.includes(row)) row.remove();
+    for (const [at, row] of wanted.entries())
+      if (list.children[at] !== row) list.insertBefore(row, list.children[at] ?? null);
     $("page-number").textContent = `Page ${cursors.length + 1}`;
     $("newer").disabled = cursors.length === 0;
     $("older").disabled = next === undefined;
@@ -89,8 +95,12 @@ async function showDesk(accessKey) {
     $("older").onclick = () => listen(status, [...cursors, next]);
   }
 
+  /** A row never changes: a ticket with another status gets another one. */
   function drawTicket({ id, title, priority, status, openedAt }) {
-    const row = $("ticket").content.cloneNode(true);
+    const rowId = `${status}-${id}`;
+    if ($(rowId) !== null) return $(rowId);
+    const row = $("ticket").content.firstElementChild.cloneNode(true);
+    row.id = rowId;
     row.querySelector(".id").textContent = `#${id}`;
     row.querySelector("bdi").textContent = title;
     row.querySelector("mark").hidden = priority !== "urgent";
@@ -98,8 +108,9 @@ async function showDesk(accessKey) {
       dateStyle: "medium",
       timeStyle: "short",
     });
-    row.querySelector("button").hidden = status === "closed";
-    row.querySelector("button").onclick = action(() => api.tickets(org, id).close());
+    const ticket = api.tickets(org, id);
+    row.querySelector("button").textContent = status === "closed" ? "Reopen" : "Close";
+    row.querySelector("button").onclick = action(() => (status === "closed" ? ticket.reopen() : ticket.close()));
     return row;
   }
 

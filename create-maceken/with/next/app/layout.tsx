@@ -6,7 +6,10 @@ export const metadata = { title: "Shop", icons: "data:," };
 export default function Layout({ children }: { children: ReactNode }) {
   return (
     <html lang="en">
-      <body>{children}</body>
+      <body>
+        {children}
+        <script type="module" src="/steady.js" async />
+      </body>
     </html>
   );
 }

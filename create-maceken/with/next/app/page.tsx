@@ -1,5 +1,5 @@
 "use client";
-import { browserClient } from "maceken/browser";
+import { browserClient, type CallError } from "maceken/browser";
 import { useLive } from "maceken/react";
 import { useState, type ReactNode } from "react";
 import type { default as shop, Item } from "../shop.ts"; // types, no code
@@ -12,7 +12,7 @@ export default function Page() {
   const [cursor, setCursor] = useState<string>(); // undefined for the first page of the list
   // Each live answer is kept up to date by the node, also after a restart.
   const { value: latest, error } = useLive(ann.latest.live(cursor), { keepPrevious: true });
-  const { value: apples, isFresh } = useLive(api.stock.left.live("apples"));
+  const { value: apples, isFresh, outage } = useLive(api.stock.left.live("apples"));
   const { value: pears } = useLive(api.stock.left.live("pears"));
   const [waiting, setWaiting] = useState(0);
   const [problem, setProblem] = useState("");
@@ -21,7 +21,9 @@ export default function Page() {
   async function waitFor(call: Promise<unknown>): Promise<void> {
     setWaiting((count) => count + 1);
     setProblem("");
-    await call.catch((error: Error) => setProblem(error.message));
+    await call.catch(({ code, message, certainlyDidNotRun }: CallError) =>
+      setProblem(code === "MK_CLIENT_UNREACHABLE" && !certainlyDidNotRun ? `This may have been done, or not: ${message}` : message),
+    );
     setWaiting((count) => count - 1);
   }
   const order = (item: Item) => waitFor(ann.place(item, 1));
@@ -30,6 +32,7 @@ export default function Page() {
     for (let i = 0; i < 20; i++) setTimeout(() => order(i % 3 === 2 ? "pears" : "apples"), 500 * i);
   }
 
+  const status = isFresh ? "running" : outage ? "away" : "connecting";
   const ordered = latest?.items ?? 0;
   const left = apples === undefined || pears === undefined ? undefined : apples + pears;
   return (
@@ -42,13 +45,13 @@ export default function Page() {
         <button id="pears" onClick={() => order("pears")}>Order pears</button>
       </nav>
       <main>
-        <Card id="orders" title="Ann's orders" isFresh={isFresh}>
+        <Card id="orders" title="Ann's orders" status={status}>
           <ul>
             {waiting > 0 && <li className="waiting">{waiting} waiting</li>}
             {latest?.rows.map(({ id, text, isShipped }) => (
               <li key={id}>
                 No. {id}<b>{text}</b>
-                <button disabled={isShipped} onClick={() => ship(id)}>{isShipped ? "shipped" : "ship"}</button>
+                <button className="steady" disabled={isShipped} onClick={() => ship(id)}>{isShipped ? "shipped" : "ship"}</button>
               </li>
             ))}
           </ul>
@@ -57,7 +60,7 @@ export default function Page() {
             <button id="older" disabled={latest?.next === undefined} onClick={() => setCursor(latest?.next)}>Older</button>
           </footer>
         </Card>
-        <Card id="stock" title="Stock" isFresh={isFresh}>
+        <Card id="stock" title="Stock" status={status}>
           <ul>
             <li>apples<b>{apples}</b></li>
             <li>pears<b>{pears}</b></li>
@@ -71,13 +74,13 @@ export default function Page() {
   );
 }
 
-function Card({ id, title, isFresh, children }: { id: string; title: string; isFresh: boolean; children: ReactNode }) {
+function Card({ id, title, status, children }: { id: string; title: string; status: string; children: ReactNode }) {
   const kill = () => fetch("/api", { method: "DELETE" }).catch(() => {});
   return (
-    <section id={id} className={isFresh ? "" : "away"}>
+    <section id={id} className={status}>
       <header>
         <h2>{title}</h2>
-        <span>{isFresh ? "running" : "away"}</span>
+        <span>{status}</span>
         <button className="kill" onClick={kill}>kill -9</button>
       </header>
       {children}

@@ -21,7 +21,8 @@ export function Orders({ first }: { first: Order[] }) {
         Order tea
       </button>
       <p role="status">{problem ?? (isFresh ? "live" : "connecting")}</p>
-      <ul>
+      {/* A row keeps its height without its button, so no other button moves. */}
+      <ul style={{ lineHeight: 2 }}>
         {orders.map(({ id, item, state }) => (
           <li key={id}>
             {id}: {item}, {state}{" "}
