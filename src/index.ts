@@ -29,6 +29,7 @@ export { cron, duration, milliseconds, size } from "./service/settings.ts";
 export type { Size } from "./service/size.ts";
 export type { Widened } from "./service/widened.ts";
 export type { AskedMessage, HttpOptions, OpenApiOptions } from "./service/http-options.ts";
+export type { MetricCounts } from "./service/metric-options.ts";
 export { watch, type Watch } from "./service/aspect.ts";
 export { persistent } from "./heap/classes/persistent.ts";
 export type { RenamedFields } from "./heap/classes/renamed-fields.ts";

@@ -10,7 +10,7 @@
 #   policies must let the pods connect to each other on any port.
 # - If the new version does not fit the data, the old pod continues: run
 #   `kubectl rollout undo`. To go back after a take-over, scale to 0 replicas,
-#   and deploy the old image with --take-back in `args`.
+#   and deploy the old image with --take-back-from VERSION in `args`.
 # - `replicas: 2` adds a standby. Then set `maxUnavailable: 1`, and do not
 #   wait for `kubectl rollout status`.
 apiVersion: apps/v1

@@ -4,7 +4,7 @@
 //   pm2 delete 'bank 6.0.0' && pm2 save
 //
 // `pm2 reload` and `pm2 restart` stop the old process first, which leaves a
-// gap. To go back to a version, add --take-back to its args.
+// gap. To go back to a version, add --take-back-from VERSION to its args.
 const { version } = require("./package.json");
 
 module.exports = {

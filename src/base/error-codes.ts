@@ -96,7 +96,7 @@ export const errorCodes = {
     false,
   ),
   MK_FRAMES_OUTDATED: code(
-    'Put back the await or the variable that the message names. Or keep the old module and list it in `app({ retired })`, name a method that continues in `static resume = { "method@await": "otherMethod" }`, or start the previous version with --drain-calls until its calls have finished (not with both --parts and --log: there, wait until `maceken calls ls` shows none).',
+    'Put back the await or the variable that the message names. Or keep the old module and list it in `app({ retired })`, name a method that continues in `static resume = { "method@await": "otherMethod" }`, or start the previous version, and let the calls that `maceken calls ls` shows finish or cancel them (--drain-calls waits for handlers, and names the jobs that remain).',
     false,
     false,
   ),
@@ -117,7 +117,7 @@ export const errorCodes = {
     "Start the node with the number of parts that its data were written with. `maceken restore BACKUP TARGET --parts N` divides the node into more parts.",
   ),
   MK_VERSION_LOWER: code(
-    "Start the newer version of the app. To go back to the older version, see what would be lost with `maceken upgrade --dry-run --take-back DIR APP`, and then start that version with `--take-back`.",
+    "Start the newer version of the app. To go back to the older version, see what would be lost with `maceken upgrade --dry-run --take-back DIR APP`, and then start that version with `--take-back-from VERSION`.",
   ),
   MK_SERVICE_REMOVED: code('Put the service back, or list it as removed: app({ version, removed: ["name"] }).'),
   MK_ADDRESS_INVALID: code("Write addresses as \"node/service\", with letters, digits, '.', '_' and '-'."),
@@ -171,6 +171,9 @@ export const errorCodes = {
   ),
   MK_DIRECT_REFUSED: code(
     "Send the message with `ref`. `direct` calls only messages that never wait, and only keys of the same owner, unless the app has `parts: false`.",
+  ),
+  MK_DEADLOCK: code(
+    "Call the method instead of sending the message to your own service, do not await the message, or take one of the two messages out of `exclusive`.",
   ),
   MK_NOT_UNIQUE: code("Choose another value: the list that `details.list` names allows only one key in each group."),
   MK_PARKED: code(

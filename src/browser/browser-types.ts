@@ -144,6 +144,11 @@ export interface BrowserOptions<Keep extends KeepName = any> {
     | Readonly<Record<string, string>>
     | (() => Record<string, string> | Promise<Record<string, string>>)
     | undefined;
+  /**
+   * The declared paths of kinds that have an owner, such as "orgs/:org/tickets/:id". The client then uses them instead of `/tickets/ORG/ID`. A node with
+   * `exactPaths` names the path when it refuses the short one, so you need this option only if a proxy refuses that request first.
+   */
+  readonly paths?: readonly string[] | undefined;
   /** How long a call is repeated, in ms; then it throws MK_CLIENT_UNREACHABLE. Default 30,000, and with `keep` 20 hours, which is also the limit. */
   readonly deadlineMs?: number | undefined;
   /**

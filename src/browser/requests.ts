@@ -33,14 +33,21 @@ export const listenHeaders = { accept: "text/event-stream" };
 const retryAfterMs = new WeakMap<object, number>();
 
 const errorIn = (response: Response) =>
-  response.json().catch(() => null) as Promise<{ code?: string; remedy?: string } | null>;
+  response.json().catch(() => null) as Promise<{ code?: string; remedy?: string; details?: { path?: string } } | null>;
 
 export function requestsTo(base: string, options: BrowserOptions): Requests {
   const url = base.replace(/[\s/]+$/, "");
   const paused = new Set<() => void>();
   const ofProgram = options.headers;
+  const paths = [...(options.paths ?? [])];
+  /** Turns `tickets/acme/17/close` into `orgs/acme/tickets/17/close`, if that path is declared. */
+  const declared = (path: string): string =>
+    path.replace(/^([^/]+)\/([^/]+)(?=\/[^/]+\/)/, (short, kind, key) => {
+      const owner = paths.map((each) => each.split("/")).find((segments) => segments[2] === kind)?.[0];
+      return owner ? `${owner}/${key}/${kind}` : short;
+    });
   const fetchFrom: Requests["send"] = async (path, headers, signal, body, given) =>
-    fetch(`${url}/${path}`, {
+    fetch(`${url}/${declared(path)}`, {
       signal,
       // A redirect leads to a login page, which is no answer.
       redirect: "manual",
@@ -69,6 +76,7 @@ export function requestsTo(base: string, options: BrowserOptions): Requests {
     async send(path, headers, signal, ...rest) {
       const { login } = requests;
       const wasNodeThere = isNodeThere;
+      const sent = declared(path);
       const answered = fetchFrom(path, headers, signal, ...rest);
       login.nextUser = answered.then(userIn, () => undefined);
       const response = await answered;
@@ -81,6 +89,10 @@ export function requestsTo(base: string, options: BrowserOptions): Requests {
       if (response.ok) return response;
       const status = response.status || 401;
       const told = await errorIn(response);
+      // A node with `exactPaths` has refused the short path, and names the declared one.
+      const named = told?.code === "MK_HTTP_NOT_FOUND" && told.details?.path;
+      if (named && !paths.includes(named)) paths.push(named);
+      if (named && declared(path) !== sent) return requests.send(path, headers, signal, ...rest);
       const isSaid = response.headers.get("maceken-certainly-did-not-run") === "true";
       const isRefused = told?.remedy ? refusalOfNode.test(`${status}${told.code}`) : refusalOfProxy.test(`${status}`);
       const error = new CallError(status, told, isSaid || isRefused);

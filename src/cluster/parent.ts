@@ -29,7 +29,7 @@ export interface ParentOptions extends Pick<PartsHost, "count" | "blames" | "onN
   /** If this promise is given, a deployment pauses no part before it resolves. */
   readonly held: Promise<unknown> | undefined;
   onReady(node: ReadyParent): void;
-  onDrained(): void;
+  onDrained(hasJobs: boolean): void;
 }
 
 const optionOfPort = { services: "http", operators: "admin" } as const;
@@ -117,7 +117,7 @@ class Parent {
     this.#ready();
     if (this.#runOptions.drainFrames !== true) return;
     await processes.until(() => processes.slots.every(({ run }) => run?.isDrained === true));
-    this.#options.onDrained();
+    this.#options.onDrained(processes.slots.some(({ run }) => run?.hasJobs === true));
     this.#end(0);
   }
 
@@ -168,6 +168,7 @@ class Parent {
       name: this.#runOptions.name,
       version,
       takeBack: this.#runOptions.takeBack === true,
+      takeBackFrom: this.#runOptions.takeBackFrom,
       signal: ending.signal,
       tryOn: async (directory) => (await tryApp(processes.launched, directory)).fromVersion,
       isHeld: () => this.#isHeld,

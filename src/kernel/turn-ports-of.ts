@@ -4,6 +4,15 @@ import type { KernelCore } from "./kernel-core.ts";
 
 const maxLoadedBytes = 16 * 1024 * 1024;
 
+function warnsOnce(kernel: KernelCore): (message: string) => void {
+  const given = new Set<string>();
+  return (message) => {
+    if (given.has(message)) return;
+    given.add(message);
+    kernel.note({ level: "warn", message, isMistake: true });
+  };
+}
+
 export function turnPortsOf(kernel: KernelCore): TurnPorts {
   const { options, limits, channels, outboxes } = kernel;
   const { outboxQuotaBytes } = limits;
@@ -17,6 +26,7 @@ export function turnPortsOf(kernel: KernelCore): TurnPorts {
     maxDeadLetters: limits.maxDeadLetters,
     maxDeadLetterBytes: limits.maxDeadLetterBytes,
     isListed: (node) => options.peering.listed.has(node),
+    warnOfMistake: options.warnsOfMistakes === true ? warnsOnce(kernel) : undefined,
     drains: options.drains === true,
     maxMessageBytesTo: (node) => Math.min(limits.maxMessageBytes, channels.get(node)?.peerMaxMessageBytes ?? Infinity),
     watch: options.watch,

@@ -14,6 +14,8 @@ import { MemoryGuard } from "../driver/memory-guard.ts";
 import { recover, type FoundLog } from "../driver/node-log.ts";
 import { isWorthwhile, type CrashNote } from "../kernel/contract/crash-note.ts";
 import { Kernel } from "../kernel/kernel.ts";
+import { watchNativeTimers } from "./watching/native-timers.ts";
+import { idleTakeBackNote } from "../turn/start/upgrade-facts.ts";
 import type { KernelOptions } from "../kernel/contract/kernel-options.ts";
 import type { KernelEffect, Note } from "../kernel/contract/kernel-effect.ts";
 import { SortedFiles } from "../log/sorted/sorted-files.ts";
@@ -147,6 +149,7 @@ export async function start<S>(
     sorted,
     watchLoad: limits && (() => new LoadWatch({ engine: engineHeap, limits, logBytes: found?.bytes ?? 0, onNote })),
   };
+  if (kernelOptions.warnsOfMistakes === true) watchNativeTimers();
   const heapWarning = youngGenerationWarning();
   if (heapWarning !== undefined) onNote({ level: "warn", message: heapWarning });
   const memory: MemoryGuard = new MemoryGuard({
@@ -205,6 +208,7 @@ export async function start<S>(
       onNote: options.onStartNote,
     }));
   node.isNew = recoveryEffects === undefined;
+  if (node.isNew && kernelOptions.takesBack === true) onNote(idleTakeBackNote);
 
   // Bind addresses before a new node is created: a start that fails because a port is taken must not create one.
   const bound = listen && (await transport.listen(listen));

@@ -125,7 +125,8 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
   /**
    * Adds figures of your own to `/metrics`, read from the state whenever somebody asks. A name that ends in `_total` is a counter. An object gives one
    * figure for each of its keys, with the label `kind`. Throws MK_APP_INVALID if a name is invalid.
-   * The functions run between two turns, so they should be quick, and they cannot change anything. They see only the keys that are awake.
+   * The functions run between two turns, so they should be quick, and they cannot change anything. The first argument has the named services and the
+   * keys that are awake. To count all keys of a kind, or the rows of a list, declare a second parameter without a default: see `MetricCounts`.
    * @example
    * app({ version: 1 })
    *   .service("bank", () => new Bank())

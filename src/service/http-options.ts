@@ -84,6 +84,14 @@ export interface HttpOptions<U> {
   /** A path in front of `/SERVICE/METHOD`, where a framework mounts the node without removing it: "/api". */
   readonly basePath?: `/${string}` | undefined;
   /**
+   * True gives each message exactly one URL, so that a rule for a path in a proxy or a framework cannot be bypassed. That URL is the base path, the
+   * declared path of the kind, and the message, with each segment as `encodeURIComponent` writes it. Other spellings get MK_HTTP_NOT_FOUND, and the
+   * keys `.` and `..` have no URL. The browser client learns the declared path from its first refusal, or from its option `paths`. Default false.
+   * @example
+   * app({ version: 1 }).http({ exactPaths: true });
+   */
+  readonly exactPaths?: boolean | undefined;
+  /**
    * Serves a description of all messages at `/openapi.json`. Default false.
    *
    * The document has `POST /SERVICE/METHOD` for each message without `from: "peers"`, with `Idempotency-Key` and the errors; for keyed services,
@@ -132,11 +140,12 @@ export function openApiOptionsOf(http: HttpOptions<unknown> | undefined): OpenAp
 
 /** Errors: MK_APP_INVALID. */
 export function checkedHttpOptions<U>(options: HttpOptions<U>): HttpOptions<U> {
-  const { authenticate, status, basePath, openapi = false, ...others } = options;
+  const { authenticate, status, basePath, exactPaths = false, openapi = false, ...others } = options;
   const [other] = Object.keys(others);
   if (other !== undefined) throw invalid(`has no option ${JSON.stringify(other)}`);
   for (const [name, hook] of Object.entries({ authenticate, status }))
     if (hook !== undefined && typeof hook !== "function") throw invalid(`needs a function as \`${name}\``);
+  if (typeof exactPaths !== "boolean") throw invalid("needs true or false as `exactPaths`");
   const path = typeof basePath === "string" ? basePath.trim().replace(/\/$/, "") : basePath;
   if (path !== undefined && (String(basePath).trim() === "" || !/^(?:\/[^/?#]+)*$/.test(path)))
     throw invalid(`needs a path such as "/api" as \`basePath\`, not ${JSON.stringify(basePath)}`);

@@ -4,7 +4,19 @@ import { MaceKenError } from "../base/error.ts";
 /** A number, or one for each `kind`. */
 export type MetricValue = number | Readonly<Record<string, number>>;
 
-export type Metrics<S> = Readonly<Record<string, (services: S) => MetricValue>>;
+/**
+ * The second argument of a metric's function. Its counts include sleeping keys, and read no file. In a node in parts, they are those of one part.
+ * @example
+ * const carts = (_: unknown, counts: MetricCounts) => counts.keys("carts");
+ */
+export interface MetricCounts {
+  /** The number of keys of a kind, such as "tickets". Without a kind, the number of all keys. Throws MK_USAGE if there is no such kind. */
+  keys(kind?: string): number;
+  /** The number of rows in a list, such as "tickets.open", over all owners and groups. Throws MK_USAGE if there is no such list. */
+  rows(list: string): number;
+}
+
+export type Metrics<S> = Readonly<Record<string, (services: S, counts: MetricCounts) => MetricValue>>;
 
 const metricName = /^[a-zA-Z_:][a-zA-Z0-9_:]*$/;
 

@@ -71,6 +71,9 @@ export interface SystemPorts {
 export const moment = { sync: 2e-7, round: 1e-7, way: 2e-6 } as const;
 const log = { segmentBytes: 64 * 1024, firstSegmentBytes: 16 * 1024, sliceBytes: 64 * 1024 };
 
+/** A test file starts many systems, and each would warn of the same mistake. */
+const printedMistakes = new Set<string>();
+
 export class PartUnderTest {
   readonly machine: SimulatedMachine;
   readonly calls: OutsideCalls;
@@ -138,6 +141,7 @@ export class PartUnderTest {
       roundMs: moment.round,
       // The clocks of this machine are right, and it is never suspended.
       longestAlarmMs: Infinity,
+      warnsOfMistakes: true,
       sleepsNow: (isIdle) => isIdle,
       listener: (machine) => ({
         started: (kernel) => {
@@ -194,7 +198,11 @@ export class PartUnderTest {
     this.calls = new OutsideCalls(this.machine, timeline);
   }
 
-  #noted({ code, message }: Note): void {
+  #noted({ code, message, isMistake }: Note): void {
+    if (isMistake === true && !printedMistakes.has(message)) {
+      printedMistakes.add(message);
+      process.stderr.write(`maceken: ${this.label}: warning: ${message}\n`);
+    }
     if (code === "MK_HEAP_UNTRACKED_WRITE") process.stderr.write(`maceken: ${this.label}: ${code}: ${message}\n`);
   }
 

@@ -151,7 +151,7 @@ export class TurnExecutor {
 
   /** After birth or recovery: aspects compare later values with the present ones. */
   watchFromHere(): void {
-    this.#aspects.reset(this.state.services.values());
+    this.#aspects.reset(this.state.services.values(), this.#ports);
   }
 
   /** Builds the indexes of keys and lists. `birth` and `restart` do that; the model checker calls it for each state that it shows. */

@@ -20,6 +20,7 @@ import { classOfService, type Handler, findMethod } from "../service/service-cla
 import type { ActiveTurn } from "./running/active-turn.ts";
 import { callHandler, type HandlerResult, refuseThenable } from "./running/call-handler.ts";
 import { consume } from "./running/consume.ts";
+import { deadlockOf } from "./running/deadlocks.ts";
 import { requireReadable, dispatch, guarded, isUnknown, type Dispatch } from "./running/dispatch.ts";
 import { lockGroup } from "./running/exclusive.ts";
 import { hasFailed, keepFailedEffect } from "./work/failed-effects.ts";
@@ -225,8 +226,11 @@ export class InputRunner {
     dispatched: Exclude<Dispatch, { kind: "run" }>,
     deferredId: number | undefined,
   ): MaceKenError | undefined {
-    if (!(turn.mustRead instanceof LiveRead))
-      return dispatched.kind === "drop" ? undefined : this.#defer(turn, request, deferredId);
+    if (!(turn.mustRead instanceof LiveRead)) {
+      if (dispatched.kind === "drop") return undefined;
+      const deadlock = "isLocked" in dispatched ? deadlockOf(turn.state, request) : undefined;
+      return deadlock ?? this.#defer(turn, request, deferredId);
+    }
     return "isLocked" in dispatched
       ? new MaceKenError("MK_HELD_BACK", `${formatRequest(request)} waits for an exclusive call`)
       : guarded(request);

@@ -15,7 +15,7 @@ import type { Sleepers } from "./sorted/sleepers.ts";
 import { removeLetter } from "./state/dead-letters.ts";
 import { beginRebuild, cancelLater, retryLater } from "./keys/upkeep.ts";
 import { activeTurn, type ActiveTurn } from "./running/active-turn.ts";
-import { findWaitingCall } from "./state/suspended-call.ts";
+import { findWaitingCall } from "./state/waiting-calls.ts";
 import { absentServiceOf } from "./work/letter-view.ts";
 import { effectEntryKey, type EffectOfSleeper, findEffectOfSleeper } from "./sorted/effect-entries.ts";
 import { sendUpkeep } from "./running/upkeep-messages.ts";

@@ -18,7 +18,7 @@ import {
 } from "#maceken/index.js";
 import { idOf } from "#maceken/heap/objects/mark.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
-import { waitingCalls } from "#maceken/turn/state/suspended-call.js";
+import { waitingCalls } from "#maceken/turn/state/waiting-calls.js";
 import { codeOf, type TestNode, TestWorld } from "../lib/test-world.ts";
 import { appOf, Relay, script, Scripted } from "../lib/services.ts";
 

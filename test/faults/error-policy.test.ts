@@ -19,7 +19,7 @@ import { suspendedCallReports, suspendedCallText } from "#maceken/observe/state/
 import type { DeadLetter } from "#maceken/turn/state/node-state.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { waitingCalls } from "#maceken/turn/state/suspended-call.js";
+import { waitingCalls } from "#maceken/turn/state/waiting-calls.js";
 import { Counter, declaring } from "../lib/services.ts";
 import { codeOf, TestNode, TestWorld } from "../lib/test-world.ts";
 

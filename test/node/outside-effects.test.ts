@@ -5,7 +5,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { app, effect, Service, startNode, type EffectContext, type Messages } from "#maceken/index.js";
 import { idOf } from "#maceken/heap/objects/mark.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { waitingCalls } from "#maceken/turn/state/suspended-call.js";
+import { waitingCalls } from "#maceken/turn/state/waiting-calls.js";
 import { type EffectOptions, hookEffect, policyOf } from "#maceken/service/effect.js";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -8,7 +8,8 @@ import { newKernel } from "../../scripts/reference/metrics-page.ts";
 import { Histograms } from "#maceken/base/histogram.js";
 import { nameOfKey } from "#maceken/base/service-key.js";
 import { app } from "#maceken/index.js";
-import { metricsOf, metricsText, programMetrics } from "#maceken/observe/state/metrics.js";
+import { metricsOf, metricsText } from "#maceken/observe/state/metrics.js";
+import { programMetrics } from "#maceken/observe/state/program-metrics.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { Counter, Store } from "../lib/services.ts";
 
@@ -91,7 +92,7 @@ test("the program's own metrics are read from the state; one that throws is left
   const shop = new Store();
   shop.put("a", "packing");
   const state = { services: new Map([["shop", shop]]) } as never;
-  const program = programMetrics(definition, state, ({ message }) => notes.push(message));
+  const program = programMetrics(definition, { state } as never, ({ message }) => notes.push(message));
   const text = metricsText(newKernel(), { unanswered: 0, hasBackpressure: false, program });
   assert.equal(
     text.slice(text.indexOf("# TYPE shop")).replace(/^# HELP shop_orders_total \S.*\n/m, "(help)"),
@@ -116,7 +117,7 @@ test("metrics of keyed services find a service by its key, and list keys", () =>
   const keyed = new Map(
     ["ann@example.org", "bob"].map((key) => [nameOfKey(key)!, Object.assign(new Counter(), { count: 2 })]),
   );
-  const values = programMetrics(definition, { services: new Map(), keyed } as never, ({ message }) =>
+  const values = programMetrics(definition, { state: { services: new Map(), keyed } } as never, ({ message }) =>
     assert.fail(message),
   );
   assert.deepEqual(Object.fromEntries(values), { ann: 2, carts: 2, items: 4 });

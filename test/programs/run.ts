@@ -9,7 +9,7 @@ import { partOf } from "#maceken/index.js";
 import { closeTurn, turnCount } from "#maceken/heap/changes/barrier.js";
 import { systemOf, type SystemUnderTest } from "#maceken/testing/system-under-test.js";
 import { idOf } from "#maceken/heap/objects/mark.js";
-import { waitingCalls } from "#maceken/turn/state/suspended-call.js";
+import { waitingCalls } from "#maceken/turn/state/waiting-calls.js";
 import { changes } from "./first-writes.ts";
 import { judge, type Violation } from "./judge.ts";
 import { type Answer, type FinalState, Ledger, type Request } from "./ledger.ts";

@@ -40,6 +40,7 @@ export function printReady(
   printNow(`${[...words, `turn ${turn}`, `${ms} ms`].join(", ")}\n`);
 }
 
-export function printDrained(json: boolean): void {
-  printNow(json ? `${JSON.stringify({ drained: true })}\n` : "maceken: no call is suspended any more\n");
+export function printDrained(json: boolean, hasJobs: boolean): void {
+  const text = `no call is suspended any more${hasJobs ? ", apart from the jobs that remain" : ""}`;
+  printNow(json ? `${JSON.stringify({ drained: true })}\n` : `maceken: ${text}\n`);
 }

@@ -48,7 +48,7 @@ async function runPart(order: RunOrder): Promise<number> {
       parent.ready({ key, turn, isNew, address, description: describe?.(node, requireFile(file)) });
     },
     // The node goes on until all parts are drained.
-    onDrained: () => new Promise(() => void sendToParent({ say: "drained" })),
+    onDrained: (hasJobs) => new Promise(() => void sendToParent({ say: "drained", hasJobs })),
     onTakenOver: () => void sendToParent({ say: "moved", forwards: false }),
   });
   await parent.settled();
@@ -63,7 +63,9 @@ async function tryOnCopy({ file, options, directory }: TrialOrder): Promise<numb
   const app = await loadApp(file);
   await loadRetired(app);
   const hasData = directory !== undefined && existsSync(directory) && readManifest(new NodeDisk(), directory)?.born;
-  const trial = hasData ? tryUpgrade(directory, app, { takesBack: options.takeBack === true }) : undefined;
+  const trial = hasData
+    ? tryUpgrade(directory, app, { takesBack: options.takeBackFrom ?? options.takeBack === true })
+    : undefined;
   if (trial?.error) throw trial.error;
   await sendToParent({ say: "tried", version: app.version, fromVersion: trial?.fromVersion });
   return exitCode.ok;

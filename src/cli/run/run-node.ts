@@ -37,8 +37,8 @@ export interface NodeCaller {
   /** May throw, which refuses the start. */
   onLoaded?(app: { readonly version: number }): void;
   onReady(node: MaceNode<object>, isNew: boolean): void;
-  /** No call is suspended any more. The node stops when this resolves. */
-  onDrained(): Promise<void>;
+  /** No handler is suspended any more. The node stops when this resolves. */
+  onDrained(hasJobs: boolean): Promise<void>;
   onTakenOver(): void;
 }
 
@@ -99,9 +99,12 @@ export async function runNode({ file, json, options }: RunSettings, caller: Node
   return code;
 }
 
-async function drain({ keys }: KernelView, caller: NodeCaller): Promise<void> {
-  while (keys.totals().suspended > 0) await delay(drainPollMs);
-  await caller.onDrained();
+async function drain(kernel: KernelView, caller: NodeCaller): Promise<void> {
+  const { remainingJobsNote } = await import("../../observe/state/remaining-jobs.ts");
+  while (kernel.keys.totals().suspended > 0) await delay(drainPollMs);
+  const note = remainingJobsNote(kernel);
+  if (note !== undefined) caller.onNote(note);
+  await caller.onDrained(note !== undefined);
 }
 
 /**

@@ -177,6 +177,11 @@ export const command: CommandSpec = {
       type: "boolean",
       help: "run an older app on data of a newer version; try it with upgrade --dry-run --take-back",
     },
+    "take-back-from": {
+      type: "number",
+      value: "VERSION",
+      help: "like --take-back, but undo only this version of the app; harmless if it stays in the command",
+    },
     "standby-reads": {
       type: "boolean",
       help: "with --log: answer readOnly messages while this process is a standby; not with --parts",
@@ -184,7 +189,7 @@ export const command: CommandSpec = {
     "drain-calls": {
       type: "boolean",
       formerly: "drain-frames",
-      help: "let suspended async calls finish, start no new ones, then stop",
+      help: "let suspended handlers finish, start no new ones, then stop and name the jobs that remain",
     },
     "insecure-plaintext": {
       type: "boolean",
@@ -234,7 +239,7 @@ export async function runCommand(
         printReady(node, isNew, where);
         onReady({ node });
       },
-      onDrained: async () => printDrained(json),
+      onDrained: async (hasJobs) => printDrained(json, hasJobs),
       onTakenOver: () => onNote({ level: "info", message: "another process has taken over the node" }),
     });
   const held = isHeld ? new Promise((resolve) => process.on("SIGUSR2", resolve)) : undefined;
@@ -250,7 +255,7 @@ export async function runCommand(
       printReady({ ...ready, name: options.name }, ready.isNew, where);
       onReady(ready);
     },
-    onDrained: () => printDrained(json),
+    onDrained: (hasJobs) => printDrained(json, hasJobs),
   });
 }
 
@@ -329,7 +334,8 @@ function optionsOf(input: CommandInput): RunOptions {
     maxTurnMs: numbers["max-turn-ms"],
     waitForDirectoryMs: scaled("wait", 1000),
     takeOver: flags["take-over"] === true,
-    takeBack: flags["take-back"] === true,
+    takeBack: flags["take-back"] === true || numbers["take-back-from"] !== undefined,
+    takeBackFrom: numbers["take-back-from"],
     standbyReads: flags["standby-reads"] === true,
     drainFrames: flags["drain-calls"] === true,
     insecurePlaintext: flags["insecure-plaintext"] === true,

@@ -106,8 +106,8 @@ export interface UpgradeTrial {
 }
 
 export interface TrialOptions {
-  /** The app may be older than the data. */
-  readonly takesBack: boolean;
+  /** The app may be older than the data. A number allows that only for the data of this version. */
+  readonly takesBack: boolean | number;
   readonly part?: NodePart | undefined;
   /**
    * With this function, all sleeping keys are tried, which takes time in proportion to their number. Without it only a sample is, and a

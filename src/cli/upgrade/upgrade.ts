@@ -51,6 +51,7 @@ export const command: CommandSpec = {
   options: {
     "dry-run": { type: "boolean", help: "required: this command never changes the data" },
     "take-back": { type: "boolean", help: "try an older version of the app on data of a newer one" },
+    "take-back-from": { type: "number", value: "VERSION", help: "the same, but only on data of this version" },
     strict: { type: "boolean", help: `exit code ${exitCode.appFailed} also if there are warnings` },
     json: { type: "boolean", help: "print JSON" },
   },
@@ -74,7 +75,8 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
       const text = `${tried.toLocaleString("en")} of ${countOf(keys, "sleeping key")} tried`;
       progress.show((performance.now() - beganMs) / 1000, index === undefined ? text : `part ${index}: ${text}`);
     };
-    const options = { takesBack: input.flags["take-back"] === true, part, onProgress };
+    const takesBack = input.numbers["take-back-from"] ?? input.flags["take-back"] === true;
+    const options = { takesBack, part, onProgress };
     const own = await whileRunning(path, () => tryUpgrade(path, app, options)).finally(() => progress.clear());
     return { ...own, error: inPart(index, own.error) };
   });

@@ -10,6 +10,7 @@ import { nameOfProcess } from "../../database/claim.ts";
 import { privateCopy } from "../../database/read-copy.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { lostMs, type Machine, type MachinesTable } from "../../node/discovery/machines-table.ts";
+import { idleTakeBackNote } from "../../turn/start/upgrade-facts.ts";
 import { remedyOfVersions, remedyWhileMixed } from "../rules/mixed-versions.ts";
 
 export interface Applicant {
@@ -18,6 +19,8 @@ export interface Applicant {
   /** The version of the app. */
   readonly version: number;
   readonly takeBack: boolean;
+  /** Given if only this version may be taken back. */
+  readonly takeBackFrom?: number | undefined;
   /** Aborted when this machine is told to stop. */
   readonly signal: { readonly aborted: boolean };
   /** Tries the app's first turn on a copy of this data directory, and returns the version of the data, if it has any. Errors: those of a start. */
@@ -48,20 +51,24 @@ export async function admit(applicant: Applicant, count: number, table: Machines
   // The table is corrected, because it may be wrong after a restore.
   for (const [index, version] of found)
     if (version !== versions.get(index)) await table.noteVersion([index], version, true);
-  return [...found.values()].some((version) => version > own);
+  const hasNewer = [...found.values()].some((version) => version > own);
+  if (takeBack && applicant.takeBackFrom === undefined && !hasNewer) onNote(idleTakeBackNote);
+  return hasNewer;
 }
 
 /**
  * Refuses to join beside a newer version. With --take-back this waits first, because a killed machine looks alive for
  * some seconds.
  */
-async function assertNoNewer({ name, version: own, takeBack }: Applicant, table: MachinesTable): Promise<void> {
+async function assertNoNewer(applicant: Applicant, table: MachinesTable): Promise<void> {
+  const { name, version: own, takeBack, takeBackFrom } = applicant;
+  const takesBack = (version: number): boolean => takeBack && (takeBackFrom ?? version) === version;
   const isNewer = ({ version, owns, isLost }: Machine): boolean =>
-    version > own && !isLost && (takeBack || owns.length > 0);
+    version > own && !isLost && (takesBack(version) || owns.length > 0);
   for (let waitedMs = 0; ; waitedMs += pollMs) {
     const newer = (await table.read()).machines.find(isNewer);
     if (newer === undefined) return;
-    if (!takeBack || waitedMs > lostMs)
+    if (!takesBack(newer.version) || waitedMs > lostMs)
       throw new MaceKenError(
         "MK_VERSION_LOWER",
         `${name} runs with version ${newer.version} of the app in ${nameOfProcess(newer.id)}, but this is version ${own}`,

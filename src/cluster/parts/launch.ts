@@ -34,6 +34,7 @@ export type RunOptions = Pick<
   | "keepAnswers"
   | "takeOver"
   | "takeBack"
+  | "takeBackFrom"
   | "standbyReads"
   | "drainFrames"
   | "insecurePlaintext"

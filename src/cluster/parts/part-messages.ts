@@ -98,7 +98,8 @@ export type FromChild =
   /** Another process has taken the part over. `forwards` says whether the child passes requests on to it. */
   | { readonly say: "moved"; readonly forwards: boolean }
   /** "signalled" means that a signal has asked the child to stop. The parent may have got the signal too. */
-  | { readonly say: "signalled" | "closed" | "drained" | "waiting" | "heartbeat" };
+  | { readonly say: "drained"; readonly hasJobs?: boolean }
+  | { readonly say: "signalled" | "closed" | "waiting" | "heartbeat" };
 
 /** The error with which a start has ended. The parent prints it, so that a mistake is printed once. */
 export interface ChildRefusal {

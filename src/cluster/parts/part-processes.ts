@@ -186,7 +186,8 @@ export class PartProcesses implements SlotOwner {
     const { takeOver, takeBack, deploys = false, usesKeptSources = false } = how;
     const { count, addresses } = this.#host;
     const { file, json, version } = this.#launch;
-    const options = { ...this.#launch.options, ...this.#host.childOptions(), takeOver, takeBack };
+    const takeBackFrom = takeBack === true ? this.#launch.options.takeBackFrom : undefined;
+    const options = { ...this.#launch.options, ...this.#host.childOptions(), takeOver, takeBack, takeBackFrom };
     const order: RunOrder = {
       do: "run",
       file,

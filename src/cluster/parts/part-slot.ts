@@ -58,6 +58,8 @@ export interface PartRun {
   /** Whether the process was stopped because the deployment was too slow. */
   isOverdue?: boolean;
   isDrained?: boolean;
+  /** Whether jobs remained when the part was drained. */
+  hasJobs?: boolean;
   closed?(): void;
 }
 
@@ -203,7 +205,7 @@ export class PartSlot {
       if (handle !== undefined) this.#owner.returned(message.port, handle);
     } else if (message.say === "closed") run.closed?.();
     else if (message.say === "signalled") setTimeout(() => this.#signalled(run), ownSignalMs);
-    else if (message.say === "drained") run.isDrained = true;
+    else if (message.say === "drained") Object.assign(run, { isDrained: true, hasJobs: message.hasJobs === true });
     else if (run.state !== "stopping") this.#advance(run, message);
     this.#owner.onMessage(this.index, message);
     this.#owner.changed();

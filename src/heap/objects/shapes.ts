@@ -301,6 +301,11 @@ export class ShapeTable {
     return this.#shapes.length;
   }
 
+  /** Whether the log has a shape for objects of the class with this name. If not, it has no such object. */
+  hasClass(name: string): boolean {
+    return this.#shapes.some((shape) => shape.record?.name === name);
+  }
+
   /**
    * Returns the shape for an object with these keys, and makes it if it is new. Undefined if the object should be a
    * dictionary.

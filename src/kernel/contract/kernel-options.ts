@@ -34,6 +34,8 @@ export interface KernelOptions {
    * "rolling": the driver asks for slices. Default "off".
    */
   readonly audit?: "full" | "amortised" | "rolling" | "off";
+  /** In development and tests, this makes the kernel warn of likely mistakes of the program. */
+  readonly warnsOfMistakes?: boolean | undefined;
   /** In development, this makes the kernel report code that is needlessly slow. */
   readonly givesHints?: boolean;
   /**
@@ -47,7 +49,7 @@ export interface KernelOptions {
    */
   readonly drains?: boolean;
   /** Allows a rollback: the operator has confirmed that the app may be older than the data. */
-  readonly takesBack?: boolean;
+  readonly takesBack?: boolean | number;
   /** The watch is notified of each handler that runs. */
   readonly watch?: TurnWatch;
   readonly tracer?: TurnTracer | undefined;

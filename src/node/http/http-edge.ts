@@ -203,6 +203,10 @@ export class HttpEdge implements HttpHandler {
     if (target === undefined)
       return this.#refuse(exchange, new MaceKenError("MK_HTTP_NOT_FOUND", `there is nothing at ${path}`), format);
     if (target.refusal !== undefined) return this.#refuse(exchange, target.refusal, format);
+    if (this.#http.exactPaths === true && !isForUser) {
+      const refusal = this.#router.refusalOfSpelling(path, target, mount !== undefined);
+      if (refusal !== undefined) return this.#refuse(exchange, refusal, format);
+    }
     const isStrict = format === "json" && (mount !== undefined || this.#options.http !== undefined);
     const trace = this.#options.traceOf?.(exchange.headers);
     const asking = exchange.headers[effectsHeader];

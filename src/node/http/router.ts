@@ -14,7 +14,7 @@ import type { AppDefinition } from "../../service/app.ts";
 import type { AskedMessage } from "../../service/http-options.ts";
 import { type KindDefinition, type KindKey, segmentsOfKey } from "../../service/kinds.ts";
 import { noKeyParameter } from "./http-protocol.ts";
-import { decodedSegments, targetOf, withoutBase, type Target } from "./http-request.ts";
+import { decodedSegments, isDotSegment, targetOf, withoutBase, type Target } from "./http-request.ts";
 
 export interface Route extends Target {
   /** The kind of the key; undefined for other services. */
@@ -112,6 +112,21 @@ export class Router {
     if (key === undefined) return { service, key: asked, message };
     const params = Object.fromEntries(key.kind.params.map((name, index) => [name, key.params[index]!]));
     return { service, key: key.params[0]!, kind: key.kind.name, params, message };
+  }
+
+  /** For `exactPaths`: the refusal of any path but the declared one. `mayLackBase`: a framework may have removed the base path. */
+  refusalOfSpelling(path: string, { service, method }: Route, mayLackBase: boolean): MaceKenError | undefined {
+    const key = this.#keyOf(service);
+    const segments = [...(key === undefined ? [service] : segmentsOfKey(key)), method];
+    const isFit = segments.every((segment) => !isDotSegment(segment) && !/\p{Cs}/u.test(segment));
+    const below = isFit ? `/${segments.map(encodeURIComponent).join("/")}` : undefined;
+    const exact = below && (this.#basePath ?? "") + below;
+    if (path === exact || (mayLackBase && path === below)) return undefined;
+    return new MaceKenError("MK_HTTP_NOT_FOUND", `there is nothing at ${path}, because the app has \`exactPaths\``, {
+      remedy: exact === undefined ? "Choose a key that a URL can contain." : `Send the request to ${exact}.`,
+      // The browser client reads this.
+      details: key && { path: key.kind.path },
+    });
   }
 
   /** The one path of a message, below the base path. The keys of a kind with `wasUnnamed` keep `/KEY/METHOD`. */

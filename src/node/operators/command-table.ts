@@ -21,7 +21,7 @@ import { minOf, merged, type MergeRules } from "../../observe/state/merged.ts";
 import { peerReports } from "../../observe/state/peers.ts";
 import { type SuspendedCallReport, suspendedCallReport } from "../../observe/state/suspended.ts";
 import { isOfProgram, timerReport } from "../../observe/state/timers.ts";
-import { findWaitingCall, waitingCallsByStep } from "../../turn/state/suspended-call.ts";
+import { findWaitingCall, waitingCallsByStep } from "../../turn/state/waiting-calls.ts";
 import {
   type Check,
   exactly,

@@ -18,7 +18,7 @@ import type { NodeFindings } from "./find-client.ts";
 import { Finder } from "./find.ts";
 import { Past, type PastQuestion } from "./past.ts";
 import { inSlices } from "../process/slices.ts";
-import { waitingCallsByStep } from "../../turn/state/suspended-call.ts";
+import { waitingCallsByStep } from "../../turn/state/waiting-calls.ts";
 
 export interface DashboardOptions extends Watched {
   /** Answers an operator's commands (control-commands.ts). */
@@ -88,14 +88,14 @@ export class Dashboard implements DashboardNode {
   }
 }
 
-/** A state with up to this many timers and awaited replies is searched for each overview. */
+/** An overview waits for a search of up to this many steps, which are timers, awaited replies and objects. */
 const maxSearchedAtOnce = 10_000;
 /** In a larger state, the pause between two searches is this many times as long as a search. */
 const searchPauseFactor = 20;
 
 /**
  * Counts the suspended calls that no code awaits, such as a job that a handler has started. No table lists those of
- * awake keys, so they are found from the timers and replies that they wait for. A large state is searched in the
+ * awake keys, so they are found from the timers, replies and events that they wait for. A large state is searched in the
  * background, and its count is that of the last search.
  */
 class UnawaitedCalls {
@@ -103,21 +103,24 @@ class UnawaitedCalls {
   #nextSearchAtMs = 0;
 
   async count(kernel: KernelView): Promise<number> {
-    const { state } = kernel;
-    if (state.timers.size + state.calls.size <= maxSearchedAtOnce) await this.#search(kernel);
-    else if (wallMs() >= this.#nextSearchAtMs) void this.#search(kernel);
+    if (wallMs() >= this.#nextSearchAtMs)
+      await new Promise<void>((resolve, reject) => this.#search(kernel, resolve).then(resolve, reject));
     return this.#last;
   }
 
-  async #search({ state, keys }: KernelView): Promise<void> {
+  async #search({ state, keys }: KernelView, onLong: () => void): Promise<void> {
     const beginMs = wallMs();
-    this.#nextSearchAtMs = Infinity;
+    let steps = 0;
     let count = keys.asleep.countWork(["unawaitedCall"]);
     await inSlices(waitingCallsByStep(state), (found) => {
       if (found !== undefined && found.call === undefined) count++;
+      if (found === undefined) steps++;
+      if (steps !== maxSearchedAtOnce + 1) return;
+      this.#nextSearchAtMs = Infinity;
+      onLong();
     });
     this.#last = count;
-    this.#nextSearchAtMs = wallMs() + searchPauseFactor * (wallMs() - beginMs);
+    this.#nextSearchAtMs = steps > maxSearchedAtOnce ? wallMs() + searchPauseFactor * (wallMs() - beginMs) : 0;
   }
 }
 

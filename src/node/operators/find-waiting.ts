@@ -27,7 +27,8 @@ import {
   type NodeState,
 } from "../../turn/state/node-state.ts";
 import { readPayload } from "../../turn/state/payload.ts";
-import { type WaitingCall, waitingCallsByStep, promiseOfTimer } from "../../turn/state/suspended-call.ts";
+import { promiseOfTimer } from "../../turn/state/suspended-call.ts";
+import { type WaitingCall, waitingCallsByStep } from "../../turn/state/waiting-calls.ts";
 import type { KeyContent } from "../../turn/view/key-view.ts";
 import { deadLetterReport } from "./dead-letters.ts";
 import { inSlices } from "../process/slices.ts";

@@ -101,10 +101,11 @@ export function checkedOptions(
       limits: limitsOf(options, awakeBudgetBytes),
       audit: options.audit ?? (isUnderTest() ? "amortised" : "rolling"),
       givesHints: isDevelopment,
+      warnsOfMistakes: isDevelopment || isUnderTest(),
       sleepsNow: isDevelopment ? (isIdle) => isIdle : undefined,
       durable,
       drains: options.drainFrames === true,
-      takesBack: options.takeBack === true,
+      takesBack: options.takeBackFrom ?? options.takeBack === true,
     },
     storage: {
       ...options,
@@ -160,6 +161,9 @@ function validateTypes(options: GivenNodeOptions<unknown>): void {
     if (place !== undefined && (typeof place !== "string" || place.includes("\0")))
       throw new MaceKenError("MK_USAGE", `\`${name}\` must be a string without NUL characters`);
   }
+  const { takeBackFrom } = options;
+  if (takeBackFrom !== undefined && !(Number.isSafeInteger(takeBackFrom) && takeBackFrom >= 1))
+    throw new MaceKenError("MK_USAGE", `\`takeBackFrom\` is a version of the app, unlike ${formatGiven(takeBackFrom)}`);
   // `verbose && print` gives false, which stands for no function.
   for (const name of ["onNote", "onFatal", "onTakenOver"] as const)
     if (options[name] && typeof options[name] !== "function")

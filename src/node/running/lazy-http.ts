@@ -5,7 +5,8 @@
 import { enterEmptyContext } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import type { DriverFigures, ProgramMetric } from "../../observe/state/metrics.ts";
+import type { DriverFigures } from "../../observe/state/metrics.ts";
+import type { ProgramMetric } from "../../observe/state/program-metrics.ts";
 import { rareNotes } from "../../observe/format/rare-notes.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { openApiOptionsOf } from "../../service/http-options.ts";
@@ -69,11 +70,13 @@ export class LazyHttp {
   async #load(): Promise<NodeHttp> {
     const { app, kernel, figures, dashboard, log, ...options } = this.#options;
     const { part } = kernel.options;
-    const [{ NodeHttp }, { metricsContentType: contentType, metricsOf, programMetrics }, forParts] = await Promise.all([
-      import("../server/node-http.ts"),
-      import("../../observe/state/metrics.ts"),
-      part && import("../operators/whole-node.ts"),
-    ]);
+    const [{ NodeHttp }, { metricsContentType: contentType, metricsOf }, { programMetrics }, forParts] =
+      await Promise.all([
+        import("../server/node-http.ts"),
+        import("../../observe/state/metrics.ts"),
+        import("../../observe/state/program-metrics.ts"),
+        part && import("../operators/whole-node.ts"),
+      ]);
     const note = rareNotes(options.onNote ?? (() => {}));
     const loadDashboard =
       dashboard &&
@@ -81,7 +84,7 @@ export class LazyHttp {
         () => import("../operators/dashboard.ts"),
         () => !this.#isClosed,
       );
-    const program = (): ProgramMetric[] => (!kernel.hasState ? [] : programMetrics(app, kernel.state, note));
+    const program = (): ProgramMetric[] => (!kernel.hasState ? [] : programMetrics(app, kernel, note, options.onNote));
     const answers = { ok: 0, refused: 0, unavailable: 0, failed: 0 };
     const own = {
       metrics: () => metricsOf(kernel, { ...figures(), answers, live: http.liveFigures, program: program() }),

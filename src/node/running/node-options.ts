@@ -128,10 +128,16 @@ export interface NodeOptions<S, Time extends DurationLike = number, Bytes extend
   readonly takeOver?: boolean | undefined;
   /**
    * True lets an older version of the app go on with the data of a newer one. What only the newer one has is lost, and the start is refused if the older code
-   * lacks something that it needs for the data. `maceken upgrade --dry-run --take-back` says so beforehand. Use it for one start.
+   * lacks something that it needs for the data. `maceken upgrade --dry-run --take-back` says so beforehand. Use it for one start, or use `takeBackFrom`.
    * @example await startNode({ app, name: "shop", data: "./data", http: "0.0.0.0:8080", takeOver: true, takeBack: true });
    */
   readonly takeBack?: boolean | undefined;
+  /**
+   * Like `takeBack`, but it undoes only this version of the app. On the data of any other newer version, the start fails with MK_VERSION_LOWER. So
+   * the option does no harm if you forget to remove it. With both options, this one decides.
+   * @example await startNode({ app, name: "shop", data: "./data", takeBackFrom: 2 });
+   */
+  readonly takeBackFrom?: number | undefined;
   /**
    * True answers messages that are declared `readOnly` also while this process is a standby (`log`). The header `maceken-age-ms` of an answer says
    * how old the state is.

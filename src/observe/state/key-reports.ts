@@ -1,9 +1,9 @@
 /** Reports the timers and calls of keys, awake or asleep: those of one key, and the first ones of the whole node. */
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import type { WaitingCall } from "../../turn/state/suspended-call.ts";
+import type { WaitingCall } from "../../turn/state/waiting-calls.ts";
 import { firstKeys, type KeyContent, type KeyView, type WorkSort } from "../../turn/view/key-view.ts";
 import { storedNamesOf } from "../format/typed-keys.ts";
-import { type FirstOf, pendingOf, type PendingReport, suspendedText } from "./pending.ts";
+import { type FirstOf, pendingInTables, pendingOf, type PendingReport, suspendedText } from "./pending.ts";
 import { suspendedCallReport, type SuspendedCallReport } from "./suspended.ts";
 import { soonestTimers, type TimerReport } from "./timers.ts";
 
@@ -78,8 +78,8 @@ export function pendingOfNode(
     ...awake,
     timers: withSleepingTimers(keys, awake.timers, max, maxKeys),
     ...(suspended.count > 0 && { suspended }),
-    waiting: filled(awake.waiting, ["continuation"], (key) => pendingOf(key.state, max).waiting.first),
-    effects: filled(awake.effects, ["effect"], (key) => pendingOf(key.state, max).effects.first),
+    waiting: filled(awake.waiting, ["continuation"], (key) => pendingInTables(key.state, max).waiting.first),
+    effects: filled(awake.effects, ["effect"], (key) => pendingInTables(key.state, max).effects.first),
   };
 }
 
@@ -102,7 +102,7 @@ function withSleepingTimers(
 }
 
 export function pendingOfKey(keys: KeyView, key: KeyContent, max: number): PendingReport {
-  const own = pendingOf({ ...key.state, ...keys.workOf(key), suspended: new Set() }, max);
+  const own = pendingInTables({ ...key.state, ...keys.workOf(key) }, max);
   const calls = callReportsOfKey(key);
   const suspended = { count: calls.length, first: calls.slice(0, max).map(suspendedText) };
   return { ...own, ...(calls.length > 0 && { suspended }) };

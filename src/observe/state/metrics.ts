@@ -7,14 +7,7 @@ import { histogramBounds, type Histogram, type Histograms } from "../../base/his
 import { wallMs } from "../../base/timers-node.ts";
 import type { ChannelView, KernelView } from "../../kernel/kernel-view.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
-import { messageOf } from "../../base/error.ts";
-import { keyOfName } from "../../base/service-key.ts";
-import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import type { AppDefinition } from "../../service/app.ts";
-import type { MetricValue } from "../../service/metric-options.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
-import { findService } from "../../turn/state/service-table.ts";
-import { programStack } from "../format/program-frames.ts";
+import type { ProgramMetric } from "./program-metrics.ts";
 import { type KeyFigures, keyFigures, type ListFigures } from "./key-figures.ts";
 import { type QueueFigures, queueFigures } from "./backlog.ts";
 import { causeTexts, type PartView } from "./missing-parts.ts";
@@ -424,64 +417,4 @@ function perPeer(kernel: KernelView, valueOf: (channel: ChannelView) => number):
 
 function quoted(label: string): string {
   return `"${label.replaceAll("\\", "\\\\").replaceAll('"', '\\"').replaceAll("\n", "\\n")}"`;
-}
-
-export type ProgramMetric = readonly [name: string, value: MetricValue];
-
-/**
- * The metrics of the program (service/metric-options.ts), read from the state between two turns. One that throws, or
- * gives no number, is left out and noted. A write would throw. Each part of a node reads its own services, and
- * leaves out, without a note, a metric that needs a service of another part.
- */
-export function programMetrics(app: AppDefinition, state: NodeState, onNote: (note: Note) => void): ProgramMetric[] {
-  const all = Object.entries(app.metricReaders);
-  if (all.length === 0) return [];
-  const { keyed, part } = state;
-  let isElsewhere = false;
-  const find = (asked: string): object | undefined => {
-    const name = app.nameOf(asked) ?? "";
-    if (part !== undefined && app.partOf(name, part.count) !== part.index) isElsewhere = true;
-    return findService(state, name);
-  };
-  const services = keyed === undefined ? Object.fromEntries(state.services) : byKey(keyed, find);
-  return all.flatMap(([name, read]): ProgramMetric[] => {
-    isElsewhere = false;
-    try {
-      const value = read(services);
-      if (!(typeof value === "object" && value !== null ? Object.values(value) : [value]).every(isNumber))
-        throw new Error("it returned no number");
-      if (isElsewhere && Number.isNaN(value)) return [];
-      return [[name, value]];
-    } catch (error) {
-      if (isElsewhere) return [];
-      const stack = programStack(error);
-      onNote({
-        level: "error",
-        message: `the metric ${name} cannot be read: ${messageOf(error)}`,
-        ...(stack === undefined ? {} : { fields: { stack } }),
-      });
-      return [];
-    }
-  });
-}
-
-function isNumber(value: unknown): boolean {
-  return typeof value === "number";
-}
-
-/**
- * A proxy over the awake keys. A node may have a million, so they are only enumerated if a metric does that. Named
- * services can be read, but are not enumerated.
- */
-function byKey(keyed: ReadonlyMap<string, object>, findByText: (key: string) => object | undefined): object {
-  const find = (key: string | symbol): object | undefined => (typeof key === "string" ? findByText(key) : undefined);
-  return new Proxy({} as Record<string, object>, {
-    get: (_, key) => find(key),
-    has: (_, key) => find(key) !== undefined,
-    ownKeys: () => Array.from(keyed.keys(), (name) => keyOfName(name) ?? name),
-    getOwnPropertyDescriptor: (_, key) => {
-      const value = find(key);
-      return value && { value, configurable: true, enumerable: true };
-    },
-  });
 }

@@ -30,9 +30,14 @@ export interface PendingReport {
 
 export function pendingOf(state: NodeState, max: number): PendingReport {
   const suspended = suspendedOf(state, max);
+  const { timers, ...others } = pendingInTables(state, max);
+  return { timers, ...(suspended.count === 0 ? {} : { suspended }), ...others };
+}
+
+/** Leaves out the suspended calls, for which the services have to be searched. */
+export function pendingInTables(state: NodeState, max: number): PendingReport {
   return {
     timers: soonestTimers(state, max),
-    ...(suspended.count === 0 ? {} : { suspended }),
     waiting: firstOf(
       state.calls,
       max,

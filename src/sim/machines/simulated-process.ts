@@ -59,6 +59,7 @@ export interface SimulatedNode {
   /** The time until the next round of the event loop. Default 0.005. */
   readonly roundMs?: number;
   readonly longestAlarmMs?: number;
+  readonly warnsOfMistakes?: boolean;
   /** When keys fall asleep (KernelOptions). */
   sleepsNow(isIdle: boolean): boolean;
   /** Whose turn it is, in an app with `fair`. Default: the owners come in rotation, as in production. */
@@ -342,6 +343,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
       crashNote: this.#ports.crashNote,
       sorted: this.#sorted,
       sleepsNow: this.#ports.sleepsNow,
+      warnsOfMistakes: this.#ports.warnsOfMistakes,
       ...(part === undefined ? {} : { part }),
       ...(watch === undefined ? {} : { watch }),
       ...(restoredAs === undefined ? {} : { restoredAs }),

@@ -80,6 +80,8 @@ export interface TurnPorts extends LetterLimits {
   readonly maxSuspended: number;
   /** False for a peer that is not configured. Default: all are known. */
   isListed?(node: string): boolean;
+  /** Reports a likely mistake of the program, once for each text. Absent outside of development and tests. */
+  readonly warnOfMistake?: ((message: string) => void) | undefined;
   /** The node is draining: suspended calls may end, and no new call may be suspended. */
   readonly drains?: boolean;
   /**

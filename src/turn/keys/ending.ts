@@ -3,14 +3,16 @@
  * keeps the key's name (`ended`). When no call is left that could run code of the key, nobody can resolve its events and deferred
  * replies any more, so they are rejected. After that nothing refers to the key.
  */
+import { describeFrame, framesBelow, outermost } from "../../async/suspended-calls.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { formatName, splitHandler } from "../../base/service-key.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { Service } from "../../service/service.ts";
+import { classOfService } from "../../service/service-class.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { DeferredState, EventState, type NodeState, type ReplyState } from "../state/node-state.ts";
+import { DeferredState, EventState, type NodeState, type ReplyState, TimerState } from "../state/node-state.ts";
 import { findService, nameOfService } from "../state/service-table.ts";
-import { callsAbove, SuspendedCall } from "../state/suspended-call.ts";
+import { callsAbove, promiseOfTimer, SuspendedCall } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { dropSuspended } from "./erasing.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
@@ -33,6 +35,7 @@ export function settleEnded(turn: ActiveTurn, indexes: KeyIndexes, name: string,
   if (canRun) {
     noteEnded(state, service, name, false);
     if (answers.some(hasCaller)) noteWaitingCaller(turn, name);
+    if (turn.ports.warnOfMistake !== undefined) warnOfOutlivingCalls(turn, work, name, service);
     return;
   }
   const events = answers.filter((answer) => answer instanceof EventState);
@@ -133,6 +136,20 @@ function canStillRun(
 function hasCaller(answer: OpenAnswer): boolean {
   if (answer instanceof DeferredState || answer.forward !== null) return true;
   return answer.promise !== undefined && callsAbove(answer.promise).length > 0;
+}
+
+function warnOfOutlivingCalls({ state, ports }: ActiveTurn, work: KeyWork, name: string, service: object): void {
+  const titles = new Set<string>();
+  for (const [, each] of [...work.timers.of(name), ...work.calls.of(name)]) {
+    const awaited = each instanceof TimerState ? promiseOfTimer(each) : each.promise;
+    if (awaited === undefined || serviceOfWork(state, each) !== service || !isAwaited(awaited)) continue;
+    for (const call of outermost(awaited))
+      for (const frame of framesBelow(call)) titles.add(describeFrame(frame).title);
+  }
+  for (const title of titles)
+    ports.warnOfMistake!(
+      `${classOfService(service).name} has called this.turn.end(), but its call of ${title} is suspended, and goes on after the key is gone. To stop it, cancel it first with this.turn.cancel, or call this.turn.erase() instead`,
+    );
 }
 
 function noteWaitingCaller({ outputs }: ActiveTurn, name: string): void {

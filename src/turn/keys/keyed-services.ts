@@ -189,7 +189,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn>, CalleeSource {
     const entry = entryOf(type, request.method);
     // What `born()` has made ready must not count as the doing of a handler that only reads.
     if (entry?.readOnly === true && hasAsyncWork()) turn.work.run();
-    this.#watch(key);
+    this.#watch(turn, key);
     key.hasStarted = true;
     key.origin = { kind: "new", newborn: new Newborn(turn, this.#heap, service, entry, firstDirty) };
     return service;
@@ -225,15 +225,15 @@ export class KeyedServices implements TurnKeys<ActiveTurn>, CalleeSource {
   prepare(turn: ActiveTurn, key: EnteredKey): void {
     if (key.isPrepared) return;
     this.lists.enter(turn, key);
-    this.#watch(key);
+    this.#watch(turn, key);
     if (this.#started.has(key.service)) return;
     callHook(key.service, "restarted");
     key.hasStarted = true;
   }
 
-  #watch(key: EnteredKey): void {
+  #watch(turn: ActiveTurn, key: EnteredKey): void {
     key.isPrepared = true;
-    key.watched = watchedBy(key.service);
+    key.watched = watchedBy(key.service, turn.ports);
   }
 
   // ---- direct calls
@@ -280,7 +280,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn>, CalleeSource {
     key.origin = { kind: "made" };
     addKey(turn.state, name, key.service);
     callHook(key.service, "born");
-    this.#watch(key);
+    this.#watch(turn, key);
     key.hasStarted = true;
     return key;
   }

@@ -6,6 +6,8 @@ import { MaceKenError } from "../../base/error.ts";
 import { none } from "../../base/short-list.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { classOfService } from "../../service/service-class.ts";
+import { currentTurn } from "../../service/turn-context.ts";
+import type { TurnPorts } from "../contract/turn-ports.ts";
 import { withoutDirectCalls } from "./call-handler.ts";
 import { withoutWrites } from "./dispatch.ts";
 import type { WatchedValue } from "./entered-keys.ts";
@@ -14,12 +16,12 @@ const maxRounds = 100;
 const selector = "an aspect's selector";
 
 /** The present values that the aspects of a service watch. */
-export function watchedBy(service: object): readonly WatchedValue[] {
+export function watchedBy(service: object, { warnOfMistake }: TurnPorts): readonly WatchedValue[] {
   const { aspects } = classOfService(service);
   if (aspects === undefined) return none;
   return aspects.map((watch) => {
     const value = withoutDirectCalls(selector, () => watch.select(service));
-    return { service, watch, value, before: value };
+    return { service, watch, value, before: value, entries: warnOfMistake && entriesOf(value) };
   });
 }
 
@@ -29,7 +31,9 @@ export function settleAspects(heap: Heap, all: readonly WatchedValue[]): void {
     let quiet = true;
     for (const each of all) {
       const value = withoutWrites(heap, () => each.watch.select(each.service), selector);
-      if (isSame(value, each.value)) continue;
+      const isUnchanged = isSame(value, each.value);
+      if (each.entries !== undefined) compareEntries(each, value, isUnchanged);
+      if (isUnchanged) continue;
       const old = each.value;
       each.value = value;
       quiet = false;
@@ -52,8 +56,8 @@ export class AspectWatcher {
     this.#heap = heap;
   }
 
-  reset(services: Iterable<object>): void {
-    this.#named = [...services].flatMap(watchedBy);
+  reset(services: Iterable<object>, ports: TurnPorts): void {
+    this.#named = [...services].flatMap((service) => watchedBy(service, ports));
   }
 
   /** `keys`: those that the turn has entered. The heap does not notice the changes of one that the turn has made. */
@@ -74,8 +78,39 @@ export class AspectWatcher {
   undone(): void {
     if (!this.#changed) return;
     this.#changed = false;
-    for (const each of this.#named) each.value = each.before;
+    for (const each of this.#named) {
+      each.value = each.before;
+      each.entries &&= entriesOf(each.value);
+    }
   }
+}
+
+/** Warns if a watched collection has changed in place, which the aspect does not notice. */
+function compareEntries(watched: WatchedValue, value: unknown, isUnchanged: boolean): void {
+  const before = watched.entries;
+  watched.entries = entriesOf(value);
+  if (!isUnchanged || isSame(watched.entries, before)) return;
+  const { name, aspects } = classOfService(watched.service);
+  (currentTurn() as { readonly ports: TurnPorts } | undefined)?.ports.warnOfMistake?.(
+    `aspect ${aspects!.indexOf(watched.watch) + 1} of ${name} watches a collection that was changed in place, as by push, set or add. \`watch\` compares by identity, so the reaction has not run. Watch the length or size, or a copy such as [...list]`,
+  );
+}
+
+/** The entries of a collection, and of the collections in an array, because a selector returns several values as one. */
+function entriesOf(value: unknown): unknown[] {
+  if (!Array.isArray(value)) return ownEntriesOf(value);
+  return value.flatMap((item) => [item, ...(isRecord(item) ? [] : ownEntriesOf(item))]);
+}
+
+/** Of a plain object, only the keys count: a program may well watch which object a field refers to. */
+function ownEntriesOf(value: unknown): unknown[] {
+  if (value instanceof Map) return [...value].flat();
+  if (value instanceof Set || Array.isArray(value)) return [...value];
+  return isRecord(value) ? Object.keys(value) : [];
+}
+
+function isRecord(value: unknown): value is object {
+  return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 }
 
 /** A selector returns several values as an array, a new one each time. So arrays are compared by their elements. */

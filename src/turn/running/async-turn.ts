@@ -24,6 +24,7 @@ import { isPersistent } from "../../heap/objects/mark.ts";
 import type { Sender } from "../../service/turn-context.ts";
 import { isFinalCall } from "../state/final-calls.ts";
 import { watchCallsAbove } from "./clean-calls.ts";
+import { endDeadlocks } from "./deadlocks.ts";
 import type { EndedCall } from "../state/letter-inputs.ts";
 import { DeferredState, releaseGroup } from "../state/node-state.ts";
 import { mayHaveRun } from "../../codec/outcome-bytes.ts";
@@ -77,6 +78,8 @@ export class TurnWork {
   #reported: Set<DurablePromise> | undefined;
   /** The promise that the turn's input settled. */
   #resumed: DurablePromise | undefined;
+  /** The outermost promises of the calls that the input resumes, if a message waits for a lock. */
+  #mayDeadlock: Iterable<DurablePromise> = none;
   /** The calls that the turn's input has cancelled. */
   #cancelled: readonly DurablePromise[] = none;
   /** The failure of an effect: if nobody catches it, the call stays where it is. */
@@ -98,6 +101,8 @@ export class TurnWork {
   /** The input settles a promise that calls wait for. `holds`: unless one of them handles its error, they go on waiting. */
   resume(promise: DurablePromise, outcome?: Outcome<unknown>, holds = false): void {
     this.#resumed = promise;
+    const { holds: locks, deferred } = this.#turn.state;
+    if (deferred.size > 0 && locks !== undefined && locks.size > 0) this.#mayDeadlock = outermost(promise);
     if (promise.isWatched === true) watchCallsAbove(this.#turn, promise);
     if (holds) this.#held = outcome?.error;
     const { watch } = this.#turn.ports;
@@ -238,13 +243,14 @@ export class TurnWork {
     }
   }
 
-  /** To be called when nothing is ready any more. Throws if there are errors that nobody caught. */
+  /** To be called when nothing is ready any more. Throws if there are errors that nobody caught, and otherwise ends new deadlocks. */
   demandCaught(): void {
     for (const promise of unhandledRejections()) {
       if (this.#undoes(promise, promise.value)) this.#fail(promise, promise.value);
       else this.#reportUnawaited(promise, promise.value);
     }
     if (this.#uncaught !== undefined) throw new Uncaught(this.#uncaught);
+    endDeadlocks(this.#turn, this.#mayDeadlock);
   }
 
   /**

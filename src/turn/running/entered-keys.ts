@@ -45,6 +45,8 @@ export interface WatchedValue {
   value: unknown;
   /** The value before this turn, put back when the turn is undone. */
   before: unknown;
+  /** In development and tests: the entries that the value's collections have had at the last look. */
+  entries?: readonly unknown[] | undefined;
 }
 
 /** A promise or deferred reply. Its stored field `owner` is the keyed service to which it belongs, or null for a named one. */

@@ -32,6 +32,7 @@ import { keyOfName } from "../../base/service-key.ts";
 import { asText, formatGiven } from "../../base/visible-text.ts";
 import { requireWritingTurn } from "../../heap/changes/barrier.ts";
 import type { Kinds } from "../../service/kinds.ts";
+import { classOfService } from "../../service/service-class.ts";
 import { isNamed } from "../state/service-table.ts";
 import { listFunction } from "./turn-keys.ts";
 
@@ -221,6 +222,7 @@ export class TurnFacade {
     const turn = requireTurn();
     if (turn.pureCode !== undefined) throw new MaceKenError("MK_GUARD_WROTE", `${turn.pureCode} erased its key`);
     turn.entered.erase(service, turn.serviceName(service));
+    if (turn.ports.warnOfMistake !== undefined) warnIfRecreated(service, turn.ports.warnOfMistake);
   }
 
   deferReply(): Deferred<unknown> {
@@ -265,6 +267,14 @@ function requireKey(service: object, member: "end" | "erase"): void {
   throw new MaceKenError("MK_SERVICE_INVALID", `this.turn.${member}() was called by a service that has no key`, {
     remedy: "Only services of `app(…).keyed` can end. Remove others with `removed` in a new version of the app.",
   });
+}
+
+function warnIfRecreated(service: object, warn: (message: string) => void): void {
+  const { name, messages = {} } = classOfService(service);
+  if (Object.values(messages).some((entry) => entry !== true && entry?.creates === true)) return;
+  warn(
+    `${name} calls this.turn.erase(), but none of its messages has \`creates: true\`. So any late message, such as a webhook, creates the erased key again. Mark the messages that may create a key`,
+  );
 }
 
 function describeKey(kinds: Kinds, name: string): Pick<Turn<Outside>["self"], "key" | "params"> {

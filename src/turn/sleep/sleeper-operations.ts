@@ -12,7 +12,7 @@ import { retryLetter, dropLetter } from "../work/letter-operations.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { putLetter } from "../state/dead-letters.ts";
 import { type NodeState, ReplyState, TimerState, type DeadLetter } from "../state/node-state.ts";
-import { type WaitingCall, waitingCalls } from "../state/suspended-call.ts";
+import { awaitedEvents, type WaitingCall, waitingCalls } from "../state/waiting-calls.ts";
 import { serviceOfCall } from "../work/key-of-work.ts";
 import { dropEffect } from "../work/failed-effects.ts";
 
@@ -27,7 +27,7 @@ export function callsOfKey(
   const service = state.keyed?.get(name);
   const calls: { hash: string; waiting: WaitingCall }[] = [];
   const counts = new Map<string, number>();
-  for (const waiting of waitingCalls(state)) {
+  for (const waiting of waitingCalls(state, awaitedEvents(state, name))) {
     const { promise, call } = waiting;
     const isOwn =
       call === undefined ? serviceOfCall(state, promise) === service : splitHandler(call.what).service === name;

@@ -1,7 +1,8 @@
 /** The timers, calls and effects of keys that are not in the heap: their tables, and the tags by which the state counts them. */
 import { sleeperTag, workTag } from "../sorted/sleeper-format.ts";
-import { EffectState, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
-import { SuspendedCall, waitingCalls } from "../state/suspended-call.ts";
+import { EffectState, EventState, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
+import { SuspendedCall } from "../state/suspended-call.ts";
+import { promiseOfEvent, waitingCalls } from "../state/waiting-calls.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { isForwardedEvent } from "../work/open-answers.ts";
 import { effectTagOf } from "../sorted/effect-entries.ts";
@@ -39,14 +40,15 @@ export function workTablesOf(roots: readonly object[], objects: readonly object[
 
 /** The tags for each timer, call and effect of a key. */
 export function workTagsOf(roots: readonly object[], objects: readonly object[]): string[] {
-  if (roots.length === 1 && !objects.some(isForwardedEvent)) return [];
+  if (roots.length === 1 && !objects.some((object) => object instanceof EventState)) return [];
   const tables = workTablesOf(roots, objects);
   const tags: string[] = [];
   for (const { service } of tables.timers.values())
     tags.push(service instanceof TimedPromise ? workTag.awaitedTimer : workTag.timer);
   for (const { promise } of tables.calls.values())
     tags.push(promise === undefined ? workTag.continuation : workTag.awaitedReply);
-  for (const { call } of waitingCalls(tables)) tags.push(call === undefined ? workTag.unawaitedCall : workTag.handler);
+  for (const { call } of waitingCalls(tables, objects.map(promiseOfEvent)))
+    tags.push(call === undefined ? workTag.unawaitedCall : workTag.handler);
   for (const effect of tables.effects.values()) tags.push(workTag.effect, effectTagOf(effect));
   if (tables.effects.size > 0) tags.push(sleeperTag.work);
   return tags;

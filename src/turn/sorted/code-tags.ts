@@ -86,6 +86,11 @@ function frameTag(frame: object, isHeld: boolean): string {
   return [isHeld ? "H" : "F", number, $at, shapeOfThis ?? 0, ...notKept].join(" ");
 }
 
+/** Whether the tag is that of a suspended function that is not held. */
+export function isFrameTag(tag: string): boolean {
+  return tag.startsWith("F ");
+}
+
 /** The tag of a timer or a callback; undefined for any other object. */
 export function methodTagOf(work: object, shapeOf: (service: object) => number): string | undefined {
   const tag = (letter: "T" | "W", service: object, method: string, args: readonly unknown[]): string =>

@@ -10,6 +10,7 @@ import type { AppDefinition } from "../../service/app.ts";
 import type { ServiceClass } from "../../service/messages.ts";
 import { classOfService, methodOf } from "../../service/service-class.ts";
 import { callHook } from "../running/call-handler.ts";
+import { endDeadlocks } from "../running/deadlocks.ts";
 import { checkExclusive } from "../running/exclusive.ts";
 import { namePausedEffects } from "../work/failed-effects.ts";
 import { repairHeldKeys } from "../work/held-keys.ts";
@@ -121,6 +122,12 @@ export function runRestart(
   for (const { frame, method } of work.resumed.filter(({ frame }) => !isErased(serviceOfFrame(state, frame))))
     runStartStep("MK_UPGRADE_FAILED", `${method}, which goes on for a suspended call,`, () =>
       resumeElsewhere(frame, method),
+    );
+  // Releases before 0.5.0 have not detected deadlocks.
+  if (state.deferred.size > 0)
+    endDeadlocks(
+      turn,
+      Array.from(state.holds?.values() ?? [], ({ call }) => call.promise),
     );
   // Services that were created in this turn have not been restarted. A key's `restarted()` runs when the key is next used.
   for (const name of stayed)

@@ -68,10 +68,10 @@ export interface StoredData {
 }
 
 /**
- * `takesBack`: an older version of the app may start. The services and work that only the newer version has are then
+ * `takesBack`: an older version of the app may start, on the data of any version or of this one. The services and work that only the newer version has are then
  * lost.
  */
-export function checkApp(data: StoredData, app: AppDefinition, takesBack: boolean): AppFit {
+export function checkApp(data: StoredData, app: AppDefinition, takesBack: boolean | number): AppFit {
   const { state, missing, changes, sleepers } = data;
   requireCompatibleVersion(state, app, takesBack);
   const isRollback = app.version < state.version;
@@ -167,12 +167,13 @@ export function requireSamePart({ part: stored }: NodeState, name: string, part:
 }
 
 /** Refuses an app that is older than the data, unless this is a rollback. Errors: MK_VERSION_LOWER. */
-export function requireCompatibleVersion(state: NodeState, app: AppDefinition, takesBack: boolean): void {
-  if (app.version < state.version && !takesBack)
-    throw new MaceKenError(
-      "MK_VERSION_LOWER",
-      `the data were written by version ${state.version} of the app, but this is version ${app.version}`,
-    );
+export function requireCompatibleVersion(state: NodeState, app: AppDefinition, takesBack: boolean | number): void {
+  if (app.version >= state.version || takesBack === true || takesBack === state.version) return;
+  const only = takesBack === false ? "" : `, and --take-back-from undoes only version ${takesBack}`;
+  throw new MaceKenError(
+    "MK_VERSION_LOWER",
+    `the data were written by version ${state.version} of the app, but this is version ${app.version}${only}`,
+  );
 }
 
 /**

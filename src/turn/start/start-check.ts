@@ -25,6 +25,7 @@ import { SleeperTrials, type TrialPorts } from "./sleeper-trials.ts";
 import { SleepingCode } from "./sleeping-code.ts";
 import {
   changedConstantNotes,
+  idleTakeBackNote,
   passNotes,
   type StartNote,
   type UpgradeFacts,
@@ -46,7 +47,7 @@ export interface StartCheckOptions {
   readonly name: string;
   readonly app: AppDefinition;
   readonly part?: NodePart | undefined;
-  readonly takesBack?: boolean | undefined;
+  readonly takesBack?: boolean | number | undefined;
   readonly keepsOutline?: boolean | undefined;
 }
 
@@ -91,7 +92,7 @@ export class StartCheck {
 
   /** Throws MK_VERSION_LOWER if a later version of the app has written what is loaded so far. */
   requireVersion(): void {
-    requireCompatibleVersion(this.#state, this.#options.app, this.#options.takesBack === true);
+    requireCompatibleVersion(this.#state, this.#options.app, this.#options.takesBack ?? false);
   }
 
   /** What the state says about the code that has written it. */
@@ -143,7 +144,8 @@ export class StartCheck {
     const risks = this.#loader.risks!;
     requireSamePart(state, name, part);
     const data = { state, missing: this.#loader.classes.missing, changes, keys: new KeyView(this.#executor), sleepers };
-    const fit = checkApp(data, app, takesBack === true);
+    const fit = checkApp(data, app, takesBack ?? false);
+    if (takesBack === true && state.version <= app.version) this.#note(idleTakeBackNote);
     this.findings.upgrade = { ...this.findings.upgrade!, ...describeFit(fit) };
     for (const note of upgradeNotes(this.findings.upgrade, app)) this.#note(note);
     const isSameOutline = hasSameOutline(state, app);

@@ -5,11 +5,10 @@
  */
 import { DurablePromise, waitersOf } from "../../async/durable-promise.ts";
 import type { Waiter } from "../../async/ready-jobs.ts";
-import { framesBelow, outermost } from "../../async/suspended-calls.ts";
+import { outermost } from "../../async/suspended-calls.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import { idOf } from "../../heap/objects/mark.ts";
 import { type Sender, runningTurn } from "../../service/turn-context.ts";
 import type { NodeState, Origin, StateTurn, TimerState } from "./node-state.ts";
 
@@ -63,50 +62,9 @@ export function callsAbove(promise: DurablePromise): SuspendedCall[] {
   );
 }
 
-export interface WaitingCall {
-  readonly promise: DurablePromise;
-  /** Undefined if no code awaits it. */
-  readonly call: SuspendedCall | undefined;
-}
-
-type CallTables = Pick<NodeState, "timers" | "calls" | "suspended">;
-
-/** Every suspended call: those of handlers, and those that no code awaits, such as a loop that `born` has started. */
-export function* waitingCalls(state: CallTables): Iterable<WaitingCall> {
-  for (const found of waitingCallsByStep(state)) if (found !== undefined) yield found;
-}
-
-/** The call whose promise has this ID. */
-export function findWaitingCall(state: NodeState, id: number): WaitingCall | undefined {
-  for (const found of waitingCalls(state)) if (idOf(found.promise) === id) return found;
-  return undefined;
-}
-
-/** The same as `waitingCalls` for a caller that searches in slices: undefined after each step that has found none. */
-export function* waitingCallsByStep(state: CallTables): Iterable<WaitingCall | undefined> {
-  for (const call of state.suspended ?? []) yield { promise: call.promise, call };
-  const seen = new Set<DurablePromise>();
-  for (const awaited of awaitedPromises(state)) {
-    yield undefined;
-    for (const promise of outermost(awaited)) {
-      // Without a suspended function below it, a promise is not a call: a cancelled call may have left such a join
-      // behind.
-      if (promise.waiters !== null || seen.has(promise) || framesBelow(promise).next().done === true) continue;
-      seen.add(promise);
-      yield { promise, call: undefined };
-    }
-  }
-}
-
 /** The promise that a timer settles, such as that of `this.turn.sleep`; undefined if it calls a method of a service. */
 export function promiseOfTimer({ service }: TimerState): DurablePromise | undefined {
   return service instanceof DurablePromise ? service : undefined;
-}
-
-/** The promises that replies and timers will settle. */
-function* awaitedPromises({ calls, timers }: CallTables): Iterable<DurablePromise> {
-  for (const { promise } of calls.values()) if (promise !== undefined) yield promise;
-  for (const { service } of timers.values()) if (service instanceof DurablePromise) yield service;
 }
 
 /** The node's table of suspended calls; made on first use. */

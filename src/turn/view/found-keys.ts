@@ -2,6 +2,7 @@
 import { watchGroup } from "../../heap/loading/group-reader.ts";
 import { callsOfKey, findCallOfKey } from "../sleep/sleeper-operations.ts";
 import { workTablesOf } from "../sleep/sleeper-work.ts";
+import { isFrameTag } from "../sorted/code-tags.ts";
 import { type Sleeper, workTag, lettersOfSleeper } from "../sorted/sleeper-format.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { noteKeyed } from "../state/service-table.ts";
@@ -58,7 +59,10 @@ export class SleepingKey implements FoundSleeper {
   }
 
   hasWork(sorts: readonly WorkSort[]): boolean {
-    return sorts.some((sort) => this.#sleeper.tags.includes(workTag[sort]));
+    const { tags } = this.#sleeper;
+    if (sorts.some((sort) => tags.includes(workTag[sort]))) return true;
+    // Release 0.4.0 has not tagged the jobs that await an event, but it has tagged their functions.
+    return sorts.includes("unawaitedCall") && tags.some(isFrameTag);
   }
 
   read({ isMeasured = false }: KeyReadOptions = {}): KeyContent {

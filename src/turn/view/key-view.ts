@@ -12,7 +12,7 @@ import { spacesOf } from "../sorted/all-key-names.ts";
 import { sleeperTag, spaceOf, type workTag } from "../sorted/sleeper-format.ts";
 import { erasureOf } from "../state/erasures.ts";
 import type { NodeState, DeadLetter } from "../state/node-state.ts";
-import type { WaitingCall } from "../state/suspended-call.ts";
+import type { WaitingCall } from "../state/waiting-calls.ts";
 import { DamageView } from "./damage-view.ts";
 import { AwakeKey, awakeKeys, mergeByName, SleepingKey, workOfKey } from "./found-keys.ts";
 import type { KeySource, NameQuery, ViewPage } from "./key-source.ts";

@@ -4,7 +4,7 @@
  */
 import type { KeyRange } from "../../base/sorted-files.ts";
 import { countSleepers, countTags } from "../sleep/sleeper-work.ts";
-import { countDueKeys } from "../sorted/code-tags.ts";
+import { countDueKeys, isFrameTag } from "../sorted/code-tags.ts";
 import { queueRange, type SleepingEffect, sleepingEffectGroups, sleepingEffectsIn } from "../sorted/effect-entries.ts";
 import {
   allCalls,
@@ -31,6 +31,11 @@ export class SleeperScans {
   /** How many timers or calls of these sorts the sleepers have. */
   countWork(sorts: readonly WorkSort[]): number {
     return countTags(this.#source.state, ...sorts.map((sort) => workTag[sort]));
+  }
+
+  /** Whether any sleeper has a suspended function. */
+  get hasFunctions(): boolean {
+    return [...(this.#source.state.sleep?.counts ?? [])].some(([tag, count]) => count > 0 && isFrameTag(tag));
   }
 
   /** How many sleepers an earlier version of the app has stored. */
