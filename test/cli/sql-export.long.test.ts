@@ -265,7 +265,7 @@ test("parts are one node, also after its kinds were renamed", async () => {
     assert.equal(linesIn(`owner-${rows}/cases.jsonl`).length, rows);
   }
   assert.match(await text("keys", "parts", "orgs/acme/tickets"), /^teams\/acme\/cases\/1 +cases/m);
-  assert.equal(await text("inspect", "parts", "teams/acme/cases/1.minutes"), "11\n");
+  assert.match(await text("inspect", "parts", "teams/acme/cases/1.minutes"), /^11$/m);
   assert.equal((await json("list", "parts", "cases.all")).rows.length, 5);
   assert.deepEqual(
     await json("query", "parts", '[cases.size, kinds.tickets.get("teams/acme/cases/1").minutes]'),

@@ -14,7 +14,7 @@ export function evaluate(given: string, services: ReadonlyMap<string, object>, k
   const words = new Set(expression.match(/[\p{ID_Start}$_][\p{ID_Continue}$]*/gu));
   const variables = new Map<string, unknown>();
   for (const word of words) {
-    const value = canBeVariable(word) ? variableOf(word, services, kinds) : undefined;
+    const value = canBeVariable(word) ? variableOf(word, services, kinds, expression) : undefined;
     if (value !== undefined) variables.set(word, value);
   }
   try {
@@ -27,19 +27,24 @@ export function evaluate(given: string, services: ReadonlyMap<string, object>, k
 }
 
 /** A service hides a global, and both hide a kind. Undefined if the word names no variable of the query. */
-function variableOf(word: string, services: ReadonlyMap<string, object>, kinds: object): unknown {
+function variableOf(word: string, services: ReadonlyMap<string, object>, kinds: object, expression: string): unknown {
   // `services` would also find a key by a text that is not its stored name, such as `_`.
   const service = isName(word) ? services.get(word) : undefined;
-  if (word === "kinds") return service === undefined ? kinds : withKinds(service, kinds);
+  if (word === "kinds") return service === undefined ? kinds : withKinds(service, kinds, expression);
   if (service !== undefined || word in globalThis) return service;
   return Object.getOwnPropertyDescriptor(kinds, word)?.value;
 }
 
-/** A service that is called `kinds` keeps its variable, and gets the kinds as properties that are not printed. */
-function withKinds(service: object, kinds: object): object {
-  for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(kinds)))
-    if (!(name in service)) Reflect.defineProperty(service, name, { value, configurable: true, writable: true });
-  return service;
+/** A service that is called `kinds` keeps its variable. If the expression names a kind, the service seems to have it as a property. */
+function withKinds(service: object, kinds: object, expression: string): object {
+  const named = Object.getOwnPropertyNames(kinds).filter((name) => expression.includes(name) && !(name in service));
+  if (named.length === 0) return service;
+  return new Proxy(service, {
+    get(_, name) {
+      const value: unknown = Reflect.get(named.includes(name as string) ? kinds : service, name);
+      return typeof value === "function" && name !== "constructor" ? value.bind(service) : value;
+    },
+  });
 }
 
 /** Iterators are lazy, so the expression may also fail while its result is read. Errors: MK_QUERY_FAILED. */
